@@ -1,4 +1,4 @@
-// Proves: a point in a backup is read exactly, and a doubtful one is refused.
+// Proves: restore points are parsed exactly, and ambiguous ones are rejected.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { choiceOf, parseTime } from './backup-flags.js';

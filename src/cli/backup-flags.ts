@@ -1,4 +1,4 @@
-/** The flags with which `quorateutl` and `quoratectl` name a backup, and a point in it. */
+/** The flags that select a backup and a restore point, shared by `quorateutl` and `quoratectl`. */
 import { addressingStyles, type S3Options } from '../backup/options.js';
 import type { Choice, Target } from '../backup/restore/restore-point.js';
 import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
@@ -9,7 +9,7 @@ import { text } from './flags.js';
 export interface BackupSource {
   readonly place: string;
   readonly s3: S3Options;
-  /** Empty if there is none. */
+  /** The path of the encryption key, or empty if none was given. */
   readonly keyFile: string;
 }
 
@@ -53,8 +53,8 @@ export function sourceOf(place: string, flags: FlagValues): Parsed<BackupSource>
 }
 
 /**
- * Reads `--revision` and `--time`, each with `prefix` before its name. A flag that is given but empty is refused: it comes
- * from a variable that was not set, and must not mean the newest state.
+ * Parses `--revision` and `--time`, whose names start with `prefix`. An empty value is rejected rather than treated as
+ * "latest", because it usually comes from an unset shell variable.
  */
 export function choiceOf(flags: FlagValues, given: ReadonlySet<string>, prefix = ''): Parsed<Choice> {
   const [revision, time] = [`${prefix}revision`, `${prefix}time`];

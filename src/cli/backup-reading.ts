@@ -1,4 +1,4 @@
-/** Opens a backup for a command, and restores a point of it into a temporary folder. */
+/** Opens a backup and restores it to a chosen point in a temporary directory. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,7 +28,7 @@ export async function withRepository<T>(source: BackupSource, use: (repository: 
   }
 }
 
-/** The folder has decrypted data, so it is also removed when the command is interrupted. */
+/** Runs `use` with a temporary directory. It holds decrypted data, so it is removed even if the command is interrupted. */
 export async function withScratch<T>(parent: string, use: (folder: string) => Promise<T>): Promise<T> {
   const folder = makeScratch(parent);
   const remove = () => rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
@@ -59,10 +59,10 @@ function makeScratch(parent: string): string {
   }
 }
 
-/** A running cluster saves the last few seconds within this time. */
+/** How long to wait for a running cluster to upload its most recent writes. */
 const savingMs = 6000;
 
-/** Also returns all chains of the place. */
+/** Finds the chosen restore point. Also returns all chains at the backup location. */
 export async function findPoint(
   repository: Repository,
   choice: Choice,
@@ -79,7 +79,7 @@ export async function findPoint(
   }
 }
 
-/** The revision of a restored state, and a time at which the cluster had it. */
+/** Describes a restored state by its revision and, if known, its time. */
 export function stateText({ chain: { coverage, snapshots }, timeMs }: RestorePoint, state: Mark): string {
   const { index, revision } = state;
   const isDated = coverage?.some(({ from, to }) => from.index <= index && index <= to.index) ?? true;
@@ -93,7 +93,7 @@ export const pointText = (point: RestorePoint, state: Mark): string =>
 
 export interface Reading {
   readonly output: Output;
-  /** Where the temporary folder is made. Default: the system's. */
+  /** The parent of the temporary directory. Defaults to the system's temp directory. */
   readonly scratchIn?: string;
 }
 
@@ -120,7 +120,10 @@ export function withPoint<T>(
   ).finally(() => line.end());
 }
 
-/** All steps at once, for `quoratectl`, which loads this module only when it is needed. */
+/**
+ * Opens a backup, restores the chosen point and passes it to `use`. This is the entry point that `quoratectl` loads
+ * lazily.
+ */
 export function withBackup<T>(
   source: BackupSource,
   choice: Choice,

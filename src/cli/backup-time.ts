@@ -1,10 +1,10 @@
-/** Reads the value of `--time`. A time that could mean two moments is refused. */
+/** Parses the value of `--time`. Ambiguous times are rejected. */
 import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
 
 const calendar = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i;
-/** As in the names of a backup's files. */
+/** The timestamp format used in backup file names. */
 const compact = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(?=\d\d)/i;
-/** Ten digits reach from 2001 to 2286. A shorter number is more likely a revision or a date. */
+/** Ten-digit Unix times cover 2001 to 2286. A shorter number is more likely a revision or a date. */
 const unixSeconds = /^@?(\d{10}(?:\.\d+)?)$/;
 const hourMs = 3_600_000;
 const units: readonly (readonly [RegExp, number])[] = [
@@ -15,12 +15,12 @@ const units: readonly (readonly [RegExp, number])[] = [
   [/^(d|days?)$/i, 24 * hourMs],
   [/^(w|weeks?)$/i, 168 * hourMs],
 ];
-/** The clocks of two machines may differ by this much. */
+/** How far in the future a time may be, to allow for clock skew. */
 const futureMsMax = 60_000;
 
 export const isRelativeTime = (value: string): boolean => /^-| ago$|^now$/i.test(value.trim());
 
-/** Messages print UTC, which surprises whoever gave a time without a zone. Empty if there is nothing to explain. */
+/** Returns a note that a time without a zone was read as local time, or an empty string if that makes no difference. */
 export function localTimeNote(value = ''): string {
   const [local, utc] = [calendarMs(value.trim()), calendarMs(`${value.trim()}Z`)];
   if (!local.ok || !utc.ok || !(Math.abs(local.value - utc.value) > 0)) return '';
@@ -43,7 +43,7 @@ export function parseTimeMs(value: string, nowMs: number): Parsed<number> {
   return parsed(Math.round(time.value));
 }
 
-/** NaN if it is no duration. */
+/** Parses a relative time such as `10m ago`. Returns NaN if it is invalid. */
 function agoMs(value: string): number {
   if (/^now$/i.test(value)) return 0;
   const parts = value.replace(/^-| ago$/i, '').split(/(?<=[a-z]) *(?=\d)/i);
@@ -53,14 +53,15 @@ function agoMs(value: string): number {
   }, 0);
 }
 
-/** NaN if it is no date. */
+/** Parses a date with an optional time and zone. The value is NaN if it is invalid. */
 function calendarMs(value: string): Parsed<number> {
   const [, day = '', minute, seconds = '', zone = ''] = calendar.exec(value.replace(compact, '$1-$2-$3T$4:$5:')) ?? [];
   const isOffset = /^[+-]/.test(zone);
   const offset = isOffset ? `${zone.slice(0, 3)}:${zone.slice(3).replace(':', '') || '00'}` : zone && 'Z';
   const written = `${day}T${minute ?? '00:00'}${seconds.replace(',', '.')}`;
   const timeMs = Date.parse(written + offset);
-  // "2026-03-01-14:30" is no midnight in some zone, and JavaScript takes the 30th of February for a day in March.
+  // `Date.parse` is too lenient: it would treat the end of "2026-03-01-14:30" as a zone, and roll February 30 into
+  // March.
   if (
     day === '' ||
     Number.isNaN(timeMs) ||

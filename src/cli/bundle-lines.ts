@@ -8,8 +8,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * `runs` holds triples: first line in the bundle, index of the source, line in that source. The lines that follow
- * continue both.
+ * Maps bundle lines to source lines. `runs` holds a triple for each run of consecutive lines: its first bundle line,
+ * the source index, and its first source line.
  */
 interface LineTable {
   readonly sources: readonly string[];
@@ -22,13 +22,13 @@ export const scriptName = (bundle: string): string => `${prefix}${bundle}.cjs`;
 
 const tables = new Map<string, LineTable>();
 
-/** Applies to all stack traces of this process from now on. */
+/** Rewrites all future stack traces of this process to refer to the source files. */
 export function nameSources(folder: string): void {
   Error.prepareStackTrace = (error, frames) =>
     [headOf(error), ...frames.map((frame) => `    at ${sourceOf(`${frame}`, folder)}`)].join('\n');
 }
 
-/** Names the source of a line of the bundle in `folder`: `src/host/host.ts` and its line. Other lines stay as they are. */
+/** Maps a line of a bundle in `folder` to its source file and line. Other locations are returned unchanged. */
 export function sourceLine(url: string, line: number, folder: string): { readonly url: string; readonly line: number } {
   const source = sourceOf(`${url}:${line}`, folder);
   const colon = source.lastIndexOf(':');

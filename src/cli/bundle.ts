@@ -1,10 +1,9 @@
 /**
- * Loads a part of a program from its bundle: a single file with all its modules, made by `npm run build`. Without
- * bundles, a start spends half a second of CPU just on finding and compiling the server's 500 or so modules.
+ * Loads part of a program from its bundle, a single file built by `npm run build`. Without bundles, startup spends half
+ * a second of CPU on resolving and compiling the server's roughly 500 modules.
  *
- * Next to each bundle lies V8's compiled code, which only fits the Node version that built it; any other version
- * compiles again. A bundle older than the modules is ignored, so a program never runs stale code. This happens after
- * `tsc -b` alone.
+ * Each bundle has a V8 code cache, which only the Node version that built it can use. A bundle that is older than the
+ * modules, as after a plain `tsc -b`, is ignored so that stale code never runs.
  */
 import { readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -20,7 +19,7 @@ const wrapper = ['(function (module, require, moduleUrl) {', '\n})'] as const;
 
 export interface Bundle {
   readonly script: Script;
-  /** Runs the bundle and returns what the part exports. */
+  /** Runs the bundle and returns its exports. */
   run(): unknown;
 }
 

@@ -15,7 +15,7 @@ const integers = {
 } as const;
 type IntegerType = keyof typeof integers;
 
-/** Returns an error text if a flag is wrong. */
+/** Parses flags and arguments. Returns an error message if a flag is invalid. */
 export function readFlags(words: readonly string[], flags: readonly CommandFlag[]): GivenFlags | string {
   const values = new Map(flags.map(({ name, fallback }) => [name, fallback]));
   const given = new Set<string>();
@@ -68,14 +68,14 @@ export function readFlags(words: readonly string[], flags: readonly CommandFlag[
   }
 }
 
-/** The value as the commands read it: integers in decimal, `true` for `T`. */
+/** Normalizes a flag value: integers become decimal, and booleans `true` or `false`. */
 export function normal({ type }: CommandFlag, value: string): string {
   if (type === 'bool') return String(parseBoolean(value));
   const number = Object.hasOwn(integers, type) ? parseInteger(value, integers[type as IntegerType]) : undefined;
   return number?.ok ? String(number.value) : value;
 }
 
-/** Returns Go's text if a value does not fit the flag. */
+/** Returns Go's error message if the value is invalid for the flag's type. */
 export function refusalOf({ type }: CommandFlag, value: string): string | undefined {
   switch (type) {
     case 'string':

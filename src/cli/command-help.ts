@@ -72,7 +72,7 @@ export function flagTable(flags: readonly CommandFlag[]): string[] {
   return sorted.map((flag, i) => `${(heads[i] as string).padEnd(width)}${flag.help}${defaultOf(flag)}`);
 }
 
-/** A default that is zero goes without saying. */
+/** Formats a flag's default for the help text. Zero values are omitted. */
 function defaultOf({ type, fallback }: CommandFlag): string {
   if (fallback === '') return '';
   if (type === 'string') return ` (default ${quote(fallback)})`;

@@ -1,5 +1,5 @@
 /**
- * Nested commands with flags anywhere among the words, as in etcd's command lines, which use the library cobra.
+ * Parses nested commands and their flags like cobra, the library that etcd's tools use.
  * Spellings, help texts and errors are the same. A command may be shortened to any unambiguous prefix.
  */
 import { quote } from '../base/go-text.js';
@@ -14,13 +14,13 @@ export interface CommandFlag {
   readonly type: 'string' | 'strings' | 'int' | 'uint' | 'uint32' | 'bool' | 'duration';
   readonly fallback: string;
   readonly help: string;
-  /** Works, but no help text lists it. */
+  /** Omits the flag from help texts. */
   readonly hidden?: boolean;
-  /** Values that the shell offers. */
+  /** Values for shell completion. */
   readonly choices?: readonly string[];
 }
 
-/** The values given on the command line, or the defaults, by the flag's name. */
+/** Flag values by flag name, including defaults. */
 export type FlagValues = ReadonlyMap<string, string>;
 
 export interface Command {
@@ -30,41 +30,41 @@ export interface Command {
   /** Replaces `short` in the command's own help. */
   readonly long?: string;
   readonly example?: string;
-  /** Help texts leave out `[flags]`. */
+  /** Omits `[flags]` from the usage line. */
   readonly takesNoFlags?: boolean;
-  /** The heading under which the help of the command above lists this one. */
+  /** The heading under which the parent command's help lists this command. */
   readonly group?: string;
   readonly flags: readonly CommandFlag[];
   readonly commands?: readonly Command[];
-  /** Arguments that the shell offers. */
+  /** Arguments for shell completion. */
   readonly choices?: readonly string[];
-  /** Not in etcd's tool, so that tool's abbreviations do not mean it. */
+  /** Marks a Quorate extension. It cannot be abbreviated, so etcd's abbreviations stay unambiguous. */
   readonly isOwn?: boolean;
-  /** Works, but no help text lists it. */
+  /** Omits the command from help texts. */
   readonly isHidden?: boolean;
-  /** Of the first command only. */
+  /** Overrides the help layout. Set only on the root command. */
   readonly wording?: Wording;
   /**
-   * Of the first command only: help, errors and names are as in `etcd gateway`. Help begins with `short`, an error is
-   * repeated without `Error:`, and names cannot be shortened.
+   * Set on the root command to mimic `etcd gateway`: help starts with `short`, errors are repeated without `Error:`,
+   * and commands cannot be abbreviated.
    */
   readonly isLikeServer?: boolean;
   /** Returns the exit code. */
   readonly run?: (args: readonly string[], flags: FlagValues, output: Output, line: CommandLine) => Promise<number>;
 }
 
-/** Where the help texts and errors of a program differ from those of `etcdutl`. */
+/** The help layout of a program that differs from `etcdutl`. */
 export interface Wording {
-  /** Help begins with what the command does, and ends with this line. */
+  /** The last line of every help text. */
   readonly helpEnd: string;
-  /** The headings of groups, in their order. */
+  /** The command group headings, in display order. */
   readonly groups: readonly string[];
 }
 
-/** What a command may have to know about the words that called it. */
+/** The command line that invoked a command. */
 export interface CommandLine {
   readonly argv: readonly string[];
-  /** The commands from the first to the one that runs. */
+  /** The path from the root command to the running one. */
   readonly path: readonly Command[];
   /** The names of the flags that were given. */
   readonly given: ReadonlySet<string>;
@@ -101,7 +101,7 @@ interface Found {
   readonly stray: string | undefined;
 }
 
-/** Follows the words that name commands. Words that may be the value of a flag are no names. */
+/** Finds the subcommand that `argv` selects, skipping words that may be flag values. */
 export function findCommand(root: Command, argv: readonly string[]): Found {
   const path = [root];
   const words = [...argv];
@@ -125,7 +125,7 @@ function firstArgument(words: readonly string[], flags: readonly CommandFlag[]):
   return undefined;
 }
 
-/** Of an unknown flag it is assumed. */
+/** Whether a flag consumes the next word as its value. Unknown flags are assumed to. */
 function takesNext(word: string, flags: readonly CommandFlag[]): boolean {
   const isLong = word.startsWith('--');
   if (word.includes('=') || (!isLong && word.length !== 2)) return false;
@@ -144,7 +144,7 @@ export function flagsOf(path: readonly Command[]): readonly CommandFlag[] {
   return [...path.flatMap(({ flags }) => flags), helpFlag(nameOf(path.at(-1) as Command))];
 }
 
-/** How many typing errors the name of a command may have. */
+/** The maximum edit distance for a "Did you mean" suggestion. */
 const errorsMax = 2;
 
 function unknownCommand(root: Command, word: string, output: Output): number {
@@ -160,7 +160,7 @@ function suggestions({ commands = [] }: Command, word: string): string {
   return near.length === 0 ? '' : `\n\nDid you mean this?\n${near.map((name) => `\t${name}\n`).join('')}`;
 }
 
-/** Reports a command line that cannot be understood. */
+/** Prints a usage error and returns the exit code. */
 export function misused(path: readonly Command[], refusal: string, output: Output): number {
   const error = `Error: ${refusal}\n`;
   const { wording, isLikeServer } = path[0] as Command;

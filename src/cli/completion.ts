@@ -1,7 +1,6 @@
 /**
- * Completes command lines in shells. The scripts that `completion` prints ask the program itself, so they know every
- * command and flag. Question and answer are those of cobra: `__complete WORDS...` prints a candidate in each line, and
- * then `:4`, or `:0` if the name of a file may follow.
+ * Shell completion. The scripts that `completion` prints call back into the program, using cobra's protocol:
+ * `__complete WORDS...` prints one candidate per line, followed by `:0` if file names are allowed and `:4` if not.
  */
 import { readFlags } from './command-flags.js';
 import { nameOf } from './command-help.js';
@@ -15,11 +14,11 @@ interface Completions {
   readonly allowsFiles: boolean;
 }
 
-/** Returns undefined if this is no question. */
+/** Handles a `__complete` request and returns the exit code. Returns undefined for any other command line. */
 export function answerShell(root: Command, argv: readonly string[], output: Output): number | undefined {
   const [first, ...words] = argv;
   if (first !== question || words.length === 0) return undefined;
-  // bash makes three words of `--order=D`.
+  // bash splits `--order=D` into three words.
   const joined = [...words.slice(0, -1).filter((word) => word !== '='), (words.at(-1) as string).replace(/^=$/, '')];
   const { candidates, allowsFiles } = completionsOf(root, joined);
   output.out([...candidates, allowsFiles ? ':0' : ':4'].map((line) => `${line}\n`).join(''));
@@ -60,7 +59,7 @@ function flagNames(flags: readonly CommandFlag[], given: ReadonlySet<string>, ty
     .filter((line) => line.startsWith(typed));
 }
 
-/** The command `completion` of the program `name`. */
+/** Creates the `completion` command for a program. */
 export function completionCommand(name: string, group?: string): Command {
   const scripts = shellScripts(name, question);
   const shells = Object.keys(scripts);

@@ -1,4 +1,4 @@
-/** Short forms for the tables of flags. */
+/** Constructors for flag definitions. */
 import type { CommandFlag } from './command-tree.js';
 
 type Flag = (name: string, help: string, fallback?: string) => CommandFlag;

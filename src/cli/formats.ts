@@ -1,4 +1,4 @@
-/** The formats in which `quoratectl` and `quorateutl` can print an answer. */
+/** The output formats of `quoratectl` and `quorateutl`. */
 import type { CommandFlag } from './command-tree.js';
 import { text } from './flags.js';
 

@@ -23,7 +23,7 @@ export function scanFlags(words: readonly string[], isBoolean: (name: string) =>
     if (name === '') flags.push({ ok: false, why: `bad flag syntax: ${redactArguments([word])[0]}` });
     else if (isBoolean(name) === undefined) {
       flags.push({ ok: false, why: `flag provided but not defined: -${name}`, unknownName: name });
-      // What follows is probably its value.
+      // Skip the next word too, because it is probably the unknown flag's value.
       if (inline === undefined && args[0]?.startsWith('-') === false) args.shift();
     } else {
       const value = inline ?? (isBoolean(name) ? 'true' : args.shift());
@@ -35,7 +35,7 @@ export function scanFlags(words: readonly string[], isBoolean: (name: string) =>
   return { flags, args };
 }
 
-/** The name is empty if `word` is not a valid flag. */
+/** Splits `--name=value`. The name is empty if `word` is not a valid flag. */
 export function splitFlag(word: string): { readonly name: string; readonly inline: string | undefined } {
   const [, name = '', inline] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(word) ?? [];
   return { name, inline };

@@ -1,4 +1,4 @@
-/** The command `help [command]`, as cobra has it. */
+/** The `help [command]` command, matching cobra's. */
 import { helpText, usage } from './command-help.js';
 import { type Command, findCommand } from './command-tree.js';
 
@@ -17,5 +17,5 @@ export const helpCommand = (program: string, group?: string): Command => ({
   },
 });
 
-/** Here alone, cobra leaves out the flag `--help`. */
+/** The usage text for an unknown help topic, in which cobra omits the `--help` flag. */
 const usageWithoutHelp = (root: Command): string => usage([root]).replace(/^ {2}-h, --help .*\n/m, '');

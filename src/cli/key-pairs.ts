@@ -1,4 +1,4 @@
-/** Walks two sequences of keys side by side. Both are in the order of their keys, so neither is held in memory. */
+/** Merge-joins two sequences that are sorted by key, without loading them into memory. */
 import { type Bytes, compareBytes } from '../base/bytes.js';
 
 interface Keyed {
@@ -7,7 +7,7 @@ interface Keyed {
 
 type Sequence<T> = Iterator<T, unknown> | AsyncIterator<T, unknown>;
 
-/** Yields each key once, with what either side has for it. */
+/** Yields the left and right items for each key, with undefined for a side that lacks it. */
 export async function* byKey<A extends Keyed, B extends Keyed>(
   left: Sequence<A>,
   right: Sequence<B>,

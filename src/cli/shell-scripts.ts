@@ -1,4 +1,4 @@
-/** Scripts that complete the command line of a program in the shells that people use. See `completion.ts`. */
+/** Completion scripts for bash, zsh, fish and PowerShell. See `completion.ts`. */
 
 export function shellScripts(name: string, question: string) {
   return {

@@ -1,10 +1,10 @@
-/** Where programs print. A reader that has seen enough, such as `head`, ends them without a complaint. */
+/** Writes to stdout and stderr. The program exits quietly if a reader such as `head` closes the pipe. */
 
 import { withoutCredentials } from '../base/redact.js';
 import { visibleLines } from '../base/visible-text.js';
 import type { Output } from './command-tree.js';
 
-/** As if the signal SIGPIPE had ended the program, which Node ignores. */
+/** The exit code of a process killed by SIGPIPE. Node ignores that signal, so we emulate it. */
 const brokenPipe = 141;
 
 export function standardOutput(): Output {
@@ -15,7 +15,7 @@ export function standardOutput(): Output {
   });
   return {
     out: (text) => void process.stdout.write(text),
-    // Errors quote what members and files have stored, and what the user has typed.
+    // Sanitize errors, because they may quote stored data or credentials.
     err: (text) => void process.stderr.write(visibleLines(withoutCredentials(text))),
   };
 }

@@ -1,4 +1,4 @@
-/** The command `version` of the program `name`. */
+/** Creates the `version` command for a program. */
 import { apiVersion } from '../base/version.js';
 import type { Command } from './command-tree.js';
 

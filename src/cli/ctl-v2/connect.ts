@@ -1,4 +1,4 @@
-/** Finds the members that the flags and variables name, and logs in. */
+/** Connects to the cluster given by flags and environment variables. */
 import { faultText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
 import { silentLogger } from '../../base/logger.js';
@@ -14,7 +14,7 @@ import type { Session } from './session.js';
 
 const defaultEndpoints = 'http://127.0.0.1:2379,http://127.0.0.1:4001';
 
-/** Asks the cluster for all of its members, unless the user does not want that. */
+/** Connects to the cluster and discovers its other members, unless `--no-sync` is set. */
 export async function openCluster(session: Session): Promise<Cluster> {
   const cluster = await openGivenCluster(session);
   const debug = debugPrinter(session);
@@ -27,7 +27,7 @@ export async function openCluster(session: Session): Promise<Cluster> {
   return cluster;
 }
 
-/** Without asking for other members. */
+/** Connects to the given endpoints only, without discovering other members. */
 export async function openGivenCluster(session: Session): Promise<Cluster> {
   const endpoints = await endpointsOf(session);
   const access = {
@@ -51,7 +51,7 @@ async function synchronize(session: Session, cluster: Cluster): Promise<void> {
     if (urls.length === 0) throw noPublishedUrls(cluster.endpoints);
     cluster.useEndpoints(urls);
   } catch (cause) {
-    // Whatever else is wrong will be reported by the request itself.
+    // Other errors are ignored here, because the actual request will report them.
     if (isDisconnected(cause)) throw reported(cause, exitCode.badConnection);
     if (cause instanceof Failure && cause.exitCode === exitCode.serverError) throw cause;
   }
@@ -71,7 +71,7 @@ function isDisconnected(cause: unknown): boolean {
   return cause instanceof NoResponse && cause.isConnection;
 }
 
-/** The value of a flag, or else of its variable. */
+/** Returns a flag's value, falling back to its environment variable. */
 const setting = (session: Session, flag: string): string =>
   session.text(flag) || (process.env[`ETCDCTL_${flag.replaceAll('-', '_').toUpperCase()}`] ?? '');
 
@@ -105,7 +105,7 @@ async function discovered(session: Session): Promise<readonly string[]> {
   });
 }
 
-/** Without a user. */
+/** Returns the TLS settings, without login credentials. */
 export function accessOf(session: Session): Access {
   const [ca, cert, key] = ['ca-file', 'cert-file', 'key-file'].map((flag) => setting(session, flag) || undefined);
   const domain = acceptsInsecure(session) ? '' : setting(session, 'discovery-srv');

@@ -1,9 +1,9 @@
-/** How a command fails: with a text for standard error, and an exit code that scripts can rely on. */
+/** The errors and exit codes of the v2 commands. */
 import { ClientError } from './client/errors.js';
 
 export const exitCode = {
   badArguments: 1,
-  /** Also of commands that manage members, users and roles, whatever the fault is. */
+  /** Any failure of a member, user or role command. */
   refused: 1,
   badConnection: 2,
   unknownCommand: 3,
@@ -11,7 +11,7 @@ export const exitCode = {
   unhealthy: 5,
 } as const;
 
-/** Ends the command. Its message is printed as it is. */
+/** An error that ends the command. Its message is printed verbatim. */
 export class Failure extends Error {
   override readonly name = 'Failure';
 
@@ -23,13 +23,13 @@ export class Failure extends Error {
   }
 }
 
-/** The two spaces are as in `etcdctl`. */
+/** Reports invalid arguments. The double space matches etcdctl. */
 export const badArguments = (text: string): Failure => new Failure(`Error:  ${text}\n`, exitCode.badArguments);
 
-/** Commands that manage members, users and roles print errors without an introduction. */
+/** An error of a member, user or role command, which is printed without the `Error:` prefix. */
 export const refused = (text: string): Failure => new Failure(`${text}\n`, exitCode.refused);
 
-/** Turns errors of the client into a failure, in the form that commands for keys use. Others stay as they are. */
+/** Converts a client error to a `Failure` in the format of the key commands. Other errors are returned unchanged. */
 export function reported(cause: unknown, code: number): unknown {
   if (!(cause instanceof ClientError)) return cause;
   return new Failure(`Error:  ${cause.message}\n${cause.details}`, code);
@@ -37,7 +37,7 @@ export function reported(cause: unknown, code: number): unknown {
 
 type Run<Session> = (session: Session) => Promise<void>;
 
-/** Makes the `run` of a command that reads or changes keys. */
+/** Wraps a key command, so that it reports client errors as etcdctl does. */
 export function forKeys<Session>(run: Run<Session>): Run<Session> {
   return (session) =>
     run(session).catch((cause: unknown) => {
@@ -45,7 +45,7 @@ export function forKeys<Session>(run: Run<Session>): Run<Session> {
     });
 }
 
-/** Makes the `run` of a command that manages members, users or roles. */
+/** Wraps a member, user or role command, so that it reports client errors as etcdctl does. */
 export function forAdministration<Session>(run: Run<Session>): Run<Session> {
   return (session) =>
     run(session).catch((cause: unknown) => {

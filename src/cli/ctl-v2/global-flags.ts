@@ -1,4 +1,4 @@
-/** The flags that stand before the command. Most have a variable, such as `ETCDCTL_ENDPOINTS`. */
+/** The global flags, which precede the command. Most can also be set by a variable such as `ETCDCTL_ENDPOINTS`. */
 import type { CommandFlag } from '../command-tree.js';
 import { duration, on, text } from '../flags.js';
 

@@ -1,4 +1,4 @@
-/** Prints what has become of a key, in the format that `--output` names. */
+/** Prints the result of a key operation in the `--output` format. */
 import { jsonText } from '../../base/json.js';
 import { eventJson, type KeyEvent } from './client/keys.js';
 import type { Session } from './session.js';
@@ -13,7 +13,7 @@ export function printEvent(session: Session, event: KeyEvent): void {
     case 'json':
       return session.print(jsonText(eventJson(event)));
     default:
-      // The command has succeeded nevertheless.
+      // The operation itself succeeded, so the exit code stays 0.
       session.output.err(`Unsupported output format: ${session.format}\n`);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * `quoratectl` with `ETCDCTL_API=2` talks to the v2 API, as `etcdctl` did up to version 3.4. Commands, flags, texts and exit
- * codes are the same, so scripts only change the name.
+ * With `ETCDCTL_API=2`, `quoratectl` is a drop-in replacement for the v2 mode of etcdctl 3.4, with the same commands,
+ * flags, output and exit codes.
  */
 import { apiVersion } from '../../base/version.js';
 import type { Output } from '../command-tree.js';
@@ -51,7 +51,7 @@ export const program: Program = {
 export const run = (argv: readonly string[], output: Output): Promise<number> => runLine(program, argv, output);
 
 export async function main(argv: readonly string[]): Promise<void> {
-  // Programs that `exec-watch` starts choose for themselves.
+  // Programs started by `exec-watch` must not inherit the API version.
   delete process.env.ETCDCTL_API;
   process.exitCode = await run(argv, standardOutput());
   closeInput();

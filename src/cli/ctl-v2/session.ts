@@ -1,4 +1,4 @@
-/** One run of a command that talks to a cluster: its arguments and flags, the members, and where its answer goes. */
+/** The context of a running v2 command: its arguments, flags, cluster connection and output. */
 import { parseBoolean, parseDurationMs, parseInteger } from '../../base/go-text.js';
 import type { CommandFlag, Output } from '../command-tree.js';
 import type { Cluster, SendOptions } from './client/cluster.js';
@@ -48,13 +48,13 @@ export class Session {
     return this.text('output');
   }
 
-  /** The members that the flags name, or those that the cluster itself names. */
+  /** Returns the cluster, connecting on first use. */
   cluster(): Promise<Cluster> {
     this.#cluster ??= openCluster(this);
     return this.#cluster;
   }
 
-  /** Sends a request that may take as long as `--total-timeout` says. */
+  /** Sends a request with `--total-timeout` as its deadline. */
   async ask(apiRequest: ApiRequest, options: SendOptions = {}): Promise<Reply> {
     const cluster = await this.cluster();
     return cluster.ask(apiRequest, { signal: this.timeLimit(), ...options });

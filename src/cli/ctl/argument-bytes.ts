@@ -1,23 +1,26 @@
 /**
- * The bytes that a word of the command line stands for. Keys and values may be any bytes, but Node replaces what is not
- * UTF-8 by U+FFFD, so those arguments are read again from the kernel.
+ * Recovers the raw bytes of command-line arguments. Keys and values may be binary, but Node replaces invalid UTF-8 with
+ * U+FFFD, so such arguments are reread from `/proc/self/cmdline`.
  */
 import { readFileSync } from 'node:fs';
 import { type Bytes, concatBytes, plainBytes, text, utf8 } from '../../base/bytes.js';
 import { badArguments } from './failure.js';
 
 const replaced = '\ufffd';
-/** A single byte in a text, written by `unquote`: U+DC80 to U+DCFF. */
+/** `unquote` represents the raw bytes 0x80 to 0xFF as U+DC80 to U+DCFF. */
 const byteMarks = /([\udc80-\udcff])/;
 let unread: Bytes[] | undefined;
 
-/** Call this once for each argument, from left to right, because several may look the same to Node. */
+/**
+ * Returns an argument's raw bytes. Call it once per argument, left to right, because different bytes can decode to the
+ * same string.
+ */
 export function argumentBytes(word: string): Bytes {
   if (byteMarks.test(word)) return concatBytes(word.split(byteMarks).map(markedBytes));
   if (!word.includes(replaced)) return utf8(word);
   unread ??= ofProcess();
   const at = unread.findIndex((bytes) => text(bytes) === word);
-  // Lines of a transaction are no arguments.
+  // Words from a transaction on standard input are not found on the command line.
   return at < 0 ? utf8(word) : (unread.splice(at, 1)[0] as Bytes);
 }
 

@@ -14,7 +14,7 @@ export async function askPassword(output: Output, prompt: string): Promise<strin
   return password;
 }
 
-/** The terminal shows nothing in raw mode, but then Backspace and Ctrl-C are ours to handle. */
+/** Reads a line without echoing it. This needs raw mode, in which we must handle Backspace and Ctrl-C ourselves. */
 function hiddenLine(): Promise<string> {
   const { stdin } = process;
   return new Promise((resolve) => {

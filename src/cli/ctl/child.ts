@@ -4,11 +4,11 @@ import { quote } from '../../base/go-text.js';
 
 export interface ChildFailure {
   readonly exitCode: number;
-  /** In Go's words: `exit status 7`. */
+  /** The error in Go's format, such as `exit status 7`. */
   readonly text: string;
 }
 
-/** Resolves to undefined if the program succeeds. It shares our output, and has `variables` in its environment. */
+/** Runs a program with our stdout and stderr and the extra environment `variables`. Returns undefined if it succeeds. */
 export function runChild(
   [program = '', ...args]: readonly string[],
   variables: Readonly<Record<string, string>>,

@@ -1,4 +1,4 @@
-/** Colours for people. Files, pipes and terminals of users who have set `NO_COLOR` get none. */
+/** Terminal colors. They are disabled if stdout is not a terminal or `NO_COLOR` is set. */
 const codes = { red: 31, green: 32, yellow: 33, bold: 1, dim: 2 } as const;
 export type Color = keyof typeof codes;
 

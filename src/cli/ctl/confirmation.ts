@@ -1,4 +1,4 @@
-/** Answers that only say that something was done. */
+/** Prints responses that only confirm success. */
 import type { Init, Method, Table } from '../../base/message-table.js';
 import type { ResponseHeader } from '../../gen/api.js';
 import { headerFields } from './fields.js';
@@ -22,7 +22,7 @@ export function formatConfirmation<T extends WithHeader>(
   };
 }
 
-/** Makes a call and shows that it is done. */
+/** Makes a call and prints `text` as its confirmation. */
 export async function perform<Request, Response extends WithHeader>(
   session: Session,
   method: Method<Request, Response>,

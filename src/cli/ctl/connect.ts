@@ -1,4 +1,4 @@
-/** Connects to the members that the global flags name. */
+/** Connects to the cluster given by the global flags. */
 import { faultText } from '../../base/fault.js';
 import { Channel } from '../../client/channel/channel.js';
 import { type ChannelOptions, channelDefaults } from '../../client/channel/options.js';
@@ -8,7 +8,7 @@ import type { Session } from './session.js';
 
 export type Identity = Pick<ChannelOptions, 'user' | 'password' | 'authToken'>;
 
-/** `identity` overrides the user that the flags name. */
+/** Opens a channel. `identity` and `endpoints` override the flags. */
 export async function openChannel(
   session: Session,
   identity?: Identity,
@@ -19,9 +19,9 @@ export async function openChannel(
     order: 'given',
     ...securityOf(session),
     ...(identity ?? (await session.identity())),
-    // An unreachable cluster is reported when the command has no time left, because it may only be restarting.
+    // Keep dialing until the command times out, because the cluster may just be restarting.
     dialTimeoutMs: Math.max(session.durationMs('dial-timeout'), session.durationMs('command-timeout')),
-    // The login has this limit.
+    // This timeout applies to the login.
     requestTimeoutMs: Math.max(channelDefaults.requestTimeoutMs, session.durationMs('command-timeout')),
     keepaliveTimeMs: session.durationMs('keepalive-time'),
     keepaliveTimeoutMs: session.durationMs('keepalive-timeout'),
@@ -33,7 +33,7 @@ export async function openChannel(
   }
 }
 
-/** Those of `--endpoints`, unless DNS knows the cluster. */
+/** Returns the endpoints from DNS if `--discovery-srv` is set, and from `--endpoints` otherwise. */
 export async function endpointsOf(session: Session): Promise<readonly string[]> {
   const domain = session.text('discovery-srv');
   const given = session.text('endpoints').split(',');
@@ -50,7 +50,7 @@ export async function endpointsOf(session: Session): Promise<readonly string[]> 
 
 const isPlain = (url: string) => url.startsWith('http://');
 
-/** Endpoints without a scheme are secure as soon as there is a certificate. */
+/** Returns the TLS settings. Any certificate flag enables TLS for endpoints without a scheme. */
 export function securityOf(session: Session): Pick<ChannelOptions, 'tls' | 'serverName'> {
   const file = (name: string) => {
     const path = session.text(name);
@@ -74,7 +74,7 @@ export async function identityOf(session: Session): Promise<Identity> {
   return userAndPassword(session, user, session.text('password'), 'Password: ');
 }
 
-/** Reads `name:password`. If there is no password, it is asked for. */
+/** Parses `name:password`, and prompts for the password if it is missing. */
 export async function userAndPassword(session: Session, user: string, password: string, prompt: string) {
   if (password !== '') return { user, password };
   const colon = user.indexOf(':');

@@ -1,4 +1,4 @@
-/** Reads that any member may answer from its own data, or that are agreed with the others. */
+/** The `--consistency` flag, which selects linearizable or serializable reads. */
 import { quote } from '../../base/go-text.js';
 import type { CommandFlag } from '../command-tree.js';
 import { text } from '../flags.js';

@@ -8,18 +8,17 @@ import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { exitCode, Failure } from './failure.js';
 
 const prefixes = ['QUORATECTL_', 'ETCDCTL_'] as const;
-/** Read by `watch`. */
+/** Variables that `watch` reads itself. */
 const ofWatch = ['WATCH_KEY', 'WATCH_RANGE_END'];
-/** Chose the API when there were two. Thousands of scripts still set it. */
+/** `ETCDCTL_API=3` is ignored without a warning, because many scripts still set it. */
 const isObsolete = (variable: string, value: string) => variable === 'ETCDCTL_API' && value === '3';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Returns the values of flags that variables set. `warn` reports variables without effect.
+ * Returns the flag values set by environment variables, and calls `warn` for variables that have no effect.
  *
- * A flag and its variable cannot both be given, because that is usually a mistake: an exported variable may name the
- * cluster of yesterday.
+ * Setting both a flag and its variable is an error, because a stale exported variable may point at the wrong cluster.
  */
 export function readVariables(
   environment: Environment,
@@ -30,7 +29,7 @@ export function readVariables(
   const values = new Map<string, string>();
   const byVariable = new Map(flags.map((flag) => [flag.name.replaceAll('-', '_').toUpperCase(), flag]));
   const names = Object.keys(environment).filter((name) => prefixes.some((prefix) => name.startsWith(prefix)));
-  // A variable with our own name comes last, so it wins.
+  // `QUORATECTL_` sorts after `ETCDCTL_`, so it takes precedence.
   for (const name of names.sort()) {
     const value = environment[name] ?? '';
     const key = name.slice(name.indexOf('_') + 1);

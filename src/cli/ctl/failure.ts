@@ -1,4 +1,4 @@
-/** How a command fails: with an exit code that scripts can rely on, and a text. Both are etcdctl's. */
+/** The errors and exit codes of commands, which match etcdctl's. */
 import { faultText } from '../../base/fault.js';
 import { EtcdError } from '../../client/errors.js';
 import { LeaseEndedError } from '../../client/lease/lease.js';
@@ -10,7 +10,7 @@ export const exitCode = {
   error: 1,
   /** The connection or the login failed. */
   badConnection: 2,
-  /** The text of a transaction or of an interactive watch cannot be read. */
+  /** The input of a transaction, an import or an interactive watch is malformed. */
   invalidInput: 3,
   /** A valid flag has a value that is not supported. */
   badFeature: 4,
@@ -18,7 +18,7 @@ export const exitCode = {
   badArguments: 128,
 } as const;
 
-/** Ends the command. Its message is printed after `Error:`, unless it is empty. */
+/** An error that ends the command. Its message, if any, is printed after `Error:`. */
 export class Failure extends Error {
   override readonly name = 'Failure';
 
@@ -34,13 +34,13 @@ export const badArguments = (text: string): Failure => new Failure(text, exitCod
 export const badFeature = (text: string): Failure => new Failure(text, exitCode.badFeature);
 export const invalidInput = (text: string): Failure => new Failure(text, exitCode.invalidInput);
 
-/** No member has answered, or not in time. The message then says what was tried. */
+/** Whether a call timed out or could not reach any member. */
 export function isUnanswered(cause: unknown): cause is EtcdError {
   if (!(cause instanceof EtcdError)) return false;
   return cause.code === grpcCode.deadlineExceeded || (cause.code === grpcCode.unavailable && cause.error === undefined);
 }
 
-/** The words of Go's client for what went wrong. It names the code unless it knows the text. */
+/** Formats an error as the Go client does: known etcd errors by their text, and others with their gRPC code. */
 export function errorText(cause: unknown): string {
   if (isUnanswered(cause)) return 'context deadline exceeded';
   if (!(cause instanceof EtcdError)) return cause instanceof Failure ? cause.message : faultText(cause);
@@ -49,7 +49,7 @@ export function errorText(cause: unknown): string {
   return isKnown ? text : statusText({ code, text });
 }
 
-/** Whether the world or the user is at fault. Anything else is a bug of this program and deserves its stack trace. */
+/** Whether an error was caused by the user or the environment. Anything else is a bug, and gets a stack trace. */
 export function isExpected(cause: unknown): boolean {
   const isOfSystem = cause instanceof Error && typeof (cause as NodeJS.ErrnoException).code === 'string';
   const isOfClient = cause instanceof EtcdError || cause instanceof LockEndedError || cause instanceof LeaseEndedError;

@@ -1,4 +1,4 @@
-/** The format `fields`: a line `"Name" : value` for each field, which is easy to read for programs like `awk`. */
+/** The `fields` output format: one `"Name" : value` line per field, which is easy to parse with `awk`. */
 import { quote, quoteBytes } from '../../base/go-text.js';
 import { idToHex } from '../../base/ids.js';
 import type { KeyValue, ResponseHeader } from '../../gen/api.js';
@@ -7,10 +7,10 @@ export const field = (name: string, value: string | number | bigint | boolean): 
 export const textField = (name: string, value: string | Uint8Array): string =>
   field(name, typeof value === 'string' ? quote(value) : quoteBytes(value));
 
-/** A member or cluster. */
+/** Formats a member or cluster ID. */
 export const idField = (name: string, id: bigint, isHex: boolean): string => field(name, isHex ? idToHex(id) : id);
 
-/** With 16 digits if it is in hex. */
+/** Formats a lease ID. In hex, it is padded to 16 digits. */
 export const leaseField = (name: string, id: bigint, isHex: boolean): string => field(name, isHex ? hex16(id) : id);
 
 export const hex16 = (id: bigint): string => idToHex(id).padStart(16, '0');
@@ -18,11 +18,11 @@ export const hex16 = (id: bigint): string => idToHex(id).padStart(16, '0');
 export function headerFields(header: ResponseHeader | undefined, isHex: boolean): string {
   const { clusterId = 0n, memberId = 0n, revision = 0, raftTerm = 0 } = header ?? {};
   const ids = idField('ClusterID', clusterId, isHex) + idField('MemberID', memberId, isHex);
-  // Answers about other things than keys have no revision.
+  // Responses that do not involve keys may have no revision.
   return ids + (revision > 0 ? field('Revision', revision) : '') + field('RaftTerm', raftTerm);
 }
 
-/** `prefix` is `Prev` for a pair as it was before. */
+/** Formats a key-value pair. `prefix` is `Prev` for a previous value. */
 export function pairFields(prefix: '' | 'Prev', pair: KeyValue, isHex: boolean): string {
   return [
     textField(`${prefix}Key`, pair.key),

@@ -1,4 +1,4 @@
-/** Reads ids and numbers of the command line, with the errors of Go's `strconv`. */
+/** Parses IDs and numbers in arguments, with the error messages of Go's `strconv`. */
 import { quote } from '../../base/go-text.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 
@@ -11,7 +11,7 @@ interface Range {
   readonly max: bigint;
 }
 
-/** Returns Go's error text if the word is no such number. */
+/** Parses an integer. Returns Go's error message if it is invalid or out of range. */
 function parse(word: string, radix: 10 | 16, { parser, min, max }: Range): bigint | string {
   const refuse = (why: string) => `strconv.${parser}: parsing ${quote(word)}: ${why}`;
   const [, sign = '', digits = ''] = /^([+-]?)(.*)$/s.exec(word) ?? [];
@@ -22,7 +22,7 @@ function parse(word: string, radix: 10 | 16, { parser, min, max }: Range): bigin
   return value < min || value > max ? refuse('value out of range') : value;
 }
 
-/** `what` begins the error text. */
+/** Parses a hexadecimal lease ID. `what` is the prefix of the error message. */
 export function leaseId(word: string, what = 'bad lease ID arg'): bigint {
   const id = parse(word, 16, int64);
   if (typeof id === 'string') throw badArguments(`${what} (${id}), expecting ID in Hex`);
@@ -35,7 +35,7 @@ export function memberId(word: string): bigint {
   return id;
 }
 
-/** `move-leader` has no words of its own for a bad id. */
+/** Parses the member ID for `move-leader`, which prints the parse error without a prefix. */
 export function transfereeId(word: string): bigint {
   const id = parse(word, 16, uint64);
   if (typeof id === 'string') throw badArguments(id);

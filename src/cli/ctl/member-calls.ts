@@ -1,6 +1,6 @@
 /**
- * Calls that a member answers by itself, and that therefore work without a quorum. The usual login with a password needs
- * one, so here the user logs in at each member. Go members and proxies do not offer that, and get the usual login.
+ * Makes calls that a member can serve without a quorum. A regular password login needs a quorum, so this logs in
+ * locally at each member. etcd and proxies lack local logins, and get the regular one.
  */
 import { localLoginMethods, localLoginPath } from '../../auth/local-logins.js';
 import type { Init, Method } from '../../base/message-table.js';
@@ -14,7 +14,10 @@ import { type LoginOptions as CallTarget, SlowLogin, whileAnswering } from './sl
 
 const localLogin = { ...authService.authenticate, path: localLoginPath };
 
-/** Without a token, the usual login decides, because a member that is behind may not know the password yet. */
+/**
+ * The result of a local login. Without a token, we fall back to the regular login, because the member's password may be
+ * stale.
+ */
 type Login = { readonly token?: string; readonly refusal?: EtcdError };
 
 export const isAnsweredLocally = ({ path }: { readonly path: string }, request: object): boolean =>
@@ -24,7 +27,7 @@ export class MemberCalls {
   readonly #channel: Channel;
   /** Undefined if the user has no password. */
   readonly #account: { readonly name: string; readonly password: string } | undefined;
-  /** By endpoint. */
+  /** Cached logins, keyed by endpoint. */
   readonly #logins = new Map<string, Promise<Login>>();
 
   constructor(channel: Channel, { user: name, password }: Identity) {
@@ -36,7 +39,7 @@ export class MemberCalls {
     return this.#account !== undefined;
   }
 
-  /** Without an endpoint, the first answer of any counts. */
+  /** Calls the given endpoint. If none is given, the first successful response from any endpoint is returned. */
   async call<Request, Response>(
     method: Method<Request, Response>,
     request: Init<Request>,
@@ -65,7 +68,7 @@ export class MemberCalls {
       return await call({ ...via, token });
     } catch (cause) {
       if (refusal !== undefined && (isUnanswered(cause) || cause instanceof SlowLogin)) throw refusal;
-      // The member has restarted, or auth was enabled.
+      // The token becomes invalid if the member restarts or auth is enabled.
       const isEnded = token !== undefined && cause instanceof EtcdError && cause.is('invalidAuthToken', 'userEmpty');
       if (!isEnded) throw cause;
       this.#logins.delete(via.endpoint);
@@ -75,7 +78,7 @@ export class MemberCalls {
     }
   }
 
-  /** Rejects if the member does not answer. */
+  /** Logs in at an endpoint and caches the result. Rejects if the member does not respond. */
   #logIn(via: CallTarget): Promise<Login> {
     const login = this.#logins.get(via.endpoint) ?? this.#ask(via);
     this.#logins.set(via.endpoint, login);

@@ -1,4 +1,4 @@
-/** Messages in JSON as Go's `encoding/json` writes etcd's generated structs: zeroes are left out, bytes are in base64. */
+/** Converts messages to JSON as Go's `encoding/json` does: zero values are omitted, and bytes are base64-encoded. */
 
 import type { JsonOut } from '../../base/json.js';
 import type { Table } from '../../base/message-table.js';
@@ -21,7 +21,7 @@ export function messageJson<T>(table: Table<T>, message: T): { readonly [key: st
   );
 }
 
-/** Returns undefined for what is left out. */
+/** Converts a field's value. Returns undefined for a zero value, which is omitted. */
 function valueJson(value: unknown, of: Table<unknown> | undefined): JsonOut {
   if (Array.isArray(value)) return value.length === 0 ? undefined : value.map((item) => itemJson(item, of));
   const isZero = value === 0 || value === 0n || value === false || value === '';

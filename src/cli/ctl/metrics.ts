@@ -14,7 +14,7 @@ export type Metrics = (name: string) => number | undefined;
 export const endpointUrl = (session: Session, endpoint: string): string =>
   endpoint.includes('://') ? endpoint : urlOf(securityOf(session).tls === undefined ? 'http' : 'https', endpoint);
 
-/** Rejects if the member does not respond. */
+/** Fetches the body of a page. Rejects if the member does not respond. */
 export async function pageAt(session: Session, endpoint: string, path: string, timeoutMs: number): Promise<string> {
   return (await requestAt(session, endpoint, { method: 'GET', path, timeoutMs })).body;
 }
@@ -30,7 +30,7 @@ export async function requestAt(
   return request(endpointUrl(session, endpoint), { ...sent, dialing });
 }
 
-/** Undefined unless the member says that it is repairing its data. */
+/** Returns the member's repair progress, or undefined if it reports none. */
 export const repairAt = (session: Session, endpoint: string, timeoutMs: number): Promise<RepairProgress | undefined> =>
   pageAt(session, endpoint, '/quorate/repair', timeoutMs).then(
     (page) => repairIn(parseJson(page)),

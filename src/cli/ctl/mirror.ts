@@ -1,4 +1,4 @@
-/** `quoratectl make-mirror`: copies keys to another cluster, and then every change of them. */
+/** `quoratectl make-mirror`: copies keys to another cluster, then keeps replicating their changes. */
 
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { countText } from '../../base/count-text.js';
@@ -106,7 +106,7 @@ class Mirror {
     throw new Failure('the watch has ended', exitCode.error);
   }
 
-  /** Returns the revision of the copy. */
+  /** Copies all existing keys, and returns the revision at which they were read. */
   async #copyAll(): Promise<number> {
     let revision = 0;
     for await (const page of pagesOf(await this.#session.channel(), this.#range, {})) {
@@ -117,7 +117,7 @@ class Mirror {
     return revision;
   }
 
-  /** What was one transaction is applied as one, unless it is too large. */
+  /** Replays events. Each source transaction stays atomic unless it exceeds the destination's limits. */
   async #copy(events: readonly Event[]): Promise<void> {
     let operations: Write[] = [];
     let revision = 0;

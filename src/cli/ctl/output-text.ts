@@ -1,4 +1,4 @@
-/** Text to print, which may contain keys and values: any bytes. */
+/** Output that may mix strings with binary keys and values. */
 import type { Bytes } from '../../base/bytes.js';
 
 export type Text = string | Bytes | readonly Text[];

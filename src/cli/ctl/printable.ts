@@ -1,4 +1,4 @@
-/** An answer in the formats that `--write-out` can ask for. */
+/** Renders a response in the `--write-out` format. */
 import type { JsonOut } from '../../base/json.js';
 import { jsonText } from '../../base/json.js';
 import type { Init, Table } from '../../base/message-table.js';
@@ -9,17 +9,17 @@ import { badFeature } from './failure.js';
 import { messageJson } from './message-json.js';
 import type { Text } from './output-text.js';
 
-/** A format that is missing is not supported. */
+/** A renderer for each output format that a response supports. */
 export interface Printable {
   readonly simple: () => Text;
   readonly fields?: () => Text;
-  /** Headings, and then a row for each line. */
+  /** Returns the header row, followed by the data rows. */
   readonly table?: () => readonly (readonly string[])[];
   readonly json?: () => JsonOut;
   readonly protobuf?: () => Text;
 }
 
-/** The formats that show a whole message. */
+/** Returns the JSON and protobuf renderers for a message. */
 export function messageFormats<T>(table: Table<T>, message: T): Pick<Printable, 'json' | 'protobuf'> {
   return { json: () => messageJson(table, message), protobuf: () => encode(table, message as Init<T>) };
 }

@@ -33,7 +33,7 @@ const run = (...argv: string[]) => outcomeOf((output) => runCtl([...argv, ...fla
 
 const out = async (...argv: string[]) => (await run(...argv)).out;
 
-/** Runs the program itself, which alone can read standard input. */
+/** Runs quoratectl as a child process, so that it can be given standard input. */
 function type(input: string, ...argv: string[]): Promise<{ readonly code: number | null; readonly out: string }> {
   const child = spawn(process.execPath, [binary, ...argv, ...flags()], { env: {} });
   child.stdin.end(input);
@@ -189,11 +189,11 @@ test('a history that the user may not read is refused', async (t) => {
   deepEqual(await as('ada:pw', 'get', 'bob/x'), denied);
   deepEqual(await as('ada:pw', 'history', 'bob/x'), denied);
   match((await as('root:pw', 'history', 'bob/x')).out, /^revision \d+ {2}1\n$/);
-  // A copy from a revision on begins with a watch.
+  // With --rev, the mirror skips the initial copy and starts with a watch.
   deepEqual(await as('ada:pw', 'make-mirror', '--prefix=bob/', '--rev=2', member.clientUrl), denied);
 });
 
-/** Runs a command until it does not report that a busy machine has answered late. */
+/** Retries a command while it reports slow responses, which a busy machine can cause. */
 async function runInTime(...argv: string[]) {
   for (;;) {
     const outcome = await run(...argv);
@@ -204,7 +204,7 @@ async function runInTime(...argv: string[]) {
 test('a prefix can be any bytes', { skip: process.platform !== 'linux' }, async () => {
   const revision = /"Revision" : (\d+)/.exec(await out('get', 'a', '-w', 'fields'))?.[1] ?? '';
   await type('{"key64":"/y9r","value":"1"}', 'import');
-  // Node itself can only pass text.
+  // Node cannot pass binary arguments to a child process.
   const line = `exec "$0" "$@" --prefix "$(printf '\\377')"`;
   const running = promisify(execFile)('sh', ['-c', line, process.execPath, binary, 'diff', revision, ...flags()]);
   await rejects(running, { code: 1, stdout: '+ \\xff/k  1\n' });

@@ -1,6 +1,6 @@
 /**
- * The program `quoratectl` talks to a cluster, of Quorate or of etcd. Its commands, flags, texts and exit codes are those
- * of `etcdctl`, so scripts only change the name.
+ * `quoratectl` is a client for Quorate and etcd clusters. It is a drop-in replacement for `etcdctl`, with the same
+ * commands, flags, output and exit codes.
  */
 
 import { type Command, type Output, runCommand } from '../command-tree.js';

@@ -1,4 +1,4 @@
-/** One run of a command that talks to a cluster: its arguments and flags, the connection, and where its answer goes. */
+/** The context of a running command: its arguments, flags, cluster connection and output. */
 
 import type { Bytes } from '../../base/bytes.js';
 import { parseDurationMs } from '../../base/go-text.js';
@@ -22,7 +22,7 @@ import { type Text, textBytes } from './output-text.js';
 import { type Printable, textOf } from './printable.js';
 import { closeInput } from './stdin.js';
 
-/** The limit of etcd's clients. Servers accept 1.5 MiB, by default. */
+/** The default request size limit of etcd's clients. Servers accept 1.5 MiB by default. */
 const requestBytesMax = 2 * 1024 * 1024;
 
 export class Session {
@@ -67,7 +67,7 @@ export class Session {
     return parseDurationMs(this.text(flag)) ?? 0;
   }
 
-  /** Whether the command line or the environment has the flag. */
+  /** Whether the flag was set on the command line or in the environment. */
   isGiven(flag: string): boolean {
     return this.#given.has(flag);
   }
@@ -86,8 +86,8 @@ export class Session {
   }
 
   /**
-   * Adds the environment's flags and checks those that all commands share. Commands check their own arguments first, so
-   * this happens with the first call.
+   * Applies environment variables and validates the global flags. It runs lazily, so that a command's own argument
+   * errors are reported first.
    */
   configure(): void {
     if (this.#isConfigured) return;
@@ -102,31 +102,31 @@ export class Session {
     if (!isFormat(this.format)) throw badFeature('unsupported output format');
   }
 
-  /** Calls to the cluster that the flags name. */
+  /** Returns the channel to the cluster, opening it on first use. */
   channel(): Promise<Channel> {
     this.configure();
     this.#channel ??= openChannel(this);
     return this.#channel;
   }
 
-  /** A password that is missing is asked for only once. */
+  /** Returns the user's credentials, prompting for a missing password at most once. */
   identity(): Promise<Identity> {
     this.#identity ??= identityOf(this);
     return this.#identity;
   }
 
-  /** Calls that work without a quorum. */
+  /** Returns a caller for requests that work without a quorum. */
   memberCalls(): Promise<MemberCalls> {
     this.#memberCalls ??= this.channel().then(async (channel) => new MemberCalls(channel, await this.identity()));
     return this.#memberCalls;
   }
 
-  /** The cluster with the recipes of the client: watches, leases, locks, elections. */
+  /** Returns the high-level client, for watches, leases, locks and elections. */
   async etcd(): Promise<Etcd> {
     return new Etcd(await this.channel());
   }
 
-  /** Makes a call that may take as long as `--command-timeout` says. */
+  /** Makes a unary call with `--command-timeout` as its deadline. */
   async call<Request, Response>(
     method: Method<Request, Response>,
     request: Init<Request>,
@@ -152,7 +152,7 @@ export class Session {
     return { call: (method, request, options) => this.call(method, request, options, Infinity) };
   }
 
-  /** Reads a stream that the server sends in answer to one request. It has as much time as a call. */
+  /** Makes a server-streaming call with `--command-timeout` as its deadline. */
   async *responses<Request, Response extends object>(
     method: Method<Request, Response>,
     request: Init<Request>,
@@ -188,7 +188,7 @@ function checkSize(what: string, { length }: Bytes, maxBytes: number): void {
 
 type Act = (session: Session) => Promise<void>;
 
-/** Turns a function into the `run` of a command. */
+/** Wraps a command's action: creates its session, reports errors and returns the exit code. */
 export function inSession(act: Act): NonNullable<Command['run']> {
   return async (args, flags, output, line) => {
     const session = new Session(args, flags, output, line);
@@ -210,7 +210,7 @@ function report(cause: unknown, output: Output): number {
   return exitCodeOf(cause);
 }
 
-/** A line of the program's log, in the format of the server's. Scripts that read errors skip such lines. */
+/** Formats a log line in the server's JSON format, which scripts can tell apart from errors. */
 function logLine(level: 'info' | 'warn', msg: string, fields: Readonly<Record<string, unknown>>): string {
   const line = { level, ts: new Date().toISOString(), logger: 'quoratectl', msg, ...fields };
   return `${visibleJson(JSON.stringify(line, (_, value) => (typeof value === 'string' ? withoutCredentials(value) : value)))}\n`;

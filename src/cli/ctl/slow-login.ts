@@ -1,7 +1,4 @@
-/**
- * Waits for a login for as long as the member shows that it runs. Checking a password is slow on purpose, so the time
- * that a member has for other answers is too short for it.
- */
+/** Extends the login timeout while the member stays responsive, because password hashing is deliberately slow. */
 import { setTimeout } from 'node:timers/promises';
 import type { CallOptions } from '../../client/caller.js';
 import type { Channel } from '../../client/channel/channel.js';
@@ -27,7 +24,10 @@ export class SlowLogin extends Failure {
 
 const probeEveryMs = 250;
 
-/** `attempt` is a login, or a call that may have to wait for one. `requireLeader` says whether that login needs a quorum. */
+/**
+ * Runs `attempt`, which may involve a login, and fails early if the member stops responding to probes. `requireLeader`
+ * says whether the login needs a quorum.
+ */
 export async function whileAnswering<T>(
   channel: Pick<Channel, 'call'>,
   via: LoginOptions,
@@ -41,7 +41,7 @@ export async function whileAnswering<T>(
   async function untilSilent(): Promise<never> {
     for (;;) {
       await setTimeout(probeEveryMs, undefined, { signal });
-      // A refusal for the missing token is an answer too.
+      // An authentication error also proves that the member is alive.
       await channel.call(maintenanceService.status, {}, { ...via, token: '', requireLeader, signal }).catch((cause) => {
         if (signal.aborted || isUnanswered(cause)) throw cause;
       });

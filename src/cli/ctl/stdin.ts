@@ -1,4 +1,4 @@
-/** Standard input, whole or line by line. */
+/** Reads standard input, either all at once or line by line. */
 
 import { encodingOf, savedText } from '../../base/saved-text.js';
 import { invalidInput } from './failure.js';
@@ -7,7 +7,7 @@ let input: AsyncIterator<Buffer> | undefined;
 let unread: Buffer = Buffer.alloc(0);
 let lineNumber = 0;
 
-/** Returns undefined at the end. */
+/** Returns the next chunk, or undefined at the end of the input. */
 async function nextChunk(): Promise<Buffer | undefined> {
   input ??= process.stdin[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
   const { value, done } = await input.next();
@@ -20,7 +20,7 @@ export async function readInput(): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-/** Returns the next line with its line break. Only the last line can lack one, and at the end it is empty. */
+/** Returns the next line, including its line break if it has one. Returns an empty string at the end of the input. */
 export async function readLine(): Promise<string> {
   lineNumber++;
   for (;;) {
@@ -43,7 +43,7 @@ function decode(bytes: Uint8Array): string {
   return text.value;
 }
 
-/** Input that is still open would keep the process alive. */
+/** Closes standard input, which would otherwise keep the process alive. */
 export function closeInput(): void {
   if (input !== undefined) process.stdin.destroy();
 }

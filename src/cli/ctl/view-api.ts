@@ -1,4 +1,4 @@
-/** Asks the HTTP endpoints below `/quorate/`, as the user of the command line. */
+/** An HTTP client for the `/quorate/` endpoints, authenticated with the command's credentials. */
 import { parseJson } from '../../base/json.js';
 import { visibleText } from '../../base/visible-text.js';
 import { EtcdError } from '../../client/errors.js';
@@ -11,13 +11,13 @@ import type { Session } from './session.js';
 
 export class ViewApi {
   readonly #session: Session;
-  /** What is asked for, in error messages. */
+  /** Names the requested information in error messages. */
   readonly #subject: string;
   #token = '';
-  /** The one that answered last comes first. */
+  /** The endpoints to try first. After a success, this is the one that responded. */
   #endpoints: readonly string[];
 
-  /** `preferred` are tried before the endpoints of the command line, which may be members that run etcd. */
+  /** `preferred` endpoints are tried before those on the command line, which may be etcd members without this API. */
   constructor(session: Session, subject: string, preferred: readonly string[] = []) {
     this.#session = session;
     this.#subject = subject;
@@ -32,7 +32,7 @@ export class ViewApi {
           method,
           path,
           timeoutMs,
-          // Without the first header, the name in a certificate would not count as a user.
+          // The member accepts certificate authentication here only if `pageHeader` is present.
           headers: { [pageHeader]: 'quoratectl', ...(this.#token !== '' && { Authorization: this.#token }) },
         }).catch((cause: unknown) => ({ status: 0, body: errorText(cause) }));
       let reply = await send();

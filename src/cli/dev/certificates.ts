@@ -1,4 +1,4 @@
-/** The certificates of `quorate dev --tls`, made anew at each start: one for all members and one for their clients. */
+/** Generates the certificates for `quorate dev --tls` at each start: one for all members and one for clients. */
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ export interface DevCertificates {
   readonly serverFlags: readonly string[];
   /** Flags for `etcdctl`. */
   readonly clientFlags: ShellFlags;
-  /** The same for our own requests. */
+  /** TLS settings for the requests that `quorate dev` makes itself. */
   readonly client: TlsSettings;
 }
 
@@ -23,7 +23,7 @@ export function makeCertificates(dir: string): DevCertificates {
   const validity = { notBefore: new Date(nowMs - dayMs), notAfter: new Date(nowMs + 365 * dayMs) };
   const rootCa = selfSigned({ commonName: 'quorate dev', isCa: true, ...validity });
   const member = rootCa.issue({ commonName: 'member', hosts: ['localhost', loopback], ...validity });
-  // Once users exist, the common name says which of them the client is.
+  // With auth enabled, the common name is the client's user name.
   const client = rootCa.issue({ commonName: 'root', ...validity });
   mkdirSync(dir, { recursive: true });
   const write = (name: string, content: string) => {

@@ -8,7 +8,7 @@
 import { raise } from '../../host/process/signals.js';
 import { quorate } from '../programs.js';
 
-// Otherwise Node would open its debugger.
+// Ignore SIGUSR1, which would start Node's debugger.
 process.on('SIGUSR1', () => {});
 process.on('disconnect', () => raise('SIGTERM'));
 // The parent may have ended while the modules were loading, before this process listened for the disconnect.

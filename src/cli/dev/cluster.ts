@@ -1,4 +1,4 @@
-/** The members of `quorate dev`, and how a typed word selects some of them. */
+/** Manages the members of `quorate dev`, and looks them up by name. */
 import { join } from 'node:path';
 import type { DevCertificates } from './certificates.js';
 import { type MemberConfig, type MemberListener, MemberProcess } from './member-process.js';
@@ -7,7 +7,7 @@ import { loopback, portRefusal } from './ports.js';
 import { leaderAmong, type MemberStatus, statusesOf } from './status.js';
 
 export const clusterToken = 'quorate-dev';
-/** Members that have not stopped within this time are killed. That costs them nothing but a slower next start. */
+/** Members that have not stopped within this time are killed, which only slows their next start. */
 const allStopTimeoutMs = 3000;
 
 export function memberConfigsOf(
@@ -50,10 +50,7 @@ export class DevCluster {
     for (const member of this.members) member.start();
   }
 
-  /**
-   * Stops all members at once. The shutdown is clean as far as that is quick: the last member has no peer to hand
-   * leadership to.
-   */
+  /** Stops all members concurrently, with a short timeout because the last one has no peer to transfer leadership to. */
   async stop(): Promise<void> {
     await Promise.all(this.members.map((member) => member.stop(allStopTimeoutMs)));
   }

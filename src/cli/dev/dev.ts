@@ -160,7 +160,7 @@ class Session {
     this.#print(ownLine(text, this.#view));
   }
 
-  /** Keeps the line that is being typed below the printed output. */
+  /** Prints a line above the prompt, preserving what the user is typing. */
   #print(line: string): void {
     const isTyped = this.#input?.terminal === true && this.#closing === undefined;
     process.stdout.write(isTyped ? `\r\x1b[K${line}\n` : `${line}\n`);

@@ -16,7 +16,7 @@ export interface MemberConfig {
   readonly clientUrl: string;
   readonly peerPort: number;
   readonly peerUrl: string;
-  /** Auth is enabled as soon as all members serve. */
+  /** Whether auth is enabled once all members are ready. */
   readonly hasUsers: boolean;
   /** If undefined, this member does not use TLS. */
   readonly certificates: DevCertificates | undefined;

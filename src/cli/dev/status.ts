@@ -5,7 +5,7 @@ import { maintenanceService, type StatusResponse } from '../../gen/api.js';
 import type { MemberProcess } from './member-process.js';
 import { clientOf } from './users.js';
 
-/** For connecting too. */
+/** The timeout for a status request, including the time to connect. */
 const timeoutMs = 2000;
 const moveTimeoutMs = 10_000;
 

@@ -9,16 +9,16 @@ const password = 'root';
 /** The value of etcdctl's `--user` flag. */
 export const rootLogin = `${name}:${password}`;
 
-/** On a busy machine, the first calls to a new cluster take long. */
+/** Generous, because a new cluster responds slowly on a busy machine. */
 const longTimeouts = { timeoutMs: 180_000 };
 
-/** Opens a client of one member. Once auth is enabled, it is root. */
+/** Opens a channel to one member, as root if auth is enabled. */
 export function clientOf({ clientUrl, certificates, hasUsers }: MemberConfig): Channel {
   const user = hasUsers ? { user: name, password } : {};
   return new Channel({ endpoints: clientUrl, tls: certificates?.client, ...user });
 }
 
-/** Creates the user, and makes all clients log in. Does nothing if an earlier run on the same data has done so. */
+/** Creates the root user and enables auth. It is safe to repeat on existing data. */
 export async function enableAuth(config: MemberConfig): Promise<void> {
   using client = clientOf(config);
   await client.call(authService.userAdd, { name, password }, longTimeouts).catch(unless('userExists'));
@@ -26,7 +26,7 @@ export async function enableAuth(config: MemberConfig): Promise<void> {
   await client.call(authService.authEnable, {}, longTimeouts);
 }
 
-/** Ignores one error of the server. */
+/** Returns an error handler that ignores one specific server error. */
 function unless(ignored: ErrorName) {
   return (cause: unknown) => {
     if (!(cause instanceof EtcdError) || !cause.is(ignored)) throw cause;

@@ -29,7 +29,7 @@ const levelColors: Readonly<Record<string, string>> = {
  */
 const leftOut = new Set(['level', 'ts', 'logger', 'msg', 'caller', 'stacktrace', 'cluster-id', 'local-member-id']);
 const levelWidth = 5;
-/** A shorter text could match something other than an id. */
+/** Shorter IDs are not replaced by names, because they could match unrelated text. */
 const minIdLength = 8;
 
 type Piece = { readonly text: string; readonly color: string };
@@ -54,10 +54,7 @@ export function messageOf(line: string): string | undefined {
 
 const moves =
   /elected leader|lost leader|changed leader|became leader|ready to serve|(added|removed|promoted|updated) member|snapshot|closed etcd|cluster version|lease|alarm|corrupt/;
-/**
- * Warnings that are not worth showing: they apply to every member here and are meant for production, or "peer became
- * inactive" says the same better.
- */
+/** Warnings to hide, because they matter only in production or duplicate "peer became inactive". */
 const knownWarnings = /^Running http and grpc server on single port|TCP streaming connection|^prober detected/;
 
 /** Returns the id of the member that wrote the line, if the line contains it. */

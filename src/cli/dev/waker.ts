@@ -6,7 +6,7 @@
  */
 const pid = Number(process.argv[2]);
 
-// Otherwise Node would open its debugger.
+// Ignore SIGUSR1, which would start Node's debugger.
 process.on('SIGUSR1', () => {});
 process.on('disconnect', wake);
 // The parent may have ended before this process could listen.

@@ -1,4 +1,4 @@
-/** The server's options for access to the discovery cluster, as flags of `quorate discovery`: without their prefix. */
+/** Derives the flags of `quorate discovery` from the server's `--discovery-*` options, by dropping the prefix. */
 import { shellWord } from '../../base/shell-word.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { duration } from '../server/options/value-types.js';
@@ -18,7 +18,7 @@ export const accessFlags: readonly CommandFlag[] = accessOptions.map((name) => {
   };
 });
 
-/** The command line has already been checked. */
+/** Converts flag values, which are already validated, to discovery options. */
 export function readAccess(flags: FlagValues): AccessOptions {
   const values = accessOptions.map((name) => {
     const { type, fallback } = anyOption(name);
@@ -29,8 +29,8 @@ export function readAccess(flags: FlagValues): AccessOptions {
 }
 
 /**
- * Returns the flags that give a member the same access, ready for a shell. Go members understand them too, except for
- * the server name and the signed token, which they read from their configuration file only.
+ * Returns the shell-quoted flags that a member needs to use the token. etcd accepts them too, except for the server
+ * name and the auth token, which it reads only from its configuration file.
  */
 export function memberFlags(token: string, access: AccessOptions): string {
   const flags = [`--discovery-token=${token}`];

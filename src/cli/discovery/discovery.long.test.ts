@@ -13,7 +13,7 @@ import { accessOf } from '../server/settings/discovery.js';
 import { startOf } from '../server/validation/server-config.js';
 import { quorate } from './discovery.js';
 
-// The service is in this process, so it must not matter if it stands still for a while.
+// The service is in this process, so a stall of the process must not cause timeouts.
 processClock();
 
 const run = (...words: string[]) => outcomeOf((output) => runCommand(quorate, ['discovery', ...words], output));

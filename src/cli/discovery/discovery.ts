@@ -1,6 +1,6 @@
 /**
- * `quorate discovery` makes tokens in a running cluster of either kind, with which the members of a new cluster find each
- * other, and shows who has used one.
+ * `quorate discovery` creates and inspects discovery tokens, through which the members of a new cluster find each
+ * other. The tokens are stored in a running etcd or Quorate cluster.
  *
  * Exit codes: 0 for success, 1 for a failure or an invalid command line.
  */
@@ -68,7 +68,7 @@ export async function runDiscovery(argv: readonly string[]): Promise<void> {
   process.exitCode = await runCommand(quorate, argv, standardOutput());
 }
 
-/** Prints what `use` resolves to. */
+/** Runs `use` with a registry client, prints its result and returns the exit code. */
 async function withRegistry(
   token: string,
   flags: FlagValues,

@@ -1,4 +1,4 @@
-/** Reads the flags of `quorate grpc-proxy start`. The error texts are etcd's, as far as it has them. */
+/** Parses the flags of `quorate grpc-proxy start`, using etcd's error messages where they exist. */
 import { type Parsed, parseDurationMs, parsed, quote, refused } from '../../base/go-text.js';
 import { splitHostPort } from '../../base/urls.js';
 import { cipherFault } from '../../net/tls/cipher-suites.js';
@@ -7,20 +7,20 @@ import type { FlagValues } from '../command-tree.js';
 
 export interface GrpcProxySettings {
   readonly listenAddr: string;
-  /** A URL, or empty. */
+  /** An additional URL for serving metrics, or empty. */
   readonly metricsAddr: string;
   readonly endpoints: readonly string[];
-  /** The domain whose records name the endpoints, or empty. */
+  /** The domain for SRV discovery, or empty. */
   readonly domain: string;
   readonly srvName: string;
-  /** Endpoints from records are used also if they have no certificates. */
+  /** Whether to accept discovered endpoints that do not use TLS. */
   readonly isInsecure: boolean;
   readonly syncIntervalMs: number;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** Empty if the proxy advertises none. */
+  /** The advertised client URL, or empty. */
   readonly advertised: string;
-  /** Undefined if the proxy does not register. */
+  /** Where the proxy registers itself, or undefined if it does not. */
   readonly resolver: { readonly prefix: string; readonly ttlSeconds: number } | undefined;
   readonly namespace: string;
   readonly hasPprof: boolean;
@@ -32,11 +32,11 @@ export interface GrpcProxySettings {
     readonly timeoutMs: number;
     readonly streamsMax: number;
   };
-  /** For connections to members. Undefined if they are not secure, unless their URLs say otherwise. */
+  /** TLS settings for connections to members. If undefined, only `https` endpoints use TLS. */
   readonly upstreamTls: TlsSettings | undefined;
   /** Undefined if the proxy has no certificate. */
   readonly listenTls: TlsSettings | undefined;
-  /** Makes a certificate if there is none. */
+  /** Set if the proxy should generate a self-signed certificate. */
   readonly autoTls: { readonly dataDir: string; readonly validityYears: number } | undefined;
   readonly isOrdered: boolean;
   readonly logsCalls: boolean;
@@ -83,7 +83,7 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
         : { prefix: value('resolver-prefix'), ttlSeconds: Number(value('resolver-ttl')) },
     namespace: value('namespace'),
     hasPprof: isOn('enable-pprof'),
-    // As in etcd, 0 means the usual limit.
+    // As in etcd, 0 selects the default limit.
     sentBytesMax: Number(value('max-send-bytes')) || 2 << 20,
     receivedBytesMax: Number(value('max-recv-bytes')) || 0x7fff_ffff,
     ofClients: {
@@ -106,7 +106,7 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
 
 const isGiven = (files: TlsSettings): boolean => Object.values(files).some((file) => file !== undefined);
 
-/** In etcd's order. */
+/** Returns the first validation error, checking in the same order as etcd. */
 function faultOf(value: (name: string) => string, ciphers: readonly string[]): string | undefined {
   const [prefix, ttl, url] = [value('resolver-prefix'), Number(value('resolver-ttl')), value('advertise-client-url')];
   if (prefix !== '' && ttl < 1) return `invalid resolver-ttl ${ttl}`;

@@ -1,4 +1,4 @@
-/** Starts the gRPC proxy, and keeps it running until a signal. */
+/** Starts the gRPC proxy and runs it until the process is signaled. */
 import { readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { openGuard } from '../../auth/guard.js';
@@ -33,7 +33,7 @@ import type { FlagValues, Output } from '../command-tree.js';
 import { defaultLogSettings } from '../server/settings/log-settings.js';
 import { type GrpcProxySettings, readGrpcProxySettings } from './grpc-proxy-settings.js';
 
-/** Resolves to an exit code if the proxy cannot start, and once it runs. */
+/** Returns 0 once the proxy is running, or 1 if it fails to start. */
 export async function startGrpcProxy(flags: FlagValues, output: Output): Promise<number> {
   const settings = readGrpcProxySettings(flags);
   if (!settings.ok) {
@@ -96,7 +96,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
 async function profilePages({ argv, gzip }: ProcessWatch, channel: Channel): Promise<Routes> {
   const { V8Profiler } = await import('../../host/process/profiler.js');
   const profiler = new V8Profiler(({ url, lineNumber }) => ({ url, lineNumber }));
-  // The heap holds the tokens and passwords of all clients. Only root may list the users, if there are any.
+  // Heap profiles expose clients' credentials, so only root may fetch them. Listing users tests for that role.
   const askCluster: DebugParts['askCluster'] = (token = '', answered) =>
     void channel.call(authService.userList, {}, { token }).then(
       () => answered(undefined),
@@ -121,16 +121,16 @@ function upstreamOf(settings: GrpcProxySettings, log: Logger): ChannelOptions {
   return { tls, syncIntervalMs, keepaliveTimeMs, keepaliveTimeoutMs, detectsHistoryReset: true, log };
 }
 
-/** With client certificates, members would take the name in ours for the user of every client without a token. */
+/** Rejects a certificate with a common name, because members would treat every client without a token as that user. */
 function refuseNamed(path: string): void {
   const name = commonNameIn({ name: path, content: readFileSync(path) });
   if (name !== '') throw new Error(`cert has non empty Common Name (${name}): ${path}`);
 }
 
-/** A name that gets no answer must not keep the proxy from serving through the other endpoints. */
+/** Limits DNS lookups, so that one hanging name does not block startup. */
 const lookupMsMax = 1000;
 
-/** A proxy that uses itself would forward each call forever. */
+/** Rejects an endpoint that is the proxy's own address, which would forward calls in a loop. */
 async function refuseLoop(endpoint: string, listenAddr: string): Promise<void> {
   const [listening, { host, port }] = [addressOfUrl(urlOf('http', listenAddr)), addressOfUrl(endpoint)];
   if (port !== listening.port) return;
@@ -154,7 +154,7 @@ async function endpointsOf(settings: GrpcProxySettings, log: Logger): Promise<Ch
   return { endpoints: secure, srv: domain, srvName, dns: secureDns };
 }
 
-/** Finds only endpoints that have certificates, also when the channel looks for them again. */
+/** A resolver that returns only TLS endpoints, so that later refreshes cannot add insecure ones. */
 const secureDns: ChannelOptions['dns'] = {
   getServers: () => systemSrv.getServers(),
   resolveSrv: (name) => (name.startsWith('_etcd-client-ssl') ? systemSrv.resolveSrv(name) : Promise.resolve([])),

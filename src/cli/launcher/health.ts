@@ -1,8 +1,7 @@
 /**
- * The health check of the image. The program in the container answers it on a socket of its own, so the check needs no
- * address and no client certificate, whatever the member's settings are.
+ * The container image's health check. It uses a dedicated socket, so it needs no address or client certificate.
  *
- * As with `/livez`, a member is healthy if it has begun to serve clients and still responds, even without a quorum.
+ * As with `/livez`, a member is healthy if it has started serving clients and still responds, even without a quorum.
  */
 import { readlinkSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
@@ -11,7 +10,10 @@ const answer = 'ok\n';
 /** Shorter than the timeout of the image's check, so that the reason is recorded. */
 const timeoutMs = 4000;
 
-/** An abstract socket needs no writable folder. Containers can share a network, so its name has the mount namespace. */
+/**
+ * Names an abstract socket, which needs no writable directory. It includes the mount namespace, because containers can
+ * share a network.
+ */
 function socketName(): string {
   try {
     return `\0quorate-health-${readlinkSync('/proc/self/ns/mnt')}`;
@@ -25,12 +27,12 @@ export function answerHealthChecks(): void {
     socket.on('error', () => {});
     socket.end(answer, () => socket.destroy());
   });
-  // Another program in this container answers already.
+  // Ignore errors: another process in this container may already be listening.
   server.on('error', () => {});
   server.listen(socketName()).unref();
 }
 
-/** Ends the process with 0 if the container is healthy, and else with 1. */
+/** Exits with 0 if the container is healthy, and with 1 otherwise. */
 export function checkHealth(): void {
   const fail = (why: string) => {
     console.error(`unhealthy: ${why}`);

@@ -1,4 +1,4 @@
-/** Which program the one executable of a release is asked to be. Its name says so, as with BusyBox. */
+/** Selects the program to run from the name by which the release executable was invoked, as BusyBox does. */
 import { basename, dirname, resolve } from 'node:path';
 
 export type Program = 'quorate' | 'quoratectl' | 'quorateutl';
@@ -12,16 +12,16 @@ export const programs: ReadonlyMap<string, Program> = new Map([
   ['etcdutl', 'quorateutl'],
 ]);
 
-/** Only the image has these two names. */
+/** These two names exist only in the container image. */
 export const entryPointName = 'quorate-entrypoint';
 export const healthCheckName = 'quorate-healthcheck';
 
-/** As in Linux. */
+/** The maximum number of symbolic links to follow, as in Linux. */
 const linksMax = 40;
 
 /**
- * Returns the first known name on the way from `path` along its symbolic links, so that a user may call a link to a
- * program anything. `readLink` returns undefined for what is not a link.
+ * Follows symbolic links from `path` until it reaches a known program name, so that users can name their own links
+ * freely. `readLink` returns undefined if a path is not a link.
  */
 export function nameOf(path: string, readLink: (path: string) => string | undefined): string {
   let current = path;
@@ -42,8 +42,8 @@ export interface Invocation {
 }
 
 /**
- * etcd's image has no entry point, so its users name the program: `docker run IMAGE /usr/local/bin/etcd --name a`.
- * They get etcd's defaults. Anything else is for the server.
+ * Resolves the program and its arguments. etcd's image has no entry point, so its users write `docker run IMAGE
+ * /usr/local/bin/etcd --name a`; they get etcd's defaults. Other arguments start the server with our image's defaults.
  */
 export function invocationOf(name: string, args: readonly string[]): Invocation {
   if (name !== entryPointName) return { name, args, hasImageDefaults: false };

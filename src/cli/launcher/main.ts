@@ -18,7 +18,7 @@ const mountTable = '/proc/self/mounts';
 
 // etcd ignores this signal.
 process.on('SIGUSR1', () => {});
-// The kernel does not end the first process of a container for a signal that it has no handler for.
+// PID 1 ignores signals that it has no handler for, so emulate the default action.
 if (process.pid === 1) {
   for (const [signal, code] of Object.entries({ SIGINT: 130, SIGTERM: 143 }))
     process.on(signal, () => process.listenerCount(signal) === 1 && process.exit(code));
@@ -53,12 +53,13 @@ async function main(name: string, args: readonly string[]): Promise<void> {
 async function run({ name, args, hasImageDefaults }: Invocation, given: readonly string[]): Promise<void> {
   const program = programs.get(name);
   showAs(name);
-  // Worker threads would still obey it. quoratectl has none, and passes its variables on to the user's commands.
+  // Worker threads would still read NODE_OPTIONS. quoratectl has no workers, and keeps it for the commands that it
+  // runs.
   if (program !== 'quoratectl') delete process.env.NODE_OPTIONS;
   const isMember = program === 'quorate' && (args[0] ?? '-').startsWith('-');
-  // A member does this itself, and a short command need not pay for it.
+  // Members set this limit themselves. The delay spares short commands the cost.
   if (!isMember) setTimeout(() => void limitOwnGarbage(), 100).unref();
-  // A tool from `docker exec` must not answer for a member that is not ready.
+  // Only the container's main process serves health checks, not a tool run by `docker exec`.
   const isMainProgram = program === 'quorate' || args.length < given.length;
   if (isMainProgram && existsSync(join('/usr/local/bin', healthCheckName))) {
     const { answerHealthChecks } = await import('./health.js');
@@ -76,7 +77,7 @@ async function limitOwnGarbage(): Promise<void> {
   limitGarbage(memoryLimitBytes());
 }
 
-/** Node renames its main thread, whose name `top` and `pgrep` show. `process.title` would also erase the arguments. */
+/** Sets the process name for `top` and `pgrep`, which Node overwrites. `process.title` would also erase the arguments. */
 function showAs(name: string): void {
   try {
     writeFileSync('/proc/self/comm', name);
@@ -85,7 +86,7 @@ function showAs(name: string): void {
   }
 }
 
-/** etcd's image keeps the data in its working directory. A volume that was mounted for that must keep its use. */
+/** Picks the image's default data directory. A volume mounted at the etcd image's working directory continues to be used. */
 function imageDefaults(): ImageDefaults {
   const isMounted = existsSync(mountTable) && readFileSync(mountTable, 'utf8').includes(` ${etcdWorkDir} `);
   const isInUse =
@@ -93,7 +94,7 @@ function imageDefaults(): ImageDefaults {
   return { dataDir: isInUse && !existsSync(join(imageDataDir, 'member')) ? undefined : imageDataDir };
 }
 
-/** The path that a shell finds for a command. */
+/** Resolves a command through `PATH`, as a shell does. */
 function onPath(command: string): string {
   if (command !== basename(command)) return resolve(command);
   const paths = (process.env.PATH ?? '').split(delimiter).map((folder) => resolve(folder, command));
@@ -102,7 +103,7 @@ function onPath(command: string): string {
 
 function linkTarget(path: string): string | undefined {
   try {
-    // A relative target starts in the real folder of the link.
+    // A relative target is resolved against the link's real directory.
     return resolve(realpathSync(dirname(path)), readlinkSync(path));
   } catch {
     return undefined;

@@ -61,7 +61,7 @@ test('with the flag', async () => {
   const { head } = (await (await page('heap.heapprofile')).json()) as { readonly head: HeapNode };
   const sizeOf = (node: HeapNode): number => node.children.reduce((sum, child) => sum + sizeOf(child), node.selfSize);
   ok(sizeOf(head) > 100_000);
-  // Both are compressed, which begins with these bytes.
+  // Both start with the gzip magic bytes.
   for (const path of ['heap', 'profile?seconds=1'])
     deepEqual([...new Uint8Array(await (await page(path)).arrayBuffer()).subarray(0, 2)], [0x1f, 0x8b], path);
 

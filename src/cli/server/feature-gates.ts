@@ -1,4 +1,4 @@
-/** Feature gates switch alpha and beta features, by `--feature-gates A=true,B=false`. */
+/** Feature gates, which toggle alpha and beta features: `--feature-gates A=true,B=false`. */
 import { type Parsed, parseBoolean, parsed, quote, refused } from '../../base/go-text.js';
 import { nearest } from '../../base/nearest.js';
 
@@ -46,7 +46,7 @@ export function parseFeatureGates(text: string, before: FeatureGates): Parsed<Fe
   return parsed(gates);
 }
 
-/** The gates that a valid text sets by name. */
+/** Returns the gates that a `--feature-gates` value names explicitly. */
 export function namedGates(text: string): readonly string[] {
   const named = parseNamed(text);
   return named.ok ? Object.keys(named.value) : [];

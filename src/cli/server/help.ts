@@ -5,7 +5,7 @@ import { type OldOption, oldOptions, oldValues } from './options/old-options.js'
 import type { Option } from './options/option.js';
 import { anyOption, environmentName, optionGroups } from './options.js';
 
-/** Tools parse the first line. The other lines say what really runs. */
+/** The output of `--version`. The first line matches etcd's, because tools parse it. */
 export const versionText = `etcd Version: ${apiVersion}
 Quorate Version: ${productVersion}
 Node Version: ${process.version}

@@ -24,7 +24,7 @@ import { fileAdvice } from './startup/file-advice.js';
 import type { Note } from './validation/note.js';
 import type { Settled } from './validation/server-config.js';
 
-/** A member as the program sees it. */
+/** A handle on a started member. */
 export interface RunningMember {
   /** Settles when the member serves clients, or has stopped before it could. */
   readonly ready: Promise<void>;
@@ -57,7 +57,7 @@ export async function launch(start: Settled, startMember: StartMember, startProx
     if (cause instanceof Unservable) endUnserved(log, cause);
     const error = faultText(cause);
     if (cause instanceof DamagedFile) log.log('fatal', 'a file of the data directory is damaged', { error });
-    // By its name, because the code for backups may come from a bundle of its own.
+    // Compare names instead of using `instanceof`, because the backup code may come from a separate bundle.
     else if (cause instanceof Error && cause.name === 'BackupError') log.warn('failed to start', { error });
     else if (cause instanceof DiscoveryFailed) warnAboutToken(config, log, error);
     else if (error.includes('include') && error.includes('--initial-cluster')) warnAboutCluster(config, log, error);
@@ -67,7 +67,7 @@ export async function launch(start: Settled, startMember: StartMember, startProx
   }
 }
 
-/** A member whose token is used up becomes a proxy for the cluster of the others, if it may. */
+/** Runs the member, or falls back to a proxy if the discovered cluster is full and `--discovery-fallback` allows it. */
 async function runMember(
   { config, origins }: Running,
   log: LineLogger,
@@ -91,7 +91,7 @@ async function runMember(
 
 async function run({ config, origins }: Running, log: LineLogger, startMember: StartMember): Promise<void> {
   let member: RunningMember | undefined;
-  // A start can wait for other members forever. What it has written until then survives a sudden end.
+  // Handle signals before starting, because startup can wait for peers indefinitely. Exiting during startup is safe.
   stopOnSignals(log, async () => {
     await member?.stop();
     log.flush();
@@ -103,7 +103,7 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
   notifyReady(log, process.env);
   try {
     await member.stopped;
-    // The member was removed from its cluster, which is a normal end.
+    // The member was removed from its cluster, which counts as a clean exit.
     process.exit(0);
   } catch (cause) {
     if (cause instanceof Unservable || cause instanceof DamagedFile) throw cause;
@@ -113,9 +113,7 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
   }
 }
 
-/**
- * Ends the process because this version must not serve the data. The data is sound, and another server can serve it.
- */
+/** Exits because this version cannot safely serve the data. The data is intact, and another server can serve it. */
 function endUnserved(log: LineLogger, { message, whatToDo }: Unservable): never {
   log.log('fatal', 'this data must not be served', { error: message, 'what-to-do': whatToDo });
   process.exit(1);
@@ -147,8 +145,8 @@ function writeNotes(log: LineLogger, notes: readonly Note[]): void {
 }
 
 /**
- * Logs what the data directory holds, and returns what it is for. A directory that has been used once keeps its use,
- * whatever the flags say. If it cannot be used, sets the exit code and returns undefined.
+ * Decides whether to run as a member or a proxy. An existing data directory overrides the flags. If the directory is
+ * unusable, this sets the exit code and returns undefined.
  */
 function useOf(config: Config, log: LineLogger): 'member' | 'proxy' | undefined {
   const dir = config.dataDir;
@@ -185,7 +183,7 @@ function listDir(path: string): { readonly names: readonly string[]; readonly er
   }
 }
 
-/** etcd says the first line whatever was wrong with the token. */
+/** Logs a discovery failure. Like etcd, it blames a reused token regardless of the actual error. */
 function warnAboutToken(config: Config, log: LineLogger, error: string): void {
   const { discovery, discoveryToken, discoveryEndpoints } = config;
   const token = { 'discovery-token': discoveryToken, 'discovery-endpoints': discoveryEndpoints };

@@ -1,8 +1,8 @@
 /**
- * The program `quorate`: reads its options, starts the member, and ends as etcd does.
+ * The `quorate` program: reads its options and runs the member.
  *
- * Exit codes: 0 after help or version, or when the member was removed; 1 if it refuses or fails to start; 2 for invalid
- * flags and for an internal fault; 74 if the disk fails. After SIGINT or SIGTERM it ends by that signal.
+ * Exit codes: 0 after help or version, or when the member was removed; 1 if it cannot start; 2 for invalid flags or an
+ * internal error; 74 if the disk fails. After SIGINT or SIGTERM, it terminates with that signal.
  */
 import { launch, type StartMember } from './launch.js';
 import { readOptions } from './read-options.js';

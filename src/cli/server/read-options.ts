@@ -10,7 +10,7 @@ import { defaultHost } from '../../net/default-host.js';
 import type { ImageDefaults } from './sources/image-defaults.js';
 import { type FileContent, type Settled, startOf } from './validation/server-config.js';
 
-/** Returns undefined if the answer has been printed and the exit code set. */
+/** Returns the parsed options, or undefined if it has already printed its output and set the exit code. */
 export function readOptions(argv: readonly string[], imageDefaults?: ImageDefaults): Settled | undefined {
   const start = startOf({
     argv,

@@ -123,7 +123,7 @@ describe('a member that crashes at every start', { concurrency: true }, () => {
     const first = new Program(data);
     {
       using client = await first.dial();
-      // A smaller index is not kept.
+      // A smaller index would not be saved at shutdown.
       for (let from = 0; from < 10_240; from += 128) await client.call('/etcdserverpb.KV/Txn', putsFrom(from));
     }
     deepEqual(await first.stop(), [null, 'SIGTERM']);
@@ -155,7 +155,7 @@ describe('a member that crashes at every start', { concurrency: true }, () => {
     const both = faulty('request', [flag]);
     deepEqual(await keysOf(both), ['a', 'b', 'c']);
     deepEqual(await both.stop(), [null, 'SIGTERM']);
-    // Both requests are behind the member for good, so the flag is no longer needed.
+    // The member will never replay either request, so the flag is no longer needed.
     const next = faulty('request');
     deepEqual(await keysOf(next), ['a', 'b', 'c']);
     await next.stop();

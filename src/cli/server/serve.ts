@@ -1,4 +1,4 @@
-/** Starts the server. A start loads this module and its imports only after the options have been read. */
+/** Starts the server. This module is loaded only after the options have been parsed. */
 import { launch } from './launch.js';
 import { startConfigured } from './startup/start-member.js';
 import { startProxy } from './startup/start-proxy.js';

@@ -6,22 +6,22 @@ import type { Endpoint } from '../../proxy/tcp/remotes.js';
 import type { FlagValues } from '../command-tree.js';
 
 export interface GatewaySettings {
-  /** As it was given. */
+  /** The unparsed value of `--listen-addr`. */
   readonly listenAddr: string;
   readonly address: NetAddress;
-  /** Used if there is no domain. */
+  /** The static endpoints, used if `domain` is empty. */
   readonly endpoints: readonly Endpoint[];
-  /** The domain whose records name the endpoints, or empty. */
+  /** The domain for SRV discovery, or empty. */
   readonly domain: string;
   readonly srvName: string;
-  /** Endpoints from records are used without looking at their certificates, and also if they have none. */
+  /** Whether to use discovered endpoints without requiring or verifying a certificate. */
   readonly isInsecure: boolean;
   readonly ca: string | undefined;
   readonly retryDelayMs: number;
 }
 
 const portMax = 65_535;
-/** etcd takes 0 for this. */
+/** The delay that etcd uses if `--retry-delay` is 0. */
 const retryDelayMsDefault = 300_000;
 
 export function readGatewaySettings(flags: FlagValues): Parsed<GatewaySettings> {
@@ -47,8 +47,8 @@ export function readGatewaySettings(flags: FlagValues): Parsed<GatewaySettings> 
 }
 
 /**
- * Reads `10.0.0.1:2379` or `https://10.0.0.1:2379`. With CAs to verify certificates with, an endpoint must have
- * one (CVE-2020-15136: etcd ignores the flag here).
+ * Parses `10.0.0.1:2379` or `https://10.0.0.1:2379`. With `--trusted-ca-file`, the endpoint must present a valid
+ * certificate. etcd ignores that flag here (CVE-2020-15136).
  */
 function endpointOf(text: string, hasCas: boolean): Parsed<Endpoint> {
   const [, scheme, address = text] = /^([a-z]+):\/\/([^/]*)/i.exec(text.trim()) ?? [];
@@ -59,7 +59,7 @@ function endpointOf(text: string, hasCas: boolean): Parsed<Endpoint> {
   return parsed({ ...target, priority: 0, weight: 0, needsProof: hasCas });
 }
 
-/** Go reads ports that are no numbers as 0. */
+/** Splits an address. Returns undefined for a non-numeric port, which Go would read as 0. */
 function hostAndPort(text: string): { readonly host: string; readonly port: number } | undefined {
   const { host = '', port = '' } = splitHostPort(text) ?? {};
   return /^\d+$/.test(port) && Number(port) <= portMax ? { host, port: Number(port) } : undefined;

@@ -1,4 +1,4 @@
-/** Starts the gateway, and keeps it running until a signal. */
+/** Starts the gateway and runs it until the process is signaled. */
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { redactArguments } from '../../base/redact.js';
@@ -19,12 +19,12 @@ import type { FlagValues, Output } from '../command-tree.js';
 import { defaultLogSettings } from '../server/settings/log-settings.js';
 import { type GatewaySettings, readGatewaySettings } from './gateway-settings.js';
 
-/** The gateway does not start, and prints the reason to stdout as etcd does. */
+/** A startup error that is printed to stdout, as in etcd. */
 class Refusal extends Error {
   override readonly name = 'Refusal';
 }
 
-/** Resolves to an exit code if the gateway cannot start, and once it runs. */
+/** Returns 0 once the gateway is running, or 1 if it fails to start. */
 export async function startGateway(flags: FlagValues, output: Output): Promise<number> {
   const log = openLogger(defaultLogSettings);
   endOnFault(log);
@@ -67,14 +67,14 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
   log.info('ready to proxy client requests', { endpoints: gateway.endpoints });
 }
 
-/** Later, addresses are compared at each connection. At the start, a mistake in the flags can still be reported. */
+/** Fails at startup if an endpoint is the gateway's own address. Each connection is checked again later. */
 async function refuseLoop(endpoint: Endpoint, own: OwnAddress, { listenAddr }: GatewaySettings): Promise<void> {
   const found = endpoint.host === '' ? [''] : await addressesOf(endpoint.host);
   const loop = found.find((address) => own.isAt(address, endpoint.port));
   if (loop !== undefined) throw new Refusal(loopText(endpoint, loop, listenAddr));
 }
 
-/** A name that gets no answer must not keep the gateway from serving the other endpoints. */
+/** Limits DNS lookups, so that one hanging name does not block startup. */
 const lookupMsMax = 1000;
 
 async function addressesOf(host: string): Promise<readonly string[]> {

@@ -1,18 +1,18 @@
-/** Errors about a command line that etcdutl leaves to cobra, which prints the usage with them. */
+/** Checks required flags and argument counts, with the same usage errors as cobra. */
 import { quote } from '../../base/go-text.js';
 import { type Command, type CommandLine, misused } from '../command-tree.js';
 
 type Run = NonNullable<Command['run']>;
 
-/** What a command line must have, besides valid flags. */
+/** The flags and arguments that a command requires. */
 export interface Demands {
-  /** Flags that must be given, in the order of their names. */
+  /** The required flags, sorted by name. */
   readonly flags?: readonly string[];
   /** The exact number of arguments. */
   readonly args?: number;
 }
 
-/** Runs a command only if the line has what the command demands. */
+/** Wraps a command so that it runs only if its required flags and arguments are present. */
 export function demanding(demands: Demands, run: Run): Run {
   return async (args, flags, output, line) => {
     const refusal = refusalOf(demands, args, line);

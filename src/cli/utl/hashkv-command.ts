@@ -1,4 +1,4 @@
-/** `quorateutl hashkv`: the hash of a file's history, to compare it with that of a running member. */
+/** `quorateutl hashkv`: hashes the key history in a database, for comparison with a running member. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { faultText } from '../../base/fault.js';
@@ -42,7 +42,7 @@ export const hashkvCommand: Command = {
   }),
 };
 
-/** Throws if there is nothing at `path`. */
+/** Whether `path` is a data directory. Throws if it does not exist. */
 function isDirectory(path: string): boolean {
   return statSync(path).isDirectory() && (existsSync(join(path, 'member')) || existsSync(databaseIn(path)));
 }

@@ -37,7 +37,7 @@ export const migrateCommand: Command = {
 
 function targetOf(text: string): Parsed<Version> {
   if (text.split('.').length !== 2) return refused(`wrong target version format, expected "X.Y", got ${quote(text)}`);
-  // A semantic version may end with the name of a build or of a preview.
+  // Strip any pre-release or build suffix.
   const [plain = ''] = `${text}.0`.split(/[+-]/);
   const parts = plain.split('.');
   if (parts.length < 3) return refused(`failed to parse target version: ${plain} is not in dotted-tri format`);

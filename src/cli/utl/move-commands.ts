@@ -1,4 +1,4 @@
-/** `quorateutl adopt` and `quorateutl export`: a member changes from a Go etcd to Quorate, or back, with all its data. */
+/** `quorateutl adopt` and `quorateutl export`: convert a member's data directory from etcd to Quorate, and back. */
 
 import { quotaAdvice } from '../../apply/quota.js';
 import { faultText } from '../../base/fault.js';

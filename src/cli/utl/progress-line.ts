@@ -1,4 +1,4 @@
-/** Shows how far long work is, on one line of a terminal. Nothing is shown during the first second, or in a file. */
+/** A progress indicator on one terminal line. It appears after a second, and only if stderr is a terminal. */
 import { writeSync } from 'node:fs';
 import { printBytes } from '../../base/go-text.js';
 import type { Progress } from '../../disk/offline/verify/findings.js';
@@ -13,7 +13,7 @@ export class ProgressLine {
   #nextMs = performance.now() + quietMs;
   #isShown = false;
 
-  /** `what` is a participle: `reading`. */
+  /** `what` labels the activity, such as `reading`. */
   constructor(what: string, isTerminal = process.stderr.isTTY === true) {
     this.#what = what;
     this.#isTerminal = isTerminal;
@@ -24,7 +24,7 @@ export class ProgressLine {
     this.#nextMs = performance.now() + everyMs;
     this.#isShown = true;
     const part = total === 0 ? '' : `${Math.min(100, Math.floor((100 * done) / total))}% of `;
-    // The work may not let the event loop turn, so the line is written at once.
+    // Write synchronously, because the work may block the event loop.
     writeSync(process.stderr.fd, `${clearLine}${this.#what}: ${part}${printBytes(total === 0 ? done : total)}`);
   };
 

@@ -176,7 +176,7 @@ test('an interrupted restore with a log of its own place can be repeated', async
   const [dir, wal] = [join(home, 'repeated'), join(home, 'repeated-wal')];
   const restore = async () => (await run('snapshot', 'restore', path, '--data-dir', dir, '--wal-dir', wal)).err;
   equal(await restore(), '');
-  // This is how the last moment of a restore looks.
+  // Simulate a restore that was interrupted just before it finished.
   mkdirSync(join(dir, 'unfinished'));
   renameSync(join(dir, 'member'), join(dir, 'unfinished', 'member'));
   equal(await restore(), '');

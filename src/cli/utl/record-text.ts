@@ -1,5 +1,5 @@
 /**
- * A record of the log in words. Values and passwords are left out, because people send such texts to others.
+ * Formats WAL records as text. Values and passwords are omitted, so that the output can be shared.
  *
  *     entry 345, term 2: put:<key:"a" value_size:3>  [345:7cd8cf14]
  */
@@ -30,7 +30,7 @@ export interface RecordBytes {
   readonly dataEnd: number;
 }
 
-/** Undefined for checksums, which say nothing to a person. */
+/** Describes a record. Returns undefined for uninformative ones, such as checksums. */
 export function recordText({ type, bytes, dataStart, dataEnd }: RecordBytes): string | undefined {
   switch (type) {
     case recordType.metadata: {

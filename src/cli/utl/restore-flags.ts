@@ -68,7 +68,7 @@ async function foundersOf(flags: FlagValues, log: Logger): Promise<Parsed<Named>
     isEnough: (known) => bootstrapMembers(local, known).ok,
   });
   const found = bootstrapMembers(local, resolve);
-  // The server's error begins with what it was doing. etcdutl leaves that part out.
+  // Strip the server's error prefix, which etcdutl does not print.
   return found.ok ? found : { ok: false, why: found.why.replace(/^error setting up initial cluster: /, '') };
 }
 

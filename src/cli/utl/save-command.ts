@@ -1,4 +1,4 @@
-/** `quorateutl snapshot save`: backs up a member that does not run, from its files. */
+/** `quorateutl snapshot save`: creates a snapshot from the files of a stopped member. */
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -49,7 +49,7 @@ export const saveCommand: Command = {
       line.end();
       const full = writeFailure(file, cause);
       if (full !== undefined) return failed(output, exitCode.failed, full.message);
-      // Only what is read can be damaged, and the system names what it could not open or create.
+      // System errors other than EIO do not indicate damage, so they get no advice.
       const isOfSystem = cause instanceof Error && 'syscall' in cause && !cause.message.startsWith('EIO');
       const advice =
         despiteDamage || isOfSystem

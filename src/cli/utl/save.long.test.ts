@@ -78,7 +78,7 @@ test('a snapshot that cannot be completed leaves nothing behind', async () => {
   mkdirSync(folder);
   const { code, err } = await runUtility('snapshot', 'save', folder, '--data-dir', filled);
   equal(code, 1);
-  // Nothing is damaged, so nobody should be led to a snapshot without the damaged part.
+  // Nothing is damaged, so the error must not suggest --despite-damage.
   ok(!err.includes('despite-damage'), err);
   deepEqual(parts(), []);
 });

@@ -1,4 +1,4 @@
-/** What the commands have in common that work on the files of a stopped member. */
+/** Shared flags and checks for commands that work on a stopped member's files. */
 
 import { accessSync, constants, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -54,11 +54,11 @@ export async function withDataDir<T>(
 ): Promise<T> {
   checkFormat(dataDir);
   refuseUnrepaired(dataDir);
-  // A missing directory must not be created. etcdutl looks for its database.
+  // Fail instead of creating a missing directory. Like etcdutl, report the missing database file.
   if (statSync(valuesFolderOf(dataDir), { throwIfNoEntry: false }) === undefined) statSync(databaseIn(dataDir));
   const log = openLogger({ level: 'info', format: 'console', outputs: ['stderr'] });
   const waitMs = parseDurationMs(timeout) || Number.POSITIVE_INFINITY;
-  // The member wrote its files as the owner of this folder. Others may own the one around it.
+  // Run as the owner of `member/`, who wrote the files. The data directory itself may have a different owner.
   return asOwnerOf(join(dataDir, 'member'), async () => {
     const lock = await takeDataDir(dataDir, log, waitMs);
     try {

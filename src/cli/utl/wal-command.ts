@@ -1,4 +1,4 @@
-/** `quorateutl wal dump`: the log of a stopped member in words. */
+/** `quorateutl wal dump`: prints the WAL of a stopped member as text. */
 import { faultText } from '../../base/fault.js';
 import { logFolderOf } from '../../disk/member-folders.js';
 import { readLogRecords } from '../../disk/offline/log-records.js';

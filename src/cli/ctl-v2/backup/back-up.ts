@@ -1,5 +1,5 @@
 /**
- * Makes a data directory with the v2 keys of an etcd up to 3.5. An etcd that starts on it with `--force-new-cluster` is a
+ * Copies the v2 keys of etcd 3.5 or older into a new data directory. Starting on it with `--force-new-cluster` gives a
  * new cluster of one member.
  *
  *     member/snap/TERM-INDEX.snap    copied: the keys at the newest snapshot
@@ -34,14 +34,14 @@ import { type KeptLog, keptEntries } from './kept-entries.js';
 
 export interface BackupOptions {
   readonly dataDir: string;
-  /** Empty: inside the data directory. */
+  /** Empty if the WAL is inside the data directory. */
   readonly walDir: string;
-  /** Must not exist, or be empty. */
+  /** The destination, which must be empty or not exist yet. */
   readonly backupDir: string;
   readonly backupWalDir: string;
 }
 
-/** The member may be running. Rejects with a reason in one line, and then leaves nothing behind. */
+/** Creates the backup, even while the member is running. On failure, it removes its partial output. */
 export async function backUp({ dataDir, walDir, backupDir, backupWalDir }: BackupOptions): Promise<void> {
   if (!hasV2Keys(dataDir)) throw new Error(`${dataDir} is not the data directory of an etcd up to 3.5`);
   for (const dir of [backupDir, backupWalDir]) if (!isVacant(dir)) throw new Error(`${dir} is not empty`);
@@ -59,11 +59,11 @@ export async function backUp({ dataDir, walDir, backupDir, backupWalDir }: Backu
   await makeDirectory(backupDir, fill, join(dataDir, 'member'));
 }
 
-/** etcd 3.6 has no v2 keys, and is the first to record the version of its data. */
+/** Detects etcd 3.5 or older by the lack of a storage version. etcd 3.6 introduced that and dropped the v2 keys. */
 const hasV2Keys = (dataDir: string): boolean =>
   isGoDataDir(dataDir) && metaRecord(databaseIn(dataDir), storageVersionKey) === undefined;
 
-/** The file of the snapshot at which the log begins, or undefined if it begins at its beginning. */
+/** Returns the snapshot that the log starts from, or undefined if the log is complete. */
 function snapshotOf({ snapshot }: OpenWal, folder: string): Snapshot | undefined {
   if (snapshot.index === 0) return undefined;
   const found = new SnapDirectory(new UnchangedDisk(), folder, checksum, silentLogger).newest([snapshot]);
@@ -90,7 +90,7 @@ function writeDatabase(path: string, applied: number): void {
   file.finish();
 }
 
-/** The ids are new, so that the member is never taken for the old one. */
+/** Writes the WAL with new member and cluster IDs, so that the copy is never mistaken for the original. */
 function writeLog(directory: string, snapshot: Snapshot | undefined, { entries, hardState }: KeptLog): Promise<void> {
   const disk = new NodeDisk();
   const id = () => randomBytes(8).readBigUInt64BE();

@@ -18,7 +18,7 @@ function v2Request(method: string, path: string): Uint8Array {
   return writer.copy();
 }
 
-/** Its field 3 holds a range, where v2 requests have the path. */
+/** A v3 range request. It uses field 3, which is the path in a v2 request. */
 const v3Request = Uint8Array.of(0x1a, 3, 0x0a, 1, 0x61, 0xa2, 0x06, 2, 0x08, 1);
 const attributes = '/0/members/b71f75320dc06a6c/attributes';
 
@@ -40,6 +40,6 @@ test('what is kept', () => {
     kept.entries.map(({ index, data }) => [index, data]),
     [1, 3, 5, 7].map((at, i) => [11 + i, log[at]?.[0]]),
   );
-  // Of those up to 16, three were left out.
+  // Three of the entries up to index 16 were dropped.
   deepEqual(kept.hardState, { term: 2, vote: noMember, commit: 13 });
 });

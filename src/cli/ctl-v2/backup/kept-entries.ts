@@ -1,8 +1,8 @@
 /**
- * Which entries of a log belong into a backup of the v2 keys.
+ * Selects the log entries for a backup of the v2 keys.
  *
- * A backup is for a cluster of its own, so it has nothing of the members. It also lacks the requests of the v3 API, whose
- * data are in another file. The others close the gaps.
+ * Membership entries are dropped because the backup starts a new cluster, and v3 requests because their data is in
+ * another file. The remaining entries are renumbered.
  */
 import { InternalRaftRequest, v2Field } from '../../../wire/messages/raft-request.js';
 import { decodeV2Request, plainV2Request } from '../../../wire/messages/v2-request.js';
@@ -28,7 +28,7 @@ const request = new InternalRaftRequest();
 
 function belongs({ type, data }: Entry): boolean {
   if (type !== entryType.normal) return false;
-  // The entry that opens a leader's term.
+  // A new leader appends an empty entry.
   if (data.length === 0) return true;
   request.decode(data, 0, data.length);
   if (request.field !== v2Field) return false;

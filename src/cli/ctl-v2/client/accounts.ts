@@ -13,7 +13,7 @@ export interface Role {
   readonly permissions: Permissions;
 }
 
-/** As a request has it. Members are sent in this order. */
+/** The request body for changing a user. Its fields are sent in this order. */
 export interface UserChange {
   readonly user: string;
   readonly password?: string | undefined;
@@ -38,9 +38,9 @@ export function requestAccount(
   return session.ask({ method, path: escapePath(cleanPath(`/v2/auth/${path}`)), ...body });
 }
 
-/** Resolves to the JSON of the response. */
+/** Sends a request under `/v2/auth` and returns the parsed response. */
 export async function manage(...[session, method, path, change]: Parameters<typeof requestAccount>): Promise<unknown> {
   const reply = await requestAccount(session, method, path, change);
-  // Only the list of roles comes without an explanation when it is refused.
+  // Errors carry a message, except when listing roles.
   return adminAnswer(reply, method === 'GET' && path === 'roles' ? [] : undefined);
 }

@@ -1,16 +1,16 @@
 /**
- * The members of a cluster as one server: a request goes to one of them, and to the next one if that fails.
+ * Sends v2 requests to a cluster, failing over from one member to the next.
  *
- * Requests that could have another outcome when repeated are sent only once.
+ * Requests that are not idempotent are sent only once.
  */
 import { ClusterUnavailable, NoResponse } from './errors.js';
 import { type Access, type ApiRequest, exchange, type Limits, type Reply } from './exchange.js';
 
 export interface SendOptions {
-  /** Ends the whole call. */
+  /** Aborts the call, including its retries. */
   readonly signal?: AbortSignal;
   readonly isOnce?: boolean;
-  /** The member responds only when something has happened. */
+  /** Marks a long poll, which has no response timeout. */
   readonly waits?: boolean;
 }
 
@@ -18,7 +18,7 @@ const forever = new AbortController().signal;
 
 export class Cluster {
   readonly #access: Access;
-  /** How long a member may take until it begins to respond. 0 for no limit. */
+  /** The timeout for the response headers, or 0 for none. */
   readonly #timeoutMs: number;
   #endpoints: readonly string[];
   #first = 0;
@@ -33,14 +33,17 @@ export class Cluster {
     return this.#endpoints;
   }
 
-  /** Talks to these members from now on. */
+  /** Replaces the endpoints for future requests. */
   useEndpoints(endpoints: readonly string[]): void {
     if ([...endpoints].sort().join() === [...this.#endpoints].sort().join()) return;
     this.#endpoints = shuffled(endpoints);
     this.#first = 0;
   }
 
-  /** Rejects with `ClusterUnavailable`, or with `NoResponse` if only one member was to be asked, or time is up. */
+  /**
+   * Sends a request. Rejects with `ClusterUnavailable` if all members fail, or `NoResponse` if it times out or may not
+   * be retried.
+   */
   async ask(
     apiRequest: ApiRequest,
     { signal = forever, isOnce = false, waits = false }: SendOptions = {},
@@ -83,7 +86,7 @@ function refusalText(endpoint: string, status: number): string {
   return `client: etcd member ${endpoint} returns server error [${serverErrors[status] ?? ''}]`;
 }
 
-/** Spreads the requests of many programs over the members. */
+/** Shuffles the endpoints to spread clients across the members. */
 function shuffled(endpoints: readonly string[]): readonly string[] {
   return endpoints
     .map((endpoint) => ({ endpoint, rank: Math.random() }))

@@ -1,4 +1,4 @@
-/** What can go wrong between this program and the members. Their texts are those of Go's client for the v2 API. */
+/** Errors of the v2 client. Their messages match those of the Go client. */
 
 export class ClientError extends Error {
   /** Printed after the message. */
@@ -10,20 +10,20 @@ export class KeyError extends ClientError {
   override readonly name = 'KeyError';
 }
 
-/** A member has sent no response, or none that helps. */
+/** A member did not respond, or responded with a server error. */
 export class NoResponse extends ClientError {
   override readonly name = 'NoResponse';
 
   constructor(
     text: string,
-    /** Whether the network or the member is gone, and not, for example, a certificate wrong. */
+    /** Whether the member was unreachable, as opposed to, for example, having an invalid certificate. */
     readonly isConnection: boolean,
   ) {
     super(text);
   }
 }
 
-/** No member has given an answer. */
+/** The request failed at every member. */
 export class ClusterUnavailable extends ClientError {
   override readonly name = 'ClusterUnavailable';
   override readonly details: string;

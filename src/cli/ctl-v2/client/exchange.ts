@@ -7,7 +7,7 @@ import { NoResponse } from './errors.js';
 
 export interface ApiRequest {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
-  /** Escaped, with parameters. */
+  /** The escaped path, including the query string. */
   readonly path: string;
   readonly body?: string;
   readonly type?: string;
@@ -15,7 +15,7 @@ export interface ApiRequest {
 
 export interface Reply {
   readonly status: number;
-  /** The index of the store. */
+  /** The store's index, from the `X-Etcd-Index` header. */
   readonly index: string;
   readonly body: string;
 }
@@ -24,22 +24,22 @@ export interface Access {
   readonly dialing: SecureDialing;
   /** The domain that certificates must be valid for, instead of the host. */
   readonly domain?: string | undefined;
-  /** `name:password` */
+  /** Basic auth credentials, as `name:password`. */
   readonly login?: string | undefined;
-  /** Is called with each URL. */
+  /** Called before each request, including redirects. */
   readonly onRequest?: ((apiRequest: ApiRequest, url: string) => void) | undefined;
 }
 
 export interface Limits {
-  /** Ends the whole exchange. */
+  /** Aborts the request, including redirects. */
   readonly signal: AbortSignal;
-  /** How long the member may take until it begins to respond. 0 for no limit. */
+  /** The timeout for the response headers, or 0 for none. */
   readonly headMs: number;
 }
 
 const redirectsMax = 10;
 
-/** Follows redirections. Rejects with `NoResponse`. */
+/** Sends a request and follows redirects. Rejects with `NoResponse`. */
 export async function exchange(
   endpoint: string,
   apiRequest: ApiRequest,
@@ -88,7 +88,7 @@ async function requestOnce(
   });
 }
 
-/** `URL` is of no use for the host, because it refuses the zone of an IPv6 address. */
+/** Extracts the origin without `URL`, which rejects IPv6 addresses that have a zone. */
 const originOf = (url: string): string => /^[^/]*\/\/[^/?#]*/.exec(url)?.[0] ?? url;
 const userInfoOf = (url: string): string => /\/\/(.*@)/.exec(originOf(url))?.[1] ?? '';
 

@@ -40,9 +40,9 @@ export function getKey(
   return send(session, 'GET', key, { parameters });
 }
 
-/** `parameters` has the conditions, `form` the value and the time to live. */
+/** Sets a key. `parameters` holds the conditions, and `form` holds the value and TTL. */
 export function setKey(session: Session, key: string, parameters: Parameters, form: Parameters): Promise<KeyEvent> {
-  // Repeated at another member, the request could fail because of the key that it has created itself.
+  // A create is not retried, because the retry could fail on the key that the first attempt created.
   return send(session, 'PUT', key, { parameters, form, isOnce: parameters.prevExist === 'false' });
 }
 
@@ -50,7 +50,7 @@ export function setKey(session: Session, key: string, parameters: Parameters, fo
 export const addInOrder = (session: Session, directory: string, form: Parameters): Promise<KeyEvent> =>
   send(session, 'POST', directory, { form });
 
-/** It is not repeated, because it would not find the key that it has deleted. */
+/** Deletes a key. It is not retried, because the first attempt may already have deleted it. */
 export const deleteKey = (session: Session, key: string, parameters: Parameters): Promise<KeyEvent> =>
   send(session, 'DELETE', key, { parameters, isOnce: true });
 
@@ -66,7 +66,7 @@ export async function* changesOf(
     const parameters = { recursive: String(flags.isRecursive), wait: 'true', waitIndex: String(next) };
     const path = `${pathOf(key)}?${encodeParameters(parameters)}`;
     const reply = await cluster.ask({ method: 'GET', path }, { waits: true });
-    // The member ended the request before anything happened.
+    // The long poll ended without an event.
     if (reply.status === 200 && reply.body === '') continue;
     const event = eventOf(reply);
     next = event.node.modifiedIndex + 1n;
@@ -94,7 +94,7 @@ async function send(
   return eventOf(await session.ask(apiRequest, isOnce === undefined ? {} : { isOnce }));
 }
 
-/** Long numbers arrive as text. */
+/** Large integers are parsed as strings to preserve their precision. */
 type WireNumber = number | string;
 
 interface WireNode {

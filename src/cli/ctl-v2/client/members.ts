@@ -42,7 +42,7 @@ export async function updateMember(
 
 export async function removeMember(cluster: Cluster, id: string, signal: AbortSignal): Promise<void> {
   const reply = await cluster.ask({ method: 'DELETE', path: `${path}/${id}` }, { signal });
-  // 410: it was removed before.
+  // 410 Gone means that the member was already removed.
   if (reply.status !== 410) adminAnswer(reply, []);
 }
 

@@ -1,4 +1,4 @@
-/** Reads the JSON of responses. */
+/** Parses v2 API responses. */
 import { parseJson, scalarText } from '../../../base/json.js';
 import { refused } from '../failure.js';
 import { KeyError } from './errors.js';
@@ -9,7 +9,7 @@ const notServed = 'the server does not serve the v2 API: it needs the flag --ena
 
 const fieldIn = (error: unknown, name: string, fallback = '') => scalarText(Object(error)[name], fallback);
 
-/** Throws a `KeyError` for what is no success. */
+/** Parses a response of the keys API. Throws a `KeyError` if it reports an error. */
 export function keyAnswer({ status, body }: Reply): unknown {
   const answer = parseJson(body);
   if (answer === undefined) throw new KeyError(status === 404 ? notServed : notJson);
@@ -19,8 +19,8 @@ export function keyAnswer({ status, body }: Reply): unknown {
 }
 
 /**
- * Throws a `Failure` for what is no success. `explained`: the statuses that come with a message. Without it, all errors
- * do.
+ * Parses a response of the members or auth API, and throws a `Failure` if it reports an error. `explained` lists the
+ * error statuses that carry a message; by default, all do.
  */
 export function adminAnswer({ status, body }: Reply, explained?: readonly number[]): unknown {
   const answer = parseJson(body);

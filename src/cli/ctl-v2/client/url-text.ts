@@ -17,7 +17,7 @@ export const escapePath = (path: string): string => escapeAll(encodeURI(path), /
 
 export type Parameters = Readonly<Record<string, string | undefined>>;
 
-/** Sorts the parameters. Undefined ones are left out. */
+/** Encodes a query string in sorted order, omitting undefined values. */
 export function encodeParameters(parameters: Parameters): string {
   const pairs = Object.entries(parameters).flatMap(([name, value]) =>
     value === undefined ? [] : [`${escapeParameter(name)}=${escapeParameter(value)}`],

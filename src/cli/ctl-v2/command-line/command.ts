@@ -1,6 +1,6 @@
 /**
- * Commands as etcd's old `etcdctl` has them, which used the library urfave/cli. Its command lines, help texts and errors
- * differ from those of `../../command-tree.ts`.
+ * The command model of etcdctl v2, which used urfave/cli. Its syntax, help and errors differ from
+ * `../../command-tree.ts`.
  */
 import type { CommandFlag } from '../../command-tree.js';
 import type { Session } from '../session.js';
@@ -8,7 +8,7 @@ import type { Session } from '../session.js';
 export interface Command {
   readonly name: string;
   readonly about: string;
-  /** As the help text shows them: `<key> <value>`. */
+  /** The argument synopsis for the help text, such as `<key> <value>`. */
   readonly arguments: string;
   readonly details?: string;
   readonly flags: readonly CommandFlag[];
@@ -18,7 +18,7 @@ export interface Command {
   readonly run: (session: Session) => Promise<void>;
 }
 
-/** Commands such as `member add`. */
+/** A command with subcommands, such as `member`. */
 export interface Group {
   readonly name: string;
   readonly about: string;
@@ -27,7 +27,7 @@ export interface Group {
 
 export interface Program extends Omit<Group, 'commands'> {
   readonly version: string;
-  /** The flags that stand before the command. */
+  /** The global flags, which precede the command. */
   readonly flags: readonly CommandFlag[];
   readonly commands: readonly (Command | Group)[];
 }

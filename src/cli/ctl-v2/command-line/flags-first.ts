@@ -4,8 +4,8 @@ import type { Command } from './command.js';
 import { findFlag } from './read-flags.js';
 
 /**
- * The word after a flag moves with it, because it may be the value. What looks like a flag but is none of the command
- * stays an argument: `set temperature -1`.
+ * Reorders the words. The word after a flag moves with it, because it may be its value. Unknown flags remain arguments,
+ * as in `set temperature -1`.
  */
 export function flagsFirst(words: readonly string[], { flags, keepsSeparator }: Command): readonly string[] {
   const [first, rest]: [string[], string[]] = [[], []];

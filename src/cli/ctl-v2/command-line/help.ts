@@ -1,4 +1,4 @@
-/** Help texts with the layout that people know from `etcdctl`. */
+/** Formats help texts in the layout of etcdctl v2. */
 import type { CommandFlag } from '../../command-tree.js';
 import { on } from '../../flags.js';
 import type { Command, Group, Program } from './command.js';
@@ -29,7 +29,7 @@ export function groupHelp(program: Program, { name, about, commands }: Group): s
   ].join('\n');
 }
 
-/** `above`: the words before the command's name. */
+/** Formats a command's help. `above` is the full name of its parent. */
 export function commandHelp(above: string, { name, about, arguments: words, details, flags }: Command): string {
   const fullName = `${above} ${name}`;
   const options = flags.length === 0 ? '' : ' [command options]';
@@ -43,7 +43,7 @@ export function commandHelp(above: string, { name, about, arguments: words, deta
 
 const commandRows = (commands: Program['commands']): Row[] => commands.map(({ name, about }) => [name, about]);
 
-/** A word in backticks stands for the value of the flag. */
+/** Formats a flag for the help text. A word in backticks in its description becomes the value placeholder. */
 function flagRow({ name, short, type, fallback, help }: CommandFlag): Row {
   const [, placeholder = 'value'] = /`(.*?)`/.exec(help) ?? [];
   const value = type === 'bool' ? '' : ` ${placeholder}`;

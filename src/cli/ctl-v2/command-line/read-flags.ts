@@ -14,7 +14,7 @@ export interface ReadLine {
   readonly args: readonly string[];
 }
 
-/** Returns the error if the words cannot be understood. */
+/** Parses flags and arguments. Returns an error message if they are invalid. */
 export function readFlags(words: readonly string[], flags: readonly CommandFlag[]): ReadLine | string {
   const given = new Map<string, string[]>();
   const spellings = new Map<string, string>();

@@ -11,7 +11,7 @@ import { type GivenFlags, readFlags } from './read-flags.js';
 
 const helpWords = ['help', 'h'];
 
-/** Resolves to the exit code. Faults that are neither the user's nor the cluster's are thrown. */
+/** Runs a command line and returns its exit code. Unexpected errors are rethrown. */
 export async function runLine(program: Program, argv: readonly string[], output: Output): Promise<number> {
   try {
     await new LineRun(program, output).start(argv);
@@ -69,7 +69,7 @@ class LineRun {
     await command.run(new Session(line.args, flags, new Map([...globals, ...line.given]), this.#output));
   }
 
-  /** Runs `help` below the program or a group, whose full name is `above`. */
+  /** Runs the `help` subcommand of the program or group whose full name is `above`. */
   #showHelp(above: string, word: string | undefined, commands: Program['commands'], help: string): void {
     if (word === undefined) return this.#output.out(help);
     const command = named(word, commands);

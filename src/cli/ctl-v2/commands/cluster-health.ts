@@ -50,7 +50,7 @@ async function countHealthy(session: Session, members: readonly Member[], access
   return healthy;
 }
 
-/** Asks at one URL after the other, until one answers. */
+/** Checks a member's health at the first of its client URLs that responds. */
 async function isHealthy(session: Session, { id, clientURLs }: Member, access: Access): Promise<boolean> {
   if (clientURLs.length === 0) {
     session.print(`member ${id} is unreachable: no available published client urls`);

@@ -1,4 +1,4 @@
-/** Commands that make directories, or change how long they live. */
+/** Commands that create directories or update their TTL. */
 import { setKey } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
 import { forKeys } from '../failure.js';
@@ -21,6 +21,6 @@ export const mkdirCommand = directoryCommand('mkdir', 'make a new directory', 'f
 export const setdirCommand = directoryCommand('setdir', 'create a new directory or update an existing directory TTL');
 export const updatedirCommand: Command = {
   ...directoryCommand('updatedir', 'update an existing directory', 'true'),
-  // It takes no value, but its help text has always said so.
+  // The command takes no value, but etcdctl's help lists one.
   arguments: '<key> <value>',
 };

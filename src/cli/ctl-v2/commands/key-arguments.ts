@@ -1,4 +1,4 @@
-/** What most commands for keys take: a key, a value and a time to live. */
+/** Parses the arguments that most key commands share: key, value and TTL. */
 
 import { readInput } from '../../ctl/stdin.js';
 import { int } from '../../flags.js';
@@ -13,19 +13,19 @@ export function keyOf({ args: [key] }: Session): string {
   return key;
 }
 
-/** The second argument, or else standard input. */
+/** Returns the value from the second argument, or from standard input if there is none. */
 export async function textOrInput({ args: [, value] }: Session): Promise<string> {
   const text = value ?? (await readInput()).toString();
   if (value === undefined && text === '') throw badArguments('value required');
   return text;
 }
 
-/** 0 and less mean that the key stays. */
+/** Returns the `ttl` parameter. A TTL of 0 or less means that the key never expires. */
 export function ttlOf(session: Session): Parameters {
   const seconds = session.number('ttl');
   return seconds > 0 ? { ttl: String(seconds) } : {};
 }
 
-/** The value of a flag for a condition. Its default means that there is none. */
+/** Returns the index in a compare-and-swap flag, or undefined if it is 0, which means no condition. */
 export const indexOf = (session: Session, flag: string): string | undefined =>
   session.number(flag) === 0 ? undefined : String(BigInt.asUintN(64, BigInt(session.number(flag))));

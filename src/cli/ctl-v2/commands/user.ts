@@ -10,7 +10,7 @@ import { noArguments, onlyArgument } from './only-arguments.js';
 
 const nameOf = (session: Session): string => onlyArgument(session, 'Please provide a username');
 
-/** Resolves to whether the user is new. */
+/** Creates or updates a user. Returns whether the user was created. */
 async function change(session: Session, user: string, changed: Omit<UserChange, 'user' | 'roles'>): Promise<boolean> {
   const { password, grant, revoke } = changed;
   const wanted = { user, password, roles: null, grant, revoke };
@@ -41,7 +41,7 @@ const getCommand = userCommand('get', 'get details for a user', async (session) 
     readonly roles: readonly Role[] | null;
   };
   const names = (roles ?? []).map(({ role }) => role);
-  // etcdctl prints a space more for each role, and scripts may cut the line accordingly.
+  // etcdctl prints one extra space per role, and scripts may depend on that.
   session.print(`User: ${user}\nRoles: ${' '.repeat(names.length)}${names.join(' ')}`);
 });
 

@@ -61,7 +61,7 @@ function keyAndProgram(args: readonly string[]) {
   return { key, program };
 }
 
-/** The next change does not wait until the program ends. */
+/** Starts the program for an event, without waiting for it to exit. */
 async function start([program = '', ...args]: readonly string[], { action, node }: KeyEvent): Promise<void> {
   const env = {
     ...process.env,

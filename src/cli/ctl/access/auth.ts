@@ -21,7 +21,7 @@ async function enable(session: Session): Promise<void> {
   try {
     await session.call(authService.authEnable, {});
   } catch (cause) {
-    // Without this role, nobody could switch auth off again.
+    // Like etcdctl, create and grant the root role if it is missing, then retry.
     if (!(cause instanceof EtcdError && cause.is('rootRoleMissing'))) throw cause;
     await session.call(authService.roleAdd, { name: 'root' });
     await session.call(authService.userGrantRole, { user: 'root', role: 'root' });

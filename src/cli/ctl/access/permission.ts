@@ -1,4 +1,4 @@
-/** The keys and the type of a permission, on the command line and in print. */
+/** Parses and formats role permissions. */
 
 import { type Bytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import { rangeEndOfPrefix } from '../../../base/range-ends.js';
@@ -9,7 +9,7 @@ import { badArguments } from '../failure.js';
 import type { Text } from '../output-text.js';
 import type { Session } from '../session.js';
 
-/** The smallest key, and as the end of a range: no end. */
+/** The smallest key. As a range end, it means that the range is unbounded. */
 const zero: Bytes = Uint8Array.of(0);
 
 export function permissionType(word: string): PermissionType {
@@ -31,12 +31,12 @@ export function permittedRange(session: Session, [word = '', end]: readonly stri
   return { key, rangeEnd: argumentBytes(end) };
 }
 
-/** `[a, b)`, or `[a, <open ended>`. */
+/** Formats a key range as `[a, b)` or `[a, <open ended>`. */
 export function rangeText(key: Text, rangeEnd: Bytes): Text {
   return ['[', key, ', ', ...(equalBytes(rangeEnd, zero) ? ['<open ended>'] : [rangeEnd, ')'])];
 }
 
-/** What a role may read, and then what it may write. */
+/** Formats a role's read permissions, followed by its write permissions. */
 export function permissionLines(permissions: readonly Permission[]): Text {
   const { READ, WRITE, READWRITE } = PermissionType;
   const of = (type: PermissionType) =>

@@ -51,7 +51,7 @@ const getCommand: Command = {
 
 export function formatRole(role: string, response: AuthRoleGetResponse, isHex: boolean): Printable {
   const { header, perm } = response;
-  // The root role may do everything without having permissions.
+  // The root role has full access without explicit permissions.
   const all = '\t[, <open ended>\n';
   const isUnlimited = role === 'root' && perm.length === 0;
   return {

@@ -14,7 +14,7 @@ import { formatRole } from './role.js';
 const userArgument = (session: Session, command: string): string =>
   session.onlyArgument(`user ${command} command requires user name as its argument`);
 
-/** Reads a single word in non-interactive mode. */
+/** Prompts for a new password, or reads one word from standard input in non-interactive mode. */
 async function newPassword(session: Session, user: string): Promise<string> {
   if (session.isOn('interactive')) return askNewPassword(session, user);
   return (await readLine()).trim().split(/\s/, 1)[0] ?? '';

@@ -12,13 +12,13 @@ export class BackupApi extends ViewApi {
     super(session, 'the state of the backup', preferred);
   }
 
-  /** One for each member that answers and makes backups. */
+  /** Returns a report from each reachable member that has backups enabled. */
   async reports(): Promise<NamedReport[]> {
     const { members = [] }: Partial<MemberReports<BackupReport>> = Object(await this.ask('GET', '/quorate/backups'));
     return members.flatMap(({ name, told }) => (told ?? []).map((report) => ({ ...report, name })));
   }
 
-  /** The chains that members know as the cluster's. Undefined if none tells, as with etcd or a proxy. */
+  /** Returns the cluster's backup chains, or undefined if the endpoint does not report them, as with etcd or a proxy. */
   async chains(): Promise<string[] | undefined> {
     // Users other than root get only the chain of the member that they ask.
     const ofOneMember = async () => [Object(await this.ask('GET', '/quorate/backups/chain'))];
@@ -28,13 +28,13 @@ export class BackupApi extends ViewApi {
     return reports?.flatMap(({ chain }) => (typeof chain === 'string' && chain !== '' ? [chain] : []));
   }
 
-  /** Returns the log entry that the snapshot will include. */
+  /** Requests a snapshot and returns the log index that it will include. */
   async requestSnapshot(): Promise<number> {
     return Number(Object(await this.ask('POST', '/quorate/backups/snapshot')).index);
   }
 }
 
-/** The details behind the findings of `doctor`. */
+/** Formats the members' backup errors and mismatched flags. */
 export function problemLines(reports: readonly NamedReport[]): string[] {
   const flags = new Set(reports.flatMap(({ differingFlags }) => differingFlags));
   const lines = reports

@@ -1,4 +1,4 @@
-/** `quoratectl backup restore`: brings the keys of one prefix back from a backup into the running cluster. */
+/** `quoratectl backup restore`: restores the keys under a prefix from a backup into the running cluster. */
 import { faultText } from '../../../base/fault.js';
 import { idToHex } from '../../../base/ids.js';
 import { visibleLines } from '../../../base/visible-text.js';
@@ -82,7 +82,10 @@ async function restorePrefix(session: Session): Promise<void> {
   if (session.isOn('dry-run')) session.print('This was a dry run: nothing has changed.\n');
 }
 
-/** The chain has the cluster's ID, but so has that of any cluster with the same peer URLs. `isDenied`: the members have no chain. */
+/**
+ * Warns or fails if the cluster has not confirmed the chain. A matching cluster ID is not proof, because clusters with
+ * the same peer URLs share it. `isDenied` means that the members reported having no chain.
+ */
 function unconfirmedChain(session: Session, isDenied: boolean): void {
   const doubt = 'the cluster does not confirm that this chain is its own, and another cluster may have had the same ID';
   if ((isDenied || session.isOn('overwrite') || session.isOn('delete')) && !session.isOn('dry-run'))
@@ -92,9 +95,9 @@ function unconfirmedChain(session: Session, isDenied: boolean): void {
 
 type BackupReading = typeof import('../../backup-reading.js');
 
-/** It has a whole state machine, which no other command needs. */
+/** Loads the backup reader lazily, because it includes the whole state machine. */
 async function backupReading(): Promise<BackupReading> {
-  // The bundler leaves a module out if its name is a variable.
+  // Importing through a variable keeps the module out of this bundle.
   const module = '../../backup-reading.js';
   return (openBundle('backup-reading')?.run() ?? (await import(module))) as BackupReading;
 }

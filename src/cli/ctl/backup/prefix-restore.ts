@@ -10,7 +10,7 @@ import { BatchWriter, type Write } from '../batch-writer.js';
 import { briefText } from '../data/plain-text.js';
 import type { Session } from '../session.js';
 
-/** For each thing that can happen to a key: its word in a preview, and its line in the summary for one key and for more. */
+/** The possible outcomes for a key, each with its dry-run label and its singular and plural summary lines. */
 const actions = {
   create: ['create', 'missing key is created', 'missing keys are created'],
   overwrite: ['overwrite', 'changed key gets its old value', 'changed keys get their old value'],
@@ -64,7 +64,7 @@ export class PrefixRestore {
     await this.#writes.flush();
   }
 
-  /** What has happened so far. */
+  /** The number of keys with each outcome so far, one per line. */
   get summary(): string {
     const lines = Object.entries(actions).flatMap(([action, [, one, many]]) => {
       const count = this.#counts.get(action as Action);
@@ -73,7 +73,7 @@ export class PrefixRestore {
     return lines.join('');
   }
 
-  /** Whether the backup has any key that the cluster lacks, or another value for one. */
+  /** Whether any key in the backup is missing or different in the cluster. */
   get hasFoundOlder(): boolean {
     return [...this.#counts.keys()].some((action) => !['same', 'keepNewer', 'delete'].includes(action));
   }

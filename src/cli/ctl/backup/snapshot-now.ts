@@ -1,4 +1,4 @@
-/** `quoratectl backup snapshot`: has the cluster add a full snapshot to its backup, and waits for it. */
+/** `quoratectl backup snapshot`: asks the cluster to add a full snapshot to its backup, and waits for it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { visibleJson, visibleText } from '../../../base/visible-text.js';
 import type { Command } from '../../command-tree.js';
@@ -7,9 +7,9 @@ import { inSession, type Session } from '../session.js';
 import { BackupApi, type NamedReport, problemLines } from './backup-reports.js';
 
 const pollMs = 250;
-/** By then, all members have heard of a request. */
+/** How long a snapshot request may take to reach all members. */
 const spreadMs = 10_000;
-/** A takeover that waits for another member's log, and for a folder to become visible, takes less. */
+/** How long to wait while no member is the uploader. This exceeds the slowest takeover. */
 const vacantMsMax = 120_000;
 
 export const snapshotNowCommand: Command = {
@@ -55,7 +55,7 @@ async function untilSaved(session: Session, api: BackupApi): Promise<NamedReport
     if (nowMs - activeMs > vacantMsMax)
       throw failure('no member is writing the backup, or only one of release 0.2.0', reports);
     if (nowMs - beganMs > timeoutMs) throw failure('the snapshot was not saved within --command-timeout', reports);
-    // The member that was asked may have restarted before any other heard of the request.
+    // Repeat the request, because the member that received it may have restarted before passing it on.
     if (reports.every(({ wantedIndex }) => wantedIndex < index) && nowMs - beganMs > spreadMs)
       await api.requestSnapshot();
   }

@@ -1,4 +1,4 @@
-/** `quoratectl check`: whether a cluster is fast enough, and how much memory its data takes. */
+/** `quoratectl check`: measures a cluster's write performance and memory use. */
 
 import { faultText } from '../../../base/fault.js';
 import { quote } from '../../../base/go-text.js';
@@ -14,7 +14,7 @@ import { metricsOf } from '../metrics.js';
 import { inSession, type Session } from '../session.js';
 import { Load } from './load.js';
 
-/** Deleting and compacting many keys takes longer than other commands may. */
+/** Cleanup gets a longer timeout, because it deletes and compacts many keys. */
 const cleaning = { timeoutMs: 30_000 };
 const sizes = { small: 's', medium: 'm', large: 'l', xLarge: 'xl' } as const;
 type Size = (typeof sizes)[keyof typeof sizes];
@@ -22,7 +22,7 @@ type Size = (typeof sizes)[keyof typeof sizes];
 const perfSeconds = 60;
 const slowestSecondsMax = 0.5;
 const deviationSecondsMax = 0.1;
-/** A cluster must reach this share of the rate. */
+/** The fraction of the target write rate that is needed to pass. */
 const shareMin = 0.9;
 
 const rates: Readonly<Record<Size, { readonly clients: number; readonly writesPerSecond: number }>> = {
@@ -63,7 +63,7 @@ const checkFlags = (kind: 'performance' | 'datascale', more: string): readonly C
   on('auto-defrag', 'Defragment storage after test is finished.'),
 ];
 
-/** The keys of the check are deleted afterwards, so the prefix must have no other keys. */
+/** Fails unless the prefix is empty, because the check deletes everything under it afterwards. */
 async function demandEmpty(session: Session, mark: string): Promise<void> {
   const prefix = session.text('prefix');
   const { kvs } = await session.call(kvService.range, { ...keyRange([prefix], true, false), limit: 1 });

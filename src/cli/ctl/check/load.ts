@@ -1,4 +1,4 @@
-/** Writes random keys at a given rate, and measures how long the cluster takes. */
+/** A load generator that writes random keys at a given rate and measures their latency. */
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { concatBytes, utf8 } from '../../../base/bytes.js';
@@ -8,11 +8,11 @@ import { errorText } from '../failure.js';
 
 export interface LoadOptions {
   readonly prefix: string;
-  /** Writes under way at a time. */
+  /** The number of concurrent writes. */
   readonly clients: number;
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** Default: as many as the cluster accepts. */
+  /** The target rate. Unlimited by default. */
   readonly writesPerSecond?: number;
 }
 
@@ -35,7 +35,7 @@ export class Load {
     return this.#tookSeconds.length;
   }
 
-  /** Resolves when `isOver` says so and all writes are answered. */
+  /** Writes until `isOver` returns true, then waits for the outstanding writes. */
   async run(isOver: (begun: number, seconds: number) => boolean): Promise<void> {
     const client = async () => {
       while (!isOver(this.#begun, this.#seconds())) {

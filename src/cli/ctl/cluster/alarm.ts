@@ -37,7 +37,7 @@ type Alarms = (session: Session) => Promise<AlarmResponse>;
 
 const list: Alarms = (session) => session.call(maintenanceService.alarm, { action: AlarmRequestAlarmAction.GET });
 
-/** A member only ends an alarm that is named. */
+/** Disarms the alarms one by one, because a request must name a specific alarm. */
 const disarm: Alarms = async (session) => {
   const ended: AlarmMember[] = [];
   for (const alarm of (await list(session)).alarms) {

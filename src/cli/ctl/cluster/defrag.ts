@@ -15,7 +15,7 @@ export const defragCommand: Command = {
   flags: [clusterFlag],
   run: inSession(async (session) => {
     let failures = 0;
-    // One after the other, because a member may not answer while it works.
+    // Defragment one member at a time, because it may be unresponsive meanwhile.
     for (const endpoint of await chosenEndpoints(session)) {
       const beganMs = performance.now();
       const took = () => `etcd member[${endpoint}]. took ${printDuration(performance.now() - beganMs)}`;

@@ -1,4 +1,4 @@
-/** `quoratectl endpoint health`: whether each member can agree on something with its cluster. */
+/** `quoratectl endpoint health`: checks that each member can reach a quorum. */
 import { performance } from 'node:perf_hooks';
 import { utf8 } from '../../../base/bytes.js';
 import { printDuration } from '../../../base/go-text.js';
@@ -42,12 +42,12 @@ async function healthOf(session: Session, endpoint: string): Promise<Health> {
   return { endpoint, health: error === '', took, error };
 }
 
-/** Any key will do: a linearizable read is answered after a round with the other members. */
+/** Tests the quorum with a linearizable read of an arbitrary key. */
 async function agree(session: Session, endpoint: string): Promise<void> {
   try {
     await session.call(kvService.range, { key: utf8('health') }, { endpoint });
   } catch (cause) {
-    // Permissions are checked after that round.
+    // A permission error still counts as healthy, because permissions are checked after the quorum has responded.
     if (!(cause instanceof EtcdError && cause.is('permissionDenied'))) throw cause;
   }
 }

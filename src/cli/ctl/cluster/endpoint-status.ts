@@ -1,4 +1,4 @@
-/** `quoratectl endpoint status`: what each member says about itself. */
+/** `quoratectl endpoint status`: prints the status of each member. */
 import { printBytes } from '../../../base/go-text.js';
 import { idToHex } from '../../../base/ids.js';
 import { maintenanceService, StatusResponse } from '../../../gen/api.js';
@@ -51,7 +51,7 @@ ${headings.join(', ')}.`,
 
 function rowOf(endpoint: string, status: StatusResponse): string[] {
   const { header, leader, dbSize, dbSizeInUse, downgradeInfo } = status;
-  // A new member has no data.
+  // Avoid dividing by zero for a new member, which has no data.
   const percentInUse = dbSize === 0 ? 100 : Math.floor((dbSizeInUse * 100) / dbSize);
   return [
     endpoint,

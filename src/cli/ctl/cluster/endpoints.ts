@@ -1,4 +1,4 @@
-/** Commands that ask each member by itself, instead of the cluster. */
+/** Selects the endpoints for commands that query each member individually. */
 import { clusterService } from '../../../gen/api.js';
 import type { CommandFlag } from '../../command-tree.js';
 import { on } from '../../flags.js';
@@ -7,7 +7,7 @@ import type { Session } from '../session.js';
 
 export const clusterFlag: CommandFlag = on('cluster', 'use all endpoints from the cluster member list');
 
-/** The endpoints of `--endpoints`, or those that the members advertise. */
+/** Returns `--endpoints`, or all members' client URLs if `--cluster` is set. */
 export async function chosenEndpoints(session: Session): Promise<readonly string[]> {
   session.configure();
   if (!session.isOn('cluster')) return session.text('endpoints').split(',');

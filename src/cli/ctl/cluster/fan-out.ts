@@ -1,4 +1,4 @@
-/** Asks each endpoint the same. Those that do not answer are reported, and the others still shown. */
+/** Sends the same request to every endpoint. A failure is reported, and does not stop the remaining requests. */
 import type { Init, Method } from '../../../base/message-table.js';
 import { errorText } from '../failure.js';
 import type { Session } from '../session.js';
@@ -10,7 +10,7 @@ export interface Answers<Response> {
   readonly failure: unknown;
 }
 
-/** `what` was asked for, in the words of the error text. */
+/** Calls `method` at each endpoint in turn. `what` names the requested information in error messages. */
 export async function fanOut<Request, Response>(
   session: Session,
   what: string,

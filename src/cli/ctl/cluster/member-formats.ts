@@ -1,4 +1,4 @@
-/** Answers about members in JSON and protobuf. With `--hex`, ids are in hex there too, as in the other tools. */
+/** Formats membership responses as JSON or protobuf. With `--hex`, IDs in JSON are hexadecimal, as in etcdctl. */
 import { idToHex } from '../../../base/ids.js';
 import type { JsonOut } from '../../../base/json.js';
 import type { Table } from '../../../base/message-table.js';

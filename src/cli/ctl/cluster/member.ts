@@ -13,7 +13,7 @@ import { memberId } from '../ids.js';
 import { inSession, type Session } from '../session.js';
 import { memberFormats } from './member-formats.js';
 
-/** Ids in sentences are aligned to 16 characters. */
+/** Formats an ID padded to 16 characters, as etcdctl does. */
 const shownId = (id = 0n): string => idToHex(id).padStart(16);
 
 const peerUrls = (of: string): CommandFlag => text('peer-urls', `comma separated peer URLs for the ${of} member.`);
@@ -63,7 +63,7 @@ ETCD_INITIAL_CLUSTER_STATE="existing"
 
 type Change = 'memberRemove' | 'memberUpdate' | 'memberPromote';
 
-/** A change of one member, printed as a sentence such as `Member 8211f1d0f64f3269 removed from cluster ...`. */
+/** Creates a command that changes one member and prints, for example, `Member 8211f1d0f64f3269 removed from cluster ...`. */
 const changeCommand = (command: Omit<Command, 'run'>, method: Change, done: string): Command => ({
   ...command,
   run: inSession(async (session) => {

@@ -1,4 +1,4 @@
-/** `quoratectl migrate`: the move of a cluster from an older etcd to Quorate. */
+/** `quoratectl migrate`: checks and finalizes a migration from etcd to Quorate. */
 import { apiVersion } from '../../../base/version.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { finalizeAction, shortVersion } from '../../../cluster/version.js';
@@ -13,7 +13,7 @@ import { inSession, type Session } from '../session.js';
 const timeoutMs = 2000;
 const newest = shortVersion(apiVersion);
 
-/** Says which members keep the cluster at its version, in one line each. */
+/** Returns one line for each member that blocks raising the cluster version. */
 async function obstacles(session: Session): Promise<string[]> {
   const members = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
   return members.flatMap(({ name, status }) => {

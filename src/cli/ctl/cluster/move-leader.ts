@@ -18,7 +18,7 @@ export const moveLeaderCommand: Command = {
     const targetID = transfereeId(session.onlyArgument('move-leader command needs 1 argument'));
     session.configure();
     const endpoints = await endpointsOf(session);
-    // Only the leader itself can hand over.
+    // The transfer request must go to the leader.
     for (const endpoint of endpoints) {
       const { header, leader } = await session.call(maintenanceService.status, {}, { endpoint });
       if (header?.memberId !== leader) continue;

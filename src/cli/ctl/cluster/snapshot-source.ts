@@ -1,12 +1,12 @@
-/** Picks the member from which `snapshot save` downloads, if several endpoints are given. etcdctl always refuses that. */
+/** Picks the member that `snapshot save` downloads from if several endpoints are given. etcdctl accepts only one. */
 import { clusterService, maintenanceService } from '../../../gen/api.js';
 import type { Session } from '../session.js';
 
 const addressOf = (endpoint: string): string => endpoint.replace(/^\w+:\/\/|\/$/g, '');
 
 /**
- * Returns a voter that has all writes acknowledged so far. Undefined if there is none, or unless all endpoints are known to
- * belong to one cluster: a script must not get an old snapshot, or one of the wrong cluster.
+ * Returns the endpoint of an up-to-date voter. Returns undefined if there is none, or if the endpoints might belong to
+ * different clusters, so that a script never saves stale data or the wrong cluster.
  */
 export async function snapshotSource(session: Session, endpoints: readonly string[]): Promise<string | undefined> {
   const timeoutMs = session.durationMs('dial-timeout');

@@ -49,8 +49,8 @@ const saveCommand: Command = {
 };
 
 /**
- * Returns the version of the server, if it says so. Until it is complete, the snapshot has another name, so nobody takes a
- * part for the whole.
+ * Downloads the snapshot and returns the server's version, if reported. It writes to a temporary name first, so that a
+ * partial download is never mistaken for a snapshot.
  */
 async function save(session: Session, path: string, endpoint: string | undefined): Promise<string> {
   if ((await stat(path).catch(() => undefined))?.isDirectory())
@@ -74,7 +74,7 @@ async function save(session: Session, path: string, endpoint: string | undefined
 }
 
 async function receive(session: Session, file: FileHandle, endpoint: string | undefined): Promise<string> {
-  // A large database takes longer than other commands may.
+  // There is no default timeout, because a large database takes long to download.
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : 0;
   const digest = createHash('sha256');
   let [bytes, version, tail] = [0, '', Buffer.alloc(0) as Buffer];
@@ -84,11 +84,11 @@ async function receive(session: Session, file: FileHandle, endpoint: string | un
     { timeoutMs, ...(endpoint && { endpoint }) },
   )) {
     const { blob } = response;
-    // `write` may write only a part, for example if the disk is almost full.
+    // Unlike `write`, `writeFile` does not stop after a partial write.
     await file.writeFile(blob);
     bytes += blob.length;
     version ||= response.version;
-    // The last bytes are the digest of all others.
+    // Hash everything except the trailing bytes, which are the digest itself.
     const known = Buffer.concat([tail, blob]);
     digest.update(known.subarray(0, Math.max(0, known.length - digestBytes)));
     tail = known.subarray(Math.max(0, known.length - digestBytes));
@@ -98,7 +98,7 @@ async function receive(session: Session, file: FileHandle, endpoint: string | un
   return version;
 }
 
-/** Until etcd 3.5, these were here. etcdctl now prints its help, and scripts take that for success. */
+/** A stub for a subcommand that etcdctl dropped after 3.5. It fails, whereas etcdctl prints its help and exits with 0. */
 const movedCommand = (name: string): Command => ({
   use: `${name} <filename>`,
   short: 'Moved to quorateutl, because it works on files',

@@ -12,7 +12,7 @@ import { formatRange } from '../kv/get.js';
 import { inSession, type Session } from '../session.js';
 import { anyOf, interruption } from './interruption.js';
 
-/** How long others wait if this process dies. */
+/** The lease TTL, which is how long other candidates wait if this process dies. */
 const ttlSeconds = 60;
 
 export const electCommand: Command = {
@@ -35,7 +35,7 @@ async function showKey(session: Session, key: string): Promise<void> {
   session.show(formatRange(await session.call(kvService.range, { key: utf8(key) }), session));
 }
 
-/** Prints each leader, and what it says. */
+/** Prints each new leader and its proposal. */
 async function observe(session: Session, name: string): Promise<void> {
   const leaders = new Election(await session.etcd(), name, etcdctlRules).observe();
   const signal = interruption();
@@ -44,7 +44,7 @@ async function observe(session: Session, name: string): Promise<void> {
   if (!signal.aborted) throw new Failure('elect: observer lost', exitCode.error);
 }
 
-/** Leads until it is interrupted. */
+/** Campaigns, then holds leadership until interrupted. */
 async function campaign(session: Session, name: string, proposal: string): Promise<void> {
   const signal = interruption();
   const leadership = await new Election(await session.etcd(), name, etcdctlRules).campaign(proposal, {

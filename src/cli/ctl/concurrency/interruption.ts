@@ -1,7 +1,7 @@
-/** Commands that hold something until they are interrupted, and then give it back. */
+/** Lets a command clean up when it is interrupted, for example by releasing its lock. */
 import { exitCode, Failure } from '../failure.js';
 
-/** Aborts when the user or the system wants this program to end. The program then ends by itself. */
+/** Returns a signal that aborts on SIGINT or SIGTERM. The caller is then responsible for exiting. */
 export function interruption(): AbortSignal {
   const controller = new AbortController();
   const stop = () => controller.abort(new Failure('context canceled', exitCode.error));
@@ -14,7 +14,7 @@ export function interruption(): AbortSignal {
 export async function anyOf(...signals: readonly AbortSignal[]): Promise<void> {
   const signal = AbortSignal.any([...signals]);
   if (signal.aborted) return;
-  // A signal does not keep a process alive.
+  // Waiting on an AbortSignal does not keep the event loop alive, so a timer does.
   const alive = setInterval(() => {}, 1 << 30);
   await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
   clearInterval(alive);

@@ -50,7 +50,7 @@ async function* pairsAt(session: Session, request: Init<RangeRequest>): Pairs {
 type Pairs = AsyncGenerator<KeyValue, undefined>;
 type Change = readonly [before: KeyValue | undefined, after: KeyValue | undefined];
 
-/** Both sides come in the order of their keys, so neither has to be held in memory. */
+/** Yields the keys that differ. Both inputs are sorted by key, so they are merged as streams. */
 async function* changesOf(before: Pairs, after: Pairs): AsyncGenerator<Change> {
   let old = (await before.next()).value;
   let young = (await after.next()).value;

@@ -1,4 +1,4 @@
-/** `quoratectl du`: what fills the database. */
+/** `quoratectl du`: shows database usage by prefix. */
 
 import { printBytes } from '../../../base/go-text.js';
 import { visibleJson, visibleText } from '../../../base/visible-text.js';
@@ -12,7 +12,7 @@ import { groups } from '../groups.js';
 import { inSession } from '../session.js';
 import { ViewApi } from '../view-api.js';
 
-/** A member goes through a few million revisions a second. */
+/** Long enough for large databases: a member scans a few million revisions per second. */
 const timeoutMsDefault = 120_000;
 const heads = ['PREFIX', 'KEYS', 'LIVE', 'OLD REVISIONS', 'HISTORY', 'SHARE'];
 

@@ -1,4 +1,4 @@
-/** `quoratectl history`: every change of a key that the cluster still knows. */
+/** `quoratectl history`: prints every change to a key since the last compaction. */
 import { visibleText } from '../../../base/visible-text.js';
 import type { Event } from '../../../gen/api.js';
 import { EventEventType } from '../../../gen/api.js';
@@ -11,7 +11,7 @@ import { inSession, type Session } from '../session.js';
 import { cancellationOf, ResponseWatch } from '../watch/response-watch.js';
 import { briefValue, fieldLines, showSecretsFlag } from './kubernetes.js';
 
-/** A member does not answer questions about progress until it has sent all old events. */
+/** How often to repeat the progress request, which a member ignores until it has sent all past events. */
 const askAgainMs = 50;
 
 export const historyCommand: Command = {
@@ -50,7 +50,7 @@ async function* eventsOf(session: Session, key: string, isPrefix: boolean): Asyn
         session.output.err(`Changes before revision ${startRevision} were compacted.\n`);
         continue;
       }
-      // A response without events says that there are no more old ones.
+      // A progress notification, which has no events, marks the end of the history.
       for (let next = response; next !== undefined; next = await watch.next()) {
         if (next.canceled) throw cancellationOf(next);
         if (next.events.length === 0) return;

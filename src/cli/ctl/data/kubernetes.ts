@@ -1,4 +1,4 @@
-/** How commands print the objects of Kubernetes. */
+/** Formats stored Kubernetes objects. */
 import { type Bytes, text } from '../../../base/bytes.js';
 import { visibleText } from '../../../base/visible-text.js';
 import type { KeyValue } from '../../../gen/api.js';
@@ -16,7 +16,7 @@ export const decodeFlags: readonly CommandFlag[] = [on('decode', 'Print Kubernet
 
 const storedIn = ({ key, value }: KeyValue) => readStored(text(key), value);
 
-/** The style of `get` and `watch`. Without `--decode`, values are printed as they are stored. */
+/** Returns the output style for `get` and `watch`. Without `--decode`, values are printed as stored. */
 export function pairStyleOf(session: Session): PairStyle {
   session.configure();
   const { isHex, format } = session;
@@ -34,7 +34,7 @@ function decodedValue(pair: KeyValue, secrets: boolean): string | Bytes {
   return summaryOf(stored, pair.value);
 }
 
-/** `Pod default/web (v1)`, or the beginning of any other value. */
+/** Summarizes a value: `Pod default/web (v1)` for a Kubernetes object, and a short excerpt for anything else. */
 export function briefValue(pair: KeyValue): string {
   const stored = storedIn(pair);
   return stored === undefined ? briefText(pair.value) : visibleText(summaryOf(stored, pair.value));
@@ -51,7 +51,7 @@ function summaryOf(stored: Stored, { length }: Bytes): string {
   }
 }
 
-/** An indented line for each field that differs. Nothing unless both values are objects. */
+/** Returns an indented line for each changed field, or an empty string unless both values are Kubernetes objects. */
 export function fieldLines(old: KeyValue | undefined, fresh: KeyValue | undefined, secrets: boolean): string {
   const [before, after] = [old && storedIn(old), fresh && storedIn(fresh)];
   if (before?.state !== 'object' || after?.state !== 'object') return '';

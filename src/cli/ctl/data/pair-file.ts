@@ -1,6 +1,6 @@
 /**
- * Reads what is to be imported: lines as `pair-line.ts` writes them, or the output of `etcdctl get -w json`, whole or a pair
- * on each line. The dashboard uses this, too, so it needs nothing of Node.
+ * Parses import files: the lines that `pair-line.ts` writes, or the output of `etcdctl get -w json`, either whole or
+ * with one pair per line. The dashboard shares this module, so it must not use Node APIs.
  */
 import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
 
@@ -10,14 +10,14 @@ export interface ReadPair {
   readonly hasLease: boolean;
 }
 
-/** Servers accept 128 operations in a transaction. One of them is left for the nested transaction of each key. */
+/** By default, a server accepts 128 operations per transaction, and nesting uses up one of them. */
 const operationsMax = 127;
-/** A request may have 1.5 MiB. */
+/** Stays below the default request limit of 1.5 MiB. */
 const batchBytesMax = 1 << 20;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Returns undefined if anything in the line is no pair. */
+/** Parses the key-value pairs in a line. Returns undefined if the line is invalid. */
 export function readPairs(line: string): readonly ReadPair[] | undefined {
   try {
     const fields = JSON.parse(line.trim()) as Fields;
@@ -28,7 +28,7 @@ export function readPairs(line: string): readonly ReadPair[] | undefined {
 }
 
 function pairOf(fields: Fields): ReadPair {
-  // etcd writes both in base64, and leaves out an empty value.
+  // etcdctl encodes keys and values in base64, and omits an empty value.
   const own = 'mod_revision' in fields ? { key64: fields.key, value64: fields.value ?? '' } : fields;
   const key = bytesIn(own, 'key');
   if (key.length === 0) throw new SyntaxError('a key is not empty');
@@ -43,12 +43,12 @@ function bytesIn(fields: Fields, name: string): Bytes {
   return new Uint8Array(letters.length).map((_, at) => letters.charCodeAt(at));
 }
 
-/** Yields as many pairs at a time as fit into a transaction, which can put each key only once. */
+/** Groups pairs into batches that fit into a transaction. No batch contains the same key twice. */
 export async function* batchesOf(pairs: AsyncIterable<ReadPair> | Iterable<ReadPair>): AsyncIterable<ReadPair[]> {
   let batch: ReadPair[] = [];
   let bytes = 0;
   for await (const pair of pairs) {
-    // The key may be in a comparison as well.
+    // The key counts twice, because it may also appear in a comparison.
     const size = 2 * pair.key.length + pair.value.length;
     const isFull = batch.length === operationsMax || (bytes + size > batchBytesMax && batch.length > 0);
     if (isFull || batch.some(({ key }) => equalBytes(key, pair.key))) {

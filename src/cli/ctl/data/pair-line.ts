@@ -2,7 +2,7 @@
  * Pairs as lines of JSON, the format of `export` and `import`:
  *
  *     {"key":"config/a","value":"1"}
- *     {"key64":"//4=","value":"1","lease":"694d9e63..."}      key64 and value64 are in base64, because they are no text
+ *     {"key64":"//4=","value":"1","lease":"694d9e63..."}      binary data is base64-encoded in key64 and value64
  */
 import type { Bytes } from '../../../base/bytes.js';
 import { decoded } from '../../../base/go-text.js';

@@ -1,11 +1,11 @@
-/** Values that people can read. */
+/** Formats short previews of values. */
 import type { Bytes } from '../../../base/bytes.js';
 import { decoded } from '../../../base/go-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 
 const widthMax = 60;
 
-/** A value in a few words on one line: `{"name":"ada","tags":["x",... (2048 bytes)`. */
+/** Returns a one-line preview of a value: `{"name":"ada","tags":["x",... (2048 bytes)`. */
 export function briefText(bytes: Bytes): string {
   const text = decoded(bytes);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: a value with these is binary.

@@ -1,4 +1,4 @@
-/** The lines of a file of any size, in UTF-8, or in UTF-16 as Windows PowerShell writes redirected output. */
+/** Streams the lines of a UTF-8 or UTF-16 file. This is the counterpart of `savedText` for files of any size. */
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { decoded } from '../../../base/go-text.js';
@@ -17,7 +17,7 @@ export async function* textLines(input: Readable): AsyncIterable<string | undefi
   }
 }
 
-/** Never part of UTF-8. */
+/** A byte that never occurs in UTF-8, used to mark invalid input. */
 const invalid = Uint8Array.of(0xff);
 const loneSurrogate = /\p{Cs}/u;
 
@@ -39,7 +39,7 @@ async function* inUtf8(input: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Arr
   if (rest.length > 0) yield encoding === undefined ? rest : invalid;
 }
 
-/** Converts all whole characters. */
+/** Converts UTF-16 to UTF-8, leaving an incomplete last character for the next chunk. */
 function fromUtf16(input: Buffer, encoding: 'utf-16le' | 'utf-16be') {
   const units = Buffer.from(input.subarray(0, input.length & ~1));
   const text = (encoding === 'utf-16be' ? units.swap16() : units).toString('utf16le').replace(/[\ud800-\udbff]$/, '');

@@ -16,7 +16,7 @@ import { briefValue } from './kubernetes.js';
 
 const slash = 0x2f;
 
-/** A key, or a folder with the keys in it. Its name is the bytes of their keys from `start` to `end`. */
+/** A key, or a folder of keys. `start` and `end` locate its name within those keys. */
 interface Item {
   readonly pairs: KeyValue[];
   readonly isFolder: boolean;
@@ -31,7 +31,7 @@ interface Level {
   next: number;
 }
 
-/** Within a folder, keys come before folders, and both keep the order of the pairs. */
+/** Draws the tree. Within a folder, keys are listed before subfolders, each in input order. */
 export function treeText(pairs: readonly KeyValue[], withValues: boolean): string {
   const lines: string[] = [];
   const levels: Level[] = [{ items: itemsOf(pairs, 0), indent: '', next: 0 }];
@@ -55,7 +55,7 @@ function labelOf({ pairs: [first], isFolder, start, end }: Item, withValues: boo
   return value === '' ? name : `${name}  ${value}`;
 }
 
-/** The contents of the folder that the first `start` bytes of all keys name. */
+/** Groups pairs that share their first `start` bytes into keys and subfolders. */
 function itemsOf(pairs: readonly KeyValue[], start: number): Item[] {
   const items: Item[] = [];
   const folders = new Map<string, KeyValue[]>();
@@ -66,7 +66,7 @@ function itemsOf(pairs: readonly KeyValue[], start: number): Item[] {
       items.push({ pairs: [pair], isFolder: false, start, end: key.length });
       continue;
     }
-    // Latin-1 keeps names apart that are not UTF-8.
+    // Latin-1 decoding is lossless, so binary names stay distinct.
     const name = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1', start, end);
     const inside = folders.get(name);
     if (inside === undefined) folders.set(name, [pair]);
@@ -77,7 +77,7 @@ function itemsOf(pairs: readonly KeyValue[], start: number): Item[] {
   return items;
 }
 
-/** The offset after the last slash that all keys share. A folder that only contains another one shares its line. */
+/** Returns the offset after the last slash that all keys share, so that nested single folders collapse into one line. */
 function sharedEnd(pairs: readonly KeyValue[], start: number): number {
   const first: Bytes = pairs[0]?.key ?? noBytes;
   let end = start;

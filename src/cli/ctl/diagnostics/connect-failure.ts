@@ -1,4 +1,4 @@
-/** Says why no endpoint has answered the first question, as far as that can be found out without an answer. */
+/** Diagnoses why none of the endpoints responded. */
 import { faultText } from '../../../base/fault.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { certificateFindings } from '../../../diagnosis/certificates.js';
@@ -21,7 +21,7 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
   if (mistake !== undefined) return mistake;
   const [repair] = repairs.flat();
   if (repair !== undefined) return repair;
-  // A Go member without a leader cannot check a password. Its metrics, which need none, show that it is running.
+  // Without a leader, etcd cannot log us in. Its metrics need no login, so they still show that it is running.
   const asked = await Promise.all(
     endpoints.map((endpoint) =>
       metricsOf(session, endpoint, timeoutMs).then(
@@ -61,7 +61,7 @@ async function repairText(session: Session, endpoint: string, timeoutMs: number)
   ];
 }
 
-/** The lines of the findings. Members are named by their endpoints, because their names are unknown. */
+/** Describes any expired certificates. Members are identified by endpoint, because their names are unknown. */
 async function expiredCertificates(session: Session, endpoints: readonly string[], timeoutMs: number) {
   const members = await Promise.all(
     endpoints.map(async (name) => {

@@ -1,12 +1,12 @@
-/** Counters in a member's metrics that mean something when they are read twice. Both kinds of servers have them. */
+/** Samples the counters from which rates are computed. Both etcd and Quorate export them. */
 import { thresholds } from '../../../diagnosis/thresholds.js';
 import { type SamplesOf, totalOf } from '../../../diagnosis/vitals.js';
 
 export interface CounterSample {
-  /** Writes to the log since the member started, and how long they took together. */
+  /** The number of WAL syncs since startup, and their total duration. */
   readonly syncs: number;
   readonly syncSeconds: number;
-  /** Writes of clients that are not committed yet. */
+  /** The number of pending proposals. */
   readonly waiting: number;
   /** Syncs that may have been slow. The histogram's buckets are too coarse to be sure. */
   readonly slowSyncs?: number;
@@ -30,7 +30,7 @@ export function counterSampleOf(samplesOf: SamplesOf): CounterSample {
   };
 }
 
-/** How long the writes to the log took between two readings. Undefined if there was none. */
+/** Returns the mean WAL sync time between two samples, or undefined if there was no sync. */
 export function syncMsOf(now: CounterSample | undefined, before: CounterSample | undefined): number | undefined {
   if (now === undefined || before === undefined || now.syncs <= before.syncs) return undefined;
   return ((now.syncSeconds - before.syncSeconds) * 1000) / (now.syncs - before.syncs);

@@ -1,9 +1,8 @@
 /**
- * Finds members whose data differs, although they have applied the same requests.
+ * Finds members whose data differs although they have applied the same entries.
  *
- * All members have the same data at the same revision, so their hashes of it are equal. A member that was given other
- * data can also have another revision. So the newest revision that any member has is compared, as soon as the others
- * have applied everything that this one knew to be committed.
+ * Healthy members have equal hashes at the same revision. A diverged member may also be at a different revision, so we
+ * take the highest revision of any member, wait until the others reach that member's commit index, and compare there.
  */
 import { setTimeout } from 'node:timers/promises';
 import { EtcdError } from '../../../client/errors.js';
@@ -17,11 +16,11 @@ import type { MemberInfo } from './member-info.js';
 export interface Comparison {
   /** Members with the same data are in one group. The largest comes first. */
   readonly groups: readonly (readonly MemberInfo[])[];
-  /** Those that could not be compared, and why. */
+  /** The members that could not be compared, with the reason. */
   readonly unknown: readonly { readonly member: MemberInfo; readonly fault: string }[];
 }
 
-/** What a member has at the compared revision. */
+/** The result of hashing a member's data at the compared revision. */
 type Data =
   | { readonly state: 'hashed'; readonly hash: number; readonly compactRevision: number }
   | { readonly state: 'neverHadIt' }
@@ -30,7 +29,7 @@ type Data =
 
 const timeoutMsMin = 5_000;
 const pauseMs = 50;
-/** A compaction reaches all members soon, so a few attempts are enough to find them equal. */
+/** Hashes are comparable only at the same compaction revision. Members converge quickly, so a few attempts suffice. */
 const attempts = 5;
 
 export async function compareData(session: Session, members: readonly MemberInfo[]): Promise<Comparison> {
@@ -49,8 +48,8 @@ export async function compareData(session: Session, members: readonly MemberInfo
 }
 
 /**
- * What two observations show without hashes: whether one has fewer revisions than another had, whose
- * requests it had applied. Different data of the same revision is not found.
+ * Detects divergence without hashing: a member has diverged if it has applied the same entries as another but has a
+ * lower revision. This misses different data at the same revision.
  */
 export function compareRevisions(before: readonly MemberInfo[], now: readonly MemberInfo[]): Comparison {
   const revision = ({ status }: MemberInfo) => status?.header?.revision ?? 0;
@@ -66,13 +65,13 @@ export function compareRevisions(before: readonly MemberInfo[], now: readonly Me
   return { groups: groupedBy(up, isShort), unknown: [] };
 }
 
-/** Equal names mean equal data. Undefined if it cannot be compared with that of members that have compacted more. */
+/** Returns a key for grouping members with equal data, or undefined if this member's data is not comparable. */
 function dataName(data: Data, compactRevision: number): string | undefined {
   if (data.state === 'hashed') return data.compactRevision === compactRevision ? String(data.hash) : undefined;
   return data.state === 'neverHadIt' ? data.state : undefined;
 }
 
-/** -1 stands for a member that has never compacted. */
+/** Returns the members' compaction revisions, with -1 for a member that has never compacted. */
 const compactionsOf = (seen: readonly Data[]): readonly number[] =>
   seen.flatMap((data) => (data.state === 'hashed' ? data.compactRevision : []));
 
@@ -101,7 +100,7 @@ interface CallTarget {
 
 interface Target {
   readonly revision: number;
-  /** Every change up to the revision is in an entry up to this one. */
+  /** A log index that covers all changes up to `revision`. */
   readonly committed: number;
 }
 
@@ -111,7 +110,7 @@ async function dataOf(calls: MemberCalls, via: CallTarget, { revision, committed
     if (performance.now() > untilMs) return { state: 'unknown', fault: 'it is behind' };
     await setTimeout(pauseMs);
   }
-  // Go's server reads its revision before it reads the index, so only the next answer has what belongs to that index.
+  // Fetch the status again: etcd reads the revision before the applied index, so the previous revision may be stale.
   if (revisionOf(await calls.call(maintenanceService.status, {}, via)) < revision) return { state: 'neverHadIt' };
   try {
     return { state: 'hashed', ...(await calls.call(maintenanceService.hashKV, { revision }, via)) };

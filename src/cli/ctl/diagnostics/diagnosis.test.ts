@@ -1,4 +1,4 @@
-// Proves: the doctor finds each trouble of a cluster, names it once, and is silent about a healthy one.
+// Proves: doctor finds each problem in a cluster, reports it once, and is silent about a healthy one.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gone, member } from '../fixtures/members.js';

@@ -13,7 +13,7 @@ import type { Comparison } from './data-comparison.js';
 import { type Finding, formatFinding } from './finding-text.js';
 import { alarmsIn, type MemberInfo } from './member-info.js';
 
-/** The members at one moment. */
+/** The state of all members at one point in time. */
 export interface Observation {
   readonly atMs: number;
   readonly members: readonly MemberInfo[];
@@ -21,16 +21,16 @@ export interface Observation {
 
 export interface Examined {
   readonly members: readonly MemberInfo[];
-  /** Undefined if it was not compared. */
+  /** The result of comparing the members' data, if that was done. */
   readonly data?: Comparison;
-  /** About a second apart, oldest first. Some problems only show over time. */
+  /** Earlier observations for detecting trends, about a second apart and oldest first. */
   readonly earlier?: readonly Observation[];
   readonly ownCertificates?: Readonly<Record<string, number>>;
-  /** Seconds since 1970. By default, the present. */
+  /** The current Unix time in seconds. Defaults to the system clock. */
   readonly now?: number;
 }
 
-/** Names, URLs and versions are whatever the members say, so the texts are made safe to show. */
+/** Returns the findings, sanitized for the terminal because names, URLs and versions come from the members. */
 export function diagnose(examined: Examined): readonly Finding[] {
   const shown = (line: string) => visibleText(withoutCredentials(line));
   return applyRules(stateOf(examined))
@@ -102,7 +102,7 @@ export function behindOf({ status, clusterId }: MemberInfo, members: readonly Me
   return Math.max(0, Math.max(...committed) - (status?.raftAppliedIndex ?? 0));
 }
 
-/** The version of the stored data follows that of the cluster, and 3.5 has none. */
+/** Returns the etcd version that an unfinalized migration holds the cluster at. An empty storage version means 3.5. */
 function keptVersionOf(members: readonly MemberInfo[]): string | undefined {
   const statuses = members.flatMap(({ status }) => status ?? []);
   const [kept, ...others] = statuses.map(({ version, storageVersion, downgradeInfo }) =>

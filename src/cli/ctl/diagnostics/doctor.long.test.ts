@@ -1,4 +1,4 @@
-// Proves: the doctor compares the data of all members, and tells those apart that differ from those that are late.
+// Proves: the doctor compares the data of all members, and distinguishes diverged members from lagging ones.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -50,7 +50,7 @@ async function start(name: string): Promise<void> {
 const doctor = (endpoints = clientUrl('x'), command = 'doctor') =>
   outcomeOf((output) => run([command, `--endpoints=${endpoints}`, '--command-timeout=5m'], output));
 
-/** Changes what a stopped member has, without a request. Its next start does not notice. */
+/** Modifies a stopped member's data directly, in a way that its next start does not detect. */
 async function addChange(dir: string): Promise<void> {
   const values = openStopped(dir);
   let revision = 0;

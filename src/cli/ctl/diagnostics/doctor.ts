@@ -21,7 +21,7 @@ import { readinessFindings } from './readiness.js';
 import { heavyClientLines, readUsage } from './usage-text.js';
 
 const timeoutMsMin = 2_000;
-/** How long a member may wait for its leader before it says that it is not ready. */
+/** How long `/readyz` may wait for the leader before it fails. */
 const readyzMs = 4_000;
 const betweenLooksMs = 1_000;
 
@@ -52,14 +52,14 @@ It exits with 1 if something is broken.`,
   }),
 };
 
-/** Asks only members that have a leader, because a login needs one. */
+/** Describes the busiest clients. Only members with a leader are queried, because logging in needs one. */
 async function busyClients(session: Session, { members }: Examined): Promise<string[]> {
   const endpoints = members.filter(({ status }) => status?.leader).map(({ endpoint }) => endpoint);
   if (endpoints.length === 0) return [];
   return heavyClientLines(await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session)));
 }
 
-/** Metrics have no room for the store's error, and only root may see it. */
+/** Fetches the backup error messages, which are not in the metrics and which only root may read. */
 async function backupProblems(session: Session, { members }: Examined): Promise<string[]> {
   const troubled = members.filter(({ vitals }) => vitals?.backupFailing === 1 || vitals?.backupSettingsDiffer === 1);
   if (troubled.length === 0) return [];
@@ -73,7 +73,7 @@ async function backupProblems(session: Session, { members }: Examined): Promise<
 
 async function findingsOf(session: Session, examined: Examined): Promise<readonly Finding[]> {
   const findings = diagnose(examined);
-  // What is broken already explains why a member is not ready.
+  // Skip the readiness check, because an existing failure already explains why a member is not ready.
   if (findings.some(({ level }) => level === 'broken')) return findings;
   const readyzAt = (endpoint: string) => pageAt(session, endpoint, '/readyz', readyzMs + timeoutMsOf(session));
   const answering = examined.members.filter(({ status }) => status !== undefined);
@@ -88,7 +88,7 @@ async function examine(session: Session): Promise<Examined> {
   const collector = new MetricsCollector(session, timeoutMs);
   const facts = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
   const first = { members: await collector.all(facts), atMs: performance.now() };
-  // The current disk latency takes two samples. They are worth the time only if the disk may be slow.
+  // Measuring disk latency needs a second sample, so wait for one only if the disk may be slow.
   const isInDoubt = first.members.some(({ counters }) => (counters?.slowSyncs ?? 0) + (counters?.waiting ?? 0) > 0);
   const members = isInDoubt ? await setTimeout(betweenLooksMs).then(() => collector.all(facts)) : first.members;
   return {

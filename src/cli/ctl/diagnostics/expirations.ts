@@ -1,4 +1,4 @@
-/** When certificates expire: those that members present in a handshake, and those of this program. */
+/** Reads the expiry times of the members' certificates and of our own. */
 import type { Expirations } from '../../../diagnosis/vitals.js';
 import { securityOf } from '../connect.js';
 import { endpointUrl } from '../metrics.js';
@@ -6,7 +6,7 @@ import type { Session } from '../session.js';
 
 const loaded = () => import('../../../net/tls/certificate-expiry.js');
 
-/** A certificate is missing if its URL has no TLS, or if the handshake does not get as far. */
+/** Returns the expiry times of the certificates served at these URLs, omitting any URL that presents none. */
 export async function presentedExpirations(
   session: Session,
   urls: { readonly client: string; readonly peer?: string | undefined },
@@ -20,7 +20,7 @@ export async function presentedExpirations(
   return { ...(client !== undefined && { client }), ...(peer !== undefined && { peer }) };
 }
 
-/** By the flag that names the file. */
+/** Returns the expiry times of our own certificates, keyed by flag. */
 export async function ownCertificatesOf(session: Session): Promise<Readonly<Record<string, number>>> {
   const { tls } = securityOf(session);
   if (tls === undefined) return {};

@@ -26,7 +26,7 @@ import { errors } from '../../../wire/errors.js';
 export interface Finding {
   readonly level: Level;
   readonly text: string;
-  /** Commands, or what to do, one in each line. */
+  /** Suggested commands or actions, one per line. */
   readonly remedy: readonly string[];
 }
 
@@ -89,7 +89,7 @@ function linesOf(found: Detailed): Lines {
         `Start it, or remove it: ${removal(found.member)}`,
       ];
     case 'notServing':
-      // If others were restored on their own, this member can be the last that has what they forgot.
+      // If only the others were restored, this member may hold the last copy of some writes.
       return [
         `${found.member.name} is running, but is not serving clients at ${found.member.endpoint}.`,
         'If it has just started, wait. Otherwise, check its log.',
@@ -179,7 +179,7 @@ function linesOf(found: Detailed): Lines {
   }
 }
 
-/** Without a quorum, no member can be removed, and those that are missing may have changes that the others lack. */
+/** Suggests removal only if there is a quorum. Otherwise it would fail, and the member may hold writes that others lack. */
 function unresponsiveLines({ member, hasQuorum }: Detailed<'silent'>): Lines {
   const { name, endpoint, fault = '' } = member;
   return [
@@ -197,7 +197,7 @@ const replacement = (member: MemberState): string[] => [
   'Start it with --initial-cluster-state=existing',
 ];
 
-/** A compaction frees only old revisions, and their share of the data is unknown. */
+/** Advice for a quota that may be filled by live data, which compaction cannot free. */
 const deletingFirst = [
   'First delete keys that you no longer need, or raise --quota-backend-bytes on all members. Compaction frees only old revisions.',
   'After deleting, run quoratectl doctor again, because the next command needs the new revision.',

@@ -73,7 +73,7 @@ test('members with the same requests and other revisions have other data', () =>
     textOf([sample(0, first), sample(1000, second)], 200).join('\n');
   const parted = [member(1, at(13)), member(2, at(13)), member(3, at(18))];
   match(says(parted, parted), /^Data on m3 differs .*\swhile\sm1, m2 kept/m);
-  // These are only behind at the first look, or at the second.
+  // These members merely lag, in the first or the second sample.
   const late = [member(1, { ...at(13), raftAppliedIndex: 4990 }), member(2, at(18)), member(3, at(18))];
   match(says(late, late), /All is well/);
   match(says(late, [member(1, at(18)), member(2, at(18)), member(3, at(20))]), /All is well/);

@@ -21,9 +21,9 @@ import type { MemberInfo } from './member-info.js';
 import { usageLines } from './usage-text.js';
 
 export interface Sample extends Observation {
-  /** When each member that does not answer was last heard. */
+  /** When each unresponsive member last responded. */
   readonly silentSinceMs: ReadonlyMap<bigint, number>;
-  /** Or why it is not known. */
+  /** The usage statistics, or the reason why they are unavailable. */
   readonly usage?: ClusterUsage | string | undefined;
   readonly ownCertificates?: Readonly<Record<string, number>> | undefined;
 }
@@ -71,10 +71,10 @@ const row = (cells: readonly string[], columns = progress): string =>
     .join(' ')
     .trimEnd();
 
-/** Terminals that do not know their size say 0. */
+/** The minimum width, because a terminal of unknown size reports 0. */
 const widthMin = 20;
 
-/** `samples` ends with the present. Rates need an earlier one. */
+/** Renders the last sample. Earlier samples are used to compute rates. */
 export function frameOf(samples: readonly Sample[], width = 80): readonly Line[] {
   const now = samples.at(-1) as Sample;
   const before = samples.at(-2);
@@ -121,7 +121,7 @@ function bars(values: readonly number[]): string {
 const revisionOf = ({ status }: MemberInfo) => status?.header?.revision ?? 0;
 const newest = (members: readonly MemberInfo[]): number => Math.max(0, ...members.map(revisionOf));
 
-/** One of the two samples may have no responses, so a revision can seem to go back. */
+/** The write rate between two samples. It is clamped at 0, because a sample without responses has revision 0. */
 const changesPerSecond = (now: Sample, before: Sample): number =>
   newest(before.members) === 0
     ? 0
@@ -144,7 +144,7 @@ function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined)
   const syncMs = syncMsOf(member.counters, memberIn(before, id)?.counters);
   const quotaBytes = quotaOf(member);
   const usedBytes = quotaUsedBytesOf({ sizeBytes: status.dbSize, vitals: member.vitals });
-  // A leader that was cut off may not know of the next one.
+  // Check the term, because a partitioned leader may not know that it was replaced.
   const isLeader = status.leader === id && status.raftTerm === termOf(now);
   const text = row([
     name,
@@ -162,7 +162,7 @@ function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined)
 
 const milliseconds = (ms: number): string => `${ms < 100 ? ms.toFixed(1) : Math.round(ms)} ms`;
 
-/** What the process of each member uses. Empty if no member reports it. */
+/** Formats each member's CPU, memory and disk usage. Empty if no member reports them. */
 function resourceLines(now: Sample, before: Sample | undefined): Line[] {
   const size = (bytes = 0) => (bytes > 0 ? printBytes(bytes) : '–');
   const rows = now.members.flatMap(({ id, name, vitals }) => {
@@ -181,7 +181,7 @@ const findingLines = ({ level, text, remedy }: Finding): Line[] => [
   ...remedy.map((line) => ({ text: `    ${line}` })),
 ];
 
-/** Breaks a line between words. What follows is indented like it. */
+/** Word-wraps a line, keeping its indentation on continuation lines. */
 function wrapped(text: string, width: number): readonly string[] {
   if (text.length <= width) return [text];
   const indent = /^ */.exec(text)?.[0] ?? '';
@@ -190,6 +190,6 @@ function wrapped(text: string, width: number): readonly string[] {
   return [text.slice(0, at), ...wrapped(`${indent}${text.slice(at).trimStart()}`, width)];
 }
 
-/** As the terminal prints them. */
+/** Applies each line's terminal color. */
 export const colorized = (lines: readonly Line[]): readonly string[] =>
   lines.map(({ text, color }) => (color === undefined ? text : colored(color, text)));

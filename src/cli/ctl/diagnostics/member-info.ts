@@ -1,4 +1,4 @@
-/** What each member of the cluster says about itself, and how long it takes to say it. */
+/** Collects the status and response time of each member. */
 
 import { performance } from 'node:perf_hooks';
 import { faultText } from '../../../base/fault.js';
@@ -40,14 +40,14 @@ export interface MemberInfo {
   readonly isStarted: boolean;
   readonly endpoint: string;
   readonly peerUrls: readonly string[];
-  /** Undefined if it has not answered. */
+  /** Undefined if the member did not respond. */
   readonly status: StatusResponse | undefined;
   readonly tookMs: number;
-  /** Why it has not answered. Empty if it is silent. */
+  /** The connection error, or empty if the request succeeded or simply timed out. */
   readonly fault: string;
-  /** It answers, but has not checked the password in time, so its status is not known. */
+  /** Set if the member is reachable but the login timed out, so its status is unknown. */
   readonly isLoginSlow?: boolean;
-  /** The cluster that it belongs to, if it answers clients, or at least other members. */
+  /** The member's cluster ID, if it responds on its client or peer port. */
   readonly clusterId: bigint | undefined;
   /** `MetricsCollector` adds these. */
   readonly repair?: RepairProgress | undefined;
@@ -68,7 +68,7 @@ function requireUser(cause: unknown): void {
     throw new Failure(`${cause.text}: the cluster has auth enabled, so log in with --user=root`, exitCode.error);
 }
 
-/** Lists the members by name. Any member can answer, even without a leader. */
+/** Lists the members, sorted by name. This works without a leader. */
 async function listAt(
   session: Session,
   options: CallOptions,
@@ -81,7 +81,7 @@ async function listAt(
   return members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** For the first question. Without an answer, the other members are not known. */
+/** Fetches the initial member list. If no endpoint responds, the error explains the likely cause. */
 export async function findMembers(session: Session, timeoutMs: number): Promise<readonly Member[]> {
   session.configure();
   const first = await listAt(session, { timeoutMs: session.durationMs('command-timeout') }).catch(
@@ -94,13 +94,13 @@ export async function findMembers(session: Session, timeoutMs: number): Promise<
   return longestList(session, endpoints.length === 1 ? [] : endpoints, timeoutMs, first);
 }
 
-/** Asks again whom the members know that were found before. */
+/** Refreshes the member list by querying the known members. */
 export async function followMembers(session: Session, known: readonly Member[], timeoutMs: number) {
   const endpoints = known.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
   return longestList(session, endpoints, timeoutMs, await listAt(session, { timeoutMs }));
 }
 
-/** Asks at all endpoints, because a member that was restored on its own knows only itself. The longest list counts. */
+/** Returns the longest member list of any endpoint, because a member that was restored alone lists only itself. */
 async function longestList(
   session: Session,
   endpoints: readonly string[],
@@ -126,10 +126,10 @@ async function proxyFailure(session: Session, timeoutMs: number): Promise<Failur
   return new Failure(text, exitCode.error);
 }
 
-/** Proxies name themselves and each other, as members without an id. */
+/** Whether a member list came from a proxy. Proxies list themselves as members with ID 0. */
 const isOfProxy = (members: readonly Member[]): boolean => members.every(({ ID }) => ID === 0n);
 
-/** Each member has `timeoutMs` to answer clients, and then a moment to answer as a member. */
+/** Fetches each member's status within `timeoutMs`, and probes the peer port of those that do not respond. */
 export function infoOf(
   session: Session,
   members: readonly Member[],
@@ -160,7 +160,7 @@ async function askMember(session: Session, member: Member, timeoutMs: number): P
   };
   try {
     const first = await ask();
-    // That may have included a login, which is slow on purpose and says nothing about the member.
+    // Measure again if the first call was slow, because it may have included password hashing.
     const status = calls.hasPassword && tookMs() > thresholds.answerMs ? await ask() : first;
     return { ...known, status, tookMs: tookMs(), fault: '', clusterId: status.header?.clusterId };
   } catch (cause) {
@@ -170,7 +170,7 @@ async function askMember(session: Session, member: Member, timeoutMs: number): P
   }
 }
 
-/** The reason alone, because the endpoint is known. Empty if there was no answer at all. */
+/** Extracts the cause from a connection error, without the endpoint. Returns an empty string for a timeout. */
 function faultOf(cause: unknown, endpoint: string): string {
   const [, reason = isUnanswered(cause) ? 'no answer' : errorText(cause)] = faultText(cause).split(`${endpoint}: `);
   // The member has advertised this URL itself, so the client's guess at a wrong scheme does not apply.
@@ -179,10 +179,7 @@ function faultOf(cause: unknown, endpoint: string): string {
     : reason.replace(/^dial .*: connect: |; the server may not speak TLS.*/g, '');
 }
 
-/**
- * Finds out to which cluster a member belongs that does not answer. Members answer each other before they serve clients,
- * for which they need a leader.
- */
+/** Adds the cluster ID of an unresponsive member by querying its peer port, which works without a leader. */
 async function withCluster(session: Session, facts: MemberInfo): Promise<MemberInfo> {
   const [url] = facts.peerUrls;
   if (facts.status !== undefined || url === undefined) return facts;
@@ -193,9 +190,9 @@ async function withCluster(session: Session, facts: MemberInfo): Promise<MemberI
 
 const peerTimeoutMs = 1_000;
 
-/** The alarms that are raised, as the members repeat them with their state. So they are known without a leader too. */
+/** Extracts the active alarms from the members' statuses. Unlike the alarm RPC, this works without a leader. */
 export function alarmsIn(members: readonly MemberInfo[]): readonly AlarmMember[] {
-  // Servers built from Go put one space between the fields, or two.
+  // Go's protobuf text format separates fields with either one or two spaces.
   const texts = new Set(
     members.flatMap(({ status }) => status?.errors ?? []).map((text) => text.replaceAll(/ +/g, ' ')),
   );

@@ -21,7 +21,7 @@ export class MetricsCollector {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** A member without metrics, for example because they have a port of their own, is checked without them. */
+  /** Collects the metrics of all members. A member that serves none on its client port is returned without them. */
   all(members: readonly MemberInfo[]): Promise<readonly MemberInfo[]> {
     return Promise.all(members.map((member) => this.#one(member)));
   }
@@ -29,7 +29,7 @@ export class MetricsCollector {
   async #one(member: MemberInfo): Promise<MemberInfo> {
     const { status, endpoint, fault } = member;
     const repairNow = (timeoutMs = this.#timeoutMs) => repairAt(this.#session, endpoint, timeoutMs);
-    // A member that rebuilds its data answers only HTTP. Any other silent one has used up its time already.
+    // A member under repair serves only HTTP. Use a short timeout if the status request has already timed out.
     const rebuilding = status === undefined ? await repairNow(fault === '' ? silentMs : undefined) : undefined;
     if (rebuilding !== undefined || (status === undefined && fault === '')) return { ...member, repair: rebuilding };
     const page = status && (await pageAt(this.#session, endpoint, '/metrics', this.#timeoutMs).catch(() => undefined));
@@ -46,7 +46,10 @@ export class MetricsCollector {
     };
   }
 
-  /** etcd has no metric for its certificates, and a member whose certificate has expired serves no metrics. */
+  /**
+   * Reads expiry times from TLS handshakes, because etcd has no such metric and an expired certificate blocks
+   * `/metrics`.
+   */
   #handshakes({ id, endpoint, peerUrls: [peerUrl] }: MemberInfo): Promise<Expirations> {
     const [atMs, known] = [performance.now(), this.#presented.get(id)];
     if (known !== undefined && atMs - known.atMs < handshakeEveryMs) return known.found;

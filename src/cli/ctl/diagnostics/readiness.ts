@@ -1,4 +1,4 @@
-/** Asks the members for their own verdict, which covers faults that show in no status or metric. */
+/** Checks each member's `/readyz`, which catches problems that its status and metrics do not show. */
 import { withoutCredentials } from '../../../base/redact.js';
 import { visibleText } from '../../../base/visible-text.js';
 import type { Finding } from './finding-text.js';
@@ -6,7 +6,7 @@ import type { MemberInfo } from './member-info.js';
 
 type Asked = Pick<MemberInfo, 'name' | 'endpoint' | 'isLearner' | 'repair'>;
 
-/** `readyzAt` returns the page. A member without one, such as etcd 3.4, has no finding. */
+/** Reports the members that are not ready. Members without `/readyz`, such as etcd 3.4, are skipped. */
 export async function readinessFindings(
   members: readonly Asked[],
   readyzAt: (endpoint: string) => Promise<string>,
@@ -15,7 +15,7 @@ export async function readinessFindings(
     /^\[-\]\w+ failed: (.{1,300})/m.exec(await readyzAt(endpoint).catch(() => ''))?.[1];
   const expected = members.filter(({ isLearner, repair }) => !isLearner && repair === undefined);
   const findings = expected.map(async ({ name, endpoint }): Promise<Finding[]> => {
-    // One failure may be an election.
+    // Check twice, because an election can cause a single failure.
     const reason = (await reasonAt(endpoint)) && (await reasonAt(endpoint));
     if (reason === undefined) return [];
     const text = visibleText(withoutCredentials(`${name} is not ready: ${reason}`));

@@ -1,4 +1,4 @@
-/** `quoratectl top`: the cluster live in a terminal. */
+/** `quoratectl top`: a live view of the cluster in the terminal. */
 
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
@@ -44,7 +44,7 @@ Press 'q' or Ctrl-C to quit. Without a terminal, it prints the state once.`,
   }),
 };
 
-/** Looks at the members again and again. It never waits for one that does not answer. */
+/** Polls the members, without blocking on unresponsive ones. */
 class View {
   readonly #session: Session;
   #members: readonly Member[];
@@ -54,7 +54,7 @@ class View {
   #usage: Sample['usage'];
   #usageDueMs = 0;
   readonly #heardMs = new Map<bigint, number>();
-  /** The last minute. */
+  /** The samples of the last minute. */
   readonly samples: Sample[] = [];
 
   constructor(session: Session, members: readonly Member[]) {
@@ -88,7 +88,7 @@ class View {
     if (this.samples.length > momentsMax) this.samples.shift();
   }
 
-  /** A refusal costs the member a login, so it is not provoked every second. */
+  /** Refreshes the usage statistics. It backs off after an error, because each denied request triggers a costly login. */
   async #readUsage(): Promise<void> {
     if (performance.now() < this.#usageDueMs) return;
     this.#usageDueMs = Infinity;
@@ -96,7 +96,7 @@ class View {
     this.#usageDueMs = typeof this.#usage === 'string' ? performance.now() + 10 * intervalMs : 0;
   }
 
-  /** Members come and go. Without a new list, the known members are polled. */
+  /** Refreshes the member list, keeping the old one if that fails. */
   async #follow(): Promise<void> {
     const known = this.#members;
     this.#members = await followMembers(this.#session, known, intervalMs).catch(() => known);
@@ -108,7 +108,7 @@ async function live(session: Session, view: View): Promise<void> {
   const { stdin: keys, stdout } = process;
   if (keys.isTTY) {
     keys.setRawMode(true).on('data', (typed: Buffer) => {
-      // In raw mode, Ctrl-C is a letter.
+      // In raw mode, Ctrl-C arrives as input instead of raising SIGINT.
       if (['q', '\u0003'].includes(typed.toString())) raise('SIGINT');
     });
   }

@@ -8,7 +8,7 @@ import type { Line } from './frame.js';
 
 const rowsMax = 5;
 
-/** Resolves with the reason if it is not known. */
+/** Fetches the usage statistics, or returns the reason why they are unavailable. */
 export const readUsage = (api: ViewApi, timeoutMs: number): Promise<ClusterUsage | string> =>
   api
     .ask('GET', '/quorate/usage', timeoutMs)

@@ -1,4 +1,4 @@
-/** Finds out whether a member runs at an endpoint, but not as the endpoint says: with the other scheme, or for its peers. */
+/** Detects two common endpoint mistakes: the wrong scheme, and a peer URL instead of a client URL. */
 
 import { faultText } from '../../../base/fault.js';
 import { silentLogger } from '../../../base/logger.js';
@@ -9,7 +9,7 @@ import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { securityOf } from '../connect.js';
 import type { Session } from '../session.js';
 
-/** Undefined if nothing is wrong with `url` itself. The requests carry no password and no token. */
+/** Explains what is wrong with `url`, or returns undefined if it finds nothing. The probes send no credentials. */
 export async function wrongEndpoint(session: Session, url: string, timeoutMs: number): Promise<string | undefined> {
   if (!/^https?:/.test(url)) return undefined;
   const isSecure = url.startsWith('https:');
@@ -29,7 +29,7 @@ export async function wrongEndpoint(session: Session, url: string, timeoutMs: nu
 interface ProbeResult {
   /** Whether the server speaks the URL's scheme. */
   readonly isSpoken: boolean;
-  /** Those of all members. Only a peer port reports them. */
+  /** The client URLs of all members. Only a peer port reports them. */
   readonly clientUrls?: readonly string[];
 }
 

@@ -13,7 +13,7 @@ import { inSession } from '../session.js';
 import { keyRange } from './key-range.js';
 import { type PairStyle, pairText } from './pair-text.js';
 
-/** Time to interrupt a deletion that was perhaps not meant. */
+/** How long the user has to cancel a range deletion that may be unintended. */
 const doubtMs = 2000;
 
 const delFlags: readonly CommandFlag[] = [
@@ -35,7 +35,7 @@ export const delCommand: Command = {
   }),
 };
 
-/** What `del` asks for. Lines of transactions read the same flags. */
+/** Builds the request for `del`, either as a command or inside `txn`. */
 export async function deleteRequest(
   args: readonly string[],
   flags: FlagValues,
@@ -46,7 +46,7 @@ export async function deleteRequest(
   if (key === undefined || args.length > 2)
     throw badArguments('del command needs one argument as key and an optional argument as range_end');
   const range = keyRange(args, isOn('prefix'), isOn('from-key'));
-  // A second key is easily taken for another key to delete.
+  // Users easily mistake the range end for a second key to delete.
   if (end !== undefined && !isOn('range')) {
     output.err(
       `Warning: Keys between ${quote(key)} and ${quote(end)} will be deleted. Please interrupt the command within ` +

@@ -77,7 +77,7 @@ export const getCommand: Command = {
   }),
 };
 
-/** What `get` asks for. Lines of transactions read the same flags. */
+/** Builds the request for `get`, either as a command or inside `txn`. */
 export function getRequest(args: readonly string[], flags: FlagValues): Init<RangeRequest> {
   const isOn = (name: string) => flags.get(name) === 'true';
   const revision = (name: string) => Math.max(0, Number(flags.get(name)));
@@ -110,7 +110,8 @@ function sorting(flags: FlagValues): Pick<RangeRequest, 'sortOrder' | 'sortTarge
   const sortTarget = targets[target.toUpperCase()];
   if (sortOrder === undefined) throw badFeature(`bad sort order ${order}`);
   if (sortTarget === undefined) throw badFeature(`bad sort target ${target}`);
-  // Keys come in this order anyway. If it is demanded, servers read the whole range before they apply the limit.
+  // Ascending key order is the default. Requesting it explicitly makes servers read the whole range before applying the
+  // limit.
   const isNatural = sortTarget === RangeRequestSortTarget.KEY && sortOrder === RangeRequestSortOrder.ASCEND;
   return { sortTarget, sortOrder: isNatural ? RangeRequestSortOrder.NONE : sortOrder };
 }
@@ -119,7 +120,7 @@ function checkOrder(name: string, min: number, max: number): void {
   if (max > 0 && min > max) throw badFeature(`getMin${name}(=${min}) > getMax${name}(=${max})`);
 }
 
-/** Reads the range in pieces, which servers need less memory for. */
+/** Reads the range as a stream, which uses less memory on the server. */
 async function streamedRange(session: Session, request: Init<RangeRequest>): Promise<RangeResponse> {
   let whole: RangeResponse = { kvs: [], more: false, count: 0 };
   const kvs: KeyValue[] = [];

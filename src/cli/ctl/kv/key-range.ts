@@ -1,4 +1,4 @@
-/** The keys that a command line means. */
+/** Parses key range arguments. */
 import { noBytes } from '../../../base/bytes.js';
 import { type Span, spanOf } from '../../../client/kv/keys.js';
 import { argumentBytes } from '../argument-bytes.js';

@@ -5,7 +5,7 @@ import type { Text } from '../output-text.js';
 export interface PairStyle {
   readonly isHex: boolean;
   readonly valueOnly?: boolean;
-  /** What is printed in place of the stored value. */
+  /** Transforms the stored value for display. */
   readonly decode?: (pair: KeyValue) => Text;
 }
 
@@ -16,6 +16,6 @@ export function pairText(pair: KeyValue, { isHex, valueOnly = false, decode }: P
   return valueOnly ? value : [show(pair.key), value];
 }
 
-/** `\x66\x6f`, which shells and most languages can read. */
+/** Formats bytes as escapes such as `\x66\x6f`. */
 const hexText = (bytes: Uint8Array): string =>
   Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('');

@@ -44,7 +44,7 @@ $ quoratectl put <key> -- -1
   }),
 };
 
-/** What `put` asks for. Lines of transactions read the same flags. */
+/** Builds the request for `put`, either as a command or inside `txn`. */
 export async function putRequest(args: readonly string[], flags: FlagValues): Promise<Init<PutRequest>> {
   const isOn = (name: string) => flags.get(name) === 'true';
   const [key, value] = args;

@@ -63,7 +63,7 @@ async function readPart<T>(
   const items: Init<T>[] = [];
   for (;;) {
     const line = await readLine();
-    // What is cut off in the middle must not be applied.
+    // Never apply a truncated transaction.
     if (!line.endsWith('\n')) throw invalidInput('EOF');
     if (line.trim() === '') return items;
     items.push(await read(line.trim()));

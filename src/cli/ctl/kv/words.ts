@@ -1,6 +1,6 @@
 /**
- * Reads the lines of interactive transactions and watches: words are separated by spaces, and may stand in quotes.
- * Within "...", Go's escapes work.
+ * Splits the input lines of `txn` and `watch -i` into words. Words may be quoted, and double quotes support Go's
+ * escapes.
  */
 import { invalidInput } from '../failure.js';
 
@@ -28,7 +28,10 @@ export function wordsOf(line: string): string[] {
   });
 }
 
-/** Like Go's `strconv.Unquote` for "...". Bytes that are not ASCII become marks that `argumentBytes` understands. */
+/**
+ * Unquotes a string like Go's `strconv.Unquote`. Non-ASCII byte escapes become placeholders that `argumentBytes`
+ * decodes.
+ */
 export function unquote(text: string): string | undefined {
   let isValid = true;
   const read = text.slice(1, -1).replace(escapeForm, (_whole, hex, octal, short, long, letter) => {
@@ -43,6 +46,6 @@ export function unquote(text: string): string | undefined {
 const byteMark = (byte: number): string | undefined =>
   byte > 0xff ? undefined : String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte);
 
-/** Half of a surrogate pair is no character. */
+/** Returns the character for a code point, or undefined for a surrogate or an out-of-range value. */
 const characterOf = (code: number): string | undefined =>
   code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff) ? undefined : String.fromCodePoint(code);

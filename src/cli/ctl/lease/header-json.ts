@@ -1,4 +1,4 @@
-/** In JSON, the fields of the header stand beside those of the lease. */
+/** Formats the response header for lease JSON, where etcdctl inlines its fields. */
 import type { JsonOut } from '../../../base/json.js';
 import { ResponseHeader } from '../../../gen/api.js';
 import { messageJson } from '../message-json.js';

@@ -11,7 +11,7 @@ import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { headerJson } from './header-json.js';
 
-/** Two renewals may be lost before the lease is. */
+/** Renewing three times per TTL lets the lease survive two lost renewals. */
 const renewalsPerTtl = 3;
 
 export const keepAliveCommand: Command = {

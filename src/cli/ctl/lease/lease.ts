@@ -13,7 +13,7 @@ import { inSession } from '../session.js';
 import { headerJson } from './header-json.js';
 import { keepAliveCommand } from './keep-alive.js';
 
-/** Failures are reported in words of their own: `failed to grant lease (...)`. */
+/** Wraps an error in etcdctl's format: `failed to grant lease (...)`. */
 async function attempt<T>(what: string, call: Promise<T>): Promise<T> {
   try {
     return await call;

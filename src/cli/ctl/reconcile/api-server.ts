@@ -1,4 +1,4 @@
-/** Reads from the API server of Kubernetes, as the service account of this pod. */
+/** Reads from the Kubernetes API server, using this pod's service account. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { faultText } from '../../../base/fault.js';
@@ -10,7 +10,7 @@ import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { exitCode, Failure } from '../failure.js';
 
 const account = '/var/run/secrets/kubernetes.io/serviceaccount';
-/** A pod that only restarts waits for this too, so it is short. */
+/** Kept short, because this request delays every pod restart. */
 const timeoutMs = 4000;
 const attemptsMax = 3;
 
@@ -21,10 +21,10 @@ interface KubernetesObject {
   readonly status?: { readonly conditions?: readonly { readonly type: string; readonly status: string }[] };
 }
 
-/** Undefined if there is no such StatefulSet. */
+/** Returns the StatefulSet's replica count, or undefined if it does not exist. */
 export async function replicasOf(statefulSet: string): Promise<number | undefined> {
   const scale = await read('apis/apps/v1', `statefulsets/${encodeURIComponent(statefulSet)}/scale`);
-  // Kubernetes leaves out a zero.
+  // Kubernetes omits `replicas` when it is 0.
   return scale && (scale.spec?.replicas ?? 0);
 }
 

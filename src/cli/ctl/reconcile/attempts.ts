@@ -1,4 +1,4 @@
-/** Repeats a reconciliation until it succeeds. Each attempt looks at the cluster anew, so it may fail at any point. */
+/** Retries a reconciliation until it succeeds. Each attempt rereads the cluster's state, so it is safe to fail halfway. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { faultText } from '../../../base/fault.js';
 import { EtcdError } from '../../../client/errors.js';

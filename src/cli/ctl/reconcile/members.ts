@@ -1,6 +1,6 @@
 /**
- * `quoratectl reconcile members`. The pods that a StatefulSet gives up run it before they stop, so they still count for
- * the quorum while they are removed. That is how three members can become one.
+ * `quoratectl reconcile members`. During a scale-down, the departing pods run it before they stop, so they still count
+ * towards the quorum while they are removed. This allows scaling from three members to one.
  */
 
 import { hostname } from 'node:os';
@@ -23,7 +23,7 @@ export async function reconcileMembers(session: Session): Promise<void> {
   const statefulSet = session.onlyArgument('reconcile members needs the name of a StatefulSet');
   const replicas = await replicasOf(statefulSet);
   if (replicas === undefined) throw new Failure(`there is no StatefulSet ${statefulSet}`, exitCode.error);
-  // A cluster that is scaled to zero is only switched off.
+  // Scaling to zero shuts the cluster down without changing its membership.
   if (replicas === 0) return;
   const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= replicas;
   if (session.isOn('if-leaving') && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
@@ -36,11 +36,11 @@ export async function reconcileMembers(session: Session): Promise<void> {
   });
 }
 
-/** Delays this pod's stop while the quorum needs its member. Kubernetes ends the wait with the grace period. */
+/** Delays this pod's shutdown while the quorum depends on it, at most until its grace period expires. */
 async function untilSpare(session: Session): Promise<void> {
   const untilMs = performance.now() + session.durationMs('timeout');
   const wait = async (etcd: Etcd) => {
-    // Without a quorum there is no answer, and nothing to wait for.
+    // If this fails, the quorum is already lost and there is no reason to wait.
     const members = await etcd.cluster.members({ timeoutMs: membersMs }).catch(unlessBug);
     const voters = members?.filter(({ isLearner }) => !isLearner) ?? [];
     const others = voters.filter(({ name }) => name !== hostname());
@@ -51,20 +51,20 @@ async function untilSpare(session: Session): Promise<void> {
     }
     throw new Failure('this member stops although the quorum still needs it', exitCode.error);
   };
-  // It asks its own member, because the Service may still lead to a pod whose node has died.
+  // Query the local member, because the Service may still route to a pod on a dead node.
   await untilDone(session, wait, process.env.ETCD_ADVERTISE_CLIENT_URLS?.split(','));
 }
 
-/** 3 for `quorate-3.quorate-members`. Undefined if the host is no pod of the StatefulSet. */
+/** Returns a pod's ordinal, such as 3 for `quorate-3.quorate-members`, or undefined if it is not in the StatefulSet. */
 export function ordinalOf(host: string, statefulSet: string): number | undefined {
   const [, name, ordinal] = /^([^.]+)-(\d+)(?:\.|$)/.exec(host) ?? [];
   return name === statefulSet ? Number(ordinal) : undefined;
 }
 
-/** A member that has never started has no name, but it has a URL. */
+/** Identifies a member by its peer host, because it has no name until its first start. */
 const hostOf = ({ peerUrls: [url = ''] }: Member): string => /^\w+:\/\/([^:/]+)/.exec(url)?.[1] ?? '';
 
-/** Returns the member that it has removed, or undefined if there is none left to remove. */
+/** Removes one surplus member and returns it, or returns undefined if none is left. */
 async function removeOne(etcd: Etcd, isSurplus: (member: Member) => boolean): Promise<Member | undefined> {
   const members = await etcd.cluster.members();
   const surplus = members.filter(isSurplus);
@@ -74,8 +74,8 @@ async function removeOne(etcd: Etcd, isSurplus: (member: Member) => boolean): Pr
   const statuses = await Promise.all(surplus.map((member) => statusOf(etcd, member)));
   const leader = surplus.find(({ id }, i) => statuses[i]?.leaderId === id);
   if (leader !== undefined) await handOver(etcd, leader, staying);
-  // Members that are down go first, because the quorum may need the others. This pod goes last, because its container
-  // ends with its member, and this program with the container.
+  // Remove dead members first, because the quorum may need the live ones. Remove the local member last, because that
+  // stops its container and this program with it.
   const rank = (member: Member) => (member.name === hostname() ? 2 : statuses[surplus.indexOf(member)] ? 1 : 0);
   const next = surplus.reduce((best, member) => (rank(member) < rank(best) ? member : best));
   await etcd.cluster.remove(next.id);
@@ -87,7 +87,7 @@ async function statusOf(etcd: Etcd, { clientUrls: [endpoint] }: Member) {
   return etcd.maintenance.status({ endpoint, timeoutMs: statusMs }).catch(unlessBug);
 }
 
-/** This only saves clients the wait for an election, so it may fail. */
+/** Transfers leadership to a remaining member. This is best effort, because it only avoids an election. */
 async function handOver(etcd: Etcd, { clientUrls: [endpoint] }: Member, staying: readonly Member[]): Promise<void> {
   for (const member of staying) {
     if ((await statusOf(etcd, member)) === undefined) continue;

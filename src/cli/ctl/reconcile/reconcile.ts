@@ -1,4 +1,7 @@
-/** `quoratectl reconcile`: what the Helm chart runs in its hooks. The image has no shell for scripts. */
+/**
+ * `quoratectl reconcile`: the commands for the Helm chart's hooks. They cannot be scripts, because the image has no
+ * shell.
+ */
 import type { Command } from '../../command-tree.js';
 import { duration, on, text, uint } from '../../flags.js';
 import { groups } from '../groups.js';

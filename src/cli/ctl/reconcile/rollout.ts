@@ -29,15 +29,18 @@ export async function checkRollout(session: Session): Promise<void> {
   );
 }
 
-/** `ready` has the present pods by ordinal. `replicas` is their number after the change. */
+/**
+ * Whether a rollout preserves the quorum. `ready` is indexed by pod ordinal, and `replicas` is the count after the
+ * rollout.
+ */
 export function keepsQuorum(ready: readonly boolean[], replicas: number): boolean {
   const count = (pods: readonly boolean[]) => pods.filter(Boolean).length;
-  // There is no quorum left to lose, and the rollout may be the remedy.
+  // The quorum is already lost, and the rollout may be the fix.
   if (count(ready) < quorumOf(ready.length)) return true;
   const staying = ready.slice(0, replicas);
   const { length } = staying;
   if (count(staying) < quorumOf(length)) return false;
   const upWithout = (i: number) => count(staying.slice(0, i)) + (length - 1 - i);
-  // Fewer than three members have an outage in every restart.
+  // With fewer than three members, any restart causes an outage, so the rollout is allowed.
   return length < 3 || staying.every((_, i) => upWithout(i) >= quorumOf(length));
 }

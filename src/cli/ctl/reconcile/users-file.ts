@@ -17,7 +17,7 @@ export interface WantedRole {
 export interface WantedUser {
   readonly name: string;
   readonly roles: readonly string[];
-  /** Without one, the user logs in with a certificate. */
+  /** Undefined if the user logs in with a certificate. */
   readonly password: string | undefined;
 }
 

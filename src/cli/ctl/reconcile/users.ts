@@ -34,7 +34,7 @@ export async function reconcileUsers(session: Session): Promise<void> {
   session.print(`Auth is enabled. Roles and users are as in ${session.args[0]}\n`);
 }
 
-/** Grants come first, so that a client does not lose for a moment what it keeps. */
+/** Updates a role's permissions. It grants before it revokes, so that clients never briefly lose access. */
 async function setPermissions(auth: Auth, { name, permissions }: WantedRole): Promise<void> {
   const had = await auth.permissionsOf(name);
   for (const wanted of permissions)

@@ -4,11 +4,11 @@ import { badArguments } from '../failure.js';
 
 export interface WatchArguments {
   readonly keys: readonly string[];
-  /** Empty if there is none. */
+  /** The program to run and its arguments, or empty if there is none. */
   readonly program: readonly string[];
 }
 
-/** The key may come from the environment, where `sh` scripts keep what they must not quote twice. */
+/** Returns the key and range end from `ETCDCTL_WATCH_KEY` and `ETCDCTL_WATCH_RANGE_END`. */
 export function keysOfEnvironment(): readonly string[] {
   const { ETCDCTL_WATCH_KEY: key = '', ETCDCTL_WATCH_RANGE_END: end = '' } = process.env;
   if (key === '' && end !== '')
@@ -16,7 +16,7 @@ export function keysOfEnvironment(): readonly string[] {
   return key === '' ? [] : end === '' ? [key] : [key, end];
 }
 
-/** `words` are the words as they were typed, with `--`. `args` are those that are no flags. */
+/** Splits the arguments into keys and a program. `words` is the raw command line, and `args` its positional arguments. */
 export function watchArguments(
   words: readonly string[],
   args: readonly string[],

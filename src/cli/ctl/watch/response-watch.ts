@@ -1,4 +1,4 @@
-/** A watch that shows each response of the server, and goes on where it was if the connection is lost. */
+/** A watch that yields the server's raw responses, and resumes after a lost connection. */
 import type { Init } from '../../../base/message-table.js';
 import type { Caller, Stream, StreamEvents } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
@@ -8,11 +8,11 @@ import { Position } from '../../../client/watch/position.js';
 import { refusalOf } from '../../../client/watch/stream.js';
 import { type WatchCreateRequest, type WatchRequest, type WatchResponse, watchService } from '../../../gen/api.js';
 
-/** Why the server has ended a watch. */
+/** Returns the error for a watch that the server canceled. */
 export const cancellationOf = ({ compactRevision, cancelReason }: WatchResponse): EtcdError =>
   compactRevision > 0 ? EtcdError.of('compacted') : (refusalOf(cancelReason) ?? EtcdError.of('watchCanceled'));
 
-/** The server waits while this many responses are unread. */
+/** The stream is paused when this many responses are unread. */
 const unreadMax = 100;
 
 export class ResponseWatch implements StreamEvents<WatchResponse> {
@@ -56,14 +56,14 @@ export class ResponseWatch implements StreamEvents<WatchResponse> {
     }, this.#backoff.delayMs());
   }
 
-  /** Resolves to undefined after the end. */
+  /** Returns the next response, or undefined once the watch has ended. */
   async next(): Promise<WatchResponse | undefined> {
     const response = await this.#responses.next();
     if (this.#responses.size === 0) this.#stream.resume();
     return response;
   }
 
-  /** Asks up to which revision all events have arrived. */
+  /** Requests a progress notification. */
   requestProgress(): void {
     this.#stream.send({ progressRequest: {} });
   }

@@ -1,4 +1,4 @@
-/** How `watch` prints what the server reports. */
+/** Formats watch responses. */
 import type { JsonOut } from '../../../base/json.js';
 import { Event, EventEventType, type KeyValue, ResponseHeader, WatchResponse } from '../../../gen/api.js';
 import { field, headerFields, pairFields } from '../fields.js';

@@ -52,7 +52,7 @@ async function begin(session: Session, { keys }: WatchArguments, flags: FlagValu
   });
 }
 
-/** Prints all that happens, until the server ends the watch. */
+/** Prints responses until the server cancels the watch. */
 async function follow(session: Session, watch: ResponseWatch, program: readonly string[]): Promise<void> {
   try {
     const style = pairStyleOf(session);
@@ -86,7 +86,7 @@ async function runForEach(session: Session, { events, header }: WatchResponse, p
   }
 }
 
-/** Reads lines that begin watches or ask for their progress. It ends with the input. */
+/** Runs interactive mode: reads `watch` and `progress` commands until the input ends. */
 async function converse(session: Session, ofEnvironment: readonly string[]): Promise<never> {
   const watches: ResponseWatch[] = [];
   const failed = new Promise<never>((_resolve, reject) => {

@@ -16,7 +16,7 @@ import { folded, goFieldKeys, inAnyCase, unsupportedFields } from './config-keys
 import { readYamlTable, unmarshal } from './yaml-table.js';
 import { isTable, type Table } from './yaml-values.js';
 
-/** `exitCode` is set where etcd exits in a special way, and undefined for an ordinary refusal. */
+/** An error in the configuration file. `exitCode` is set only where etcd uses a special exit code. */
 export type FileRefusal = {
   readonly ok: false;
   readonly why: string;
@@ -26,20 +26,20 @@ export type FileRefusal = {
 };
 type FileSettings = {
   readonly given: GivenOptions;
-  /** The keys at the top of the file. */
+  /** The file's top-level keys. */
   readonly keys: ReadonlySet<string>;
   readonly notes: readonly Note[];
 };
 export type FileRead =
   | ({ readonly ok: true } & FileSettings)
   | (FileRefusal & {
-      /** The faults after the first, which is the one that etcd reports. */
+      /** Any further errors. etcd reports only the first. */
       readonly more: readonly FileRefusal[];
-      /** The other settings, unless the file is not YAML. */
+      /** The settings that are valid. Undefined if the file is not valid YAML. */
       readonly readable?: FileSettings;
     });
 
-/** Go types of the tables that group keys. */
+/** The Go type of each nested section, for error messages. */
 const groupTypes: Readonly<Record<string, string>> = {
   'socket-options': 'transport.SocketOpts',
   'client-transport-security': 'embed.securityConfig',
@@ -61,7 +61,7 @@ const knownKeys: readonly string[] = [
 ];
 const goKeys = Object.values(goFieldKeys).flatMap((path) => [path, path.replace(/\..*/, '')]);
 
-/** `path` is where the content is from. */
+/** Parses a configuration file. `path` is recorded as the origin of its options. */
 export function readConfigFile(content: string, path: string): FileRead {
   const notes: Note[] = [];
   const root = readYamlTable(content, notes);
@@ -76,7 +76,7 @@ export function readConfigFile(content: string, path: string): FileRead {
   ];
   notes.push(...unknownKeys(root.value, '').map(unrecognized));
   const readable = { given, keys: new Set(Object.keys(root.value)), notes };
-  // A group that is no table is a fault for each of its keys.
+  // Deduplicate, because a malformed section yields the same error for each of its keys.
   const [first, ...more] = new Map(faults.map((fault) => [fault.why, fault])).values();
   return first === undefined ? { ok: true, ...readable } : { ...first, more, readable };
 }
@@ -87,7 +87,7 @@ function readOption(root: Table, name: OptionName, given: GivenOptions, path: st
   const found = settingAt(root, option.fileKey);
   if (!found.ok) return found;
   if (found.value === undefined || found.value === null) return undefined;
-  // Where a string stands for a list, etcd takes an empty string as "not set".
+  // For lists that are written as strings, etcd treats an empty string as unset.
   if (option.type.textInFile && found.value === '') return undefined;
   const value = option.type.fromFile(found.value, option.fallback);
   if (value.ok) given.set(name, value.value, path, typeof found.value === 'string' ? found.value : undefined);
@@ -110,7 +110,7 @@ function readOld(
   return undefined;
 }
 
-/** Returns the paths of keys that have a value but no meaning. */
+/** Returns the paths of unrecognized keys that have a value. */
 function unknownKeys(table: Table, prefix: string): readonly string[] {
   return Object.entries(table).flatMap(([key, value]) => {
     const path = prefix + folded(key);
@@ -153,7 +153,7 @@ function lookUp(root: Table, path: string): Parsed<unknown> {
 
 type Key = Pick<Option<unknown>, 'flag' | 'fileKey' | 'type'>;
 
-/** `fault.why` says only what was found, for example `string`, unless the value is a text that was parsed. */
+/** Formats an invalid value as etcd does. For a type mismatch, `fault.why` is just the actual type, such as `string`. */
 function faulty(option: Key, value: unknown, fault: FileRefusal): FileRefusal {
   const { fileKey: key = '', type } = option;
   if (type.textInFile && typeof value === 'string') return faultyText(option, fault);
@@ -161,10 +161,10 @@ function faulty(option: Key, value: unknown, fault: FileRefusal): FileRefusal {
   return refused(`${unmarshal} ${fault.why} into Go struct field ${ownerOf(option)}.${key} of type ${goType}`);
 }
 
-/** The Go structs around the key's field. */
+/** Returns the path of the Go struct that holds the key, for error messages. */
 function ownerOf({ fileKey: key = '', flag, type }: Key): string {
   const group = groupTypes[key.slice(0, Math.max(key.lastIndexOf('.'), 0))];
-  // This list alone is a string in etcd's main struct.
+  // Unlike the other URL lists, `listen-metrics-urls` is a field of etcd's main struct.
   const isText = type.textInFile && flag !== 'listen-metrics-urls';
   if (group === undefined) return isText ? 'configYAML.configJSON' : 'configYAML.Config';
   const struct = group.replace(/^.*\./, '');
@@ -176,7 +176,7 @@ function faultyText({ flag }: Key, fault: FileRefusal): FileRefusal {
   if (flag === 'cors') {
     return { ok: false, why: `panic: new UniqueURLs should never fail: ${fault.why}`, stderrOnly: true, exitCode: 2 };
   }
-  // If the advertised client URLs are wrong, etcd's own text names the peer URLs.
+  // etcd mistakenly reports invalid advertised client URLs as peer URLs, and we match it.
   const named = flag === 'advertise-client-urls' ? 'advertise-peer-urls' : flag;
   return { ok: false, why: `unexpected error setting up ${named}: ${fault.why}`, stderrOnly: true, exitCode: 1 };
 }

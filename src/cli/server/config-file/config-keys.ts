@@ -1,12 +1,12 @@
-/** The keys of the configuration file, as Go's JSON decoder matches them with the fields of etcd's structs. */
+/** Matches configuration keys to etcd's struct fields in the same way as Go's JSON decoder. */
 import { isTable, type Table } from './yaml-values.js';
 
-/** Go also takes the long s for an s. */
+/** Case-folds a key as Go does, which includes mapping the long s (ſ) to s. */
 export const folded = (key: string): string => key.toLowerCase().replaceAll('ſ', 's');
 
 /**
- * The value of a key, in any case. Go reads the spellings in sorted order: a later one replaces an earlier one, but adds
- * to it if both are tables.
+ * Looks up a key case-insensitively. As in Go, duplicate spellings apply in sorted order: later values win, and tables
+ * are merged.
  */
 export function inAnyCase(table: Table, key: string): unknown {
   const spellings = Object.keys(table).filter((name) => folded(name) === key);
@@ -21,7 +21,7 @@ function overlaid(earlier: unknown, later: unknown): unknown {
   return Object.fromEntries(keys.map((key) => [key, overlaid(inAnyCase(earlier, key), inAnyCase(later, key))]));
 }
 
-/** Fields without a documented key, which a file can set by their names in Go. It is etcd's only way to name these lists. */
+/** Options that etcd's configuration file can set only by their Go field names. */
 export const goFieldKeys: Readonly<Record<string, string>> = {
   'client-transport-security.crl-file': 'clienttlsinfo.crlfile',
   'peer-transport-security.crl-file': 'peertlsinfo.crlfile',
@@ -36,16 +36,16 @@ const urlFields = [
   'AdvertisePeer',
   'AdvertiseClient',
 ];
-/** The other such fields that have an effect in etcd. Most of them limit who may connect, so none is just ignored. */
+/** Go field names that work in etcd but not here. Most restrict access, so they are rejected rather than ignored. */
 const refusedFields: readonly string[] = [
   ...tlsFields.flatMap((field) => [`ClientTLSInfo.${field}`, `PeerTLSInfo.${field}`]),
   ...urlFields.map((field) => `${field}Urls`),
-  // The names of the first four in etcd 3.4.
+  // etcd 3.4's names for the listen and advertise URL fields.
   ...['LPUrls', 'LCUrls', 'APUrls', 'ACUrls'],
   'HostWhitelist',
 ];
 
-/** Returns those of them that the file sets. */
+/** Returns the unsupported Go fields that the file sets. */
 export function unsupportedFields(root: Table): readonly string[] {
   const valueAt = (path: string) =>
     path.split('.').reduce<unknown>((value, key) => (isTable(value) ? inAnyCase(value, folded(key)) : undefined), root);

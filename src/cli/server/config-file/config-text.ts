@@ -14,7 +14,7 @@ interface Line {
 type Group = Map<string, Line | Group>;
 
 const commentColumn = 56;
-/** The output may be shown to others. URLs may have a password, as in `http://name:password@proxy`. */
+/** Whether a value must be hidden. This includes URLs with credentials, such as `http://name:password@proxy`. */
 const isSecret = ({ flag }: Option<unknown>, value: string): boolean =>
   isSecretName(`--${flag}`) ||
   withoutCredentials(value) !== value ||
@@ -27,14 +27,14 @@ export function configText(config: Config, origins: Origins): string {
   const root: Group = new Map();
   for (const name of optionNames) {
     const { fileKey } = anyOption(name);
-    // For the quota, an explicit 0 differs from no value.
+    // Comment out an unset quota, because an explicit 0 has a different meaning.
     const mark = name === 'quotaBackendBytes' && !origins.has(name) ? '# ' : '';
     if (fileKey !== undefined) place(root, (mark + fileKey).split('.'), lineOf(name, config, origins));
   }
   return printed(root, '');
 }
 
-/** The same for the dashboard. */
+/** Lists the effective configuration for the dashboard. */
 export const settingsOf = (config: Config, origins: Origins): readonly Setting[] =>
   optionNames.map((name) => ({
     flag: anyOption(name).flag,
@@ -70,7 +70,7 @@ function printed(group: Group, indent: string): string {
     .join('');
 }
 
-/** The value as the configuration file has it. */
+/** Formats a value for the configuration file. */
 function yamlText({ type }: Option<unknown>, value: unknown): string {
   const isPlain = type.goType !== 'time.Duration' && (typeof value === 'number' || typeof value === 'boolean');
   const isList = Array.isArray(value) && !type.textInFile;

@@ -1,9 +1,9 @@
 /**
- * What an unquoted YAML value means to Go's library. That is YAML 1.1 without base 60, with the numbers of Go's own
- * syntax: `no` is false, `010` is 8, and `10_000`, `0x10` and `0b11` are numbers.
+ * Resolves unquoted YAML scalars as Go's library does. It follows YAML 1.1 without base 60, plus Go's number syntax:
+ * `no` is false, `010` is 8, and `10_000`, `0x10` and `0b11` are numbers.
  */
 
-/** A whole number that a `number` cannot hold exactly is a `bigint`. */
+/** A scalar value. Integers that are too large for a `number` are `bigint`s. */
 export type Scalar = string | number | bigint | boolean | null;
 
 const yes = /^(?:y|Y|yes|Yes|YES|true|True|TRUE|on|On|ON)$/;
@@ -13,7 +13,7 @@ const infinite = /^[-+]?\.(?:inf|Inf|INF)$/;
 const notANumber = /^\.(?:nan|NaN|NAN)$/;
 const integer = /^([-+]?)(?:(0x[0-9a-f]+|0o[0-7]+|0b[01]+|[1-9][0-9]*|0)|0([0-7]+))$/i;
 const float = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:e[-+]?[0-9]+)?$/i;
-/** After a leading dot, an underscore may only stand between digits. */
+/** A float with a leading dot, in which underscores are allowed only between digits. */
 const fraction = /^\.[0-9]+(?:_[0-9]+)*(?:e[-+]?[0-9]+(?:_[0-9]+)*)?$/i;
 
 export function plainScalar(text: string): Scalar {
@@ -26,7 +26,7 @@ export function plainScalar(text: string): Scalar {
   return integerOf(digits) ?? (float.test(digits) && Number.isFinite(Number(digits)) ? Number(digits) : text);
 }
 
-/** Undefined if it is none, or takes more than 64 bits. */
+/** Parses an integer. Returns undefined if it is invalid or exceeds 64 bits. */
 function integerOf(text: string): number | bigint | undefined {
   const [, sign, digits, octal] = integer.exec(text) ?? [];
   if (sign === undefined) return undefined;

@@ -1,8 +1,8 @@
 /**
- * Reads a table of settings from YAML or JSON, in the dialect of Go's library.
+ * Parses YAML or JSON settings in the dialect of Go's library.
  *
- * The package `yaml` finds the structure. It follows YAML 1.2, so the further line ends of YAML 1.1 are replaced before,
- * and the values are made afterwards.
+ * The `yaml` package implements YAML 1.2, so we use it only for the structure. We normalize YAML 1.1's extra line
+ * breaks beforehand, and resolve the values afterwards.
  */
 import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
@@ -15,20 +15,20 @@ import { isTable, type Table, YamlValues } from './yaml-values.js';
 export const unmarshal = 'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal';
 const notYaml = 'error converting YAML to JSON: yaml:';
 
-/** Mistakes that Go's library does not notice: the last of several equal keys counts, and the first document. */
+/** Errors that Go's library tolerates, with the warning that we log for each. */
 const harmless: Readonly<Record<string, string>> = {
   DUPLICATE_KEY: 'the configuration file has a duplicate key; the last one is used',
   MULTIPLE_DOCS: 'only the first document in the configuration file is used',
 };
-/** Rules of YAML 1.2 that Go's library does not have, and that change no value. */
+/** YAML 1.2 errors that Go's library does not raise, and that do not affect any value. */
 const pedantic = /^(?:Comments must be separated from other tokens|Unresolved tag)/;
 
-/** Go's library does not ask that the further lines of a quoted value, a `[list]` or a `{table}` are indented. */
+/** Errors about unindented continuation lines in quoted strings and flow collections, which Go's library accepts. */
 const unindented = /^Missing closing .quote|must be sufficiently indented/;
 const unindentedLinesMax = 200;
 const indentation = ' '.repeat(32);
 
-/** Except for tab and line feed. */
+/** Matches control characters other than tab and line feed. */
 const controlCharacter = /(?![\t\n])[\p{Cc}\ufffe\uffff]/u;
 
 export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
@@ -60,7 +60,7 @@ export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
   return refused(`${unmarshal} ${jsonKind(value)} into Go value of type embed.configYAML`);
 }
 
-/** Indents the lines that Go's library would accept as they are. If that does not help, the errors are those of `given`. */
+/** Parses YAML, indenting continuation lines that only Go's library accepts. If that fails, returns the original errors. */
 function parseLeniently(yaml: typeof Yaml, given: string) {
   const options = { schema: 'failsafe', resolveKnownTags: false };
   const parse = (text: string) => ({
@@ -80,6 +80,6 @@ function parseLeniently(yaml: typeof Yaml, given: string) {
   return first;
 }
 
-/** Leaves out what the message quotes from the file, because that may be a password. */
+/** Returns the first line of an error, without excerpts from the file, which could contain a password. */
 const firstLine = (message: string): string =>
   (message.split('\n', 1)[0] ?? '').replace(/:$/, '').replace(/(?:: | \\).*(?= at line \d+, column \d+$)/, '');

@@ -1,4 +1,4 @@
-/** Turns the nodes of a YAML document into the values that Go's library makes of them. */
+/** Converts YAML nodes to the same values that Go's library would produce. */
 import type * as Yaml from 'yaml';
 import { lineAt } from '../../../base/saved-text.js';
 import { plainScalar } from './yaml-scalar.js';
@@ -8,16 +8,16 @@ export type Table = Readonly<Record<string, unknown>>;
 export const isTable = (value: unknown): value is Table =>
   value !== null && typeof value === 'object' && !Array.isArray(value);
 
-/** Aliases of aliases can make a small file huge. */
+/** Limits alias expansion, which can blow up a small file exponentially. */
 const valuesMax = 100_000;
 const standardTag = 'tag:yaml.org,2002:';
 
 export class YamlValues {
   readonly #yaml: typeof Yaml;
-  /** With the line ends of the file, at the offsets of the nodes. */
+  /** The source text with its original line separators. Node offsets index into it. */
   readonly #text: string;
   readonly #anchored = new Map<Yaml.Alias, Yaml.Node | undefined>();
-  /** The aliases that lead to the present node. */
+  /** The aliases currently being expanded, for detecting cycles. */
   readonly #entered = new Set<Yaml.Alias>();
   #count = 0;
 
@@ -35,7 +35,7 @@ export class YamlValues {
     });
   }
 
-  /** Throws if the node is invalid, or if Go's library would see another structure in it. */
+  /** Converts a node. Throws if it is invalid, or if Go's library would parse it differently. */
   of(node: unknown): unknown {
     const { isAlias, isCollection, isMap, isScalar, isSeq } = this.#yaml;
     if (++this.#count > valuesMax) throw new Error('document contains excessive aliasing');
@@ -46,7 +46,7 @@ export class YamlValues {
     return isMap(node) ? this.#table(node) : null;
   }
 
-  /** Between brackets, Go's library ends values and tags at other characters than the specification. */
+  /** Rejects flow collections that Go's library would tokenize differently from the specification. */
   #checkFlow({ items }: Yaml.YAMLMap | Yaml.YAMLSeq): void {
     const { isPair, isScalar } = this.#yaml;
     for (const node of items.flatMap((item) => (isPair(item) ? [item.key, item.value] : [item]))) {
@@ -68,7 +68,7 @@ export class YamlValues {
     return value;
   }
 
-  /** A merge replaces the keys before it, unlike in the specification. Of several merged tables, the first counts. */
+  /** Converts a mapping. As in Go's library, a merge overrides earlier keys, and the first of several merged tables wins. */
   #table({ items }: Yaml.YAMLMap): Table {
     const entries: (readonly [string, unknown])[] = [];
     for (const { key, value } of items) {
@@ -102,7 +102,7 @@ export class YamlValues {
   }
 }
 
-/** The package ends a block with a line break even if its last line is that of the file, and has none. */
+/** Removes the newline that the `yaml` package adds to a block scalar at the end of a file without a final newline. */
 function lastBlock(value: string, written: string): string {
   const lastLine = written.slice(written.lastIndexOf('\n') + 1);
   const isPartOfValue = lastLine.trim() !== '' || (lastLine !== '' && /\n[ \t]+\n$/.test(value));

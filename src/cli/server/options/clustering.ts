@@ -101,7 +101,7 @@ export const clustering = {
     'CA certificates for verifying the discovery cluster.',
     discovery('secure.cacert'),
   ),
-  // In etcd, only the configuration file can set this and the token of a user.
+  // In etcd, the server name and the auth token can be set only in the configuration file.
   discoveryServerName: option(
     'discovery-server-name',
     '',

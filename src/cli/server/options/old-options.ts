@@ -10,7 +10,7 @@ export type Meaning =
   /** `convert` returns the option's value, or undefined if the old value stood for "not set". */
   | { readonly kind: 'option'; readonly name: OptionName; readonly convert: (value: unknown) => unknown }
   | { readonly kind: 'gate'; readonly name: FeatureName }
-  /** `refusal` says why the member must not start without the option, if that is so. */
+  /** The option is ignored, unless `refusal` returns a reason why that would be unsafe. */
   | {
       readonly kind: 'none';
       readonly why: string;
@@ -35,7 +35,7 @@ const old = <T>(flag: string, type: ValueType<T>, meaning: Meaning): OldOption =
 const renamed = (flag: string, name: OptionName, convert = (value: unknown) => value): OldOption =>
   old(flag, anyOption(name).type, { kind: 'option', name, convert });
 
-/** An option that only lost its prefix. Its type and unit have not changed. */
+/** An option that lost its `experimental-` prefix, but kept its type and unit. */
 const graduated = (name: OptionName, convert?: (value: unknown) => unknown): OldOption =>
   renamed(`experimental-${anyOption(name).flag}`, name, convert);
 
@@ -84,7 +84,7 @@ export const oldOptions: readonly OldOption[] = [
   }),
 ];
 
-/** A value that an option of today no longer has. Where it has no effect, the option's default replaces it. */
+/** A value that a current option no longer accepts. If it is safe to ignore, the option's default is used instead. */
 export interface OldValue {
   readonly name: OptionName;
   readonly value: string;

@@ -1,4 +1,4 @@
-/** Options of a server that is no member, but forwards to the members of a cluster. etcd has them until 3.5. */
+/** Options for the v2 HTTP proxy mode, which etcd supported up to 3.5. */
 import { parsed } from '../../../base/go-text.js';
 import { option } from './option.js';
 import { oneOf, uint, type ValueType } from './value-types.js';

@@ -30,7 +30,7 @@ export interface ValueType<T> {
   /** Whether a flag of this type may have no value. */
   readonly boolean: boolean;
   parse(text: string, fallback: T): Parsed<T>;
-  /** An error says only what was found: `string`, `number -1`, `array`. */
+  /** Converts a value from the configuration file. An error names only the actual type: `string`, `number -1`, `array`. */
   fromFile(value: unknown, fallback: T): Parsed<T>;
   print(value: T): string;
 }
@@ -109,8 +109,8 @@ export const uint32: ValueType<number> = {
 };
 
 /**
- * A duration in milliseconds, possibly fractional. In the configuration file it is a text as in a flag, or a whole number
- * of nanoseconds. etcd takes only the latter.
+ * A duration in milliseconds, possibly fractional. The configuration file accepts a string such as `10s`, or integer
+ * nanoseconds. etcd accepts only the latter.
  */
 export const duration: ValueType<number> = {
   goType: 'time.Duration',
@@ -129,7 +129,7 @@ export const duration: ValueType<number> = {
   print: printDuration,
 };
 
-/** The same for options that etcd does not have. Their errors can name the units. */
+/** A duration for Quorate's own options, whose error messages list the valid units. */
 export const ownDuration: ValueType<number> = {
   ...duration,
   textInFile: true,
@@ -144,7 +144,7 @@ export const ownDuration: ValueType<number> = {
     typeof value === 'string' ? ownDuration.parse(value, fallback) : duration.fromFile(value, fallback),
 };
 
-/** An empty string keeps the previous value. */
+/** A list of URLs. An empty string keeps the previous value. */
 export const urls: ValueType<readonly string[]> = textual(
   'string',
   true,
@@ -164,7 +164,7 @@ const splitList = (text: string): readonly string[] => (text === '' ? [] : text.
 const isTexts = (value: unknown): value is string[] =>
   Array.isArray(value) && value.every((item) => typeof item === 'string');
 
-/** A real list in the configuration file, and comma-separated elsewhere. */
+/** A list type: a YAML sequence in the configuration file, and comma-separated elsewhere. */
 function listOf(parse: (text: string) => readonly string[]): ValueType<readonly string[]> {
   return {
     goType: '[]string',
@@ -182,7 +182,7 @@ function listOf(parse: (text: string) => readonly string[]): ValueType<readonly 
 
 export const texts = listOf(splitList);
 export const uniqueTexts = listOf((text) => [...new Set(text.split(','))].sort());
-/** Log entries, named as in `entry-mark.ts`. */
+/** A list of log entries in the `INDEX:CHECKSUM` format of `entry-mark.ts`. */
 export const entryMarks: ValueType<readonly string[]> = textual(
   'string',
   true,
@@ -210,7 +210,7 @@ export function oneOf(words: readonly string[]): ValueType<string> {
   };
 }
 
-/** The same for options that etcd does not have. Their errors can name the words, also in the configuration file. */
+/** Like `oneOf`, for Quorate's own options. It also validates the configuration file, and its errors list the choices. */
 export const wordOf = <Word extends string>(words: readonly Word[]): ValueType<Word> =>
   textual(
     'string',

@@ -1,11 +1,11 @@
-/** Turns the flags of backups into their options. */
+/** Converts the `--backup-*` flags to backup options. */
 import { type BackupOptionName, backupFaults } from '../../../backup/options.js';
 import { ownFolderFault } from '../../../backup/store/own-folders.js';
 import type { HostBackup } from '../../../host/backups.js';
 import { backup } from '../options/backup.js';
 import type { Config } from '../options.js';
 
-/** Undefined without `--backup-to`. */
+/** Returns the backup options, or undefined if `--backup-to` is not set. */
 export function backupOf(config: Config): HostBackup | undefined {
   if (config.backupTo === '') return undefined;
   return {

@@ -1,10 +1,10 @@
-/** Turns the discovery options into what finds the other members, and into access to the cluster that has the token. */
+/** Converts the `--discovery-*` options to discovery and connection settings. */
 import type { Discovery } from '../../../host/bootstrap/discovery/discovery.js';
 import type { RegistryAccess } from '../../../host/bootstrap/discovery/registry-client.js';
 import type { UrlDiscovery } from '../../../host/bootstrap/discovery/url-registry.js';
 import type { Config } from '../options.js';
 
-/** Returns undefined if the flags name the members. */
+/** Returns the discovery method, or undefined if the members are listed statically. */
 export function discoveryOf(config: Config): Discovery | undefined {
   if (config.discovery !== '') return urlDiscoveryOf(config);
   if (config.discoveryEndpoints.length > 0) return { token: config.discoveryToken, ...accessOf(config) };
@@ -36,7 +36,7 @@ export const accessOptions = [
   'discoveryAuthToken',
 ] as const;
 
-/** Moves the password out of `name:password`, which etcd documents but does not understand. */
+/** Splits a user given as `name:password`, a form that etcd documents but does not implement. */
 export function withPassword(options: AccessOptions): AccessOptions {
   const [, discoveryUser, discoveryPassword] = /^([^:]*):(.*)$/s.exec(options.discoveryUser) ?? [];
   if (options.discoveryPassword !== '' || discoveryUser === undefined || discoveryPassword === undefined)

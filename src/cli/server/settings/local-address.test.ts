@@ -1,4 +1,4 @@
-// Proves: with the gate SetMemberLocalAddr, the first advertised address is used that others can reach.
+// Proves: with the gate SetMemberLocalAddr, the member uses the first advertised address that peers can reach.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../../base/logger.js';

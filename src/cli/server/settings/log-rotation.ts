@@ -6,7 +6,7 @@ const streams: readonly string[] = ['default', 'stderr', 'stdout'];
 const megabyte = 1 << 20;
 const defaultMegabytes = 100;
 
-/** Go's names of the keys' types. */
+/** The Go type of each key, for error messages. */
 const types = {
   maxsize: 'int',
   maxage: 'int',
@@ -71,7 +71,7 @@ function typeName(value: unknown): string {
   return typeof value === 'boolean' ? 'bool' : typeof value;
 }
 
-/** Go's text. It is exact for a text that ends too early, and for one that is no JSON at all. */
+/** Approximates Go's JSON syntax error. It matches exactly for truncated input and for input that is not JSON at all. */
 function syntaxText(json: string, cause: unknown): string {
   const [, position] = /position (\d+)/.exec(cause instanceof Error ? cause.message : '') ?? [];
   const wrong = json.charAt(Number(position ?? json.search(/\S/)));

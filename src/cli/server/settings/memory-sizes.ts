@@ -8,13 +8,16 @@ import { memberDefaults } from '../../../member/options.js';
 import { grpcDefaults } from '../../../wire/grpc/server.js';
 
 const mib = 2 ** 20;
-/** The buffers for requests add up to more than 1 GiB, and a request is copied on its way into the store. */
+/** The memory limit from which buffers have their full size. They total over 1 GiB, and requests are also copied. */
 const fullBuffersBytes = 4096 * mib;
-/** For a follower that is catching up, a leader keeps up to 16 times the size of the log's cache. */
+/**
+ * The memory limit from which caches have their full size. A leader keeps up to 16 times its log cache for a lagging
+ * follower.
+ */
 const fullCachesBytes = 2048 * mib;
-/** The default size of the smallest buffer that must take whole requests. */
+/** The default size of the smallest buffer that must hold an entire request. */
 const smallestBufferBytes = 64 * mib;
-/** Node itself takes about half of this. */
+/** The lowest recommended memory limit. Node itself uses about half of it. */
 const advisedBytesMin = 256 * mib;
 
 export interface MemorySizes {
@@ -39,7 +42,7 @@ export function memorySizes(limitBytes: number, maxRequestBytes: number): Memory
   };
 }
 
-/** Says nothing if the defaults apply. */
+/** Logs the sizes if they were reduced from their defaults. */
 export function logMemorySizes(limitBytes: number, sizes: MemorySizes, log: Logger): void {
   if (limitBytes >= fullBuffersBytes) return;
   const limit = { 'memory-limit-bytes': limitBytes };

@@ -11,7 +11,7 @@ import {
 } from '../../../net/tls/tls-settings.js';
 import type { Config } from '../options.js';
 
-/** Makes the certificates of `--auto-tls` and `--peer-auto-tls` if there are none yet. */
+/** Returns the TLS settings, generating certificates for `--auto-tls` and `--peer-auto-tls` if needed. */
 export function tlsOf(config: Config, log: Logger): Record<'client' | 'peer', TlsSettings> {
   const peer = peerSettings(config);
   const client = clientSettings(config);
@@ -32,13 +32,13 @@ function selfCertified(traffic: 'client' | 'peer', given: TlsSettings, config: C
   const { dataDir, selfSignedCertValidity: validityYears } = config;
   const files = ownCertificate({ dataDir, traffic, hosts: [...new Set(hosts)], validityYears }, log);
   if (traffic === 'client') return { ...given, ...files };
-  // Members cannot verify each other, so no other setting applies, as in etcd.
+  // Self-signed peers cannot verify each other, so the other peer TLS settings are ignored, as in etcd.
   if (requiresCertificates(given))
     log.warn('ignoring peer client cert auth since each member signs its own certificate');
   return { ...sharedSettings(config), ...files, isSelfSigned: true };
 }
 
-/** Logs the settings of one side as etcd does, if it has a certificate. */
+/** Logs the client or peer TLS settings as etcd does, if a certificate is configured. */
 export function logTls(traffic: 'client' | 'peer', tls: TlsSettings, log: Logger): void {
   if (!hasCertificate(tls)) return;
   const shown = (path: FileOrContent | undefined) => pathOf(path) ?? '';

@@ -1,4 +1,4 @@
-/** Sets up the traces of calls from the options for distributed tracing. */
+/** Sets up distributed tracing from the options. */
 import { getRandomValues } from 'node:crypto';
 import type { Bytes } from '../../../base/bytes.js';
 import type { Logger } from '../../../base/logger.js';
@@ -10,7 +10,7 @@ import type { Config } from '../options.js';
 
 export interface Tracing {
   readonly tracer: Tracer;
-  /** Sends the last spans. */
+  /** Flushes the remaining spans. */
   close(): Promise<void>;
 }
 
@@ -31,7 +31,7 @@ export function tracingOf(config: Config, log: Logger): Tracing | undefined {
   return { tracer, close: () => exporter.close() };
 }
 
-/** Draws from the system for many ids at once, because each draw costs as much as the span that needs it. */
+/** Returns a buffered source of random bytes, because a system call per ID would cost as much as the span itself. */
 function pooledRandomBytes(): (length: number) => Bytes {
   const pool = new Uint8Array(4096);
   let at = pool.length;

@@ -12,15 +12,15 @@ type ModeFlags = { configFile: string; version: boolean; checkConfig: boolean };
 export type CommandLine =
   | ({
       readonly kind: 'flags';
-      /** What could be read. */
+      /** The options that were parsed successfully. */
       readonly given: GivenOptions;
-      /** Everything that could not be read, in order. etcd stops at the first. */
+      /** All parse errors, in order. etcd stops at the first. */
       readonly faults: readonly CommandLineFault[];
       /** The first argument after the flags. The server accepts none. */
       readonly stray: string | undefined;
-      /** What was probably meant by it. */
+      /** A suggested correction for `stray`. */
       readonly meant: string | undefined;
-      /** The arguments after it. */
+      /** The arguments after `stray`. */
       readonly rest: readonly string[];
     } & Readonly<ModeFlags>)
   | { readonly kind: 'help' };
@@ -51,7 +51,7 @@ export function parseCommandLine(argv: readonly string[], given = new GivenOptio
   return { kind: 'flags', given, faults, ...mode, stray, meant: valueApart(argv, argv.length - args.length), rest };
 }
 
-/** `--pre-vote false` sets the flag to true, and `false` is left over. */
+/** Suggests `--pre-vote=false` for `--pre-vote false`, which sets the flag to true and leaves a stray argument. */
 function valueApart(argv: readonly string[], at: number): string | undefined {
   const [flag, value] = [argv[at - 1] ?? '', argv[at] ?? ''];
   const isValue = parseBoolean(value) !== undefined && isBoolean(splitFlag(flag).name);

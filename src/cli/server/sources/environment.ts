@@ -24,7 +24,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 export type EnvironmentRead = {
   readonly notes: readonly Note[];
-  /** Variables that set what a flag or another variable sets. Each is fatal. */
+  /** Fatal errors for variables that conflict with a flag or another variable. */
   readonly conflicts: readonly Note[];
   /** The values that could not be parsed. */
   readonly errors: readonly VariableError[];
@@ -57,7 +57,7 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
   const used = new Set<string>();
   const conflicts: Note[] = [];
   const errors: VariableError[] = [];
-  // Images and build scripts set these for purposes of their own.
+  // Ignore the version variables, which images and build scripts set for other purposes.
   for (const key of setVariables(environment, 'version')) {
     const fields = { key, value: environment[key] ?? '' };
     notes.push({ level: 'warn', msg: 'cannot set special environment variable', fields });
@@ -94,7 +94,7 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
   return { notes, conflicts, errors };
 }
 
-/** Charts and images keep passwords in variables of their own. So a value is shown only if its option can be guessed. */
+/** Warns about an unknown variable. Its value may be a password, so it is shown only if the name resembles an option. */
 function unrecognized(variable: string, value = ''): Note {
   const meant = variableMeantBy(variable);
   const shown = meant === undefined && value !== '' ? hidden : redactValue(meant ?? '', redactValue(variable, value));

@@ -1,6 +1,6 @@
 /**
- * The options that were set, and by what: a flag, an environment variable or the configuration file. All others have
- * their defaults, or follow from these.
+ * Tracks the options that were set explicitly, and their origin: a flag, an environment variable or the configuration
+ * file.
  */
 import { type Parsed, parsed } from '../../../base/go-text.js';
 import type { OldOption } from '../options/old-options.js';
@@ -35,19 +35,19 @@ export class GivenOptions {
     return result.ok ? parsed(result.value) : result;
   }
 
-  /** The same for an old flag or its variable. */
+  /** Parses the value of an old flag or its variable. */
   readOld(option: OldOption, text: string, origin: string): Parsed<unknown> {
     const result = option.type.parse(text, undefined);
     if (result.ok) this.setOld({ option, value: result.value, origin });
     return result;
   }
 
-  /** As with any flag, the last of several values counts. */
+  /** Records an old option. If it is repeated, the last value wins. */
   setOld(setting: OldSetting): void {
     this.#old.set(setting.key ?? setting.origin, setting);
   }
 
-  /** `translate.ts` turns these into options of today. */
+  /** The old options that were set. `translate.ts` maps them to current ones. */
   get old(): readonly OldSetting[] {
     return [...this.#old.values()];
   }
@@ -68,7 +68,7 @@ export class GivenOptions {
     this.#origins.set(name, origin);
   }
 
-  /** `--name`, `ETCD_NAME` or the path of the file. */
+  /** The origin of each option, such as `--name`, `ETCD_NAME` or the configuration file's path. */
   get origins(): ReadonlyMap<OptionName, string> {
     return this.#origins;
   }
@@ -78,7 +78,7 @@ export class GivenOptions {
     return [...[...this.#values.keys()].map((name) => anyOption(name).flag), ...old];
   }
 
-  /** The options with the defaults of those that were not set. */
+  /** The full configuration, with defaults for unset options. */
   get config(): Config {
     return { ...defaultConfig(), ...Object.fromEntries(this.#values) };
   }

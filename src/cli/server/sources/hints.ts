@@ -1,4 +1,4 @@
-/** Guesses which option was meant by a name that is none. */
+/** Suggests corrections for misspelled flags and environment variables. */
 import { nearest } from '../../../base/nearest.js';
 import { featureNames } from '../feature-gates.js';
 import { anyOption, environmentName, environmentPrefixOf, optionNames } from '../options.js';
@@ -22,6 +22,6 @@ export function variableMeantBy(variable: string): string | undefined {
   const name = variable.slice(prefix.length).toLowerCase().replaceAll('_', '-');
   const [, flag, value = ''] = /^--([^=]+)(.*)$/.exec(flagMeantBy(name) ?? '') ?? [];
   const meant = flag && environmentName(flag, prefix) + value;
-  // An option's own variable gets here if it is empty.
+  // A valid variable ends up here if it is empty. Do not suggest it as its own correction.
   return meant === variable ? undefined : meant;
 }

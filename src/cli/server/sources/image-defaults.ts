@@ -1,8 +1,8 @@
 /**
- * The defaults of the container image: data in its volume, and clients from outside of the container.
+ * The container image's defaults: store data in its volume, and accept clients from outside the container.
  *
- * They apply only where no flag, variable or file sets the option. As arguments or variables of the image, they would
- * be dropped by the user's arguments, or conflict with them.
+ * They apply only to unset options. In the image's `CMD`, the user's arguments would replace them, and in its `ENV`,
+ * they would conflict with the user's flags.
  */
 import type { GivenOptions } from './given-options.js';
 
@@ -16,7 +16,7 @@ const origin = 'the image';
 export function addImageDefaults(given: GivenOptions, { dataDir }: ImageDefaults): void {
   if (dataDir !== undefined && given.config.dataDir === '') given.set('dataDir', dataDir, origin);
   if (given.has('listenClientUrls')) return;
-  // Whoever sets up TLS must not get an open port without it.
+  // Never open a plaintext port if the user has configured TLS.
   const { certFile, autoTls, advertiseClientUrls } = given.config;
   const wantsTls = certFile !== '' || autoTls || advertiseClientUrls.some((url) => url.startsWith('https:'));
   const scheme = wantsTls ? 'https' : 'http';

@@ -1,4 +1,4 @@
-/** Turns the options of older versions of etcd into today's. `old-options.ts` has the table. */
+/** Translates the options of older etcd versions to current ones, using the table in `old-options.ts`. */
 import { redactValue } from '../../../base/redact.js';
 import { type FeatureName, featureEnabled, namedGates } from '../feature-gates.js';
 import { oldValues } from '../options/old-options.js';
@@ -14,7 +14,7 @@ export type Translation = {
 export type Translated = { readonly translations: readonly Translation[]; readonly errors: readonly string[] };
 type Step = Translation | { readonly error: string };
 
-/** Sets in `given` the options that its old ones stand for. */
+/** Updates `given` with the current equivalents of its old options. */
 export function translate(given: GivenOptions): Translated {
   const steps = [...given.old.flatMap((setting) => apply(setting, given) ?? []), ...dropOldValues(given)];
   return {
@@ -57,7 +57,7 @@ function setOption(setting: OldSetting, name: OptionName, value: unknown, given:
   const [wanted, present] = [type.print(value), type.print(given.config[name])];
   if (given.has(name) && wanted !== present) return disagreement(setting, presentText(name, present, given));
   if (!given.has(name)) given.set(name, value, setting.origin);
-  // A key that today is only a flag has no replacement in the file.
+  // The option is now flag-only, so there is no file key to suggest.
   if (anyOption(name).fileKey === undefined) return undefined;
   return { given: oldText(setting), use: settingText(name, wanted, setting.origin) };
 }
@@ -94,7 +94,7 @@ function oldText({ option, value, origin, key }: OldSetting): string {
 const presentText = (name: OptionName, text: string, given: GivenOptions): string =>
   settingText(name, text, given.origins.get(name) ?? '--');
 
-/** Writes a setting in the form that `origin` has: as a flag, a variable or a key. */
+/** Formats a setting in the syntax of its origin: as a flag, a variable or a file key. */
 function settingText(name: OptionName, text: string, origin: string): string {
   const { flag, fileKey = flag } = anyOption(name);
   const value = redactValue(flag, text);

@@ -10,9 +10,9 @@ import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { limitGarbage } from '../../../host/process/garbage-limit.js';
 
-/** With fewer cores, waiting for the helper threads costs a collection more time than they save. */
+/** The minimum number of cores at which parallel scavenging saves more time than it costs. */
 const coresForHelpers = 4;
-/** Both halves of the young generation. */
+/** The target size of the young generation, counting both semi-spaces. */
 const youngBytesMax = 8 << 20;
 
 export function tuneCollector(limitBytes: number, cores = availableParallelism()): void {
@@ -25,14 +25,14 @@ export function tuneCollector(limitBytes: number, cores = availableParallelism()
 }
 
 /**
- * V8 lets the young generation grow to 32 MB or more. The buffers of finished requests wait until it is full, and take
- * several times that. Its maximum can only be set on the command line, but its growth can be stopped.
+ * Caps the young generation. V8 grows it to 32 MB or more, and dead request buffers of several times that size are
+ * freed only when it fills. Its maximum can be set only on the command line, so we stop its growth instead.
  */
 function limitYoungGeneration(): void {
   let factor = 2;
   new PerformanceObserver(() => {
     const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
-    // An idle process shrinks it again.
+    // V8 shrinks it when the process is idle, so growth must be re-enabled then.
     const wanted = (young?.space_size ?? 0) > youngBytesMax * 0.75 ? 1 : 2;
     if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
     factor = wanted;

@@ -1,4 +1,4 @@
-/** What to do about files that a member cannot read or write. Without it, the log has only the system's few words. */
+/** Suggests a fix for a full disk or a permission error, as an extra log field. */
 export function fileAdvice(error: string, dataDir: string): { readonly 'what-to-do'?: string } {
   if (/no space left|quota exceeded/i.test(error))
     return { 'what-to-do': `free up space on the disk of ${dataDir}, and restart: no acknowledged write is lost` };

@@ -1,18 +1,18 @@
 /**
- * Pauses V8's optimizing compilers while the server is starved of CPU. Their threads share its quota, and take up to
- * half of it in a young process. Requests then time out long before the faster code is ready.
+ * Pauses V8's optimizing compilers while the server is starved of CPU. Soon after startup, their threads can use half
+ * of the CPU quota, and requests time out long before the optimized code is ready.
  */
 import { setFlagsFromString } from 'node:v8';
 import { cpuMs } from '../../../host/process/process-stats.js';
 import { Starvation } from '../../../member/background/starvation.js';
 
 const times = { tickMs: 200, windowMs: 500 };
-/** A backlog would return at once. */
+/** How long to stay paused after starvation ends. Resuming immediately would bring the backlog back. */
 const resumeAfterMs = 5000;
 
 export function pauseOptimizerWhileStarved(): void {
   const flags = [...process.execArgv, process.env.NODE_OPTIONS].join(' ');
-  // Resuming must not turn on what was off. Both compilers are on by default from Node 24.
+  // Do nothing unless both compilers are on, as they are by default since Node 24, because resuming would enable them.
   if (Number.parseInt(process.versions.node, 10) < 24 || /jitless|[-_]opt\b|maglev|turbofan/.test(flags)) return;
   if (process.arch !== 'x64' && process.arch !== 'arm64') return;
   const starvation = new Starvation(times, cpuMs);

@@ -1,4 +1,4 @@
-/** Turns the options of `--replace-lost-member` into the way in which the host starts. */
+/** Starts the host, with automatic replacement if `--replace-lost-member` is set. */
 import type { Logger } from '../../../base/logger.js';
 import { readPassword } from '../../../host/credentials/password-file.js';
 import { type Host, type HostOptions, startHost } from '../../../host/host.js';
@@ -10,7 +10,7 @@ export async function startConfiguredHost(config: Config, options: HostOptions, 
   if (!config.replaceLostMember) return startHost(options, log);
   const tls = clientTlsOf(config, options.tls.client ?? {});
   const passwordFile = config.replacePasswordFile || undefined;
-  // Otherwise a wrong path would only show on the day when a disk is lost.
+  // Read the credentials now, so that a wrong path is found before they are needed.
   if (passwordFile !== undefined) readPassword(passwordFile);
   if (config.replaceCertFile !== '' || config.replaceTrustedCaFile !== '') new SecureDialing(tls, log);
   const { startReplacingHost } = await import('../../../host/bootstrap/replacement/replacing-host.js');

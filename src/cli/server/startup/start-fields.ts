@@ -1,4 +1,4 @@
-/** Fields of the log line "starting an etcd server": the configuration as it was understood. */
+/** The fields of the "starting an etcd server" log line, which shows the effective configuration. */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { quotaBytesOf } from '../../../apply/quota.js';

@@ -64,7 +64,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       initialCluster: config.initialCluster,
       token: config.initialClusterToken,
       discovery: discoveryOf(config),
-      // A member that `backup restore-once` has left empty must not found an empty cluster.
+      // A member that `backup restore-once` left empty must join its cluster instead of bootstrapping a new one.
       state:
         config.initialClusterState === 'existing' || existsSync(restoreMarkerIn(config.dataDir)) ? 'existing' : 'new',
     }),
@@ -121,7 +121,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   };
   const host = await startConfiguredHost(config, hostOptionsOf(settings, log), log);
   const stopped = host.left.finally(() => tracing?.close());
-  // The caller may not await it before `ready` has rejected for the same reason.
+  // Avoid an unhandled rejection: if `ready` rejects too, the caller never awaits `stopped`.
   stopped.catch(() => {});
   return {
     ready: host.ready,
@@ -150,7 +150,7 @@ function auditFileOf({ auditLogPath: path, logRotationConfigJson, logOutputs }: 
 async function profilerOf({ enablePprof, logLevel }: Config) {
   if (!enablePprof && logLevel.toLowerCase() !== 'debug') return undefined;
   const { V8Profiler } = await import('../../../host/process/profiler.js');
-  // The folder of the bundle that this code runs from, if it does.
+  // The bundle's directory, when running from a bundle.
   const folder = fileURLToPath(new URL('.', import.meta.url));
   return new V8Profiler(({ url, lineNumber }) => {
     const source = sourceLine(url, lineNumber + 1, folder);
@@ -176,7 +176,7 @@ function logQuota(configured: number, log: Logger): void {
   log.info(configured === 0 ? 'enabled backend quota with default value' : 'enabled backend quota', fields);
 }
 
-/** A member that has a log finds the others in it. */
+/** Warns that the discovery token is ignored if the member already has a WAL. */
 function noteIgnoredToken(config: Config, log: Logger): void {
   const walDir = logFolderOf(config);
   if (config.discoveryToken === '' || !logExists(walDir)) return;

@@ -33,7 +33,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
   const turn = new Turn();
   const { clients: connections } = shareDescriptors({
     limit: fdLimit(),
-    // A request in progress has another connection to a member.
+    // Reserve one descriptor per client for its upstream connection.
     files: () => connections.count,
     counters: new ClientCounters(),
     log,
@@ -74,7 +74,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
   return { ready: Promise.resolve(), stopped: new Promise(() => {}), stop };
 }
 
-/** Where to look for the cluster. What the proxy has seen itself is newer than its flags. */
+/** Returns the cluster's peer URLs. The saved cluster file takes precedence over the flags, because it is more recent. */
 async function peerUrlsOf(config: Config, file: ClusterFile, log: Logger): Promise<readonly string[]> {
   const known = file.read();
   if (known !== undefined) {

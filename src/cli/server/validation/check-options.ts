@@ -1,4 +1,4 @@
-/** Reports what a member would say about a command line, an environment and a configuration file, without starting one. */
+/** Validates a member's command line, environment and configuration file without starting it. */
 
 import { readFile } from '../read-options.js';
 import { parseCommandLine } from '../sources/command-line.js';
@@ -9,18 +9,18 @@ import { type OptionsReport, reportOf } from './options-report.js';
 export interface OptionsToCheck {
   /** The arguments after the program's name. */
   readonly args?: readonly string[];
-  /** The member's variables. Those of this process are never used. */
+  /** The member's environment variables. This process's environment is never used. */
   readonly environment?: Environment;
   /**
-   * The text of the configuration file, which replaces flags and variables. Without it, a file that they name is read
-   * from the disk.
+   * The contents of the configuration file, which replaces flags and variables. If omitted, any `--config-file` is read
+   * from disk.
    */
   readonly file?: string | undefined;
-  /** The Node that will run the member. By default, this one. */
+  /** The Node version that will run the member. Defaults to the current one. */
   readonly nodeVersion?: string;
 }
 
-/** Files that the options name, such as certificates, are not opened. */
+/** Validates the options, without opening files that they refer to, such as certificates. */
 export function checkOptions({
   args = [],
   environment = {},

@@ -5,7 +5,7 @@ import type { Note } from './note.js';
 
 const raftTimeoutMsMin = 5000;
 
-/** Applies to flags only. etcd raises these two timeouts before it validates anything, and logs it. */
+/** Raises the Raft read and write timeouts to their minimum and logs it, as etcd does before validation. */
 export function raiseRaftTimeouts(config: Config, notes: Note[]): Config {
   const raise = (ms: number, flag: string) => {
     if (ms < raftTimeoutMsMin) notes.push({ level: 'info', msg: `${flag} increased to minimum value: 5s` });
@@ -16,8 +16,7 @@ export function raiseRaftTimeouts(config: Config, notes: Note[]): Config {
 }
 
 /**
- * Runs after validation. Fills in the host that others reach this machine by, the initial members and the data
- * directory.
+ * Fills in the advertised host, the initial cluster and the data directory, after validation.
  *
  * `defaultHost` is the address of the default route, or undefined if there is none.
  */
@@ -30,7 +29,7 @@ export function derive(config: Config, defaultHost: string | undefined, notes: N
   return { ...named, dataDir };
 }
 
-/** Raft counts heartbeats, so the rest of the election timeout has no effect. */
+/** Rounds the election timeout down to whole heartbeats, which is the unit that Raft counts in. */
 const wholeHeartbeats = ({ electionTimeoutMs, heartbeatIntervalMs }: Config): number =>
   electionTimeoutMs - (electionTimeoutMs % heartbeatIntervalMs);
 
@@ -70,7 +69,7 @@ function portIfAnyAddress(url: string | undefined): string | undefined {
   return address?.host === '0.0.0.0' ? address.port : undefined;
 }
 
-/** A member with a name of its own and no initial cluster founds a cluster of one. */
+/** Defaults the initial cluster to just this member, if the member has a custom name. */
 function nameInitialCluster(config: Config): Config {
   const defaults = defaultConfig();
   if (config.name === defaults.name || config.initialCluster !== defaults.initialCluster) return config;

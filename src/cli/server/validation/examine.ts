@@ -20,7 +20,7 @@ import { impossible, type Runtime, withinRuntime } from './runtime-limits.js';
 import { faultsOf } from './validate.js';
 
 export type Inputs = Runtime & {
-  /** Starts with the program's name, as the log shows it. */
+  /** The full command line, including the program name. */
   readonly argv: readonly string[];
   readonly environment: Environment;
   readonly readFile: (path: string) => FileContent;
@@ -33,11 +33,11 @@ export type FileContent =
 
 export type Problem = {
   readonly why: string;
-  /** What was probably meant, if the error is about an unknown name. */
+  /** A suggested correction for an unknown name. */
   readonly meant?: string | undefined;
 } & Report;
 
-/** How etcd reports a problem if it is the first. */
+/** How etcd would report this problem if it were the first one. */
 type Report =
   | { readonly report: 'usage' | 'failedToVerify' | 'impossible' }
   | { readonly report: 'stderr'; readonly exitCode: number }
@@ -45,17 +45,17 @@ type Report =
 
 export class Findings {
   readonly problems: Problem[] = [];
-  /** All notes. `early` and `late` have only those that the log shows, which ends at the first problem. */
+  /** All notes. `early` and `late` hold only those to be logged, which stop at the first problem. */
   readonly notes: Note[] = [];
-  /** Logged with the default settings. */
+  /** Notes to log with the default log settings. */
   readonly early: Note[] = [];
-  /** Logged with `logging`, if that is set. */
+  /** Notes to log with the `logging` settings, if those are set. */
   readonly late: Note[] = [];
   logging: LogSettings | undefined;
   translations: readonly Translation[] = [];
-  /** Set if there are no problems. `derived` has the notes that follow the log's line "Running". */
+  /** The final configuration, if there are no problems. `derived` holds the notes to log after the "Running" line. */
   settled: { config: Config; origins: ReadonlyMap<OptionName, string>; derived: readonly Note[] } | undefined;
-  /** The options as far as they could be read. */
+  /** The options that could be parsed, even if there are problems. */
   config: Config | undefined;
 
   note(when: 'early' | 'late', notes: readonly Note[]): void {
@@ -79,14 +79,14 @@ export function examine(inputs: Inputs, line: Line): Findings {
   return found;
 }
 
-/** Go's parser stops at an argument that is no flag. This reads on. Returns the value of `--config-file`. */
+/** Collects errors past stray arguments, where Go's parser would stop. Returns the value of `--config-file`. */
 function readToEnd(first: Line, argumentCount: number, found: Findings): string {
   let configFile = '';
   for (let line: CommandLine = first; line.kind !== 'help'; line = parseCommandLine(line.rest, first.given)) {
     configFile = line.configFile || configFile;
     for (const { message, meant } of line.faults) found.problems.push({ report: 'usage', why: message, meant });
     if (line.stray === undefined) break;
-    // It is shown only if etcd shows it or it is a boolean, because it may be part of a password that lacks quotes.
+    // A stray argument may be part of an unquoted password, so print it only if etcd would or if it is a boolean.
     if ((line === first && line.faults.length === 0) || line.meant !== undefined)
       found.refuse(`${quote(line.stray)} is not a valid flag`, line.meant);
     else found.refuse(`argument ${argumentCount - line.rest.length} is not a valid flag`);
@@ -98,7 +98,7 @@ function examineFlags(inputs: Inputs, given: GivenOptions, found: Findings): voi
   const { notes, conflicts, errors } = readEnvironment(inputs.environment, given);
   found.note('early', notes);
   for (const note of conflicts) found.problems.push({ report: 'fatal', why: noteText(note), note });
-  // etcd reports the last one.
+  // Reverse the errors, because etcd reports the last one.
   for (const { why, meant } of [...errors].reverse()) found.refuse(why, meant);
   const keys = new Set(given.flags);
   if (inputs.imageDefaults !== undefined) addImageDefaults(given, inputs.imageDefaults);
@@ -187,7 +187,7 @@ function checkConfig(inputs: Inputs, config: Config, { given, keys, loaded }: Re
 }
 
 function checkRelations(config: Config, given: GivenOptions, found: Findings): void {
-  // An option that could not be read has its default, so an error about it would mislead.
+  // Options that failed to parse have their defaults, so further errors about them would be misleading.
   const unread = given.unread.map((name) => `--${anyOption(name).flag}`);
   const notes: Note[] = [];
   for (const why of faultsOf(config, notes)) {

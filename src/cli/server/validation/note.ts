@@ -6,7 +6,7 @@ import type { Fields, Level } from '../../../base/logger.js';
  */
 export type Note = { readonly level: Level; readonly msg: string; readonly fields?: Fields };
 
-/** The note as a line for a person: `unrecognized environment variable: ETCD_NAMES=a (did you mean ETCD_NAME?)`. */
+/** Formats a note as plain text: `unrecognized environment variable: ETCD_NAMES=a (did you mean ETCD_NAME?)`. */
 export function noteText({ msg, fields = {} }: Note): string {
   const { 'did-you-mean': meant, ...facts } = fields;
   const hint = meant === undefined ? '' : ` (did you mean ${meant}?)`;

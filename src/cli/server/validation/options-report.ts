@@ -1,4 +1,4 @@
-/** All problems and warnings of a configuration, as lines for a person. */
+/** A human-readable report of a configuration's errors and warnings. */
 import { withoutCredentials } from '../../../base/redact.js';
 import type { Config } from '../options.js';
 import type { Translation } from '../sources/translate.js';
@@ -7,15 +7,15 @@ import { noteText } from './note.js';
 import { startFaults } from './start-fault.js';
 
 export interface OptionsReport {
-  /** Why a member would not start. The first is the error that etcd would report, if etcd has it too. */
+  /** The errors that would prevent startup. Any error that etcd would report comes first. */
   readonly problems: readonly string[];
   /** The warnings that a member would log. One of them names all of `oldOptions`. */
   readonly notes: readonly string[];
   /** The options of older versions of etcd, with what replaces each, or why it has no effect. */
   readonly oldOptions: readonly Translation[];
   /**
-   * The configuration in force, which may hold passwords. If there are problems, it has what could be read, and is
-   * undefined if the configuration file could not be read at all.
+   * The effective configuration, which may contain passwords. It is partial if there are problems, and undefined if the
+   * configuration file is unreadable.
    */
   readonly config: Config | undefined;
 }

@@ -323,7 +323,7 @@ for (const [content, exitCode, text] of fileCases) {
   test(`file: ${content}`, () => deepEqual(ending(start(['--config-file=f'], {}, { f: content })), [exitCode, text]));
 }
 
-/** The error, and what the program thinks was meant. */
+/** Returns the error and its suggested correction. */
 function hintOf(outcome: Start): unknown {
   if (outcome.kind === 'print') return /^did you mean (.*)\?$/m.exec(outcome.stderr)?.[1];
   const notes = [...outcome.early, ...outcome.late];

@@ -1,4 +1,4 @@
-/** Options that ask for something which Node cannot do. */
+/** Handles options that Node cannot support. */
 
 import type { Config, OptionName } from '../options.js';
 import type { Note } from './note.js';
@@ -10,7 +10,10 @@ export type Runtime = {
   readonly platform?: string;
 };
 
-/** Returns why the member cannot start with these options, or undefined. Without the lock, secrets could reach swap. */
+/**
+ * Returns an error for an unsupported option that is unsafe to ignore. Without `--memory-mlock`, secrets could be
+ * swapped out.
+ */
 export function impossible(config: Config, origins: ReadonlyMap<OptionName, string>): string | undefined {
   if (!config.memoryMlock) return undefined;
   const origin = origins.get('memoryMlock');
@@ -18,7 +21,7 @@ export function impossible(config: Config, origins: ReadonlyMap<OptionName, stri
   return `--memory-mlock${source} is not possible, because Node cannot lock memory. To keep the member from being swapped out, remove the flag and forbid swap for its service (systemd: MemorySwapMax=0)`;
 }
 
-/** Turns off what a member can safely do without. k3s, for one, always asks for `reuse-port`. */
+/** Disables unsupported options that are safe to ignore. For example, k3s always sets `reuse-port`. */
 export function withinRuntime(config: Config, { nodeVersion, platform = 'linux' }: Runtime, notes: Note[]): Config {
   const isSupported = reusingPlatforms.includes(platform);
   if (!config.socketReusePort || (isSupported && canReusePorts(nodeVersion))) return config;

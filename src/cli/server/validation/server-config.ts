@@ -1,8 +1,8 @@
 /**
- * Turns the command line, the environment and the configuration file into the server's configuration, or into a
- * refusal. A refusal is etcd's for the first problem, followed by all others.
+ * Builds the server's configuration from the command line, the environment and the configuration file. On failure, it
+ * reports the error that etcd would, followed by all others.
  *
- * This module is pure: the caller passes in everything it reads, and gets back what to print or log.
+ * This module is pure: the caller supplies all input, and gets back what to print or log.
  */
 
 import { redactArguments } from '../../../base/redact.js';
@@ -59,7 +59,7 @@ export function startOf(inputs: Inputs): Start {
   return { kind: 'run', config, origins, early, late: [...late, running(inputs), ...derived], logging };
 }
 
-/** Prints the configuration instead of starting with it, or what is wrong with it. */
+/** Returns the output of `--check-config`: the effective configuration, or its errors. */
 function checked(found: Findings): Print {
   const { problems, notes } = reportOf(found);
   const prefix = found.problems[0]?.report === 'failedToVerify' ? `${failedToVerify}: ` : '';

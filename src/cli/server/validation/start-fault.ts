@@ -1,6 +1,6 @@
 /**
- * Faults that etcd notices only when it starts: it logs them as "discovery failed", and not as wrong flags. They can be
- * found without touching the machine, so `--check-config` reports them too.
+ * Configuration errors that etcd detects only during startup, and logs as "discovery failed". They need no I/O to find,
+ * so `--check-config` reports them too.
  */
 
 import { addressOfUrl, printAddress } from '../../../net/address.js';

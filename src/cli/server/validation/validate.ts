@@ -1,7 +1,7 @@
 /**
- * Checks relations between options, in etcd's order, so that the same one of several mistakes is reported first.
+ * Validates combinations of options, in etcd's order so that both report the same error first.
  *
- * Errors have etcd's texts. Settings that are merely unwise become notes.
+ * Errors use etcd's messages. Questionable settings produce notes instead.
  */
 import { printDuration, quote } from '../../../base/go-text.js';
 import { parseIp } from '../../../base/ip.js';
@@ -22,7 +22,7 @@ export const unsetAdvertiseClientUrls =
 type Faults = Generator<string, undefined>;
 
 /**
- * Yields every violated relation. Notes are added in between, where etcd logs them. `log-settings.ts` checks the logging
+ * Yields every validation error, and adds notes at the points where etcd logs them. See `log-settings.ts` for logging
  * options.
  */
 export function* faultsOf(config: Config, notes: Note[]): Faults {

@@ -1,4 +1,4 @@
-/** `quorateutl backup list`: what can be restored. It needs no key. */
+/** `quorateutl backup list`: lists the restorable revisions and times. It does not need the encryption key. */
 import { type Chain, gapText, readChains } from '../../../backup/chain.js';
 import { skewMs } from '../../../backup/coverage.js';
 import { clusterOf, type Mark, markText, timeText } from '../../../backup/format/names.js';
@@ -16,7 +16,7 @@ interface Listed {
   readonly chain: Chain;
   readonly inventory: Inventory;
   readonly verifiedMs: number;
-  /** The chains of the place. */
+  /** All chains at the backup location. */
   readonly all: readonly Chain[];
 }
 

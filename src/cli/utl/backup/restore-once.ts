@@ -1,4 +1,4 @@
-/** `quorateutl backup restore-once`: carries out what `backup/restore/restore-once.ts` decides. */
+/** `quorateutl backup restore-once`: executes the steps chosen by `backup/restore/restore-once.ts`. */
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { BackupError } from '../../../backup/errors.js';
@@ -29,7 +29,7 @@ export const restoreOnceCommand = backupSubcommand(
     long: `Restores a member before its first start, and does nothing before later ones. The Helm chart runs it in an init container.
 
 It records the restore in the backup location, and does not repeat it for a member that loses its data. It fails if the directory has data from before.`,
-    // So that abbreviations of `restore` keep their meaning.
+    // This keeps abbreviations of `restore` unambiguous.
     isOwn: true,
     flags: [
       text('deployment', 'A name for the members that are restored together'),
@@ -103,7 +103,7 @@ If that cluster is lost, choose a newer restore point. To repeat this restore, d
   return 0;
 }
 
-/** Names the request. Two spellings of one time give the same name. */
+/** Returns a stable ID for this restore request. Different spellings of the same time give the same ID. */
 function requestOf({ flags, choice: { target, chain } }: Invocation): string {
   const deployment = flags.get('deployment') ?? '';
   if (!/^\w[\w.-]*$/.test(deployment))

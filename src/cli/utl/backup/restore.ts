@@ -1,4 +1,4 @@
-/** `quorateutl backup restore` and `fetch`: a data directory or a snapshot file from a point in a backup. */
+/** `quorateutl backup restore` and `fetch`: create a data directory or a snapshot file from a point in a backup. */
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { type Chain, newestRevisionOf } from '../../../backup/chain.js';
@@ -55,7 +55,7 @@ export async function restoreMember(
 ): Promise<{ chain: string; bumpRevision: number }> {
   const { dataDir, founders } = target;
   const { point, chains } = await findPoint(repository, choice);
-  // The system's temporary folder is often in memory.
+  // Unpack next to the data directory, because the system's temp directory is often in memory.
   return withScratch(nearestFolder(dataDir), async (scratchIn) => {
     const file = join(scratchIn, 'snapshot.db');
     const reached = await withPoint(repository, point, { output, scratchIn }, async (state) => {
@@ -95,7 +95,7 @@ export const fetchCommand = backupSubcommand(
   },
 );
 
-/** Undefined for the default. */
+/** Returns the validated `--bump-revision`, or undefined if it was not given. */
 function bumpOf({ flags, given }: Invocation): number | undefined {
   const bump = given.has('bump-revision') ? Number(flags.get('bump-revision')) : undefined;
   if (bump !== undefined && bump > Number.MAX_SAFE_INTEGER / 2)

@@ -1,4 +1,4 @@
-/** What the commands under `quorateutl backup` share: the place as their first argument, and how they fail. */
+/** Shared argument parsing and error handling for the `quorateutl backup` subcommands. */
 import { existsSync } from 'node:fs';
 import { EncryptionKey } from '../../../backup/format/encryption.js';
 import { readKeyFile } from '../../../backup/format/key-file.js';
@@ -15,14 +15,14 @@ import { exitCode, failed } from '../failure.js';
 
 export interface Invocation {
   readonly repository: Repository;
-  /** The repository has the first. Only a command that declares the flag as a list gets more than one. */
+  /** The encryption keys. `repository` uses the first. There are several only if the command's key flag is repeatable. */
   readonly keys: readonly EncryptionKey[];
-  /** The arguments after the place. */
+  /** The arguments after the backup location. */
   readonly args: readonly string[];
   readonly flags: FlagValues;
   readonly given: ReadonlySet<string>;
   readonly output: Output;
-  /** What `--revision`, `--time` and `--chain` say. */
+  /** The restore point selected by `--revision`, `--time` and `--chain`. */
   readonly choice: Choice;
 }
 
@@ -33,7 +33,7 @@ export function required<T>(read: Parsed<T>): T {
   throw new BadArguments(read.why);
 }
 
-/** `use` names each argument in angle brackets. */
+/** Creates a subcommand. Its required arguments are the `<placeholders>` in `about.use`. */
 export function backupSubcommand(
   about: Omit<Command, 'run'>,
   act: (invocation: Invocation) => Promise<number>,
@@ -52,7 +52,7 @@ export function backupSubcommand(
         const choice = required(choiceOf(flags, given));
         output.err(localTimeNote(flags.get('time')));
         const source = required(sourceOf(place, flags));
-        // The values of a list are joined by commas, which the name of a file may have too.
+        // Repeated flags are joined by commas, but a file name may contain commas too, so try it as a path first.
         const isList = declares('encryption-key-file') && !existsSync(source.keyFile);
         const [keyFile = '', ...more] = isList ? source.keyFile.split(',') : [source.keyFile];
         const otherKeys = more.map((file) => new EncryptionKey(readKeyFile(file)));

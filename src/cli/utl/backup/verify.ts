@@ -43,7 +43,7 @@ export const verifyCommand = backupSubcommand(
       if (info === undefined || hasKey(chain) || lastOfKey < 0)
         await verifyChain(new Repository(repository.store, keyOf(chain) ?? repository.key), chain, problems, output);
       else if (info.keyId === '' && at < lastOfKey) {
-        // Only older chains may be plain. A newer one would mean that the backup is no longer encrypted.
+        // Only older chains may be unencrypted. A newer one would mean that encryption has lapsed.
         output.err(`Warning: chain ${name} is from before the encryption, so it is checked without the key\n`);
         await verifyChain(new Repository(repository.store, undefined), chain, problems, output);
       } else problems.add(otherKeyText(name, info.keyId));
@@ -71,7 +71,7 @@ async function verifyChain(repository: Repository, chain: Chain, problems: Set<s
       await check();
       return true;
     } catch (cause) {
-      // A store that does not answer says nothing about its files.
+      // An unreachable store is not evidence of a damaged file.
       if (!(cause instanceof BackupError) || cause.name === 'S3Error') throw cause;
       problems.add(cause.message);
       return false;

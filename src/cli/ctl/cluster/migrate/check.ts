@@ -1,4 +1,4 @@
-/** What `quoratectl migrate check` does. It is loaded only for that command. */
+/** The implementation of `quoratectl migrate check`, loaded on demand. */
 import { idToHex } from '../../../../base/ids.js';
 import { withoutCredentials } from '../../../../base/redact.js';
 import { visibleText } from '../../../../base/visible-text.js';
@@ -52,12 +52,12 @@ function checkArguments(session: Session): void {
 type EtcdFiles = typeof import('./etcd-files.js');
 
 async function etcdFiles(): Promise<EtcdFiles> {
-  // The bundler leaves a module out if its name is a variable.
+  // Importing through a variable keeps the module out of this bundle.
   const module = './etcd-files.js';
   return (openBundle('etcd-files')?.run() ?? (await import(module))) as EtcdFiles;
 }
 
-/** Undefined if nothing is known about the member's flags. */
+/** Checks the member's configuration. Returns undefined if none was given. */
 async function flagsOf(session: Session): Promise<MemberFlags | undefined> {
   const file = session.isGiven('config-file') ? [`--config-file=${session.text('config-file')}`] : [];
   const words = [...session.args, ...file];
@@ -76,7 +76,7 @@ async function examine(session: Session, flags: MemberFlags | undefined): Promis
   });
 }
 
-/** Names, URLs and paths are whatever the members say, so the texts are made safe to show. */
+/** Sanitizes a line for the terminal, because names, URLs and paths come from the members. */
 const shown = (line: string) => visibleText(withoutCredentials(line));
 
 function reportOf(cluster: Cluster | undefined, findings: readonly Finding[]): Report {

@@ -1,3 +1,3 @@
-/** The entry of the bundle that reads etcd's files and flags. It is as large as `quoratectl`, which must start quickly. */
+/** The entry point of the bundle that reads etcd's files and flags. It is separate so that `quoratectl` starts quickly. */
 export { examineFlags } from './member-flags.js';
 export { examineMember } from './stopped-member.js';

@@ -1,4 +1,4 @@
-/** What `migrate check` finds out, and the rules that hold for a running cluster and a stopped member alike. */
+/** The findings of `migrate check`, and the checks that apply to both running clusters and stopped members. */
 
 import { quotaAdvice } from '../../../../apply/quota.js';
 import { printBytes } from '../../../../base/go-text.js';
@@ -10,10 +10,10 @@ import { grantedBytesMax } from '../../../../rpc/auth-limits.js';
 import { keyBytesMax } from '../../../../wire/bolt/format.js';
 
 export interface Finding {
-  /** An `obstacle` must be removed before the move. `unchecked` may hide one. */
+  /** An `obstacle` blocks the migration. `unchecked` means that a check could not run. */
   readonly level: 'obstacle' | 'unchecked' | 'note';
   readonly text: string;
-  /** Commands, or what to do, one in each line. */
+  /** Suggested commands or actions, one per line. */
   readonly remedy: readonly string[];
 }
 
@@ -37,17 +37,17 @@ export interface MovingMember {
 
 export interface Cluster {
   readonly members: readonly MovingMember[];
-  /** Such as `3.5.0`. Undefined if the cluster has not decided it. */
+  /** The cluster version, such as `3.5.0`, or undefined if it has not been decided yet. */
   readonly version: string | undefined;
   readonly hasV2Data: boolean;
-  /** The target of a downgrade that has begun. */
+  /** The target version of a downgrade in progress. */
   readonly downgradeTo: string | undefined;
-  /** Of the member whose files were read. */
+  /** The stopped member whose files were read, if any. */
   readonly stopped?: { readonly name: string; readonly dataDir: string };
 }
 
 export interface Examination {
-  /** Undefined if too little could be found out. */
+  /** Undefined if the cluster could not be examined. */
   readonly cluster: Cluster | undefined;
   readonly findings: readonly Finding[];
 }
@@ -57,18 +57,18 @@ export function isOlder(version: string | undefined, than: string): boolean {
   return a !== undefined && b !== undefined && compareVersions(a, b) < 0;
 }
 
-/** Members of etcd 3.4 stop for good at the first entry that a later version proposes. */
+/** Whether etcd must be upgraded first. An etcd 3.4 member crashes permanently on entries from a later version. */
 export const needsUpgrade = ({ version, members }: Cluster): boolean =>
   members.length > 1 && isOlder(version, joinedVersionMin);
 
-/** The member's flags that decide what a first start converts. Undefined if they are not known. */
+/** The member's flags that affect the conversion on first start, or undefined if they are unknown. */
 type Flags = { readonly enableV2: boolean; readonly forceNewCluster: boolean } | undefined;
 
 export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   const { members, version = '', downgradeTo } = cluster;
   if (members.every(({ isMoved }) => isMoved)) return [];
   const findings: Finding[] = [];
-  // With v2 data, one member goes on alone anyway.
+  // A cluster with v2 data migrates through a single member, so it never runs mixed versions.
   if (needsUpgrade(cluster) && !cluster.hasV2Data && flags?.forceNewCluster !== true) {
     const text = `The cluster has version ${shortVersion(version)}, whose members would crash if a Quorate member joined.`;
     findings.push(obstacle(text, `Upgrade all members to etcd ${shortVersion(joinedVersionMin)} first.`));
@@ -91,7 +91,7 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   return findings;
 }
 
-/** Without the flags, the member is taken to keep those with which it serves v2 now. */
+/** Checks whether v2 data can be migrated. If the flags are unknown, `--enable-v2` is assumed to stay set. */
 export function v2Findings({ hasV2Data, members }: Cluster, flags: Flags): Finding[] {
   if (!hasV2Data) return [];
   const found = 'There are keys or users of the v2 API';
@@ -125,13 +125,13 @@ export function quotaFindings(name: string, usedBytes: number, quotaBytes: numbe
 export interface Account {
   readonly kind: 'user' | 'role';
   readonly name: string;
-  /** Of a role's permissions, or of the names of a user's roles. */
+  /** The total size of a role's permissions, or of a user's role names. */
   readonly grantedBytes: number;
 }
 
 const shownChars = 40;
 
-/** What is stored beyond a limit keeps working, so none of this is an obstacle. */
+/** Reports a user or role that exceeds our size limits. It keeps working, so it does not block the migration. */
 export function accountFindings({ kind, name, grantedBytes }: Account): Finding[] {
   const who = `The ${kind} ${name.length > shownChars ? `${name.slice(0, shownChars)}...` : name}`;
   const findings: Finding[] = [];

@@ -1,11 +1,11 @@
-/** Says what a member of Quorate would make of etcd's flags, variables and configuration file. */
+/** Checks how Quorate would treat etcd's flags, environment variables and configuration file. */
 import { basename } from 'node:path';
 import type { Config } from '../../../server/options.js';
 import { checkOptions } from '../../../server/validation/check-options.js';
 import { type Finding, note, obstacle } from './findings.js';
 
 export interface MemberFlags {
-  /** As far as it could be read. */
+  /** The part of the configuration that could be parsed. */
   readonly config: Config | undefined;
   readonly findings: readonly Finding[];
 }
@@ -23,7 +23,7 @@ export function examineFlags(words: readonly string[], environment: NodeJS.Proce
           : `${old.given} has no effect: ${old.ignoredBecause}.`,
       ),
     ),
-    // One of the warnings repeats the old options.
+    // Skip the warning about old options, which are already listed above.
     ...notes
       .filter((warning) => !warning.startsWith('accepted options of an older etcd'))
       .map((warning) => note(`The member would warn: ${warning}`)),

@@ -1,4 +1,4 @@
-/** Asks a running cluster what matters for a move. Every request only reads. */
+/** Examines a running cluster for `migrate check`, using read-only requests. */
 
 import { faultText } from '../../../../base/fault.js';
 import { parseJson } from '../../../../base/json.js';
@@ -76,7 +76,7 @@ function clusterOf(members: readonly MemberInfo[], pages: readonly Pages[]): Clu
   };
 }
 
-/** What `doctor` calls broken stands in the way, because each step of a move takes one more member away. */
+/** Reports everything that `doctor` considers broken as an obstacle, because migrating takes another member down. */
 async function healthFindings(session: Session, members: readonly MemberInfo[]): Promise<Finding[]> {
   // A learner of etcd refuses to hash its data.
   const data = await compareData(

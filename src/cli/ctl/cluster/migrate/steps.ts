@@ -1,4 +1,4 @@
-/** The steps that move one particular cluster. `docs/how-to/moving.md` explains them, and the other ways. */
+/** Builds the migration steps for a cluster. `docs/how-to/moving.md` explains them and the alternatives. */
 
 import { join } from 'node:path';
 import { shellCommand } from '../../../../base/shell-word.js';
@@ -6,7 +6,7 @@ import { apiVersion, joinedVersionMin } from '../../../../base/version.js';
 import { keptVersion, shortVersion } from '../../../../cluster/version.js';
 import { type Cluster, isOlder, type MovingMember, needsUpgrade } from './findings.js';
 
-/** What to do, followed by its commands. */
+/** An instruction, followed by its commands. */
 export type Step = readonly [text: string, ...commands: string[]];
 
 export function stepsFor(cluster: Cluster): readonly Step[] {

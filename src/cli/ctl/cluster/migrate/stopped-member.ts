@@ -44,13 +44,13 @@ import {
 
 export interface StoppedMember {
   readonly dataDir: string;
-  /** Empty: inside the data directory. */
+  /** Empty if the WAL is inside the data directory. */
   readonly walDir: string;
   /** Undefined if the member's flags are not known. */
   readonly quotaBytes: number | undefined;
 }
 
-/** What a conversion leaves free for the first writes. */
+/** The disk space that must remain free after the conversion. */
 const spareBytes = 8 << 20;
 
 const only = (...findings: Finding[]): Examination => ({ cluster: undefined, findings });
@@ -115,7 +115,7 @@ function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal): Exa
 
 const unknownQuota = "That is the default quota. To check the member's own, give its flags after --.";
 
-/** Keeps everything but the revisions, which are only measured. */
+/** Loads the database's metadata into memory. Keys and leases only count towards `contentBytes`. */
 function readDatabase(path: string) {
   const source = new DatabaseFile(path);
   const records = new MemoryValues();
@@ -136,7 +136,7 @@ function readDatabase(path: string) {
   }
 }
 
-/** The database may lag behind the log. A change that it already has is refused by the store, and has no effect. */
+/** Loads the membership and replays the log on it, because the database may lag. Changes already applied are ignored. */
 function membersOf(records: MemoryValues, history: History): MembershipStore {
   const store = new MembershipStore(Number.POSITIVE_INFINITY);
   trustMembers(records, history);
@@ -145,7 +145,7 @@ function membersOf(records: MemoryValues, history: History): MembershipStore {
   return store;
 }
 
-/** The original files are kept as links, apart from the segment that still grows, and a log on another disk. */
+/** The WAL bytes that the conversion must copy. Segments are hard-linked, except for the last one or across disks. */
 function copiedBytesOf(dataDir: string, { tail }: OpenWal): number {
   const segments = tail.segments.map(({ name }) => statSync(join(tail.directory, name)));
   const copied = statSync(tail.directory).dev === statSync(dataDir).dev ? segments.slice(-1) : segments;

@@ -14,12 +14,12 @@ export interface BackupSource {
 }
 
 export const sourceFlags: readonly CommandFlag[] = [
-  text('chain', 'Use only chains whose name contains this, such as a cluster id'),
+  text('chain', 'Use only chains whose name contains this text, such as a cluster ID'),
   text('encryption-key-file', 'File with the key of an encrypted backup'),
   text('s3-endpoint', 'URL of an S3 store other than AWS (or AWS_ENDPOINT_URL)'),
   text('s3-region', 'Region of the bucket (or AWS_REGION)'),
   {
-    ...text('s3-addressing-style', 'Where the bucket is named: auto, path or virtual', 'auto'),
+    ...text('s3-addressing-style', 'S3 addressing style: auto, path or virtual', 'auto'),
     choices: addressingStyles,
   },
   text('s3-ca-file', 'CA certificates for verifying the S3 endpoint (or AWS_CA_BUNDLE)'),

@@ -73,5 +73,7 @@ function calendarMs(value: string): Parsed<number> {
   const isWritten = (ms: number) => ms - 60_000 * new Date(ms).getTimezoneOffset() === Date.parse(`${written}Z`);
   const moments = [0, 0.5, 1, 2].filter((hours) => isWritten(timeMs + hours * hourMs));
   if (moments.length === 1 || timeMs < 0) return parsed(timeMs);
-  return refused(`${quote(value)} falls into a change of daylight saving time: add a zone, such as Z or +01:00`);
+  return refused(
+    `${quote(value)} is ambiguous because of a daylight saving time change: add a zone, such as Z or +01:00`,
+  );
 }

@@ -212,7 +212,7 @@ export const advice = {
     text: 'Backups are being written, but they may not be restorable.',
     steps: [
       { text: 'Search the member logs for "backup failed".' },
-      { text: 'Run the verification manually to see the error:', command: 'quorateutl backup verify PLACE' },
+      { text: 'Run the verification manually to see the error:', command: 'quorateutl backup verify LOCATION' },
     ],
   },
   noCompaction: {

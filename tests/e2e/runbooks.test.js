@@ -132,7 +132,7 @@ test('a standing restore replaces no data, takes late members along, and is not 
   await late.stop();
   match((await restore(late)).stdout, /keeps its data/);
   rmSync(late.dataDir, { recursive: true });
-  match((await restore(late)).stdout, /was made before/);
+  match((await restore(late)).stdout, /has already been performed/);
   deepEqual(readdirSync(join(late.dataDir, 'member')), ['restored']);
   late.initialCluster = `${late.name}=${late.peerUrl}`;
   equal(await late.start().process.ended(), 1, 'it founds no empty cluster');

@@ -46,7 +46,7 @@ test('failures have their exit codes', async () => {
   deepEqual(await codes(...lines), [1, 4, 1, 3, 1, 2]);
   equal((await run('get', 'none')).err, 'Error:  100: Key not found (/none) [6]\n');
   const { err } = await run('backup', '--data-dir=none', '--backup-dir=copy');
-  match(err, /none is not the data directory of an etcd up to 3.5. .*"quoratectl snapshot save FILE"/);
+  match(err, /none is not a data directory of etcd 3.5 or older. .*"quoratectl snapshot save FILE"/);
 });
 
 test('members, users and roles', async () => {

@@ -41,9 +41,9 @@ export class ViewApi {
         this.#endpoints = [endpoint];
         return parseJson(reply.body);
       }
-      why = `${endpoint}: ${reply.status === 404 ? 'this is etcd, a proxy or an older release' : reply.body.trim().slice(0, 400)}`;
+      why = `${endpoint}: ${reply.status === 404 ? 'the endpoint is etcd, a proxy or an older Quorate release' : reply.body.trim().slice(0, 400)}`;
     }
-    throw new Failure(visibleText(`cannot ask for ${this.#subject} at ${why}`), exitCode.error);
+    throw new Failure(visibleText(`cannot fetch ${this.#subject} from ${why}`), exitCode.error);
   }
 
   async #logIn(): Promise<boolean> {

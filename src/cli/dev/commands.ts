@@ -73,11 +73,11 @@ export const commands: Readonly<Record<string, Command>> = {
   resume: eachMember('resume N', 'let a paused member N continue', async (member) => {
     if (member.state !== 'paused') return `is not paused: ${member.state}`;
     member.resume();
-    return 'goes on';
+    return 'resumed';
   }),
   help: {
     usage: 'help',
-    about: 'this',
+    about: 'show this help',
     async run(_cluster, _word, say) {
       for (const line of helpLines()) say(line);
     },

@@ -86,7 +86,7 @@ class Session {
     );
     this.#cluster = new DevCluster(this.#configs, options, {
       line: (member, line) => this.#memberLine(member, line),
-      ended: (member, how) => this.#say(`${member.name} ended ${how}; restart ${member.name} starts it again`),
+      ended: (member, how) => this.#say(`${member.name} ended ${how}; type "restart ${member.name}" to start it again`),
     });
     const isTerminal = process.stdout.isTTY === true;
     this.#view = {

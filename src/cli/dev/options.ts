@@ -64,7 +64,7 @@ export function parseDevArguments(argv: readonly string[]): DevArguments {
   if (values.help) return { kind: 'help' };
   const members = Number(values.members);
   if (!Number.isInteger(members) || members < 1 || members > membersMax) {
-    return { kind: 'wrong', why: `--members is a number from 1 to ${membersMax}, not '${values.members}'` };
+    return { kind: 'wrong', why: `--members must be a number from 1 to ${membersMax}, not '${values.members}'` };
   }
   const basePort = Number(values['base-port']);
   const lastPort = basePort + 2 * members - 1;
@@ -72,7 +72,7 @@ export function parseDevArguments(argv: readonly string[]): DevArguments {
     return { kind: 'wrong', why: `--base-port leaves no room for ${members} members: '${values['base-port']}'` };
   }
   const logs = logsShown.find((each) => each === values.logs);
-  if (logs === undefined) return { kind: 'wrong', why: `--logs is one of ${logsShown.join(', ')}` };
+  if (logs === undefined) return { kind: 'wrong', why: `--logs must be one of ${logsShown.join(', ')}` };
   const dataDir = values['data-dir'] === '' ? undefined : values['data-dir'];
   return {
     kind: 'run',

@@ -25,7 +25,7 @@ async function statusOf(member: MemberProcess): Promise<MemberStatus> {
     const status = await client.call(maintenanceService.status, {}, { timeoutMs });
     return { ok: true, member, status };
   } catch (cause) {
-    return { ok: false, member, why: `does not answer: ${faultText(cause)}` };
+    return { ok: false, member, why: `is not responding: ${faultText(cause)}` };
   }
 }
 

@@ -150,7 +150,7 @@ async function endpointsOf(settings: GrpcProxySettings, log: Logger): Promise<Ch
   if (isInsecure) return { endpoints: found, srv: domain, srvName };
   const secure = found.filter((url) => url.startsWith('https:'));
   if (secure.length === 0)
-    throw new Error(`no secure endpoints found in ${domain}: --insecure-discovery accepts others`);
+    throw new Error(`no secure endpoints found in ${domain}: use --insecure-discovery to allow endpoints without TLS`);
   return { endpoints: secure, srv: domain, srvName, dns: secureDns };
 }
 

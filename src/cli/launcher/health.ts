@@ -41,5 +41,5 @@ export function checkHealth(): void {
   setTimeout(fail, timeoutMs, `the member has not responded for ${timeoutMs / 1000} s`);
   connect(socketName())
     .on('data', () => process.exit(0))
-    .on('error', () => fail('no member serves clients yet; it may be starting, or waiting for a quorum'));
+    .on('error', () => fail('the member is not serving clients yet; it may be starting, or waiting for a quorum'));
 }

@@ -76,15 +76,15 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
         if (program === 'etcd') output.out(quotaAdvice(1.5 * sizeBytes));
         if (isV2Left)
           output.out(
-            'etcd cannot read our v2 store: copy its keys while this member runs. See docs/reference/v2.md.\n',
+            'etcd cannot read the v2 store of Quorate: copy its keys while this member is running. See docs/reference/v2.md.\n',
           );
-        const except = flags.get('wal-dir') ? ', but without --wal-dir, because its log is inside now' : '';
-        output.out(`Start it with the flags that it had${except}: ${shellCommand(program, { 'data-dir': to })} ...\n`);
+        const except = flags.get('wal-dir')
+          ? ', but without --wal-dir, because the WAL is now inside the data directory'
+          : '';
+        output.out(`Start it with its previous flags${except}: ${shellCommand(program, { 'data-dir': to })} ...\n`);
         if (program === 'etcd' && clusterVersion !== undefined)
-          output.out(
-            `That must be etcd ${visibleText(shortVersion(clusterVersion))} or later, which is the version of its cluster.\n`,
-          );
-        output.out(`Never start ${from} again after that: the cluster would see one member twice.\n`);
+          output.out(`Use etcd ${visibleText(shortVersion(clusterVersion))} or later, to match the cluster version.\n`);
+        output.out(`Never start ${from} again after that: the cluster would see two members with the same ID.\n`);
         return 0;
       } catch (cause) {
         line.end();

@@ -29,7 +29,7 @@ import { walCommand } from './wal-command.js';
 
 const backupCommand: Command = {
   use: 'backup <subcommand>',
-  short: 'Lists, verifies and restores the continuous backups of --backup-to',
+  short: 'Lists, verifies and restores continuous backups',
   isOwn: true,
   flags: [],
   commands: [diffCommand, fetchCommand, listCommand, restoreCommand, restoreOnceCommand, verifyBackupCommand],

@@ -29,7 +29,7 @@ export const restoreFlags: readonly CommandFlag[] = [
     'mark-compacted',
     'Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)',
   ),
-  on('without-auth', 'Turn auth off in the restored data, for example because the password of root is lost'),
+  on('without-auth', 'Turn auth off in the restored data, for example because the root password is lost'),
 ];
 
 export async function restoreTarget(flags: FlagValues): Promise<Parsed<Omit<RestoreOptions, 'file' | 'bumpRevision'>>> {

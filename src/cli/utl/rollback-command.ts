@@ -16,7 +16,7 @@ export const rollbackCommand: Command = {
   flags: [
     dataDirFlag,
     walDirFlag,
-    text('to-format', 'The data format: 3 for Quorate 0.2.0, or 2, which 0.1.0 opens too', '2'),
+    text('to-format', 'Target data format: 3 for Quorate 0.2.0, or 2 for both 0.1.0 and 0.2.0', '2'),
   ],
   run: demanding({ flags: ['data-dir'], args: 0 }, async (_args, flags, output) => {
     const [dataDir, walDir] = [flags.get('data-dir') ?? '', flags.get('wal-dir') ?? ''];

@@ -16,7 +16,11 @@ import { dataDirFlag, directoryFlags, refusalOf, walDirFlag } from './stopped-di
 export const saveCommand: Command = {
   use: 'save <filename> --data-dir {data dir}',
   short: 'Saves a snapshot from the files of a stopped member',
-  flags: [dataDirFlag, walDirFlag, on('despite-damage', 'Save what can be read of damaged files, and say what cannot')],
+  flags: [
+    dataDirFlag,
+    walDirFlag,
+    on('despite-damage', 'Salvage the readable parts of damaged files, and list what is lost'),
+  ],
   async run(args, flags, output) {
     const [file] = args;
     const dataDir = flags.get('data-dir') ?? '';
@@ -31,7 +35,11 @@ export const saveCommand: Command = {
     const refusal = await refusalOf(dataDir);
     if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
     if (existsSync(file) && statSync(file).isDirectory())
-      return failed(output, exitCode.failed, `${file} is a directory: name a file, such as ${join(file, 'backup.db')}`);
+      return failed(
+        output,
+        exitCode.failed,
+        `${file} is a directory: specify a file, such as ${join(file, 'backup.db')}`,
+      );
     const line = new ProgressLine(`writing ${file}`);
     const despiteDamage = flags.get('despite-damage') === 'true';
     try {
@@ -66,7 +74,7 @@ function summaryOf(file: string, { revision, sizeBytes, index, uncommitted, lost
     `revision ${revision}, ${printBytes(sizeBytes)}, everything up to log entry ${index}`,
   ];
   if (uncommitted > 0)
-    lines.push(`${uncommitted} later entries are not in it: the member did not know whether the others have them`);
+    lines.push(`${uncommitted} later entries are omitted, because they were not known to be committed`);
   if (lost.length > 0) lines.push('could not be read:', ...lost.map((what) => `  ${what}`));
   return lines.join('\n');
 }

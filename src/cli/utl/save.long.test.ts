@@ -88,7 +88,7 @@ test('a directory in place of the file is refused, however it is written', async
   for (const path of [folder, `${folder}/`]) {
     const { code, err } = await runUtility('snapshot', 'save', path, '--data-dir', filled);
     equal(code, 1);
-    equal(err, `Error: ${path} is a directory: name a file, such as ${join(folder, 'backup.db')}\n`);
+    equal(err, `Error: ${path} is a directory: specify a file, such as ${join(folder, 'backup.db')}\n`);
   }
 });
 

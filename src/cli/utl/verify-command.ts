@@ -42,7 +42,7 @@ function verdictText(verdict: VerifyReport, directories: ShellFlags): string {
   if (owner !== undefined) lines.push(`member ${owner}`);
   if (lastEntry !== undefined) {
     const entries = firstEntry === undefined ? `up to ${lastEntry}` : `${firstEntry} to ${lastEntry}`;
-    const stored = values === undefined ? '' : `, of which the values have those up to ${values.applied}`;
+    const stored = values === undefined ? '' : `, applied to the value files up to ${values.applied}`;
     lines.push(`log entries ${entries}${stored}`);
   }
   if (values !== undefined) lines.push(`${values.revisions} stored revisions, the newest is ${values.revision}`);
@@ -52,7 +52,7 @@ function verdictText(verdict: VerifyReport, directories: ShellFlags): string {
   if (damages.length === 0) lines.push('no damage found');
   else
     lines.push(
-      `${damages.length === 1 ? '1 damage' : `${damages.length} damages`} found`,
+      `${damages.length === 1 ? '1 problem' : `${damages.length} problems`} found`,
       '',
       ...adviceFor(damages, directories),
     );
@@ -66,14 +66,14 @@ function adviceFor(damages: readonly Finding[], directories: ShellFlags): string
     log && values
       ? 'whatever can still be read'
       : log
-        ? 'everything before the damage of the log'
-        : 'what can still be read of the values';
+        ? 'everything before the damaged part of the log'
+        : 'the values that are still readable';
   const isOfCatalog = damages.some(({ path }) => path === catalogIn(dirname(path)));
   return [
     'What to do:',
-    '- In a cluster, keep its files and start it among the others: it repairs itself. Replace it with quoratectl member',
+    '- In a cluster, keep its files and restart it: it repairs itself from its peers. Replace it with quoratectl member',
     '  remove and member add only if the others have a quorum without it.',
-    `- If it is alone, restore its last backup, or save ${rescued}:`,
+    `- If it is the only member, restore its last backup, or save ${rescued}:`,
     `    ${shellCommand('quorateutl snapshot save rescued.db', directories, { 'despite-damage': true })}`,
     ...(isOfCatalog
       ? ['  If the catalog cannot be read, that works only while the log still begins at its first entry.']

@@ -106,7 +106,7 @@ test('damage is named, with what to do', async () => {
   writeFileSync(path, bytes);
   const { code, out } = await runUtility('verify', '--data-dir', whole);
   equal(code, 1);
-  match(out, /\nDAMAGED .*0001\.values: bytes \d+ to \d+ are damaged\n1 damage found\n\nWhat to do:\n- In a cluster/);
+  match(out, /\nDAMAGED .*0001\.values: bytes \d+ to \d+ are damaged\n1 problem found\n\nWhat to do:\n- In a cluster/);
   const { findings } = JSON.parse((await runUtility('verify', '--data-dir', whole, '-w', 'json')).out);
   equal(findings.length, 1);
   match((await runUtility('verify', '--data-dir', join(home, 'none'))).err, /none is not a data directory/);

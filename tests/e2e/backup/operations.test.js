@@ -67,7 +67,7 @@ test('the times of an outage are restored, unless a crash has lost them', async 
   await member.start().ready();
   for (const more of [[], ['--delete']]) {
     const unconfirmed = await ctl(member, 'backup', 'restore', place.name, '--prefix=', '--revision=2', ...more);
-    match(unconfirmed.stderr, /^Error: the cluster does not confirm/);
+    match(unconfirmed.stderr, /^Error: cannot confirm that this backup chain/);
   }
 });
 

@@ -100,7 +100,7 @@ test('the doctor knows that a Go member without a quorum runs', async (t) => {
   const left = await withoutQuorum(t, 'etcd');
   const { code, stderr } = await run(ctl(left, '--user=root:secret', 'doctor'));
   notEqual(code, 0);
-  match(stderr, /a member runs at .*, but has no leader/);
+  match(stderr, /a member is running at .*, but has no leader/);
 });
 
 test('a gRPC proxy keeps no permission that its user has lost, and hides the internal leases', async (t) => {

@@ -107,13 +107,13 @@ test('a cluster of etcd 3.4 must be upgraded first', async (t) => {
 
 test('v2 keys of a lone member need --enable-v2, also when they are not served', async (t) => {
   const member = await startMember(t, { program: 'etcd-3.5', flags: ['--enable-v2'] });
-  doesNotMatch(await check(ready, at(member)), /There are keys/);
+  doesNotMatch(await check(ready, at(member)), /The cluster has v2 keys/);
   ok((await fetch(`${member.url}/v2/keys/network?value=precious`, { method: 'PUT' })).ok);
   match(await check(ready, at(member)), /same flags, including --enable-v2/);
   await member.stop();
   member.flags = [];
   await member.start().ready();
-  match(await check(ready, at(member)), /If the files still hold some/);
+  match(await check(ready, at(member)), /If the data directory still holds any/);
   await member.stop();
   match(await check(blocked, filesOf(member), '--', '--name=default'), /Add --enable-v2/);
   await check(ready, filesOf(member), '--', '--enable-v2');

@@ -130,7 +130,7 @@ step('a pod that has lost its volume replaces its member, and is not restored ag
   const now = await ids();
   equal(now['quorate-0'], before['quorate-0']);
   notEqual(now['quorate-1'], before['quorate-1']);
-  match(await kubectl('logs', 'quorate-1', '-c', 'restore'), /^This restore was made before/);
+  match(await kubectl('logs', 'quorate-1', '-c', 'restore'), /^This restore has already been performed/);
   const { podIP } = (await get('pods/quorate-1')).status;
   equal((await withClient(`http://${podIP}:2379`, (etcd) => etcd.list({ prefix: '/' }))).pairs.length, 3);
 });

@@ -43,7 +43,7 @@ export interface BackupOptions {
 
 /** Creates the backup, even while the member is running. On failure, it removes its partial output. */
 export async function backUp({ dataDir, walDir, backupDir, backupWalDir }: BackupOptions): Promise<void> {
-  if (!hasV2Keys(dataDir)) throw new Error(`${dataDir} is not the data directory of an etcd up to 3.5`);
+  if (!hasV2Keys(dataDir)) throw new Error(`${dataDir} is not a data directory of etcd 3.5 or older`);
   for (const dir of [backupDir, backupWalDir]) if (!isVacant(dir)) throw new Error(`${dir} is not empty`);
   const log = openStoppedLog(logFolderOf({ dataDir, walDir }), newestSnapshot(snapFolderOf(dataDir)));
   if (typeof log === 'string') throw new Error(log);
@@ -67,7 +67,7 @@ const hasV2Keys = (dataDir: string): boolean =>
 function snapshotOf({ snapshot }: OpenWal, folder: string): Snapshot | undefined {
   if (snapshot.index === 0) return undefined;
   const found = new SnapDirectory(new UnchangedDisk(), folder, checksum, silentLogger).newest([snapshot]);
-  if (found === undefined) throw new Error(`${folder} lacks the snapshot at which the log begins`);
+  if (found === undefined) throw new Error(`${folder} is missing the snapshot that the WAL starts from`);
   return found;
 }
 

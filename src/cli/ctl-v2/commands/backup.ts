@@ -27,6 +27,6 @@ export const backupCommand: Command = {
     await backUp({ dataDir, backupDir, ...folders }).catch((cause: unknown) => {
       throw badArguments(`${faultText(cause)}. ${instead}`);
     });
-    session.output.err(`${backupDir} has the v2 keys. Start an etcd up to 3.5 on it with --force-new-cluster.\n`);
+    session.output.err(`${backupDir} now holds the v2 keys. Start etcd 3.5 or older on it with --force-new-cluster.\n`);
   },
 };

@@ -18,18 +18,18 @@ import { PrefixRestore } from './prefix-restore.js';
 import { snapshotNowCommand } from './snapshot-now.js';
 
 const restoreCommand: Command = {
-  use: 'restore <place> --prefix <prefix> [--revision N | --time T]',
+  use: 'restore <location> --prefix <prefix> [--revision N | --time T]',
   short: 'Restores the keys under a prefix from a backup',
-  long: `Restores the keys under a prefix from a backup of --backup-to, as they were at a revision or a time. Try --dry-run first.
+  long: `Restores the keys under a prefix from the continuous backup, as of a given revision or time. Try --dry-run first.
 It uses only the backup of the connected cluster, unless --chain names another.
 
 By default, only keys that are missing now are created. A key is attached to its lease if that still exists, and is skipped
 if it has expired. The keys are written in several transactions, as new revisions. If that fails halfway, run it again.`,
   flags: [
-    text('prefix', 'restore the keys that begin with this; "" means all'),
+    text('prefix', 'restore the keys with this prefix; "" means all keys'),
     on('dry-run', 'print what would happen to each key, and change nothing'),
     on('overwrite', 'also restore keys whose value has changed'),
-    on('delete', 'also delete keys of the prefix that did not exist then'),
+    on('delete', 'also delete keys under the prefix that did not exist at the restore point'),
     on('with-leased', 'also restore keys whose lease has expired, without a lease'),
     ...pointFlags,
     ...sourceFlags,
@@ -47,9 +47,9 @@ export const backupCommand: Command = {
 };
 
 async function restorePrefix(session: Session): Promise<void> {
-  const place = session.onlyArgument('backup restore requires one place: a folder or s3://BUCKET/PREFIX');
+  const place = session.onlyArgument('backup restore requires one location: a directory or s3://BUCKET/PREFIX');
   if (!session.isGiven('prefix'))
-    throw badArguments('backup restore requires --prefix; a whole cluster is restored with quorateutl backup restore');
+    throw badArguments('backup restore requires --prefix; to restore a whole cluster, use quorateutl backup restore');
   const [source, choice] = [sourceOf(place, session.flags), choiceOf(session.flags, session.line.given)];
   if (!source.ok) throw badArguments(source.why);
   if (!choice.ok) throw badArguments(choice.why);
@@ -77,7 +77,7 @@ async function restorePrefix(session: Session): Promise<void> {
   if (restore.summary === '') session.print('Neither the backup nor the cluster has a key with this prefix.\n');
   if (wanted.target.kind === 'latest' && !restore.hasFoundOlder)
     session.print(
-      'That is the newest state in the backup. To undo a change, name a point before it with --time or --revision.\n',
+      'That is the newest state in the backup. To undo a change, choose an earlier point with --time or --revision.\n',
     );
   if (session.isOn('dry-run')) session.print('This was a dry run: nothing has changed.\n');
 }
@@ -87,9 +87,10 @@ async function restorePrefix(session: Session): Promise<void> {
  * the same peer URLs share it. `isDenied` means that the members reported having no chain.
  */
 function unconfirmedChain(session: Session, isDenied: boolean): void {
-  const doubt = 'the cluster does not confirm that this chain is its own, and another cluster may have had the same ID';
+  const doubt =
+    'cannot confirm that this backup chain belongs to this cluster, because another cluster may have had the same ID';
   if ((isDenied || session.isOn('overwrite') || session.isOn('delete')) && !session.isOn('dry-run'))
-    throw new Failure(`${doubt}: to use it all the same, name it with --chain`, exitCode.error);
+    throw new Failure(`${doubt}: to use it anyway, select it with --chain`, exitCode.error);
   session.output.err(`Warning: ${doubt}\n`);
 }
 

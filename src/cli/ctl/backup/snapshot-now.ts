@@ -15,13 +15,13 @@ const vacantMsMax = 120_000;
 export const snapshotNowCommand: Command = {
   use: 'snapshot',
   short: 'Adds a full snapshot to the continuous backup, and waits for it',
-  long: `Adds a full snapshot to the backup of --backup-to, and waits until it is stored. If nothing has changed since the last one, that one counts.
+  long: `Adds a full snapshot to the continuous backup, and waits until it is stored. If nothing has changed since the last one, that one counts.
 
 It needs the role root. It waits for as long as the upload takes, unless --command-timeout is given.`,
   flags: [],
   run: inSession(async (session) => {
     if (session.args.length > 0)
-      throw badArguments('backup snapshot takes no arguments: it saves to the --backup-to of the members');
+      throw badArguments('backup snapshot takes no arguments: it saves to the location set by --backup-to');
     session.configure();
     const { place, chain, contents } = await untilSaved(session, new BackupApi(session));
     const { revision = 0, timeMs = 0 } = contents?.snapshot ?? {};
@@ -38,7 +38,7 @@ async function untilSaved(session: Session, api: BackupApi): Promise<NamedReport
     new Failure(`${why}\n${problemLines(reports).join('')}`.trimEnd(), exitCode.error);
   const before = await api.reports();
   if (before.length === 0)
-    throw failure('no member that answers has --backup-to. To save a file, use quoratectl snapshot save', []);
+    throw failure('no reachable member has --backup-to set. To save a file, use quoratectl snapshot save', []);
   const index = await api.requestSnapshot();
   const beganMs = performance.now();
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : Infinity;
@@ -53,7 +53,10 @@ async function untilSaved(session: Session, api: BackupApi): Promise<NamedReport
     if (active.length > 0) activeMs = nowMs;
     if ((active.length > 0 ? active : reports).every(hasFailed)) throw failure('the snapshot was not saved', reports);
     if (nowMs - activeMs > vacantMsMax)
-      throw failure('no member is writing the backup, or only one of release 0.2.0', reports);
+      throw failure(
+        'no member is uploading the backup, or the uploader runs 0.2.0, which cannot take snapshots on request',
+        reports,
+      );
     if (nowMs - beganMs > timeoutMs) throw failure('the snapshot was not saved within --command-timeout', reports);
     // Repeat the request, because the member that received it may have restarted before passing it on.
     if (reports.every(({ wantedIndex }) => wantedIndex < index) && nowMs - beganMs > spreadMs)

@@ -17,7 +17,7 @@ const newest = shortVersion(apiVersion);
 async function obstacles(session: Session): Promise<string[]> {
   const members = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
   return members.flatMap(({ name, status }) => {
-    if (status === undefined) return [`${name} does not answer`];
+    if (status === undefined) return [`${name} is not responding`];
     if (status.downgradeInfo?.enabled) return [`${name} is being downgraded: run quoratectl downgrade cancel`];
     return shortVersion(status.version) === newest ? [] : [`${name} still runs etcd ${status.version}`];
   });
@@ -29,7 +29,7 @@ const finalizeCommand: Command = {
   long: `Raises the version of the cluster to ${newest}.
 
 Until then, a cluster that came from an older etcd keeps that etcd's version, so that its members can go back.
-All members must run, and none may be an older etcd.`,
+All members must be up, and none may run an older etcd.`,
   isOwn: true,
   flags: [],
   run: inSession(async (session) => {
@@ -41,7 +41,7 @@ All members must run, and none may be an older etcd.`,
     const action = finalizeAction as DowngradeRequestDowngradeAction;
     const { version } = await session.call(maintenanceService.downgrade, { action, version: '' });
     if (version !== newest)
-      throw refuse([`the cluster stays at ${version}, because its members do not all reach each other`]);
+      throw refuse([`the cluster stays at ${version}, because some members cannot reach each other`]);
     session.print(`The migration is final: the cluster has version ${version}\n`);
   }),
 };
@@ -58,8 +58,8 @@ It exits with 0 if the cluster is ready, 1 if something blocks the migration, an
   isOwn: true,
   flags: [
     text('data-dir', 'Read this data directory of a stopped etcd instead of asking the cluster'),
-    text('wal-dir', "Its WAL directory, unless that is inside it or named by the member's configuration"),
-    text('config-file', 'Check this configuration file of etcd'),
+    text('wal-dir', "The member's WAL directory (default: from its configuration, or inside --data-dir)"),
+    text('config-file', 'Check this etcd configuration file'),
   ],
   run: inSession(async (session) => (await import('./migrate/check.js')).check(session)),
 };

@@ -22,7 +22,7 @@ const sectorBytes = 512;
 const example = `  # Save a snapshot of the local member
   quoratectl snapshot save backup.db
 
-  # Save one of a member that needs certificates
+  # Save a snapshot of a member that requires client certificates
   quoratectl --endpoints=https://10.0.0.1:2379 --cacert=ca.crt --cert=root.crt --key=root.key snapshot save backup.db`;
 
 const saveCommand: Command = {
@@ -54,7 +54,7 @@ const saveCommand: Command = {
  */
 async function save(session: Session, path: string, endpoint: string | undefined): Promise<string> {
   if ((await stat(path).catch(() => undefined))?.isDirectory())
-    throw new Error(`${path} is a directory: name a file in it`);
+    throw new Error(`${path} is a directory: specify a file path`);
   const part = `${path}.part`;
   const file = await open(part, 'w', 0o600).catch((cause: unknown) => {
     throw new Error(`could not open ${part} (${faultText(cause)})`);

@@ -22,10 +22,10 @@ export const diffCommand: Command = {
 Like diff, it exits with 1 if there are changes.`,
   group: groups.keyValue,
   isOwn: true,
-  flags: [text('prefix', 'only keys that begin with this'), showSecretsFlag],
+  flags: [text('prefix', 'compare only keys with this prefix'), showSecretsFlag],
   run: inSession(async (session) => {
     const [from, to] = session.args;
-    if (from === undefined || session.args.length > 2) throw badArguments('diff needs one revision, or two');
+    if (from === undefined || session.args.length > 2) throw badArguments('diff requires one or two revisions');
     const range = keyRange([session.text('prefix')], true, false);
     const before = pairsAt(session, { ...range, revision: revisionOf(from) });
     const after = pairsAt(session, { ...range, revision: to === undefined ? 0 : revisionOf(to) });

@@ -19,13 +19,13 @@ const heads = ['PREFIX', 'KEYS', 'LIVE', 'OLD REVISIONS', 'HISTORY', 'SHARE'];
 export const duCommand: Command = {
   use: 'du [prefix]',
   short: 'Shows keys, live bytes and history by prefix',
-  long: `Shows keys, live bytes and history by prefix, the largest first. It counts the keys that you may read.
+  long: `Shows keys, live bytes and history by prefix, the largest first. It counts only the keys that you have permission to read.
 
 Deleting keys turns live bytes into history, and a compaction frees the history.`,
   group: groups.maintenance,
   isOwn: true,
   flags: [
-    uint('depth', 'Levels of folders to tell apart (default: 2, or 1 below a prefix)'),
+    uint('depth', 'Number of path segments to group keys by (default: 2, or 1 below a prefix)'),
     uint('limit', 'Number of prefixes to show, at most 1000', '20'),
   ],
   run: inSession(async (session) => {
@@ -33,7 +33,8 @@ Deleting keys turns live bytes into history, and a compaction frees the history.
     if (rest.length > 0) throw badArguments('du takes at most one prefix');
     session.configure();
     const { format } = session;
-    if (format === 'fields' || format === 'protobuf') throw badArguments('du prints simple, table or json');
+    if (format === 'fields' || format === 'protobuf')
+      throw badArguments('du supports the output formats simple, table and json');
     const under = Buffer.from(argumentBytes(prefix)).toString('hex').replace(/../g, '%$&');
     const depth = session.isGiven('depth') ? session.text('depth') : '';
     const path = `/quorate/du?under=${under}&depth=${depth}&limit=${session.text('limit')}`;
@@ -46,7 +47,7 @@ Deleting keys turns live bytes into history, and a compaction frees the history.
 
 const hintFor = ({ others, total }: DiskUsage): string =>
   2 * (others.liveBytes + others.historyBytes) > total.liveBytes + total.historyBytes
-    ? 'Most of the data is in many small prefixes. A lower --depth sums them up.\n'
+    ? 'Most of the data is in many small prefixes. Use a lower --depth to group them.\n'
     : '';
 
 function rowsOf({ prefixes, others, total }: DiskUsage): string[][] {

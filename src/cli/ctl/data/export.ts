@@ -21,7 +21,7 @@ $ quoratectl export config/ > config.jsonl`,
   flags: [],
   run: inSession(async (session) => {
     const [prefix = ''] = session.args;
-    if (session.args.length > 1) throw badArguments('export takes one prefix at most');
+    if (session.args.length > 1) throw badArguments('export takes at most one prefix');
     for await (const { kvs } of pagesOf(await session.channel(), keyRange([prefix], true, false), {}))
       for (let at = 0; at < kvs.length; at += linesPerWrite)
         session.print(kvs.slice(at, at + linesPerWrite).map(pairLine));

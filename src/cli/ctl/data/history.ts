@@ -19,7 +19,7 @@ export const historyCommand: Command = {
   short: 'Prints every change of a key since the last compaction',
   group: groups.keyValue,
   isOwn: true,
-  flags: [on('prefix', 'all keys that begin with this one'), showSecretsFlag],
+  flags: [on('prefix', 'treat the key as a prefix'), showSecretsFlag],
   run: inSession(async (session) => {
     const key = session.onlyArgument('history needs one key');
     if (session.format !== 'simple') throw badFeature(`${session.format} not supported as output format`);

@@ -11,7 +11,7 @@ import type { PairStyle } from '../kv/pair-text.js';
 import type { Session } from '../session.js';
 import { briefText } from './plain-text.js';
 
-export const showSecretsFlag = on('show-secrets', 'Print the data of Kubernetes Secrets, which decoding hides');
+export const showSecretsFlag = on('show-secrets', 'Print the data of Kubernetes Secrets, which is hidden by default');
 export const decodeFlags: readonly CommandFlag[] = [on('decode', 'Print Kubernetes objects as JSON'), showSecretsFlag];
 
 const storedIn = ({ key, value }: KeyValue) => readStored(text(key), value);

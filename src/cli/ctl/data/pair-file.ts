@@ -31,14 +31,14 @@ function pairOf(fields: Fields): ReadPair {
   // etcdctl encodes keys and values in base64, and omits an empty value.
   const own = 'mod_revision' in fields ? { key64: fields.key, value64: fields.value ?? '' } : fields;
   const key = bytesIn(own, 'key');
-  if (key.length === 0) throw new SyntaxError('a key is not empty');
+  if (key.length === 0) throw new SyntaxError('the key is empty');
   return { key, value: bytesIn(own, 'value'), hasLease: Number(fields.lease ?? 0) !== 0 };
 }
 
 function bytesIn(fields: Fields, name: string): Bytes {
   const [text, encoded] = [fields[name], fields[`${name}64`]];
   if (typeof text === 'string') return utf8(text);
-  if (typeof encoded !== 'string') throw new SyntaxError(`a pair has a ${name}`);
+  if (typeof encoded !== 'string') throw new SyntaxError(`the ${name} is missing`);
   const letters = atob(encoded);
   return new Uint8Array(letters.length).map((_, at) => letters.charCodeAt(at));
 }

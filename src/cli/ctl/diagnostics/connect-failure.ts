@@ -32,20 +32,20 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
   );
   const leaderless = asked.filter(({ isLeaderless }) => isLeaderless).map(({ endpoint }) => endpoint);
   if (leaderless.length > 0)
-    return `a member runs at ${leaderless.join(',')}, but has no leader, and cannot report more without a quorum. Start the members that are missing. If their disks are lost, see docs/how-to/recovery.md`;
+    return `a member is running at ${leaderless.join(',')}, but has no leader, and cannot report more without a quorum. Start the members that are missing. If their disks are lost, see docs/how-to/recovery.md`;
   const expired = await expiredCertificates(session, endpoints, timeoutMs);
-  if (expired.length > 0) return ['no TLS handshake succeeds.', ...expired].join('\n');
+  if (expired.length > 0) return ['the TLS handshake failed at every endpoint.', ...expired].join('\n');
   const refusing = asked.find(failsHandshake);
   if (refusing !== undefined) {
     const port = /:2380\/?$/.test(refusing.endpoint)
       ? '. Port 2380 is usually for other members, and 2379 for clients'
       : '';
-    return `a server runs at ${refusing.endpoint}, but the TLS handshake fails: ${refusing.fault}. Check its certificate, and your --cacert, --cert and --key${port}`;
+    return `a server is running at ${refusing.endpoint}, but the TLS handshake fails: ${refusing.fault}. Check its certificate, and your --cacert, --cert and --key${port}`;
   }
   const serving = asked.find(({ fault }) => fault === '');
   if (serving !== undefined)
-    return `a server at ${serving.endpoint} answers HTTP, but not gRPC. If that port is only for metrics or HTTP, name one of --listen-client-urls. If the member is busy, raise --command-timeout`;
-  const nobody = `no response from ${session.text('endpoints')}: start a member there, or name another with --endpoints`;
+    return `a server at ${serving.endpoint} answers HTTP, but not gRPC. If that port is only for metrics or HTTP, use one of the --listen-client-urls. If the member is busy, raise --command-timeout`;
+  const nobody = `no response from ${session.text('endpoints')}: start a member there, or choose another with --endpoints`;
   const isHeld = asked.some(({ fault }) => /timeout|deadline|aborted/.test(fault));
   return isHeld ? `${nobody}. A member that was restarted answers only once it has found a leader` : nobody;
 }
@@ -54,11 +54,9 @@ async function repairText(session: Session, endpoint: string, timeoutMs: number)
   const repair = await repairAt(session, endpoint, timeoutMs);
   if (repair === undefined) return [];
   const state = visibleText(
-    `${repair.phase}: ${repair.shortage === undefined ? repair.detail : 'its disk lacks space for that'}`,
+    `${repair.phase}: ${repair.shortage === undefined ? repair.detail : 'not enough disk space'}`,
   );
-  return [
-    `the member at ${endpoint} is repairing its data (${state}). Name another with --endpoints to see the cluster`,
-  ];
+  return [`the member at ${endpoint} is repairing its data (${state}). Use --endpoints to query another member`];
 }
 
 /** Describes any expired certificates. Members are identified by endpoint, because their names are unknown. */

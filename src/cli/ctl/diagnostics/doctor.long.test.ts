@@ -102,7 +102,7 @@ test('a proxy names itself as the only member, and is not taken for one', async 
   for (const command of ['doctor', 'top']) {
     const { code, out, err } = await doctor(url, command);
     deepEqual([code, out], [1, '']);
-    equal(err.split(' Ask the members: ')[1], `--endpoints=${names.map(clientUrl).join(',')}\n`);
+    equal(err.split(' Query the members directly: ')[1], `--endpoints=${names.map(clientUrl).join(',')}\n`);
   }
   match((await doctor(`${url},${clientUrl('x')}`)).out, /Data on z differs .* while x, y kept/);
 });
@@ -144,5 +144,5 @@ test('a proxy lists the members, also when most of them are gone', async () => {
   running.delete('y');
   const { code, err } = await doctor(await startProxy());
   equal(code, 1);
-  match(err, new RegExp(`Ask the members: --endpoints=${names.map(clientUrl).join(',')}\n$`));
+  match(err, new RegExp(`Query the members directly: --endpoints=${names.map(clientUrl).join(',')}\n$`));
 });

@@ -120,8 +120,8 @@ async function proxyFailure(session: Session, timeoutMs: number): Promise<Failur
   const urls = members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
   const instead =
     urls.length === 0
-      ? 'Name members with --endpoints, for example those that the proxy itself was started with'
-      : `Ask the members: --endpoints=${shellWord(urls.join(','))}`;
+      ? 'Set --endpoints to the members themselves, for example to the endpoints that the proxy uses'
+      : `Query the members directly: --endpoints=${shellWord(urls.join(','))}`;
   const text = `${session.text('endpoints')} is a proxy, which does not report the status of members. ${instead}`;
   return new Failure(text, exitCode.error);
 }

@@ -62,7 +62,7 @@ class View {
     this.#members = members;
     this.#api = new ViewApi(
       session,
-      'them',
+      'usage statistics',
       members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1)),
     );
     this.#collector = new MetricsCollector(session, intervalMs);

@@ -14,7 +14,7 @@ export const readUsage = (api: ViewApi, timeoutMs: number): Promise<ClusterUsage
     .ask('GET', '/quorate/usage', timeoutMs)
     .then((answer) => clusterUsageOf(Object(answer).members))
     .catch((cause: unknown) =>
-      /permission denied|user name is empty/.test(errorText(cause)) ? 'only root may see them' : errorText(cause),
+      /permission denied|user name is empty/.test(errorText(cause)) ? 'this requires the root role' : errorText(cause),
     );
 
 const count = (value: number): string => (value > 0 && value < 10 ? value.toFixed(1) : String(Math.round(value)));

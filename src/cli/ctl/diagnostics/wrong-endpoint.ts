@@ -18,7 +18,9 @@ export async function wrongEndpoint(session: Session, url: string, timeoutMs: nu
   const clientUrls = given.clientUrls ?? other.clientUrls;
   if (clientUrls !== undefined) {
     const instead =
-      clientUrls.length === 0 ? 'Name a client URL' : `Use --endpoints=${shellWord(clientUrls.join(','))}`;
+      clientUrls.length === 0
+        ? 'Set --endpoints to a client URL'
+        : `Use --endpoints=${shellWord(clientUrls.join(','))}`;
     return visibleText(`${url} is a peer URL, not a client URL. ${instead}`);
   }
   if (given.isSpoken || !other.isSpoken) return undefined;

@@ -52,7 +52,7 @@ const getFlags: readonly CommandFlag[] = [
   int('min-mod-rev', 'Minimum modification revision'),
   int('max-mod-rev', 'Maximum modification revision'),
   on('stream', 'Use the RangeStream RPC'),
-  on('tree', 'Print keys as a tree, with the beginnings of their values'),
+  on('tree', 'Print keys as a tree, with a preview of each value'),
   ...decodeFlags,
 ];
 

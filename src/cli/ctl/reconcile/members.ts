@@ -49,7 +49,10 @@ async function untilSpare(session: Session): Promise<void> {
       const statuses = await Promise.all(others.map((member) => statusOf(etcd, member)));
       if (statuses.filter((status) => status?.leaderId).length >= quorumOf(voters.length)) return;
     }
-    throw new Failure('this member stops although the quorum still needs it', exitCode.error);
+    throw new Failure(
+      'timed out waiting for the other members; stopping this one will break the quorum',
+      exitCode.error,
+    );
   };
   // Query the local member, because the Service may still route to a pod on a dead node.
   await untilDone(session, wait, process.env.ETCD_ADVERTISE_CLIENT_URLS?.split(','));

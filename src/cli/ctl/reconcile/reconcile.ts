@@ -14,13 +14,16 @@ const shared = [
 
 const membersCommand: Command = {
   use: 'members <statefulset>',
-  short: 'Removes the members whose pods a Kubernetes StatefulSet no longer has',
-  long: `Removes the members whose pods a Kubernetes StatefulSet no longer has.
+  short: 'Removes the members left over after a Kubernetes StatefulSet is scaled down',
+  long: `Removes the members left over after a Kubernetes StatefulSet is scaled down.
 
-It runs in a pod of the same namespace, whose service account may get the StatefulSet's scale.
+It runs in a pod of the same namespace, whose service account can read the StatefulSet's scale.
 Other members are left alone. With zero replicas, no member is removed.`,
   isOwn: true,
-  flags: [on('if-leaving', 'Unless this pod is one of them, only wait while the quorum needs its member'), ...shared],
+  flags: [
+    on('if-leaving', 'Remove members only if this pod is being scaled away; otherwise wait until it can stop safely'),
+    ...shared,
+  ],
   run: inSession(async (session) => (await import('./members.js')).reconcileMembers(session)),
 };
 
@@ -29,7 +32,7 @@ const checkCommand: Command = {
   short: 'Fails if a rollout of a Kubernetes StatefulSet would stop a member that the quorum needs',
   long: `Fails if a rollout of a Kubernetes StatefulSet would stop a member that the quorum needs.
 
-It runs in a pod of the same namespace, whose service account may get the StatefulSet's scale, pods and ConfigMap.`,
+It runs in a pod of the same namespace, whose service account can read the StatefulSet's scale, pods and ConfigMap.`,
   isOwn: true,
   flags: [
     uint('replicas', 'The number of replicas after the rollout (default: unchanged)'),
@@ -40,8 +43,8 @@ It runs in a pod of the same namespace, whose service account may get the Statef
 
 const usersCommand: Command = {
   use: 'users <file>',
-  short: 'Creates root and the roles and users of a file, and enables auth',
-  long: `Creates root and the roles and users of a JSON file, and enables auth:
+  short: 'Creates root and the roles and users listed in a file, and enables auth',
+  long: `Creates root and the roles and users listed in a JSON file, and enables auth:
 
   { "roles": [{ "name": "app", "permissions": [{ "access": "readwrite", "prefix": "/app/" }] }],
     "users": [{ "name": "app", "roles": ["app"], "passwordFile": "app.password" }] }

@@ -31,7 +31,7 @@ export async function reconcileUsers(session: Session): Promise<void> {
     }
     if (!wasEnabled) await auth.enable();
   });
-  session.print(`Auth is enabled. Roles and users are as in ${session.args[0]}\n`);
+  session.print(`Auth is enabled. Roles and users now match ${session.args[0]}\n`);
 }
 
 /** Updates a role's permissions. It grants before it revokes, so that clients never briefly lose access. */
@@ -59,7 +59,7 @@ async function canLogIn(session: Session, user: string, password: string): Promi
   } catch (cause) {
     if (cause instanceof EtcdError && cause.is('authFailed')) return false;
     if (!(cause instanceof EtcdError && cause.is('noPasswordUser'))) throw cause;
-    const why = `user ${visibleText(user)} was created without a password, and cannot get one: delete the user first`;
+    const why = `user ${visibleText(user)} was created without a password, so none can be set: delete the user first`;
     throw new Failure(why, exitCode.error);
   } finally {
     channel.close();

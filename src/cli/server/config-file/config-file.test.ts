@@ -49,7 +49,7 @@ test('what cannot be read as etcd reads it is refused', () => {
     ["name: 'a\npre-vote: no", /Missing closing 'quote at line/],
     ['a: &a [*a]', /contains itself/],
     [['z: &0 x', ...bomb].join('\n'), /excessive aliasing/],
-    ['PeerTLSInfo: {AllowedCN: a}', /PeerTLSInfo.AllowedCN is a field/],
+    ['PeerTLSInfo: {AllowedCN: a}', /PeerTLSInfo.AllowedCN is an internal field/],
   ] as const)
     match(String(read(content)), why);
 });

@@ -69,7 +69,7 @@ export function readConfigFile(content: string, path: string): FileRead {
   const given = new GivenOptions();
   const faults: readonly FileRefusal[] = [
     ...unsupportedFields(root.value).map((field) =>
-      refused(`${field} is a field in etcd's source code: use a documented key instead`),
+      refused(`${field} is an internal field name of etcd: use a documented key instead`),
     ),
     ...inFileOrder.flatMap((name) => readOption(root.value, name, given, path) ?? []),
     ...oldOptions.flatMap((old) => old.fileKeys.flatMap((key) => readOld(root.value, old, key, given, path) ?? [])),

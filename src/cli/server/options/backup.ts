@@ -33,13 +33,13 @@ export const backup = {
     'backup-encryption-key-file',
     '',
     text,
-    'Encrypt the backup with the secret in this file, which has at least 32 characters.',
+    'Encrypt the backup with the secret in this file, which must be at least 32 characters long.',
   ),
   backupAllowUnencrypted: option(
     'backup-allow-unencrypted',
     false,
     boolean,
-    'Continue without a key although the backup was encrypted so far.',
+    'Allow a previously encrypted backup to continue without encryption.',
   ),
   backupCompressAboveBytes: option(
     'backup-compress-above',
@@ -58,7 +58,7 @@ export const backup = {
     'backup-s3-addressing-style',
     'auto',
     wordOf(addressingStyles),
-    'Where requests name the bucket: "path", "virtual" for the host name, or "auto".',
+    'S3 addressing style: "path", "virtual" (bucket in the host name) or "auto".',
   ),
   backupS3CaFile: option(
     'backup-s3-ca-file',

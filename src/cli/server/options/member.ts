@@ -57,25 +57,25 @@ export const member = {
     'quota-backend-bytes',
     0,
     int64,
-    'Database size at which writes are refused. 0 means 2 GiB, a negative number means no limit. A cluster that is founded without this flag has no limit.',
+    'Database size at which writes are refused. 0 means 2 GiB, a negative number means no limit. A cluster that is created without this flag has no limit.',
   ),
   snapshotSendRateMegabytes: option(
     'snapshot-send-rate-megabytes',
     0,
     uint,
-    'Megabytes a second for each snapshot that is sent to another member. 0 means no limit.',
+    'Rate limit for sending a snapshot to another member, in megabytes per second. 0 means no limit.',
   ),
   memoryLimitBytes: option(
     'memory-limit-bytes',
     0,
     int64,
-    'Memory that the member plans with. 0 means the limit of its cgroup or machine, a negative number lets the data grow without a limit.',
+    'Memory limit used to size buffers and cap the data. 0 uses the limit of the cgroup or machine, and a negative number lets the data grow without a limit.',
   ),
   diskReserveBytes: option(
     'disk-reserve-bytes',
     0,
     int64,
-    'Disk space held for deleting data on a full disk. 0 lets it follow the data, a negative number means none.',
+    'Disk space reserved so that data can still be deleted on a full disk. 0 scales it with the data, and a negative number disables it.',
   ),
   backendBboltFreelistType: option(
     'backend-bbolt-freelist-type',
@@ -139,7 +139,7 @@ export const member = {
     'memory-mlock',
     false,
     boolean,
-    'Refused: Node cannot lock memory. Forbid swap for the service instead.',
+    'Not supported, because Node cannot lock memory. Disable swap for the service instead.',
   ),
   raftReadTimeoutMs: option(
     'raft-read-timeout',
@@ -159,7 +159,7 @@ export const member = {
     'ui',
     'read-only',
     wordOf(['off', 'read-only', 'on']),
-    'Serve the dashboard at /ui/. With "on", it can also change what its user may change.',
+    'Serve the dashboard at /ui/. With "on", users can also make changes, subject to their permissions.',
   ),
   featureGates: option<FeatureGates>(
     'feature-gates',

@@ -164,7 +164,7 @@ export const recovery = {
     'skip-entries',
     none,
     entryMarks,
-    'Committed requests to leave out because they crash every member, named as in the log. Use the same value on all members.',
+    'Committed entries to skip because they crash every member, as INDEX:CHECKSUM from the crash log. Use the same value on all members.',
   ),
 };
 

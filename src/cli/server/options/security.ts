@@ -8,7 +8,7 @@ const peer = (key: string) => `peer-transport-security.${key}`;
 
 export const security = {
   certFile: option('cert-file', '', text, 'TLS certificate for client connections.', client('cert-file')),
-  keyFile: option('key-file', '', text, 'Private key of that certificate.', client('key-file')),
+  keyFile: option('key-file', '', text, 'Private key for --cert-file.', client('key-file')),
   clientCertFile: option(
     'client-cert-file',
     '',
@@ -16,7 +16,7 @@ export const security = {
     'Certificate for connections that this member opens to a client port.',
     client('client-cert-file'),
   ),
-  clientKeyFile: option('client-key-file', '', text, 'Private key of that certificate.', client('client-key-file')),
+  clientKeyFile: option('client-key-file', '', text, 'Private key for --client-cert-file.', client('client-key-file')),
   clientCertAuth: option(
     'client-cert-auth',
     false,
@@ -55,7 +55,7 @@ export const security = {
     client('auto-tls'),
   ),
   peerCertFile: option('peer-cert-file', '', text, 'TLS certificate for peer connections.', peer('cert-file')),
-  peerKeyFile: option('peer-key-file', '', text, 'Private key of that certificate.', peer('key-file')),
+  peerKeyFile: option('peer-key-file', '', text, 'Private key for --peer-cert-file.', peer('key-file')),
   peerClientCertFile: option(
     'peer-client-cert-file',
     '',
@@ -67,7 +67,7 @@ export const security = {
     'peer-client-key-file',
     '',
     text,
-    'Private key of that certificate.',
+    'Private key for --peer-client-cert-file.',
     peer('client-key-file'),
   ),
   peerClientCertAuth: option(

@@ -190,7 +190,7 @@ export const entryMarks: ValueType<readonly string[]> = textual(
     const stranger = splitList(text).find((mark) => !isEntryMark(mark));
     return stranger === undefined
       ? parsed(splitList(text))
-      : refused(`${quote(stranger)} is not INDEX:CHECKSUM, as the log names an entry`);
+      : refused(`${quote(stranger)} is not INDEX:CHECKSUM; copy the value from the crash log`);
   },
   (value) => value.join(','),
 );

@@ -137,7 +137,8 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
 function auditFileOf({ auditLogPath: path, logRotationConfigJson, logOutputs }: Config, log: Logger) {
   if (path === '') return undefined;
   try {
-    if (path === 'stderr' || logOutputs.includes(path)) throw new Error('the audit log needs an output of its own');
+    if (path === 'stderr' || logOutputs.includes(path))
+      throw new Error('the audit log cannot share an output with the server log');
     const rotation = readRotation([], logRotationConfigJson);
     if (!rotation.ok) throw new Error(rotation.why);
     return openAuditFile(path, rotation.value, log);

@@ -119,7 +119,7 @@ test('what cannot be ignored safely is refused', () => {
     { args: ['--auto-compaction-mode=', '--auto-compaction-retention=1'] },
     /undefined auto-compaction-mode/,
   );
-  expectProblems({ file: 'LCUrls: [{Scheme: https}]' }, /^LCUrls is a field/);
+  expectProblems({ file: 'LCUrls: [{Scheme: https}]' }, /^LCUrls is an internal field/);
   expect({ file: 'client-transport-security: {allowed-cn: [a]}' }, { clientCertAllowedCn: ['a'] });
 });
 

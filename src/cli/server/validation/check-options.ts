@@ -29,7 +29,7 @@ export function checkOptions({
 }: OptionsToCheck): OptionsReport {
   const line = parseCommandLine(file === undefined ? args : ['--config-file=the configuration file', ...args]);
   if (line.kind === 'help' || line.version)
-    return { problems: ['--help and --version start no member'], notes: [], oldOptions: [], config: undefined };
+    return { problems: ['--help and --version do not start a member'], notes: [], oldOptions: [], config: undefined };
   const read = file === undefined ? readFile : (): FileContent => ({ ok: true, content: file });
   const inputs = { argv: ['quorate', ...args], environment, readFile: read, defaultHost: undefined, nodeVersion };
   return reportOf(examine({ ...inputs, platform: process.platform }, line));

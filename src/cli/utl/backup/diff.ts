@@ -13,7 +13,7 @@ import { BadArguments, backupSubcommand, required } from './subcommand.js';
 
 export const diffCommand = backupSubcommand(
   {
-    use: 'diff <place> --revision N | --time T',
+    use: 'diff <location> --revision N | --time T',
     short: 'Prints what has changed since a point in a backup, which is what a restore would undo',
     long: `Prints what has changed since a point in a backup: '-' marks values at that point, '+' the newest ones.
 A restore to that point would undo these changes.`,
@@ -21,7 +21,7 @@ A restore to that point would undo these changes.`,
       ...pointFlags,
       text('to-revision', 'Compare with this revision instead of the newest state'),
       text('to-time', 'Compare with this time instead of the newest state'),
-      text('prefix', 'Only keys that begin with this'),
+      text('prefix', 'Compare only keys with this prefix'),
     ],
   },
   async ({ repository, flags, given, output, choice }) => {

@@ -22,7 +22,7 @@ interface Listed {
 
 export const listCommand = backupSubcommand(
   {
-    use: 'list <place>',
+    use: 'list <location>',
     short: 'Lists the revisions and times that can be restored, and the gaps',
     flags: [on('all-files', 'Look for missing files throughout a long chain, not only at its ends')],
   },
@@ -56,7 +56,10 @@ export function foreignWarning(paths: readonly string[]): string {
   const shown = paths
     .slice(0, 10)
     .map((path) => `Warning: ${visibleText(path)} is not part of a backup, and is ignored\n`);
-  return shown.join('') + (paths.length > shown.length ? `Warning: so are ${paths.length - shown.length} more\n` : '');
+  return (
+    shown.join('') +
+    (paths.length > shown.length ? `Warning: ${paths.length - shown.length} more files are ignored\n` : '')
+  );
 }
 
 const sizeOf = (files: readonly { readonly sizeBytes: number }[]): number =>
@@ -69,7 +72,7 @@ function chainText({ chain, inventory, verifiedMs, all }: Listed): string {
     ...coverageRows(chain, inventory, all),
     ...(info === undefined ? [['BROKEN', 'chain.json is missing or damaged']] : []),
     ...(info?.reason ? [['began after', visibleText(info.reason)]] : []),
-    ...(info?.keyId ? [['encrypted', `with the key of id ${visibleText(info.keyId)}`]] : []),
+    ...(info?.keyId ? [['encrypted', `with key ID ${visibleText(info.keyId)}`]] : []),
     ['verified', verifiedMs === 0 ? 'never' : `${timeText(verifiedMs)}, for the state at that time`],
     ...snapshots.map((snapshot) => ['snapshot', `${markText(snapshot)}, ${printBytes(snapshot.sizeBytes)}`]),
     ['changes', `${unlisted ? 'about ' : ''}${countText(files, 'file')}, ${printBytes(sizeBytes)}`],

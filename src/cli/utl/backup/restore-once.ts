@@ -24,11 +24,11 @@ const leftByEmptyStart = ['pid', '.touch', restoreMarkerName, `${restoreMarkerNa
 
 export const restoreOnceCommand = backupSubcommand(
   {
-    use: 'restore-once <place> --deployment NAME --data-dir {output dir} [--revision N | --time T] [options]',
-    short: 'Restores a member before its first start, and does nothing before later ones',
-    long: `Restores a member before its first start, and does nothing before later ones. The Helm chart runs it in an init container.
+    use: 'restore-once <location> --deployment NAME --data-dir {output dir} [--revision N | --time T] [options]',
+    short: 'Restores a member before its first start, and does nothing on later starts',
+    long: `Restores a member before its first start, and does nothing on later starts. The Helm chart runs it in an init container.
 
-It records the restore in the backup location, and does not repeat it for a member that loses its data. It fails if the directory has data from before.`,
+It records the restore in the backup location, and does not repeat it for a member that loses its data. It fails if the directory holds data that predates the restore.`,
     // This keeps abbreviations of `restore` unambiguous.
     isOwn: true,
     flags: [
@@ -89,7 +89,7 @@ async function restoreOnce(invocation: Invocation): Promise<number> {
     },
     mark() {
       writeMarker(dataDir, request);
-      output.out(`This restore was made before, so this member starts empty and waits to join its cluster.
+      output.out(`This restore has already been performed, so this member starts empty and waits to join its cluster.
 If that cluster is lost, choose a newer restore point. To repeat this restore, delete ${folder} in ${store.name}.\n`);
     },
   };

@@ -17,14 +17,14 @@ import { restoreFlags, restoreTarget } from '../restore-flags.js';
 import { BadArguments, backupSubcommand, type Invocation } from './subcommand.js';
 
 const helps: Readonly<Record<string, string>> = {
-  'bump-revision': `How much to raise the revision; 0 keeps it and its history (default ${bumpStep}, or more to get beyond every chain in the place)`,
+  'bump-revision': `How much to raise the revision; 0 keeps it and its history (default ${bumpStep}, or more if needed to exceed every chain at the location)`,
   'mark-compacted': 'Accepted as in snapshot restore; a raised revision is always marked compacted',
   'skip-hash-check': 'Accepted as in snapshot restore; the files of a backup are always checked',
 };
 
 export const restoreCommand = backupSubcommand(
   {
-    use: 'restore <place> --data-dir {output dir} [--revision N | --time T] [options]',
+    use: 'restore <location> --data-dir {output dir} [--revision N | --time T] [options]',
     short: 'Creates the data directory of a member from a point in a backup',
     long: `Creates the data directory of a member from a point in a backup. For a cluster, stop all members, and run this on each with the same point.
 
@@ -68,7 +68,8 @@ export async function restoreMember(
     const refusal = await restoreDirectory({ ...target, file, bumpRevision });
     if (refusal !== undefined) throw new BackupError(refusal);
     output.out(`Restored ${stateText(point, reached)} of chain ${point.chain.name} to ${dataDir}\n`);
-    if (bumpRevision > 0) output.out(`The revision is raised by ${bumpRevision}, and all before it are compacted.\n`);
+    if (bumpRevision > 0)
+      output.out(`The revision is raised by ${bumpRevision}, and all earlier revisions are compacted.\n`);
     const used = usedRevisionWarning(chains, reached.revision, bumpRevision);
     if (used !== '') output.err(used);
     return { chain: point.chain.name, bumpRevision };
@@ -77,12 +78,12 @@ export async function restoreMember(
 
 export const fetchCommand = backupSubcommand(
   {
-    use: 'fetch <place> <file> [--revision N | --time T]',
+    use: 'fetch <location> <file> [--revision N | --time T]',
     short: 'Saves a point in a backup as a plain snapshot file, which etcdutl can restore',
     flags: pointFlags,
   },
   async ({ repository, args: [file = ''], output, choice }) => {
-    if (existsSync(file)) throw new BackupError(`${file} exists already`);
+    if (existsSync(file)) throw new BackupError(`${file} already exists`);
     const scratchIn = dirname(resolve(file));
     if (!existsSync(scratchIn)) throw new BackupError(`the folder ${scratchIn} does not exist`);
     const { point } = await findPoint(repository, choice);
@@ -101,9 +102,7 @@ function bumpOf({ flags, given }: Invocation): number | undefined {
   if (bump !== undefined && bump > Number.MAX_SAFE_INTEGER / 2)
     throw new BadArguments('--bump-revision is out of range');
   if (given.has('mark-compacted') && (flags.get('mark-compacted') === 'true') !== (bump !== 0))
-    throw new BadArguments(
-      'the revision is marked compacted if and only if it is raised: use --bump-revision 0 for neither',
-    );
+    throw new BadArguments('--mark-compacted must match --bump-revision: use --bump-revision 0 to disable both');
   return bump;
 }
 

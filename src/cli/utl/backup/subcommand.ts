@@ -47,7 +47,7 @@ export function backupSubcommand(
       try {
         if (place === undefined || args.length !== names.length - 1)
           throw new BadArguments(
-            `backup ${about.use.split(' ')[0]} requires ${names.join(' and ')}; a place is a folder or s3://BUCKET/PREFIX`,
+            `backup ${about.use.split(' ')[0]} requires ${names.join(' and ')}; a location is a directory or s3://BUCKET/PREFIX`,
           );
         const choice = required(choiceOf(flags, given));
         output.err(localTimeNote(flags.get('time')));

@@ -22,7 +22,7 @@ const readsAtOnce = 8;
 
 export const verifyCommand = backupSubcommand(
   {
-    use: 'verify <place>',
+    use: 'verify <location>',
     short: 'Checks every file of a backup, and restores its newest point as a test',
     flags: [
       texts('encryption-key-file', 'File with the key of an encrypted backup; repeat it for chains with other keys'),
@@ -44,7 +44,7 @@ export const verifyCommand = backupSubcommand(
         await verifyChain(new Repository(repository.store, keyOf(chain) ?? repository.key), chain, problems, output);
       else if (info.keyId === '' && at < lastOfKey) {
         // Only older chains may be unencrypted. A newer one would mean that encryption has lapsed.
-        output.err(`Warning: chain ${name} is from before the encryption, so it is checked without the key\n`);
+        output.err(`Warning: chain ${name} predates encryption, so it is checked without the key\n`);
         await verifyChain(new Repository(repository.store, undefined), chain, problems, output);
       } else problems.add(otherKeyText(name, info.keyId));
     }
@@ -59,7 +59,7 @@ export const verifyCommand = backupSubcommand(
 
 function otherKeyText(chain: string, keyId: string): string {
   const [state, key] =
-    keyId === '' ? ['is not encrypted', 'no key'] : [`is encrypted with the key of id ${keyId}`, 'that key'];
+    keyId === '' ? ['is not encrypted', 'no key'] : [`is encrypted with key ID ${keyId}`, 'that key'];
   return `chain ${chain} ${state}, so it was not checked: verify it by itself, with --chain ${shellWord(chain)} and ${key}${keyId && ', or repeat --encryption-key-file'}`;
 }
 

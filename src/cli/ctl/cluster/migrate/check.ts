@@ -21,7 +21,8 @@ interface Report {
 
 export async function check(session: Session): Promise<void> {
   session.configure();
-  if (session.format !== 'simple' && session.format !== 'json') throw badFeature('migrate check prints simple or json');
+  if (session.format !== 'simple' && session.format !== 'json')
+    throw badFeature('migrate check supports the output formats simple and json');
   checkArguments(session);
   const flags = await flagsOf(session);
   const { cluster, findings } = await examine(session, flags).catch((cause: unknown): Examination => {
@@ -123,7 +124,7 @@ function print(session: Session, { verdict, cluster, findings, steps }: Report):
 function summaryOf({ members, version, stopped }: Cluster): string {
   const count = members.length === 1 ? '1 member' : `${members.length} members`;
   const cluster = `${count}, cluster version ${version === undefined ? 'not decided' : shortVersion(version)}.`;
-  if (stopped !== undefined) return `${stopped.dataDir} has etcd's member ${stopped.name}: ${cluster}`;
+  if (stopped !== undefined) return `${stopped.dataDir} holds etcd member ${stopped.name}: ${cluster}`;
   const moved = members.filter(({ isMoved }) => isMoved).map(({ name }) => name);
   return moved.length === 0 ? cluster : `${cluster} Quorate runs on ${moved.join(', ')}.`;
 }

@@ -75,17 +75,17 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   }
   if (downgradeTo !== undefined) {
     const text = `A downgrade to ${shortVersion(downgradeTo)} has begun.`;
-    findings.push(obstacle(text, 'Finish it, or: quoratectl downgrade cancel'));
+    findings.push(obstacle(text, 'Finish it, or cancel it: quoratectl downgrade cancel'));
   }
   for (const { name, id } of members.filter(({ isLearner }) => isLearner)) {
-    const text = `${name} is a learner. It can move in place, but no other learner can be added unless --max-learners allows it.`;
+    const text = `${name} is a learner. It can migrate in place, but no other learner can be added unless --max-learners allows it.`;
     findings.push(note(text, `To promote it: ${shellCommand('quoratectl member promote', idToHex(id))}`));
   }
   if (flags?.forceNewCluster === true && members.length > 1)
     findings.push(note('--force-new-cluster is set, so the member would drop all others from its cluster.'));
   const voters = members.filter(({ isLearner }) => !isLearner).length;
   if (voters <= 2 && !cluster.hasV2Data && !isOlder(version, joinedVersionMin)) {
-    const text = `With ${voters === 1 ? 'one voter' : 'two voters'}, the cluster does not serve while a voter restarts.`;
+    const text = `With ${voters === 1 ? 'one voter' : 'two voters'}, the cluster is unavailable while a voter restarts.`;
     findings.push(note(text, 'To avoid that, use live replacement: see docs/how-to/moving.md'));
   }
   return findings;
@@ -94,15 +94,15 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
 /** Checks whether v2 data can be migrated. If the flags are unknown, `--enable-v2` is assumed to stay set. */
 export function v2Findings({ hasV2Data, members }: Cluster, flags: Flags): Finding[] {
   if (!hasV2Data) return [];
-  const found = 'There are keys or users of the v2 API';
-  const leave = 'To leave them behind, move by a backup, which has none.';
+  const found = 'The cluster has v2 keys or users';
+  const leave = 'To discard them, migrate by restoring a snapshot, which omits v2 data.';
   if (members.length > 1 && flags?.forceNewCluster !== true) {
     const text = `${found}, which only a single-member cluster can carry over.`;
-    return [obstacle(text, 'The members cannot move one by one. The steps below stop the cluster.', leave)];
+    return [obstacle(text, 'The members cannot migrate one by one. The steps below stop the cluster.', leave)];
   }
   if (flags?.enableV2 === false)
     return [obstacle(`${found}, and --enable-v2 is not set.`, 'Add --enable-v2 to carry them over.', leave)];
-  return [note(`${found}. A start with --enable-v2 carries them over, but no export takes them back to etcd.`)];
+  return [note(`${found}. Starting with --enable-v2 carries them over, but they cannot be exported back to etcd.`)];
 }
 
 const fullShare = 0.8;
@@ -111,10 +111,7 @@ export function quotaFindings(name: string, usedBytes: number, quotaBytes: numbe
   const advice = quotaBytes < 0 || quotaBytes === Infinity ? quotaAdvice(1.5 * usedBytes).trim() : '';
   if (advice !== '')
     return [
-      note(
-        `${name} has no quota, and ${printBytes(usedBytes)} in use. A Go etcd has a quota unless told otherwise.`,
-        advice,
-      ),
+      note(`${name} has no quota, and ${printBytes(usedBytes)} in use. etcd enforces a quota by default.`, advice),
     ];
   if (quotaBytes <= 0 || usedBytes < quotaBytes * fullShare) return [];
   const text = `The database of ${name} has ${printBytes(usedBytes)} in use, and its quota is ${printBytes(quotaBytes)}.`;
@@ -136,7 +133,7 @@ export function accountFindings({ kind, name, grantedBytes }: Account): Finding[
   const who = `The ${kind} ${name.length > shownChars ? `${name.slice(0, shownChars)}...` : name}`;
   const findings: Finding[] = [];
   if (Buffer.byteLength(name) > keyBytesMax)
-    findings.push(note(`${who} has a name of more than ${keyBytesMax} bytes, which etcd cannot take back.`));
+    findings.push(note(`${who} has a name of more than ${keyBytesMax} bytes, so it cannot be migrated back to etcd.`));
   if (grantedBytes > grantedBytesMax)
     findings.push(note(`${who} has ${printBytes(grantedBytes)} of grants. They keep working, but none can be added.`));
   return findings;

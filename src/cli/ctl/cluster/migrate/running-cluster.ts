@@ -160,7 +160,7 @@ function pageFindings(pages: readonly Pages[]): Finding[] {
     );
   if (pages.some(({ v2 }) => v2 === 'hidden') && !pages.some(({ v2 }) => v2 === 'some')) {
     const text =
-      'No v2 keys are served. If the files still hold some, the first start refuses them and changes nothing.';
+      'No v2 keys are served. If the data directory still holds any, Quorate will refuse to start and leave it unchanged.';
     findings.push(note(text, readFiles));
   }
   return findings;

@@ -19,7 +19,7 @@ export function stepsFor(cluster: Cluster): readonly Step[] {
 }
 
 function backup({ stopped, hasV2Data }: Cluster): Step {
-  const text = hasV2Data ? 'Take a backup. It does not have the v2 keys:' : 'Take a backup:';
+  const text = hasV2Data ? 'Take a backup. It will not include the v2 keys:' : 'Take a backup:';
   return stopped === undefined
     ? [text, 'quoratectl snapshot save before-move.db']
     : [text, shellCommand('quorateutl snapshot save before-move.db', { 'data-dir': stopped.dataDir })];

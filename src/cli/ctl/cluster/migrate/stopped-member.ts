@@ -61,11 +61,12 @@ export async function examineMember(member: StoppedMember): Promise<Examination>
   if (refusal !== undefined) return only(unchecked(`${refusal}.`));
   if (!isGoDataDir(dataDir)) {
     if (verify({ ...member, progress() {} }).values === undefined)
-      return only(unchecked(`${dataDir} has neither etcd's database nor readable values of Quorate.`));
+      return only(unchecked(`${dataDir} contains neither an etcd database nor readable Quorate value files.`));
     return only(note(`${dataDir} is already a Quorate data directory.`));
   }
   const walDir = logFolderOf(member);
-  if (!logExists(walDir)) return only(obstacle(`There is no log in ${walDir}.`, 'Name the --wal-dir that etcd had.'));
+  if (!logExists(walDir))
+    return only(obstacle(`There is no log in ${walDir}.`, 'Pass the same --wal-dir that etcd used.'));
   const damage = verify({ ...member, progress() {} }).findings.filter(({ severity }) => severity === 'damage');
   if (damage.length > 0) return only(...damage.map(({ path, what }) => damaged(path, what)));
   const log = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)), false, withoutPayloads);
@@ -113,7 +114,7 @@ function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal): Exa
   return { cluster, findings };
 }
 
-const unknownQuota = "That is the default quota. To check the member's own, give its flags after --.";
+const unknownQuota = "That is the default quota. To check the member's actual quota, pass its flags after --.";
 
 /** Loads the database's metadata into memory. Keys and leases only count towards `contentBytes`. */
 function readDatabase(path: string) {
@@ -179,7 +180,9 @@ function v2StoreFindings(history: History): Finding[] {
     return [];
   } catch (cause) {
     if (!(cause instanceof Unservable)) throw cause;
-    return [obstacle(`A start would be refused: ${cause.message.replace(/; .*/, '')}.`, `Instead, ${cause.whatToDo}`)];
+    return [
+      obstacle(`The member would not start: ${cause.message.replace(/; .*/, '')}.`, `Instead, ${cause.whatToDo}`),
+    ];
   }
 }
 

@@ -29,7 +29,7 @@ export async function withRepository<T>(source: BackupSource, use: (repository: 
 }
 
 /** Runs `use` with a temporary directory. It holds decrypted data, so it is removed even if the command is interrupted. */
-export async function withScratch<T>(parent: string, use: (folder: string) => Promise<T>): Promise<T> {
+export async function withTempDirectory<T>(parent: string, use: (folder: string) => Promise<T>): Promise<T> {
   const folder = makeScratch(parent);
   const remove = () => rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   const interrupted = (signal: NodeJS.Signals) => {
@@ -91,7 +91,7 @@ export function stateText({ chain: { coverage, snapshots }, timeMs }: RestorePoi
 export const pointText = (point: RestorePoint, state: Mark): string =>
   `${stateText(point, state)} of cluster ${clusterOf(point.chain.name)}, chain ${point.chain.name}`;
 
-export interface Reading {
+export interface ReadOptions {
   readonly output: Output;
   /** The parent of the temporary directory. Defaults to the system's temp directory. */
   readonly scratchIn?: string;
@@ -100,7 +100,7 @@ export interface Reading {
 export function withPoint<T>(
   repository: Repository,
   point: RestorePoint,
-  { output, scratchIn = tmpdir() }: Reading,
+  { output, scratchIn = tmpdir() }: ReadOptions,
   use: (state: RestoredState) => Promise<T>,
 ): Promise<T> {
   const warn = (text: string) => output.err(`Warning: ${text}\n`);
@@ -112,7 +112,7 @@ export function withPoint<T>(
     line.end();
     warn(`${message}; trying another snapshot`);
   };
-  return withScratch(scratchIn, (folder) =>
+  return withTempDirectory(scratchIn, (folder) =>
     withRestored(repository, point, { scratch: join(folder, 'state'), progress: line.report, avoided }, (state) => {
       line.end();
       return use(state);

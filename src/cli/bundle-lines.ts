@@ -23,7 +23,7 @@ export const scriptName = (bundle: string): string => `${prefix}${bundle}.cjs`;
 const tables = new Map<string, LineTable>();
 
 /** Rewrites all future stack traces of this process to refer to the source files. */
-export function nameSources(folder: string): void {
+export function mapStackTraces(folder: string): void {
   Error.prepareStackTrace = (error, frames) =>
     [headOf(error), ...frames.map((frame) => `    at ${sourceOf(`${frame}`, folder)}`)].join('\n');
 }

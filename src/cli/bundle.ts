@@ -10,7 +10,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Script } from 'node:vm';
-import { nameSources, scriptName } from './bundle-lines.js';
+import { mapStackTraces, scriptName } from './bundle-lines.js';
 
 const builtFolder = fileURLToPath(new URL('../bundle/', import.meta.url));
 
@@ -38,7 +38,7 @@ export function openBundle(name: string, folder = builtFolder): Bundle | undefin
   return {
     script,
     run() {
-      nameSources(folder);
+      mapStackTraces(folder);
       const module = { exports: {} };
       script.runInThisContext()(module, createRequire(path), pathToFileURL(path).href);
       return module.exports;

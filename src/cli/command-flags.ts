@@ -58,25 +58,25 @@ export function readFlags(words: readonly string[], flags: readonly CommandFlag[
   }
 
   function set(flag: CommandFlag, value: string): string | undefined {
-    const why = refusalOf(flag, value);
+    const why = valueError(flag, value);
     const shown = flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`;
     if (why !== undefined) return `invalid argument ${quote(value)} for ${quote(shown)} flag: ${why}`;
     const before = flag.type === 'strings' && given.has(flag.name) ? `${values.get(flag.name)},` : '';
-    values.set(flag.name, before + normal(flag, value));
+    values.set(flag.name, before + normalizeValue(flag, value));
     given.add(flag.name);
     return undefined;
   }
 }
 
 /** Normalizes a flag value: integers become decimal, and booleans `true` or `false`. */
-export function normal({ type }: CommandFlag, value: string): string {
+export function normalizeValue({ type }: CommandFlag, value: string): string {
   if (type === 'bool') return String(parseBoolean(value));
   const number = Object.hasOwn(integers, type) ? parseInteger(value, integers[type as IntegerType]) : undefined;
   return number?.ok ? String(number.value) : value;
 }
 
 /** Returns Go's error message if the value is invalid for the flag's type. */
-export function refusalOf({ type }: CommandFlag, value: string): string | undefined {
+export function valueError({ type }: CommandFlag, value: string): string | undefined {
   switch (type) {
     case 'string':
     case 'strings':

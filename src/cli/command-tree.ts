@@ -43,7 +43,7 @@ export interface Command {
   /** Omits the command from help texts. */
   readonly isHidden?: boolean;
   /** Overrides the help layout. Set only on the root command. */
-  readonly wording?: Wording;
+  readonly wording?: HelpLayout;
   /**
    * Set on the root command to mimic `etcd gateway`: help starts with `short`, errors are repeated without `Error:`,
    * and commands cannot be abbreviated.
@@ -54,7 +54,7 @@ export interface Command {
 }
 
 /** The help layout of a program that differs from `etcdutl`. */
-export interface Wording {
+export interface HelpLayout {
   /** The last line of every help text. */
   readonly helpEnd: string;
   /** The command group headings, in display order. */
@@ -79,7 +79,7 @@ export async function runCommand(root: Command, argv: readonly string[], output:
   const { path, words, stray } = findCommand(root, argv);
   if (path.length === 1 && stray !== undefined && stray !== 'help') return unknownCommand(root, stray, output);
   const flags = readFlags(words, flagsOf(path));
-  if (typeof flags === 'string') return misused(path, flags, output);
+  if (typeof flags === 'string') return reportUsageError(path, flags, output);
   return start(path, flags, argv, output);
 }
 
@@ -161,7 +161,7 @@ function suggestions({ commands = [] }: Command, word: string): string {
 }
 
 /** Prints a usage error and returns the exit code. */
-export function misused(path: readonly Command[], refusal: string, output: Output): number {
+export function reportUsageError(path: readonly Command[], refusal: string, output: Output): number {
   const error = `Error: ${refusal}\n`;
   const { wording, isLikeServer } = path[0] as Command;
   const again = isLikeServer ? `${refusal}\n` : wording === undefined ? error : '';

@@ -4,7 +4,7 @@
  */
 import { readFlags } from './command-flags.js';
 import { nameOf } from './command-help.js';
-import { type Command, type CommandFlag, findCommand, flagsOf, misused, type Output } from './command-tree.js';
+import { type Command, type CommandFlag, findCommand, flagsOf, type Output, reportUsageError } from './command-tree.js';
 import { shellScripts } from './shell-scripts.js';
 
 const question = '__complete';
@@ -15,7 +15,7 @@ interface Completions {
 }
 
 /** Handles a `__complete` request and returns the exit code. Returns undefined for any other command line. */
-export function answerShell(root: Command, argv: readonly string[], output: Output): number | undefined {
+export function handleCompletion(root: Command, argv: readonly string[], output: Output): number | undefined {
   const [first, ...words] = argv;
   if (first !== question || words.length === 0) return undefined;
   // bash splits `--order=D` into three words.
@@ -80,9 +80,10 @@ Add the line to your shell's startup file.`,
     flags: [],
     async run(args, _flags, output, { path }) {
       const [shell = ''] = args;
-      if (args.length !== 1) return misused(path, `accepts 1 arg(s), received ${args.length}`, output);
+      if (args.length !== 1) return reportUsageError(path, `accepts 1 arg(s), received ${args.length}`, output);
       const script = Object.hasOwn(scripts, shell) ? scripts[shell as keyof typeof scripts] : undefined;
-      if (script === undefined) return misused(path, `invalid argument "${shell}" for "${name} completion"`, output);
+      if (script === undefined)
+        return reportUsageError(path, `invalid argument "${shell}" for "${name} completion"`, output);
       output.out(script);
       return 0;
     },

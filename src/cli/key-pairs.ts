@@ -8,7 +8,7 @@ interface Keyed {
 type Sequence<T> = Iterator<T, unknown> | AsyncIterator<T, unknown>;
 
 /** Yields the left and right items for each key, with undefined for a side that lacks it. */
-export async function* byKey<A extends Keyed, B extends Keyed>(
+export async function* joinByKey<A extends Keyed, B extends Keyed>(
   left: Sequence<A>,
   right: Sequence<B>,
 ): AsyncGenerator<readonly [A | undefined, B | undefined]> {

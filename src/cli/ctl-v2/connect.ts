@@ -9,7 +9,7 @@ import { Cluster } from './client/cluster.js';
 import { ClusterUnavailable, NoResponse } from './client/errors.js';
 import type { Access, ApiRequest } from './client/exchange.js';
 import { listMembers } from './client/members.js';
-import { exitCode, Failure, refused, reported } from './failure.js';
+import { exitCode, Failure, refused, toFailure } from './failure.js';
 import type { Session } from './session.js';
 
 const defaultEndpoints = 'http://127.0.0.1:2379,http://127.0.0.1:4001';
@@ -52,7 +52,7 @@ async function synchronize(session: Session, cluster: Cluster): Promise<void> {
     cluster.useEndpoints(urls);
   } catch (cause) {
     // Other errors are ignored here, because the actual request will report them.
-    if (isDisconnected(cause)) throw reported(cause, exitCode.badConnection);
+    if (isDisconnected(cause)) throw toFailure(cause, exitCode.badConnection);
     if (cause instanceof Failure && cause.exitCode === exitCode.serverError) throw cause;
   }
 }

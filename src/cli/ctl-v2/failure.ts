@@ -30,7 +30,7 @@ export const badArguments = (text: string): Failure => new Failure(`Error:  ${te
 export const refused = (text: string): Failure => new Failure(`${text}\n`, exitCode.refused);
 
 /** Converts a client error to a `Failure` in the format of the key commands. Other errors are returned unchanged. */
-export function reported(cause: unknown, code: number): unknown {
+export function toFailure(cause: unknown, code: number): unknown {
   if (!(cause instanceof ClientError)) return cause;
   return new Failure(`Error:  ${cause.message}\n${cause.details}`, code);
 }
@@ -38,15 +38,15 @@ export function reported(cause: unknown, code: number): unknown {
 type Run<Session> = (session: Session) => Promise<void>;
 
 /** Wraps a key command, so that it reports client errors as etcdctl does. */
-export function forKeys<Session>(run: Run<Session>): Run<Session> {
+export function keyAction<Session>(run: Run<Session>): Run<Session> {
   return (session) =>
     run(session).catch((cause: unknown) => {
-      throw reported(cause, exitCode.serverError);
+      throw toFailure(cause, exitCode.serverError);
     });
 }
 
 /** Wraps a member, user or role command, so that it reports client errors as etcdctl does. */
-export function forAdministration<Session>(run: Run<Session>): Run<Session> {
+export function adminAction<Session>(run: Run<Session>): Run<Session> {
   return (session) =>
     run(session).catch((cause: unknown) => {
       throw cause instanceof ClientError ? refused(cause.message) : cause;

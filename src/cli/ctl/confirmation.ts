@@ -23,7 +23,7 @@ export function formatConfirmation<T extends WithHeader>(
 }
 
 /** Makes a call and prints `text` as its confirmation. */
-export async function perform<Request, Response extends WithHeader>(
+export async function callAndConfirm<Request, Response extends WithHeader>(
   session: Session,
   method: Method<Request, Response>,
   request: Init<Request>,

@@ -3,7 +3,7 @@
  * command inherits have variables, as in etcdctl.
  */
 import { hidden, redactValue } from '../../base/redact.js';
-import { normal, refusalOf } from '../command-flags.js';
+import { normalizeValue, valueError } from '../command-flags.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { exitCode, Failure } from './failure.js';
 
@@ -43,8 +43,8 @@ export function readVariables(
         exitCode.error,
       );
     } else if (value !== '') {
-      if (refusalOf(flag, value) === undefined) values.set(flag.name, normal(flag, value));
-      else warn(`environment variable is ignored: ${refusalOf(flag, value)}`, `${name}=${redactValue(name, value)}`);
+      if (valueError(flag, value) === undefined) values.set(flag.name, normalizeValue(flag, value));
+      else warn(`environment variable is ignored: ${valueError(flag, value)}`, `${name}=${redactValue(name, value)}`);
     }
   }
   return values;

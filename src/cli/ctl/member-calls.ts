@@ -10,7 +10,7 @@ import { EtcdError } from '../../client/errors.js';
 import { authService } from '../../gen/api.js';
 import type { Identity } from './connect.js';
 import { isUnanswered } from './failure.js';
-import { type LoginOptions as CallTarget, SlowLogin, whileAnswering } from './slow-login.js';
+import { type LoginOptions as CallTarget, SlowLogin, waitWhileResponsive } from './slow-login.js';
 
 const localLogin = { ...authService.authenticate, path: localLoginPath };
 
@@ -60,11 +60,11 @@ export class MemberCalls {
     call: (via: CallTarget) => Promise<Response>,
     isRetry = false,
   ): Promise<Response> {
-    const { token, refusal } = await whileAnswering(this.#channel, via, { requireLeader: false }, (each) =>
+    const { token, refusal } = await waitWhileResponsive(this.#channel, via, { requireLeader: false }, (each) =>
       this.#logIn(each),
     );
     try {
-      if (token === undefined) return await whileAnswering(this.#channel, via, { requireLeader: true }, call);
+      if (token === undefined) return await waitWhileResponsive(this.#channel, via, { requireLeader: true }, call);
       return await call({ ...via, token });
     } catch (cause) {
       if (refusal !== undefined && (isUnanswered(cause) || cause instanceof SlowLogin)) throw refusal;
@@ -73,7 +73,7 @@ export class MemberCalls {
       if (!isEnded) throw cause;
       this.#logins.delete(via.endpoint);
       // Behind a load balancer, each connection may reach another member.
-      if (isRetry) return whileAnswering(this.#channel, via, { requireLeader: true }, call);
+      if (isRetry) return waitWhileResponsive(this.#channel, via, { requireLeader: true }, call);
       return this.#callAt(via, call, true);
     }
   }

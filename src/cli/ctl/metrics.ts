@@ -15,7 +15,7 @@ export const endpointUrl = (session: Session, endpoint: string): string =>
   endpoint.includes('://') ? endpoint : urlOf(securityOf(session).tls === undefined ? 'http' : 'https', endpoint);
 
 /** Fetches the body of a page. Rejects if the member does not respond. */
-export async function pageAt(session: Session, endpoint: string, path: string, timeoutMs: number): Promise<string> {
+export async function fetchPage(session: Session, endpoint: string, path: string, timeoutMs: number): Promise<string> {
   return (await requestAt(session, endpoint, { method: 'GET', path, timeoutMs })).body;
 }
 
@@ -31,13 +31,17 @@ export async function requestAt(
 }
 
 /** Returns the member's repair progress, or undefined if it reports none. */
-export const repairAt = (session: Session, endpoint: string, timeoutMs: number): Promise<RepairProgress | undefined> =>
-  pageAt(session, endpoint, '/quorate/repair', timeoutMs).then(
+export const fetchRepairProgress = (
+  session: Session,
+  endpoint: string,
+  timeoutMs: number,
+): Promise<RepairProgress | undefined> =>
+  fetchPage(session, endpoint, '/quorate/repair', timeoutMs).then(
     (page) => repairIn(parseJson(page)),
     () => undefined,
   );
 
-export async function metricsOf(session: Session, endpoint: string, timeoutMs: number): Promise<Metrics> {
-  const samplesOf = samplesIn(await pageAt(session, endpoint, '/metrics', timeoutMs));
+export async function fetchMetrics(session: Session, endpoint: string, timeoutMs: number): Promise<Metrics> {
+  const samplesOf = samplesIn(await fetchPage(session, endpoint, '/metrics', timeoutMs));
   return (name) => totalOf(samplesOf(name));
 }

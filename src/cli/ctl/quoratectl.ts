@@ -4,7 +4,7 @@
  */
 
 import { type Command, type Output, runCommand } from '../command-tree.js';
-import { answerShell, completionCommand } from '../completion.js';
+import { completionCommand, handleCompletion } from '../completion.js';
 import { helpCommand } from '../help-command.js';
 import { standardOutput } from '../standard-output.js';
 import { versionCommand } from '../version-command.js';
@@ -91,7 +91,7 @@ export const quoratectl: Command = {
 };
 
 export async function run(argv: readonly string[], output: Output): Promise<number> {
-  return answerShell(quoratectl, argv, output) ?? runCommand(quoratectl, argv, output);
+  return handleCompletion(quoratectl, argv, output) ?? runCommand(quoratectl, argv, output);
 }
 
 /** Returns the arguments for `quorateutl` if the command works on files. */

@@ -28,7 +28,7 @@ const probeEveryMs = 250;
  * Runs `attempt`, which may involve a login, and fails early if the member stops responding to probes. `requireLeader`
  * says whether the login needs a quorum.
  */
-export async function whileAnswering<T>(
+export async function waitWhileResponsive<T>(
   channel: Pick<Channel, 'call'>,
   via: LoginOptions,
   { requireLeader }: { readonly requireLeader: boolean },

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { DevCertificates } from './certificates.js';
 import { type MemberConfig, type MemberListener, MemberProcess } from './member-process.js';
 import type { DevOptions } from './options.js';
-import { loopback, portRefusal } from './ports.js';
+import { loopback, portError } from './ports.js';
 import { leaderAmong, type MemberStatus, statusesOf } from './status.js';
 
 export const clusterToken = 'quorate-dev';
@@ -32,7 +32,7 @@ export async function portFaults(configs: readonly MemberConfig[]): Promise<read
     { port: peerPort, what: `peers of ${name}` },
   ]);
   const asked = wanted.map(async ({ port, what }) => {
-    const why = await portRefusal(port);
+    const why = await portError(port);
     return why === undefined ? [] : [`port ${port} (${what}) ${why}`];
   });
   return (await Promise.all(asked)).flat();

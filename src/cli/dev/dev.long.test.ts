@@ -10,7 +10,7 @@ import { type TestContext, test } from 'node:test';
 import { connect } from '../../client/index.js';
 import { freePorts } from '../../net/fixtures/free-ports.js';
 import { parseDevArguments } from './options.js';
-import { portRefusal } from './ports.js';
+import { portError } from './ports.js';
 import { isNotable, memberLine } from './view.js';
 
 const program = new URL('./dev.js', import.meta.url).href;
@@ -95,7 +95,7 @@ test('three members can be killed, restarted and paused, and all end when their 
   dev.child.kill('SIGKILL');
   const untilMs = Date.now() + timeoutMs;
   for (let at = 0; at < 6; at++) {
-    while ((await portRefusal(port + at)) !== undefined) {
+    while ((await portError(port + at)) !== undefined) {
       ok(Date.now() < untilMs, `port ${port + at} is still held`);
       await new Promise((resolve) => setTimeout(resolve, 50));
     }

@@ -18,7 +18,7 @@ import type { MemberConfig, MemberProcess } from './member-process.js';
 import { type DevOptions, devHelp, parseDevArguments } from './options.js';
 import { leaderAmong } from './status.js';
 import { enableAuth, rootLogin } from './users.js';
-import { introducedIn, isNotable, memberLine, messageOf, ownLine, type ViewOptions, withNames } from './view.js';
+import { isNotable, memberIdIn, memberLine, messageOf, statusLine, type ViewOptions, withNames } from './view.js';
 
 const prompt = 'quorate> ';
 const certificatesDir = 'tls';
@@ -136,7 +136,7 @@ class Session {
 
   #memberLine(member: MemberProcess, line: string): void {
     const index = this.#configs.indexOf(member.config);
-    const id = introducedIn(line);
+    const id = memberIdIn(line);
     if (id !== undefined) this.#names.set(id, member.name);
     if (this.#options.logs !== 'brief') this.#print(memberLine(member.name, index, line, this.#view));
     else if (isNotable(line)) this.#print(memberLine(member.name, index, withNames(line, this.#names), this.#view));
@@ -157,7 +157,7 @@ class Session {
   }
 
   #say(text: string): void {
-    this.#print(ownLine(text, this.#view));
+    this.#print(statusLine(text, this.#view));
   }
 
   /** Prints a line above the prompt, preserving what the user is typing. */

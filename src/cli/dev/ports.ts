@@ -8,7 +8,7 @@ import { faultText } from '../../base/fault.js';
 export const loopback = '127.0.0.1';
 
 /** Returns why the port cannot be used, or undefined if it can. */
-export function portRefusal(port: number): Promise<string | undefined> {
+export function portError(port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => {

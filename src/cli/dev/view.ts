@@ -42,7 +42,7 @@ export function memberLine(name: string, index: number, line: string, options: V
 }
 
 /** Formats a line from `quorate dev` itself. */
-export function ownLine(text: string, options: ViewOptions): string {
+export function statusLine(text: string, options: ViewOptions): string {
   return joined([{ text: `── ${text}`, color: '\x1b[1m' }], { ...options, columns: Number.POSITIVE_INFINITY });
 }
 
@@ -58,7 +58,7 @@ const moves =
 const knownWarnings = /^Running http and grpc server on single port|TCP streaming connection|^prober detected/;
 
 /** Returns the id of the member that wrote the line, if the line contains it. */
-export function introducedIn(line: string): string | undefined {
+export function memberIdIn(line: string): string | undefined {
   const fields = fieldsOf(line);
   const id = fields?.['local-member-id'];
   return typeof id === 'string' && id.length > minIdLength ? id : undefined;

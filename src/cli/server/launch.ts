@@ -22,7 +22,7 @@ import type { Config } from './options.js';
 import { defaultLogSettings } from './settings/log-settings.js';
 import { fileAdvice } from './startup/file-advice.js';
 import type { Note } from './validation/note.js';
-import type { Settled } from './validation/server-config.js';
+import type { StartDecision } from './validation/server-config.js';
 
 /** A handle on a started member. */
 export interface RunningMember {
@@ -33,12 +33,12 @@ export interface RunningMember {
   stop(): Promise<void>;
 }
 
-type Running = Pick<Extract<Settled, { readonly kind: 'run' }>, 'config' | 'origins'>;
+type Running = Pick<Extract<StartDecision, { readonly kind: 'run' }>, 'config' | 'origins'>;
 
 /** Resolves once the sockets listen. Rejects with the reason if the member cannot start. */
 export type StartMember = (config: Config, log: Logger, origins: Origins) => Promise<RunningMember>;
 
-export async function launch(start: Settled, startMember: StartMember, startProxy: StartMember): Promise<void> {
+export async function launch(start: StartDecision, startMember: StartMember, startProxy: StartMember): Promise<void> {
   const log = logNotes(start);
   if (log === undefined) return;
   if (start.kind === 'refused') {
@@ -120,7 +120,7 @@ function endUnserved(log: LineLogger, { message, whatToDo }: Unservable): never 
 }
 
 /** Logs the notes taken while options were read. Returns undefined if the configured log cannot be opened. */
-function logNotes(start: Settled): LineLogger | undefined {
+function logNotes(start: StartDecision): LineLogger | undefined {
   const early = openLogger(defaultLogSettings);
   writeNotes(early, start.early);
   const log = start.logging === undefined ? early : openOr(early, start.logging);

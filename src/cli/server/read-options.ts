@@ -8,10 +8,10 @@ import { withoutCredentials } from '../../base/redact.js';
 import { savedText } from '../../base/saved-text.js';
 import { defaultHost } from '../../net/default-host.js';
 import type { ImageDefaults } from './sources/image-defaults.js';
-import { type FileContent, type Settled, startOf } from './validation/server-config.js';
+import { type FileContent, type StartDecision, startOf } from './validation/server-config.js';
 
 /** Returns the parsed options, or undefined if it has already printed its output and set the exit code. */
-export function readOptions(argv: readonly string[], imageDefaults?: ImageDefaults): Settled | undefined {
+export function readOptions(argv: readonly string[], imageDefaults?: ImageDefaults): StartDecision | undefined {
   const start = startOf({
     argv,
     imageDefaults,

@@ -2,6 +2,6 @@
 import { launch } from './launch.js';
 import { startConfigured } from './startup/start-member.js';
 import { startProxy } from './startup/start-proxy.js';
-import type { Settled } from './validation/server-config.js';
+import type { StartDecision } from './validation/server-config.js';
 
-export const serve = (start: Settled): Promise<void> => launch(start, startConfigured, startProxy);
+export const serve = (start: StartDecision): Promise<void> => launch(start, startConfigured, startProxy);

@@ -11,7 +11,7 @@ import { openStopped } from '../../disk/offline/scratch-values.js';
 import { untilFailure } from '../../disk/offline/tool-failure.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
-import { demanding } from './arguments.js';
+import { withRequirements } from './arguments.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
 import { withDataDir } from './stopped-directory.js';
@@ -20,7 +20,7 @@ export const defragCommand: Command = {
   use: 'defrag',
   short: 'Defragments the storage of the etcd',
   flags: [text('data-dir', 'Required. Defragments a data directory not in use by etcd.')],
-  run: demanding({ flags: ['data-dir'] }, async (_args, flags, output) => {
+  run: withRequirements({ flags: ['data-dir'] }, async (_args, flags, output) => {
     const dataDir = flags.get('data-dir') ?? '';
     try {
       await withDataDir(dataDir, flags.get('timeout') ?? '', defragmentStopped);

@@ -11,15 +11,15 @@ import type { Command } from '../command-tree.js';
 import { int } from '../flags.js';
 import { isFormat } from '../formats.js';
 import { table } from '../table.js';
-import { demanding } from './arguments.js';
+import { withRequirements } from './arguments.js';
 import { exitCode, failed } from './failure.js';
-import { refusalOf } from './stopped-directory.js';
+import { dataDirError } from './stopped-directory.js';
 
 export const hashkvCommand: Command = {
   use: 'hashkv <filename>',
   short: 'Prints the KV history hash of a given file',
   flags: [int('rev', 'maximum revision to hash (default: latest revision)')],
-  run: demanding({ args: 1 }, async ([path = ''], flags, output) => {
+  run: withRequirements({ args: 1 }, async ([path = ''], flags, output) => {
     const format = flags.get('write-out') ?? '';
     if (!isFormat(format)) return failed(output, exitCode.badFeature, 'unsupported output format');
     let hash: KvHash | ErrorName;
@@ -28,7 +28,7 @@ export const hashkvCommand: Command = {
       refuseDatabasePlaceholder(path);
       if (!isDirectory(path)) hash = databaseHash(path, revision);
       else {
-        const refusal = await refusalOf(path);
+        const refusal = await dataDirError(path);
         if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
         hash = await stoppedHash(path, revision);
       }

@@ -5,7 +5,7 @@ import { compareVersions, type Version } from '../../cluster/version.js';
 import { migrateStorage, oldestStorage } from '../../disk/offline/storage-version.js';
 import type { Command } from '../command-tree.js';
 import { on, text } from '../flags.js';
-import { demanding } from './arguments.js';
+import { withRequirements } from './arguments.js';
 import { exitCode, failed } from './failure.js';
 import { withDataDir } from './stopped-directory.js';
 
@@ -20,7 +20,7 @@ export const migrateCommand: Command = {
     ),
     on('force', 'Ignore migration failure and forcefully override storage version. Not recommended.'),
   ],
-  run: demanding({ flags: ['data-dir', 'target-version'] }, async (_args, flags, output) => {
+  run: withRequirements({ flags: ['data-dir', 'target-version'] }, async (_args, flags, output) => {
     const target = targetOf(flags.get('target-version') ?? '');
     if (!target.ok) return failed(output, exitCode.badArguments, target.why);
     const force = flags.get('force') === 'true';

@@ -12,7 +12,7 @@ import type { Command, CommandFlag } from '../command-tree.js';
 import { on, text } from '../flags.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
-import { refusalOf, walDirFlag } from './stopped-directory.js';
+import { dataDirError, walDirFlag } from './stopped-directory.js';
 
 export const adoptCommand = moveCommand({
   name: 'adopt',
@@ -55,7 +55,7 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
         );
       if (to === '')
         return failed(output, exitCode.badArguments, `${name} requires --data-dir, the directory to create`);
-      const refusal = await refusalOf(from);
+      const refusal = await dataDirError(from);
       if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
       const line = new ProgressLine(`writing ${to}`);
       try {

@@ -7,7 +7,7 @@
  */
 
 import { type Command, type CommandFlag, runCommand } from '../command-tree.js';
-import { answerShell, completionCommand } from '../completion.js';
+import { completionCommand, handleCompletion } from '../completion.js';
 import { duration } from '../flags.js';
 import { formatFlag } from '../formats.js';
 import { helpCommand } from '../help-command.js';
@@ -63,5 +63,5 @@ export const quorateutl: Command = {
 
 export async function main(argv: readonly string[]): Promise<void> {
   const output = standardOutput();
-  process.exitCode = answerShell(quorateutl, argv, output) ?? (await runCommand(quorateutl, argv, output));
+  process.exitCode = handleCompletion(quorateutl, argv, output) ?? (await runCommand(quorateutl, argv, output));
 }

@@ -5,10 +5,10 @@ import { faultText } from '../../base/fault.js';
 import { rollBack } from '../../disk/offline/rollback.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
-import { demanding } from './arguments.js';
+import { withRequirements } from './arguments.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
-import { dataDirFlag, refusalOf, walDirFlag, withDataDir } from './stopped-directory.js';
+import { dataDirError, dataDirFlag, walDirFlag, withDataDir } from './stopped-directory.js';
 
 export const rollbackCommand: Command = {
   use: 'rollback --data-dir {data dir}',
@@ -18,11 +18,11 @@ export const rollbackCommand: Command = {
     walDirFlag,
     text('to-format', 'Target data format: 3 for Quorate 0.2.0, or 2 for both 0.1.0 and 0.2.0', '2'),
   ],
-  run: demanding({ flags: ['data-dir'], args: 0 }, async (_args, flags, output) => {
+  run: withRequirements({ flags: ['data-dir'], args: 0 }, async (_args, flags, output) => {
     const [dataDir, walDir] = [flags.get('data-dir') ?? '', flags.get('wal-dir') ?? ''];
     const format = Number(flags.get('to-format') ?? 2);
     if (format !== 2 && format !== 3) return failed(output, exitCode.failed, '--to-format must be 2 or 3');
-    const refusal = await refusalOf(dataDir);
+    const refusal = await dataDirError(dataDir);
     if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
     const line = new ProgressLine(`reading ${dataDir}`);
     try {

@@ -11,7 +11,7 @@ import type { Command } from '../command-tree.js';
 import { on } from '../flags.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
-import { dataDirFlag, directoryFlags, refusalOf, walDirFlag } from './stopped-directory.js';
+import { dataDirError, dataDirFlag, directoryFlags, walDirFlag } from './stopped-directory.js';
 
 export const saveCommand: Command = {
   use: 'save <filename> --data-dir {data dir}',
@@ -32,7 +32,7 @@ export const saveCommand: Command = {
         exitCode.badArguments,
         'snapshot save requires --data-dir: it works on a stopped member. Use quoratectl snapshot save for a running one',
       );
-    const refusal = await refusalOf(dataDir);
+    const refusal = await dataDirError(dataDir);
     if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
     if (existsSync(file) && statSync(file).isDirectory())
       return failed(

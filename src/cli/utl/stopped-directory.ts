@@ -29,7 +29,7 @@ export const directoryFlags = (flags: FlagValues): ShellFlags => ({
 });
 
 /** Returns why the directory cannot be used, or undefined. */
-export async function refusalOf(dataDir: string): Promise<string | undefined> {
+export async function dataDirError(dataDir: string): Promise<string | undefined> {
   try {
     accessSync(join(dataDir, 'member'), constants.R_OK | constants.X_OK);
   } catch (cause) {

@@ -9,7 +9,7 @@ import { catalogIn } from '../../disk/values/catalog-entries.js';
 import type { Command } from '../command-tree.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
-import { dataDirFlag, directoryFlags, refusalOf, walDirFlag } from './stopped-directory.js';
+import { dataDirError, dataDirFlag, directoryFlags, walDirFlag } from './stopped-directory.js';
 
 export const verifyCommand: Command = {
   use: 'verify --data-dir {data dir}',
@@ -22,7 +22,7 @@ export const verifyCommand: Command = {
     if (dataDir === '') return failed(output, exitCode.badArguments, 'verify requires --data-dir');
     if (format !== 'simple' && format !== 'json')
       return failed(output, exitCode.badFeature, 'verify supports the output formats simple and json');
-    const refusal = await refusalOf(dataDir);
+    const refusal = await dataDirError(dataDir);
     if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
     const line = new ProgressLine(`reading ${dataDir}`);
     const verdict = verify({ dataDir, walDir: flags.get('wal-dir') ?? '', progress: line.report });

@@ -9,7 +9,7 @@ import type { Command, Output } from '../command-tree.js';
 import { uint } from '../flags.js';
 import { exitCode, failed } from './failure.js';
 import { recordText } from './record-text.js';
-import { dataDirFlag, refusalOf, walDirFlag } from './stopped-directory.js';
+import { dataDirError, dataDirFlag, walDirFlag } from './stopped-directory.js';
 
 const dumpCommand: Command = {
   use: 'dump --data-dir {data dir}',
@@ -24,7 +24,7 @@ const dumpCommand: Command = {
     const dataDir = flags.get('data-dir') ?? '';
     if (args.length > 0 || dataDir === '')
       return failed(output, exitCode.badArguments, 'wal dump requires --data-dir, and no arguments');
-    const refusal = await refusalOf(dataDir);
+    const refusal = await dataDirError(dataDir);
     if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
     const directory = logFolderOf({ dataDir, walDir: flags.get('wal-dir') ?? '' });
     const to = Number(flags.get('to')) || Number.POSITIVE_INFINITY;

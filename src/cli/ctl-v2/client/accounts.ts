@@ -39,7 +39,9 @@ export function requestAccount(
 }
 
 /** Sends a request under `/v2/auth` and returns the parsed response. */
-export async function manage(...[session, method, path, change]: Parameters<typeof requestAccount>): Promise<unknown> {
+export async function callAuthApi(
+  ...[session, method, path, change]: Parameters<typeof requestAccount>
+): Promise<unknown> {
   const reply = await requestAccount(session, method, path, change);
   // Errors carry a message, except when listing roles.
   return adminAnswer(reply, method === 'GET' && path === 'roles' ? [] : undefined);

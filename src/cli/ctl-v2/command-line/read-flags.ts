@@ -9,13 +9,13 @@ const int64 = { min: -(2n ** 63n), max: 2n ** 63n - 1n };
 /** The values given for each flag, by its long name. */
 export type GivenFlags = ReadonlyMap<string, readonly string[]>;
 
-export interface ReadLine {
+export interface ParsedLine {
   readonly given: GivenFlags;
   readonly args: readonly string[];
 }
 
 /** Parses flags and arguments. Returns an error message if they are invalid. */
-export function readFlags(words: readonly string[], flags: readonly CommandFlag[]): ReadLine | string {
+export function readFlags(words: readonly string[], flags: readonly CommandFlag[]): ParsedLine | string {
   const given = new Map<string, string[]>();
   const spellings = new Map<string, string>();
   const scanned = scanFlags(words, (name) => findFlag(name, flags) && findFlag(name, flags)?.type === 'bool');

@@ -1,7 +1,7 @@
 /** `auth enable` and `auth disable`. */
-import { manage } from '../client/accounts.js';
+import { callAuthApi } from '../client/accounts.js';
 import type { Command, Group } from '../command-line/command.js';
-import { forAdministration } from '../failure.js';
+import { adminAction } from '../failure.js';
 import { noArguments } from './only-arguments.js';
 
 const authSwitch = (name: string, method: 'PUT' | 'DELETE', done: string): Command => ({
@@ -9,9 +9,9 @@ const authSwitch = (name: string, method: 'PUT' | 'DELETE', done: string): Comma
   about: `${name} auth access controls`,
   arguments: ' ',
   flags: [],
-  run: forAdministration(async (session) => {
+  run: adminAction(async (session) => {
     noArguments(session);
-    await manage(session, method, 'enable');
+    await callAuthApi(session, method, 'enable');
     session.print(done);
   }),
 });

@@ -6,7 +6,7 @@ import { type Access, exchange } from '../client/exchange.js';
 import { listMembers, type Member } from '../client/members.js';
 import type { Command } from '../command-line/command.js';
 import { accessOf, debugPrinter, openGivenCluster } from '../connect.js';
-import { exitCode, Failure, forKeys } from '../failure.js';
+import { exitCode, Failure, keyAction } from '../failure.js';
 import type { Session } from '../session.js';
 
 const pauseMs = 10_000;
@@ -16,7 +16,7 @@ export const clusterHealthCommand: Command = {
   about: 'check the health of the etcd cluster',
   arguments: ' ',
   flags: [{ ...on('forever', 'forever check the health every 10 second until CTRL+C'), short: 'f' }],
-  run: forKeys(async (session) => {
+  run: keyAction(async (session) => {
     const isForever = session.isOn('forever');
     if (isForever) process.once('SIGINT', () => process.exit(0));
     const members = await membersOf(session);

@@ -1,7 +1,7 @@
 /** Commands that create directories or update their TTL. */
 import { setKey } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
-import { forKeys } from '../failure.js';
+import { keyAction } from '../failure.js';
 import { printDirectory } from '../printing.js';
 import { keyOf, ttlFlag, ttlOf } from './key-arguments.js';
 
@@ -11,7 +11,7 @@ const directoryCommand = (name: string, about: string, prevExist?: 'true' | 'fal
   about,
   arguments: '<key>',
   flags: [ttlFlag],
-  run: forKeys(async (session) => {
+  run: keyAction(async (session) => {
     const key = keyOf(session);
     printDirectory(session, await setKey(session, key, { dir: 'true', prevExist }, ttlOf(session)));
   }),

@@ -14,7 +14,7 @@ export function keyOf({ args: [key] }: Session): string {
 }
 
 /** Returns the value from the second argument, or from standard input if there is none. */
-export async function textOrInput({ args: [, value] }: Session): Promise<string> {
+export async function readValue({ args: [, value] }: Session): Promise<string> {
   const text = value ?? (await readInput()).toString();
   if (value === undefined && text === '') throw badArguments('value required');
   return text;

@@ -4,7 +4,7 @@ import { quote } from '../../../base/go-text.js';
 import { shellCommand } from '../../../base/shell-word.js';
 import { addMember, leaderOf, listMembers, type Member, removeMember, updateMember } from '../client/members.js';
 import type { Command, Group } from '../command-line/command.js';
-import { exitCode, Failure, forAdministration, refused } from '../failure.js';
+import { adminAction, exitCode, Failure, refused } from '../failure.js';
 import type { Session } from '../session.js';
 import { noArguments, onlyArgument } from './only-arguments.js';
 
@@ -13,7 +13,7 @@ const memberCommand = (
   about: string,
   words: string,
   run: (session: Session) => Promise<void>,
-): Command => ({ name, about, arguments: words, flags: [], run: forAdministration(run) });
+): Command => ({ name, about, arguments: words, flags: [], run: adminAction(run) });
 
 const listCommand = memberCommand('list', 'enumerate existing cluster members', ' ', async (session) => {
   noArguments(session);

@@ -2,7 +2,7 @@
 import { on } from '../../flags.js';
 import { getKey, type KeyNode } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
-import { exitCode, Failure, forKeys } from '../failure.js';
+import { exitCode, Failure, keyAction } from '../failure.js';
 import { printEvent } from '../printing.js';
 import type { Session } from '../session.js';
 import { keyOf } from './key-arguments.js';
@@ -22,7 +22,7 @@ export const getCommand: Command = {
   about: 'retrieve the value of a key',
   arguments: '<key>',
   flags: [sortFlag, quorumFlag],
-  run: forKeys(async (session) => {
+  run: keyAction(async (session) => {
     const event = await read(session, keyOf(session));
     if (event.node.dir) throw new Failure(`${event.node.key}: is a directory\n`, exitCode.badArguments);
     printEvent(session, event);
@@ -39,7 +39,7 @@ export const lsCommand: Command = {
     on('p', 'append slash (/) to directories'),
     quorumFlag,
   ],
-  run: forKeys(async (session) => {
+  run: keyAction(async (session) => {
     const event = await read(session, session.args[0] ?? '/');
     if (session.format !== 'simple') return printEvent(session, event);
     if (!event.node.dir) session.print(event.node.key);

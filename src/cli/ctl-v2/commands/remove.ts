@@ -3,7 +3,7 @@ import { int, on, text } from '../../flags.js';
 import { deleteKey } from '../client/keys.js';
 import type { Parameters } from '../client/url-text.js';
 import type { Command } from '../command-line/command.js';
-import { forKeys } from '../failure.js';
+import { keyAction } from '../failure.js';
 import { printDirectory, printEvent } from '../printing.js';
 import type { Session } from '../session.js';
 import { indexOf, keyOf } from './key-arguments.js';
@@ -26,7 +26,7 @@ export const rmCommand: Command = {
     text('with-value', 'previous value'),
     int('with-index', 'previous index'),
   ],
-  run: forKeys((session) =>
+  run: keyAction((session) =>
     remove(session, {
       dir: ifOn(session, 'dir'),
       recursive: ifOn(session, 'recursive'),
@@ -41,5 +41,5 @@ export const rmdirCommand: Command = {
   about: 'removes the key if it is an empty directory or a key-value pair',
   arguments: '<key>',
   flags: [],
-  run: forKeys((session) => remove(session, { dir: 'true' })),
+  run: keyAction((session) => remove(session, { dir: 'true' })),
 };

@@ -1,9 +1,9 @@
 /** `role`: adds, shows and changes the roles of the v2 API. */
 import { on, text } from '../../flags.js';
-import { manage, type Permissions, type Role } from '../client/accounts.js';
+import { callAuthApi, type Permissions, type Role } from '../client/accounts.js';
 import { cleanPath } from '../client/url-text.js';
 import type { Command, Group } from '../command-line/command.js';
-import { forAdministration, refused } from '../failure.js';
+import { adminAction, refused } from '../failure.js';
 import type { Session } from '../session.js';
 import { noArguments, onlyArgument } from './only-arguments.js';
 
@@ -15,25 +15,25 @@ const roleCommand = (name: string, about: string, run: (session: Session) => Pro
   about,
   arguments: '<role>',
   flags: [],
-  run: forAdministration(run),
+  run: adminAction(run),
 });
 
 const addCommand: Command = {
   ...roleCommand('add', 'add a new role for the etcd cluster', async (session) => {
     const role = nameOf(session);
-    const exists = await manage(session, 'GET', `roles/${role}`).then(
+    const exists = await callAuthApi(session, 'GET', `roles/${role}`).then(
       () => true,
       () => false,
     );
     if (exists) throw refused(`Role ${role} already exists`);
-    await manage(session, 'PUT', `roles/${role}`, { role, permissions: nothing });
+    await callAuthApi(session, 'PUT', `roles/${role}`, { role, permissions: nothing });
     session.print(`Role ${role} created`);
   }),
   arguments: '<role> ',
 };
 
 const getCommand = roleCommand('get', 'get details for a role', async (session) => {
-  const { role, permissions } = (await manage(session, 'GET', `roles/${nameOf(session)}`)) as Role;
+  const { role, permissions } = (await callAuthApi(session, 'GET', `roles/${nameOf(session)}`)) as Role;
   const { read, write } = permissions.kv;
   const indented = (paths: readonly string[] | null) => (paths ?? []).map((path) => `\t${path}`);
   session.print([`Role: ${role}`, 'KV Read:', ...indented(read), 'KV Write:', ...indented(write)].join('\n'));
@@ -42,7 +42,7 @@ const getCommand = roleCommand('get', 'get details for a role', async (session) 
 const listCommand: Command = {
   ...roleCommand('list', 'list all roles', async (session) => {
     noArguments(session);
-    const { roles } = (await manage(session, 'GET', 'roles')) as { readonly roles: readonly Role[] | null };
+    const { roles } = (await callAuthApi(session, 'GET', 'roles')) as { readonly roles: readonly Role[] | null };
     for (const { role } of roles ?? []) session.print(role);
   }),
   arguments: ' ',
@@ -50,7 +50,7 @@ const listCommand: Command = {
 
 const removeCommand = roleCommand('remove', 'remove a role from the etcd cluster', async (session) => {
   const role = nameOf(session);
-  await manage(session, 'DELETE', `roles/${role}`);
+  await callAuthApi(session, 'DELETE', `roles/${role}`);
   session.print(`Role ${role} removed`);
 });
 
@@ -59,8 +59,8 @@ const pathCommand = (name: 'grant' | 'revoke', about: string, [path, verb]: read
   ...roleCommand(name, about, async (session) => {
     const changed = permissionsOf(session);
     const role = nameOf(session);
-    await manage(session, 'GET', `roles/${role}`);
-    await manage(session, 'PUT', `roles/${role}`, { role, permissions: nothing, [name]: changed });
+    await callAuthApi(session, 'GET', `roles/${role}`);
+    await callAuthApi(session, 'PUT', `roles/${role}`, { role, permissions: nothing, [name]: changed });
     session.print(`Role ${role} updated`);
   }),
   flags: [

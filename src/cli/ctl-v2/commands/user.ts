@@ -1,10 +1,10 @@
 /** `user`: adds, shows and changes the users of the v2 API. */
 import { askPassword } from '../../ctl/ask-password.js';
 import { texts } from '../../flags.js';
-import { manage, type Role, requestAccount, type UserChange } from '../client/accounts.js';
+import { callAuthApi, type Role, requestAccount, type UserChange } from '../client/accounts.js';
 import { adminAnswer } from '../client/responses.js';
 import type { Command, Group } from '../command-line/command.js';
-import { forAdministration, refused } from '../failure.js';
+import { adminAction, refused } from '../failure.js';
 import type { Session } from '../session.js';
 import { noArguments, onlyArgument } from './only-arguments.js';
 
@@ -24,7 +24,7 @@ const userCommand = (name: string, about: string, run: (session: Session) => Pro
   about,
   arguments: '<user>',
   flags: [],
-  run: forAdministration(run),
+  run: adminAction(run),
 });
 
 const addCommand = userCommand('add', 'add a new user for the etcd cluster', async (session) => {
@@ -36,7 +36,7 @@ const addCommand = userCommand('add', 'add a new user for the etcd cluster', asy
 });
 
 const getCommand = userCommand('get', 'get details for a user', async (session) => {
-  const { user, roles } = (await manage(session, 'GET', `users/${nameOf(session)}`)) as {
+  const { user, roles } = (await callAuthApi(session, 'GET', `users/${nameOf(session)}`)) as {
     readonly user: string;
     readonly roles: readonly Role[] | null;
   };
@@ -47,7 +47,7 @@ const getCommand = userCommand('get', 'get details for a user', async (session) 
 
 const listCommand = userCommand('list', 'list all current users', async (session) => {
   noArguments(session);
-  const { users } = (await manage(session, 'GET', 'users')) as {
+  const { users } = (await callAuthApi(session, 'GET', 'users')) as {
     readonly users: readonly { readonly user: string }[] | null;
   };
   for (const { user } of users ?? []) session.print(user);
@@ -55,7 +55,7 @@ const listCommand = userCommand('list', 'list all current users', async (session
 
 const removeCommand = userCommand('remove', 'remove a user for the etcd cluster', async (session) => {
   const user = nameOf(session);
-  await manage(session, 'DELETE', `users/${user}`);
+  await callAuthApi(session, 'DELETE', `users/${user}`);
   session.print(`User ${user} removed`);
 });
 

@@ -5,7 +5,7 @@ import { startFaultText } from '../../ctl/child.js';
 import { int, on } from '../../flags.js';
 import { changesOf, type KeyEvent } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
-import { badArguments, exitCode, Failure, forKeys } from '../failure.js';
+import { badArguments, exitCode, Failure, keyAction } from '../failure.js';
 import { printEvent } from '../printing.js';
 import type { Session } from '../session.js';
 import { keyOf } from './key-arguments.js';
@@ -26,7 +26,7 @@ export const watchCommand: Command = {
     afterFlag,
     { ...on('recursive', 'returns all values for key and child keys'), short: 'r' },
   ],
-  run: forKeys(async (session) => {
+  run: keyAction(async (session) => {
     for await (const event of changes(session, keyOf(session))) {
       if (event.node.dir) continue;
       if (session.isOn('recursive')) session.print(`[${event.action}] ${event.node.key}`);
@@ -42,7 +42,7 @@ export const execWatchCommand: Command = {
   arguments: '<key> <command> [args...]',
   flags: [afterFlag, { ...on('recursive', 'watch all values for key and child keys'), short: 'r' }],
   keepsSeparator: true,
-  run: forKeys(async (session) => {
+  run: keyAction(async (session) => {
     const { key, program } = keyAndProgram(session.args);
     for await (const event of changes(session, key)) {
       if (event.node.dir) session.output.err(`Ignored dir ${event.node.key} change\n`);

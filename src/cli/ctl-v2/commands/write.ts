@@ -2,9 +2,9 @@
 import { int, on, text } from '../../flags.js';
 import { addInOrder, setKey } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
-import { forKeys } from '../failure.js';
+import { keyAction } from '../failure.js';
 import { printEvent } from '../printing.js';
-import { indexOf, keyOf, textOrInput, ttlFlag, ttlOf } from './key-arguments.js';
+import { indexOf, keyOf, readValue, ttlFlag, ttlOf } from './key-arguments.js';
 
 const both = '<key> <value>';
 
@@ -19,9 +19,9 @@ export const setCommand: Command = {
 
    $ set -- <key> <value>`,
   flags: [ttlFlag, text('swap-with-value', 'previous value'), int('swap-with-index', 'previous index')],
-  run: forKeys(async (session) => {
+  run: keyAction(async (session) => {
     const key = keyOf(session);
-    const value = await textOrInput(session);
+    const value = await readValue(session);
     const prevValue = session.text('swap-with-value') || undefined;
     const conditions = { prevValue, prevIndex: indexOf(session, 'swap-with-index') };
     printEvent(session, await setKey(session, key, conditions, { value, ...ttlOf(session) }));
@@ -33,9 +33,9 @@ export const mkCommand: Command = {
   about: 'make a new key with a given value',
   arguments: both,
   flags: [on('in-order', 'create in-order key under directory <key>'), ttlFlag],
-  run: forKeys(async (session) => {
+  run: keyAction(async (session) => {
     const key = keyOf(session);
-    const form = { value: await textOrInput(session), ...ttlOf(session) };
+    const form = { value: await readValue(session), ...ttlOf(session) };
     const made = session.isOn('in-order')
       ? addInOrder(session, key, form)
       : setKey(session, key, { prevExist: 'false' }, form);
@@ -48,9 +48,9 @@ export const updateCommand: Command = {
   about: 'update an existing key with a given value',
   arguments: both,
   flags: [ttlFlag],
-  run: forKeys(async (session) => {
+  run: keyAction(async (session) => {
     const key = keyOf(session);
-    const form = { value: await textOrInput(session), ...ttlOf(session) };
+    const form = { value: await readValue(session), ...ttlOf(session) };
     printEvent(session, await setKey(session, key, { prevExist: 'true' }, form));
   }),
 };

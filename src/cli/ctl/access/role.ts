@@ -3,7 +3,7 @@ import { quote } from '../../../base/go-text.js';
 import { type AuthRoleGetResponse, authService, PermissionType } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { on } from '../../flags.js';
-import { formatConfirmation, perform } from '../confirmation.js';
+import { callAndConfirm, formatConfirmation } from '../confirmation.js';
 import { badArguments } from '../failure.js';
 import { field, headerFields, textField } from '../fields.js';
 import { groups } from '../groups.js';
@@ -25,7 +25,7 @@ const addCommand: Command = {
   flags: [],
   run: inSession(async (session) => {
     const name = roleArgument(session, 'add');
-    await perform(session, authService.roleAdd, { name }, `Role ${name} created`);
+    await callAndConfirm(session, authService.roleAdd, { name }, `Role ${name} created`);
   }),
 };
 
@@ -35,7 +35,7 @@ const deleteCommand: Command = {
   flags: [],
   run: inSession(async (session) => {
     const role = roleArgument(session, 'delete');
-    await perform(session, authService.roleDelete, { role }, `Role ${role} deleted`);
+    await callAndConfirm(session, authService.roleDelete, { role }, `Role ${role} deleted`);
   }),
 };
 
@@ -99,7 +99,7 @@ const grantCommand: Command = {
     if (name === undefined || type === undefined || keys.length === 0)
       throw badArguments('role grant command requires role name, permission type, and key [endkey] as its argument');
     const perm = { permType: permissionType(type), ...permittedRange(session, keys) };
-    await perform(session, authService.roleGrantPermission, { name, perm }, `Role ${name} updated`);
+    await callAndConfirm(session, authService.roleGrantPermission, { name, perm }, `Role ${name} updated`);
   }),
 };
 

@@ -3,7 +3,7 @@ import { authService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on, text } from '../../flags.js';
 import { askPassword } from '../ask-password.js';
-import { perform } from '../confirmation.js';
+import { callAndConfirm } from '../confirmation.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { messageFormats } from '../printable.js';
@@ -31,7 +31,7 @@ const addCommand: Command = {
   run: inSession(async (session) => {
     const credentials = await newUser(session, userArgument(session, 'add'));
     const request = { ...credentials, options: { noPassword: session.isOn('no-password') } };
-    await perform(session, authService.userAdd, request, `User ${credentials.name} created`);
+    await callAndConfirm(session, authService.userAdd, request, `User ${credentials.name} created`);
   }),
 };
 
@@ -51,7 +51,7 @@ const deleteCommand: Command = {
   flags: [],
   run: inSession(async (session) => {
     const name = userArgument(session, 'delete');
-    await perform(session, authService.userDelete, { name }, `User ${name} deleted`);
+    await callAndConfirm(session, authService.userDelete, { name }, `User ${name} deleted`);
   }),
 };
 
@@ -99,7 +99,7 @@ const passwordCommand: Command = {
   run: inSession(async (session) => {
     const name = userArgument(session, 'passwd');
     const password = await newPassword(session, name);
-    await perform(session, authService.userChangePassword, { name, password }, 'Password updated');
+    await callAndConfirm(session, authService.userChangePassword, { name, password }, 'Password updated');
   }),
 };
 
@@ -116,7 +116,7 @@ const grantCommand: Command = {
   run: inSession(async (session) => {
     const refusal = 'user grant command requires user name and role name as its argument';
     const [user, role] = userAndRole(session, refusal);
-    await perform(session, authService.userGrantRole, { user, role }, `Role ${role} is granted to user ${user}`);
+    await callAndConfirm(session, authService.userGrantRole, { user, role }, `Role ${role} is granted to user ${user}`);
   }),
 };
 
@@ -127,7 +127,12 @@ const revokeCommand: Command = {
   run: inSession(async (session) => {
     const refusal = 'user revoke-role requires user name and role name as its argument';
     const [name, role] = userAndRole(session, refusal);
-    await perform(session, authService.userRevokeRole, { name, role }, `Role ${role} is revoked from user ${name}`);
+    await callAndConfirm(
+      session,
+      authService.userRevokeRole,
+      { name, role },
+      `Role ${role} is revoked from user ${name}`,
+    );
   }),
 };
 

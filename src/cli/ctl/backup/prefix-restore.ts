@@ -5,7 +5,7 @@ import { visibleText } from '../../../base/visible-text.js';
 import { spanOf } from '../../../client/kv/keys.js';
 import { pagesOf } from '../../../client/kv/pages.js';
 import { type KeyValue, leaseService } from '../../../gen/api.js';
-import { byKey } from '../../key-pairs.js';
+import { joinByKey } from '../../key-pairs.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
 import { briefText } from '../data/plain-text.js';
 import type { Session } from '../session.js';
@@ -54,7 +54,7 @@ export class PrefixRestore {
 
   async run(prefix: Bytes, saved: Iterator<StoredPair>): Promise<void> {
     const isPreview = this.#session.isOn('dry-run');
-    for await (const [old, live] of byKey(saved, this.#livePairs(prefix))) {
+    for await (const [old, live] of joinByKey(saved, this.#livePairs(prefix))) {
       const decided = await this.#decide(old, live);
       const action = typeof decided === 'string' ? decided : actionOf(decided);
       if (isPreview && action !== 'same') this.#session.print(previewLine(action, old, live));

@@ -10,7 +10,7 @@ import { endpointsOf } from '../connect.js';
 import { badFeature, errorText, exitCode, Failure, invalidInput } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
-import { metricsOf } from '../metrics.js';
+import { fetchMetrics } from '../metrics.js';
 import { inSession, type Session } from '../session.js';
 import { Load } from './load.js';
 
@@ -174,7 +174,7 @@ export const checkCommand: Command = {
 async function residentBytes(session: Session, endpoint: string): Promise<number | string> {
   const metric = 'process_resident_memory_bytes';
   try {
-    const metrics = await metricsOf(session, endpoint, session.durationMs('command-timeout'));
+    const metrics = await fetchMetrics(session, endpoint, session.durationMs('command-timeout'));
     return metrics(metric) ?? `could not find: ${metric}`;
   } catch (cause) {
     return `fetch error: ${faultText(cause)}`;

@@ -5,7 +5,7 @@ import { finalizeAction, shortVersion } from '../../../cluster/version.js';
 import { type DowngradeRequestDowngradeAction, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { text } from '../../flags.js';
-import { findMembers, infoOf } from '../diagnostics/member-info.js';
+import { fetchMemberInfo, findMembers } from '../diagnostics/member-info.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
@@ -15,7 +15,7 @@ const newest = shortVersion(apiVersion);
 
 /** Returns one line for each member that blocks raising the cluster version. */
 async function obstacles(session: Session): Promise<string[]> {
-  const members = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
+  const members = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
   return members.flatMap(({ name, status }) => {
     if (status === undefined) return [`${name} is not responding`];
     if (status.downgradeInfo?.enabled) return [`${name} is being downgraded: run quoratectl downgrade cancel`];

@@ -10,7 +10,7 @@ import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { formatRange } from '../kv/get.js';
 import { inSession, type Session } from '../session.js';
-import { anyOf, interruption } from './interruption.js';
+import { interruptSignal, waitForAbort } from './interruption.js';
 
 /** The lease TTL, which is how long other candidates wait if this process dies. */
 const ttlSeconds = 60;
@@ -38,7 +38,7 @@ async function showKey(session: Session, key: string): Promise<void> {
 /** Prints each new leader and its proposal. */
 async function observe(session: Session, name: string): Promise<void> {
   const leaders = new Election(await session.etcd(), name, etcdctlRules).observe();
-  const signal = interruption();
+  const signal = interruptSignal();
   signal.addEventListener('abort', () => void leaders.return?.());
   for await (const { key } of leaders) await showKey(session, key);
   if (!signal.aborted) throw new Failure('elect: observer lost', exitCode.error);
@@ -46,13 +46,13 @@ async function observe(session: Session, name: string): Promise<void> {
 
 /** Campaigns, then holds leadership until interrupted. */
 async function campaign(session: Session, name: string, proposal: string): Promise<void> {
-  const signal = interruption();
+  const signal = interruptSignal();
   const leadership = await new Election(await session.etcd(), name, etcdctlRules).campaign(proposal, {
     ttlSeconds,
     signal,
   });
   await showKey(session, leadership.key);
-  await anyOf(signal, leadership.signal);
+  await waitForAbort(signal, leadership.signal);
   if (!signal.aborted) throw new Failure('elect: session expired', exitCode.error);
   await leadership.resign();
 }

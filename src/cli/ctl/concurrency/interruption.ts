@@ -2,7 +2,7 @@
 import { exitCode, Failure } from '../failure.js';
 
 /** Returns a signal that aborts on SIGINT or SIGTERM. The caller is then responsible for exiting. */
-export function interruption(): AbortSignal {
+export function interruptSignal(): AbortSignal {
   const controller = new AbortController();
   const stop = () => controller.abort(new Failure('context canceled', exitCode.error));
   process.once('SIGINT', stop);
@@ -11,7 +11,7 @@ export function interruption(): AbortSignal {
 }
 
 /** Resolves when one of the signals is aborted. */
-export async function anyOf(...signals: readonly AbortSignal[]): Promise<void> {
+export async function waitForAbort(...signals: readonly AbortSignal[]): Promise<void> {
   const signal = AbortSignal.any([...signals]);
   if (signal.aborted) return;
   // Waiting on an AbortSignal does not keep the event loop alive, so a timer does.

@@ -11,7 +11,7 @@ import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { formatRange } from '../kv/get.js';
 import { inSession } from '../session.js';
-import { anyOf, interruption } from './interruption.js';
+import { interruptSignal, waitForAbort } from './interruption.js';
 
 export const lockCommand: Command = {
   use: 'lock <lockname> [exec-command arg1 arg2 ...]',
@@ -22,7 +22,7 @@ export const lockCommand: Command = {
     const [name, ...program] = session.args;
     if (name === undefined) throw badArguments('lock takes a lock name argument and an optional command to execute');
     const etcd = await session.etcd();
-    const signal = interruption();
+    const signal = interruptSignal();
     const options = { ttlSeconds: session.number('ttl'), signal };
     const lock = new Lock(await new WaitQueue(etcd, name, etcdctlRules).wait('', options));
     if (program.length > 0) {
@@ -35,7 +35,7 @@ export const lockCommand: Command = {
     const response = await session.call(kvService.range, { key: utf8(lock.key) });
     if (response.kvs.length === 0) throw new Failure('lock lost on init', exitCode.error);
     session.show(formatRange(response, session));
-    await anyOf(signal, lock.signal);
+    await waitForAbort(signal, lock.signal);
     if (!signal.aborted) throw new Failure('session expired', exitCode.error);
     await lock.release();
   }),

@@ -7,7 +7,7 @@ import { EtcdError } from '../../../client/errors.js';
 import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
 import { BatchWriter } from '../batch-writer.js';
-import { interruption } from '../concurrency/interruption.js';
+import { interruptSignal } from '../concurrency/interruption.js';
 import { badArguments, errorText, exitCodeOf, Failure, invalidInput, isExpected } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
@@ -72,7 +72,7 @@ async function* pairsIn(input: Readable): AsyncIterable<ReadPair> {
 /** Writes the pairs in order. Prints how many were written, even after a failure or an interrupt. */
 async function writeAll(session: Session, pairs: AsyncIterable<ReadPair>): Promise<void> {
   await session.channel();
-  const signal = interruption();
+  const signal = interruptSignal();
   const modRevision = session.isOn('keep-existing') ? 0 : undefined;
   const counts = { put: 0, kept: 0, leased: 0 };
   let pending: ReadPair[] = [];

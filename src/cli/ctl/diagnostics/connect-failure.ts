@@ -4,17 +4,17 @@ import { visibleText } from '../../../base/visible-text.js';
 import { certificateFindings } from '../../../diagnosis/certificates.js';
 import { failsHandshake } from '../../../diagnosis/membership.js';
 import { endpointsOf } from '../connect.js';
-import { metricsOf, repairAt } from '../metrics.js';
+import { fetchMetrics, fetchRepairProgress } from '../metrics.js';
 import type { Session } from '../session.js';
-import { ownCertificatesOf, presentedExpirations } from './expirations.js';
+import { clientCertificateExpirations, presentedExpirations } from './expirations.js';
 import { formatFinding } from './finding-text.js';
-import { wrongEndpoint } from './wrong-endpoint.js';
+import { explainWrongEndpoint } from './wrong-endpoint.js';
 
 export async function explainConnectFailure(session: Session, timeoutMs: number): Promise<string> {
   const endpoints = await endpointsOf(session);
   const urls = (await session.channel()).endpoints;
   const [mistakes, repairs] = await Promise.all([
-    Promise.all(urls.map((url) => wrongEndpoint(session, url, timeoutMs))),
+    Promise.all(urls.map((url) => explainWrongEndpoint(session, url, timeoutMs))),
     Promise.all(endpoints.map((endpoint) => repairText(session, endpoint, timeoutMs))),
   ]);
   const mistake = mistakes.find((text) => text !== undefined);
@@ -24,7 +24,7 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
   // Without a leader, etcd cannot log us in. Its metrics need no login, so they still show that it is running.
   const asked = await Promise.all(
     endpoints.map((endpoint) =>
-      metricsOf(session, endpoint, timeoutMs).then(
+      fetchMetrics(session, endpoint, timeoutMs).then(
         (metric) => ({ endpoint, fault: '', isLeaderless: metric('etcd_server_has_leader') === 0 }),
         (cause) => ({ endpoint, fault: faultText(cause), isLeaderless: false }),
       ),
@@ -51,7 +51,7 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
 }
 
 async function repairText(session: Session, endpoint: string, timeoutMs: number): Promise<readonly string[]> {
-  const repair = await repairAt(session, endpoint, timeoutMs);
+  const repair = await fetchRepairProgress(session, endpoint, timeoutMs);
   if (repair === undefined) return [];
   const state = visibleText(
     `${repair.phase}: ${repair.shortage === undefined ? repair.detail : 'not enough disk space'}`,
@@ -66,7 +66,11 @@ async function expiredCertificates(session: Session, endpoints: readonly string[
       return { name, vitals: { certificates: await presentedExpirations(session, { client: name }, timeoutMs) } };
     }),
   );
-  return certificateFindings({ members, now: Date.now() / 1000, ownCertificates: await ownCertificatesOf(session) })
+  return certificateFindings({
+    members,
+    now: Date.now() / 1000,
+    ownCertificates: await clientCertificateExpirations(session),
+  })
     .filter(({ level }) => level === 'broken')
     .map(formatFinding)
     .flatMap(({ text, remedy }) => [text, ...remedy.map((line) => `    ${line}`)]);

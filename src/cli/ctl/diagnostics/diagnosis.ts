@@ -19,7 +19,7 @@ export interface Observation {
   readonly members: readonly MemberInfo[];
 }
 
-export interface Examined {
+export interface ClusterObservations {
   readonly members: readonly MemberInfo[];
   /** The result of comparing the members' data, if that was done. */
   readonly data?: Comparison;
@@ -31,14 +31,14 @@ export interface Examined {
 }
 
 /** Returns the findings, sanitized for the terminal because names, URLs and versions come from the members. */
-export function diagnose(examined: Examined): readonly Finding[] {
+export function diagnose(examined: ClusterObservations): readonly Finding[] {
   const shown = (line: string) => visibleText(withoutCredentials(line));
   return applyRules(stateOf(examined))
     .map(formatFinding)
     .map(({ level, text, remedy }) => ({ level, text: shown(text), remedy: remedy.map(shown) }));
 }
 
-export function stateOf(examined: Examined): ClusterState {
+export function stateOf(examined: ClusterObservations): ClusterState {
   const { members, data, earlier = [], ownCertificates = {}, now = Date.now() / 1000 } = examined;
   const idOf = ({ id }: MemberInfo) => idToHex(id);
   const downgrade = members.find(({ status }) => status?.downgradeInfo?.enabled)?.status?.downgradeInfo;
@@ -86,7 +86,7 @@ function memberState(member: MemberInfo, members: readonly MemberInfo[], earlier
     revision: status.header?.revision,
     database: { sizeBytes: status.dbSize, inUseBytes: status.dbSizeInUse, quotaBytes: quotaOf(member) },
     recentSizes: [...earlier.map((observation) => memberIn(observation, id)?.status?.dbSize ?? null), status.dbSize],
-    behindEntries: behindOf(member, members),
+    behindEntries: entriesBehind(member, members),
     answerMs: tookMs,
     syncMs: syncMsOf(counters, before),
     stuckWrites: stuckWritesOf(counters, before),
@@ -97,7 +97,7 @@ function memberState(member: MemberInfo, members: readonly MemberInfo[], earlier
 export const quotaOf = ({ status, vitals }: MemberInfo): number =>
   Math.max(0, status?.dbSizeQuota || (vitals?.quotaBytes ?? 0));
 
-export function behindOf({ status, clusterId }: MemberInfo, members: readonly MemberInfo[]): number {
+export function entriesBehind({ status, clusterId }: MemberInfo, members: readonly MemberInfo[]): number {
   const committed = members.map((each) => (each.clusterId === clusterId ? (each.status?.raftIndex ?? 0) : 0));
   return Math.max(0, Math.max(...committed) - (status?.raftAppliedIndex ?? 0));
 }

@@ -8,14 +8,14 @@ import { BackupApi, problemLines } from '../backup/backup-reports.js';
 import { colored } from '../color.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
-import { pageAt } from '../metrics.js';
+import { fetchPage } from '../metrics.js';
 import { inSession, type Session } from '../session.js';
 import { ViewApi } from '../view-api.js';
 import { compareData } from './data-comparison.js';
-import { diagnose, type Examined, stateOf } from './diagnosis.js';
-import { ownCertificatesOf } from './expirations.js';
+import { type ClusterObservations, diagnose, stateOf } from './diagnosis.js';
+import { clientCertificateExpirations } from './expirations.js';
 import { backupLine, type Finding } from './finding-text.js';
-import { findMembers, infoOf } from './member-info.js';
+import { fetchMemberInfo, findMembers } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
 import { readinessFindings } from './readiness.js';
 import { heavyClientLines, readUsage } from './usage-text.js';
@@ -53,14 +53,14 @@ It exits with 1 if something is broken.`,
 };
 
 /** Describes the busiest clients. Only members with a leader are queried, because logging in needs one. */
-async function busyClients(session: Session, { members }: Examined): Promise<string[]> {
+async function busyClients(session: Session, { members }: ClusterObservations): Promise<string[]> {
   const endpoints = members.filter(({ status }) => status?.leader).map(({ endpoint }) => endpoint);
   if (endpoints.length === 0) return [];
   return heavyClientLines(await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session)));
 }
 
 /** Fetches the backup error messages, which are not in the metrics and which only root may read. */
-async function backupProblems(session: Session, { members }: Examined): Promise<string[]> {
+async function backupProblems(session: Session, { members }: ClusterObservations): Promise<string[]> {
   const troubled = members.filter(({ vitals }) => vitals?.backupFailing === 1 || vitals?.backupSettingsDiffer === 1);
   if (troubled.length === 0) return [];
   return new BackupApi(
@@ -71,22 +71,22 @@ async function backupProblems(session: Session, { members }: Examined): Promise<
     .then(problemLines, () => []);
 }
 
-async function findingsOf(session: Session, examined: Examined): Promise<readonly Finding[]> {
+async function findingsOf(session: Session, examined: ClusterObservations): Promise<readonly Finding[]> {
   const findings = diagnose(examined);
   // Skip the readiness check, because an existing failure already explains why a member is not ready.
   if (findings.some(({ level }) => level === 'broken')) return findings;
-  const readyzAt = (endpoint: string) => pageAt(session, endpoint, '/readyz', readyzMs + timeoutMsOf(session));
+  const readyzAt = (endpoint: string) => fetchPage(session, endpoint, '/readyz', readyzMs + timeoutMsOf(session));
   const answering = examined.members.filter(({ status }) => status !== undefined);
   return [...(await readinessFindings(answering, readyzAt)), ...findings];
 }
 
 const timeoutMsOf = (session: Session): number => Math.max(timeoutMsMin, session.durationMs('dial-timeout'));
 
-async function examine(session: Session): Promise<Examined> {
+async function examine(session: Session): Promise<ClusterObservations> {
   session.configure();
   const timeoutMs = timeoutMsOf(session);
   const collector = new MetricsCollector(session, timeoutMs);
-  const facts = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
+  const facts = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
   const first = { members: await collector.all(facts), atMs: performance.now() };
   // Measuring disk latency needs a second sample, so wait for one only if the disk may be slow.
   const isInDoubt = first.members.some(({ counters }) => (counters?.slowSyncs ?? 0) + (counters?.waiting ?? 0) > 0);
@@ -95,7 +95,7 @@ async function examine(session: Session): Promise<Examined> {
     members,
     earlier: isInDoubt ? [first] : [],
     data: await compareData(session, members),
-    ownCertificates: await ownCertificatesOf(session),
+    ownCertificates: await clientCertificateExpirations(session),
   };
 }
 

@@ -21,7 +21,7 @@ export async function presentedExpirations(
 }
 
 /** Returns the expiry times of our own certificates, keyed by flag. */
-export async function ownCertificatesOf(session: Session): Promise<Readonly<Record<string, number>>> {
+export async function clientCertificateExpirations(session: Session): Promise<Readonly<Record<string, number>>> {
   const { tls } = securityOf(session);
   if (tls === undefined) return {};
   const { cert, ca } = (await loaded()).followExpiry(tls).value;

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gone, member } from '../fixtures/members.js';
 import type { CounterSample as Disk } from './counter-sample.js';
-import { frameOf, type Sample } from './frame.js';
+import { renderFrame, type Sample } from './frame.js';
 import type { MemberInfo } from './member-info.js';
 
 const sample = (atMs: number, members: readonly MemberInfo[], disks: readonly [bigint, Disk][] = []): Sample => ({
@@ -14,7 +14,7 @@ const sample = (atMs: number, members: readonly MemberInfo[], disks: readonly [b
   }),
   silentSinceMs: new Map([[3n, 0]]),
 });
-const textOf = (samples: readonly Sample[], width?: number) => frameOf(samples, width).map(({ text }) => text);
+const textOf = (samples: readonly Sample[], width?: number) => renderFrame(samples, width).map(({ text }) => text);
 
 test('a healthy cluster', () => {
   const header = { clusterId: 9n, memberId: 1n, revision: 40, raftTerm: 3 };
@@ -91,7 +91,7 @@ test('long lines are broken between words, and no name is too long', () => {
 test('names, URLs and versions stay text, also in suggested commands', () => {
   const odd = { name: 'a\x1b[2J\u202e', peerUrls: ['http://h:1;reboot'], clusterId: 8n };
   const members = [member(1), member(2, { version: '\u009b1' }), { ...member(3), ...odd }];
-  const lines = frameOf([{ atMs: 0, members, silentSinceMs: new Map() }], 300).map(({ text }) => text);
+  const lines = renderFrame([{ atMs: 0, members, silentSinceMs: new Map() }], 300).map(({ text }) => text);
   equal(/[\p{Cc}\p{Bidi_Control}]/u.test(lines.join('')), false);
   const command = String.raw`member add $'a\x1b[2J\xe2\x80\xae' --peer-urls='http://h:1;reboot'`;
   equal(lines.filter((line) => line.endsWith(command)).length, 1);

@@ -15,7 +15,7 @@ import { quotaUsedBytesOf } from '../../../diagnosis/vitals.js';
 import { type Color, colored } from '../color.js';
 import { syncMsOf } from './counter-sample.js';
 import { compareRevisions } from './data-comparison.js';
-import { behindOf, diagnose, memberIn, type Observation, quotaOf, stateOf } from './diagnosis.js';
+import { diagnose, entriesBehind, memberIn, type Observation, quotaOf, stateOf } from './diagnosis.js';
 import { backupLine, type Finding } from './finding-text.js';
 import type { MemberInfo } from './member-info.js';
 import { usageLines } from './usage-text.js';
@@ -75,7 +75,7 @@ const row = (cells: readonly string[], columns = progress): string =>
 const widthMin = 20;
 
 /** Renders the last sample. Earlier samples are used to compute rates. */
-export function frameOf(samples: readonly Sample[], width = 80): readonly Line[] {
+export function renderFrame(samples: readonly Sample[], width = 80): readonly Line[] {
   const now = samples.at(-1) as Sample;
   const before = samples.at(-2);
   const { members } = now;
@@ -149,7 +149,7 @@ function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined)
   const text = row([
     name,
     isLeader ? 'leader' : status.isLearner ? 'learner' : 'follower',
-    String(behindOf(member, now.members)),
+    String(entriesBehind(member, now.members)),
     String(Math.round(applied)),
     milliseconds(tookMs),
     syncMs === undefined ? '–' : milliseconds(syncMs),
@@ -191,5 +191,5 @@ function wrapped(text: string, width: number): readonly string[] {
 }
 
 /** Applies each line's terminal color. */
-export const colorized = (lines: readonly Line[]): readonly string[] =>
+export const colorize = (lines: readonly Line[]): readonly string[] =>
   lines.map(({ text, color }) => (color === undefined ? text : colored(color, text)));

@@ -95,7 +95,7 @@ export async function findMembers(session: Session, timeoutMs: number): Promise<
 }
 
 /** Refreshes the member list by querying the known members. */
-export async function followMembers(session: Session, known: readonly Member[], timeoutMs: number) {
+export async function refreshMembers(session: Session, known: readonly Member[], timeoutMs: number) {
   const endpoints = known.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
   return longestList(session, endpoints, timeoutMs, await listAt(session, { timeoutMs }));
 }
@@ -130,7 +130,7 @@ async function proxyFailure(session: Session, timeoutMs: number): Promise<Failur
 const isOfProxy = (members: readonly Member[]): boolean => members.every(({ ID }) => ID === 0n);
 
 /** Fetches each member's status within `timeoutMs`, and probes the peer port of those that do not respond. */
-export function infoOf(
+export function fetchMemberInfo(
   session: Session,
   members: readonly Member[],
   timeoutMs: number,

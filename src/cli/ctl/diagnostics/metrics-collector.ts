@@ -1,7 +1,7 @@
 /** Adds what the gRPC API does not report to each member's status: metrics, repair progress and certificate expiry. */
 import { performance } from 'node:perf_hooks';
 import { type Expirations, samplesIn, vitalsOf } from '../../../diagnosis/vitals.js';
-import { pageAt, repairAt } from '../metrics.js';
+import { fetchPage, fetchRepairProgress } from '../metrics.js';
 import type { Session } from '../session.js';
 import { counterSampleOf } from './counter-sample.js';
 import { presentedExpirations } from './expirations.js';
@@ -28,11 +28,12 @@ export class MetricsCollector {
 
   async #one(member: MemberInfo): Promise<MemberInfo> {
     const { status, endpoint, fault } = member;
-    const repairNow = (timeoutMs = this.#timeoutMs) => repairAt(this.#session, endpoint, timeoutMs);
+    const repairNow = (timeoutMs = this.#timeoutMs) => fetchRepairProgress(this.#session, endpoint, timeoutMs);
     // A member under repair serves only HTTP. Use a short timeout if the status request has already timed out.
     const rebuilding = status === undefined ? await repairNow(fault === '' ? silentMs : undefined) : undefined;
     if (rebuilding !== undefined || (status === undefined && fault === '')) return { ...member, repair: rebuilding };
-    const page = status && (await pageAt(this.#session, endpoint, '/metrics', this.#timeoutMs).catch(() => undefined));
+    const page =
+      status && (await fetchPage(this.#session, endpoint, '/metrics', this.#timeoutMs).catch(() => undefined));
     const samplesOf = samplesIn(page ?? '');
     const vitals = vitalsOf(samplesOf);
     const isTold = Object.keys(vitals.certificates ?? {}).length > 0;

@@ -5,14 +5,14 @@ import { setTimeout } from 'node:timers/promises';
 import type { Member } from '../../../gen/api.js';
 import { raise } from '../../../host/process/signals.js';
 import type { Command } from '../../command-tree.js';
-import { interruption } from '../concurrency/interruption.js';
+import { interruptSignal } from '../concurrency/interruption.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
 import { ViewApi } from '../view-api.js';
-import { ownCertificatesOf } from './expirations.js';
-import { colorized, frameOf, type Sample } from './frame.js';
-import { findMembers, followMembers, infoOf } from './member-info.js';
+import { clientCertificateExpirations } from './expirations.js';
+import { colorize, renderFrame, type Sample } from './frame.js';
+import { fetchMemberInfo, findMembers, refreshMembers } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
 import { readUsage } from './usage-text.js';
 
@@ -38,9 +38,9 @@ Press 'q' or Ctrl-C to quit. Without a terminal, it prints the state once.`,
     const view = new View(session, await findMembers(session, intervalMs));
     await view.poll();
     if (process.stdout.isTTY) return live(session, view);
-    await pause(interruption());
+    await pause(interruptSignal());
     await view.poll();
-    session.print(colorized(frameOf(view.samples)).map((line) => `${line}\n`));
+    session.print(colorize(renderFrame(view.samples)).map((line) => `${line}\n`));
   }),
 };
 
@@ -72,8 +72,8 @@ class View {
     const asked = this.#members;
     void this.#follow();
     const usage = this.#readUsage();
-    const members = await this.#collector.all(await infoOf(this.#session, asked, intervalMs));
-    this.#ownCertificates ??= await ownCertificatesOf(this.#session);
+    const members = await this.#collector.all(await fetchMemberInfo(this.#session, asked, intervalMs));
+    this.#ownCertificates ??= await clientCertificateExpirations(this.#session);
     await Promise.race([usage, setTimeout(intervalMs / 2, undefined, { ref: false })]);
     const atMs = performance.now();
     for (const { id, status } of members)
@@ -99,12 +99,12 @@ class View {
   /** Refreshes the member list, keeping the old one if that fails. */
   async #follow(): Promise<void> {
     const known = this.#members;
-    this.#members = await followMembers(this.#session, known, intervalMs).catch(() => known);
+    this.#members = await refreshMembers(this.#session, known, intervalMs).catch(() => known);
   }
 }
 
 async function live(session: Session, view: View): Promise<void> {
-  const signal = interruption();
+  const signal = interruptSignal();
   const { stdin: keys, stdout } = process;
   if (keys.isTTY) {
     keys.setRawMode(true).on('data', (typed: Buffer) => {
@@ -113,7 +113,7 @@ async function live(session: Session, view: View): Promise<void> {
     });
   }
   const draw = () => {
-    const lines = colorized(frameOf(view.samples, stdout.columns || undefined)).slice(0, (stdout.rows || 24) - 1);
+    const lines = colorize(renderFrame(view.samples, stdout.columns || undefined)).slice(0, (stdout.rows || 24) - 1);
     session.print([home, ...lines.map((line) => `${line}${clearRest}\n`), clearBelow]);
   };
   session.print(enter);

@@ -10,7 +10,11 @@ import { securityOf } from '../connect.js';
 import type { Session } from '../session.js';
 
 /** Explains what is wrong with `url`, or returns undefined if it finds nothing. The probes send no credentials. */
-export async function wrongEndpoint(session: Session, url: string, timeoutMs: number): Promise<string | undefined> {
+export async function explainWrongEndpoint(
+  session: Session,
+  url: string,
+  timeoutMs: number,
+): Promise<string | undefined> {
   if (!/^https?:/.test(url)) return undefined;
   const isSecure = url.startsWith('https:');
   const otherUrl = url.replace(/^https?/, isSecure ? 'http' : 'https');

@@ -10,7 +10,7 @@ import type { Session } from '../session.js';
 
 const pauseMs = 500;
 
-export function passwordIn(path: string): string {
+export function readPasswordFile(path: string): string {
   try {
     return readPassword(path);
   } catch (cause) {
@@ -18,14 +18,14 @@ export function passwordIn(path: string): string {
   }
 }
 
-export async function untilDone(
+export async function retryUntilDone(
   session: Session,
   attempt: (etcd: Etcd) => Promise<void>,
   endpoints?: readonly string[],
 ): Promise<void> {
   session.configure();
   const path = session.text('root-password-file');
-  const root = path === '' ? undefined : { user: 'root', password: passwordIn(path) };
+  const root = path === '' ? undefined : { user: 'root', password: readPasswordFile(path) };
   const untilMs = performance.now() + session.durationMs('timeout');
   for (let last = ''; ; await sleep(pauseMs)) {
     // Behind a Service, a new connection may reach another member.

@@ -14,7 +14,7 @@ import { quorumOf } from '../../../cluster/readiness.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { replicasOf } from './api-server.js';
-import { untilDone } from './attempts.js';
+import { retryUntilDone } from './attempts.js';
 
 const statusMs = 2000;
 const membersMs = 5000;
@@ -27,7 +27,7 @@ export async function reconcileMembers(session: Session): Promise<void> {
   if (replicas === 0) return;
   const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= replicas;
   if (session.isOn('if-leaving') && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
-  await untilDone(session, async (etcd) => {
+  await retryUntilDone(session, async (etcd) => {
     for (;;) {
       const removed = await removeOne(etcd, (member) => isSurplus(hostOf(member)));
       if (removed === undefined) return;
@@ -55,7 +55,7 @@ async function untilSpare(session: Session): Promise<void> {
     );
   };
   // Query the local member, because the Service may still route to a pod on a dead node.
-  await untilDone(session, wait, process.env.ETCD_ADVERTISE_CLIENT_URLS?.split(','));
+  await retryUntilDone(session, wait, process.env.ETCD_ADVERTISE_CLIENT_URLS?.split(','));
 }
 
 /** Returns a pod's ordinal, such as 3 for `quorate-3.quorate-members`, or undefined if it is not in the StatefulSet. */

@@ -7,21 +7,21 @@ import { savedText } from '../../../base/saved-text.js';
 import type { Permission } from '../../../client/admin/auth.js';
 import { keyBytesMax } from '../../../wire/bolt/format.js';
 import { badArguments } from '../failure.js';
-import { passwordIn } from './attempts.js';
+import { readPasswordFile } from './attempts.js';
 
-export interface WantedRole {
+export interface DesiredRole {
   readonly name: string;
   readonly permissions: readonly Permission[];
 }
 
-export interface WantedUser {
+export interface DesiredUser {
   readonly name: string;
   readonly roles: readonly string[];
   /** Undefined if the user logs in with a certificate. */
   readonly password: string | undefined;
 }
 
-export function readUsersFile(path: string): { readonly roles: WantedRole[]; readonly users: WantedUser[] } {
+export function readUsersFile(path: string): { readonly roles: DesiredRole[]; readonly users: DesiredUser[] } {
   try {
     const text = savedText(readFileSync(path));
     if (!text.ok) throw new Error(text.why);
@@ -42,7 +42,7 @@ export function readUsersFile(path: string): { readonly roles: WantedRole[]; rea
 const passwordBytesMax = 72;
 
 export function readNewPassword(path: string): string {
-  const password = passwordIn(path);
+  const password = readPasswordFile(path);
   if (Buffer.byteLength(password) > passwordBytesMax)
     throw badArguments(`${path}: the password is longer than ${passwordBytesMax} bytes`);
   return password;
@@ -55,7 +55,7 @@ function checkNames(names: readonly string[]): void {
   if (again !== undefined) throw new Error(`${JSON.stringify(again)} is listed twice, or is built in`);
 }
 
-function roleOf(value: unknown): WantedRole {
+function roleOf(value: unknown): DesiredRole {
   const { name, permissions } = fieldsOf(value, 'a role', ['name', 'permissions']);
   return {
     name: nameOf(name, 'the name of a role'),
@@ -72,7 +72,7 @@ function permissionOf(value: unknown): Permission {
   throw new Error('a permission needs either a key or a prefix');
 }
 
-function userOf(value: unknown, folder: string): WantedUser {
+function userOf(value: unknown, folder: string): DesiredUser {
   const { name, roles, passwordFile } = fieldsOf(value, 'a user', ['name', 'roles', 'passwordFile']);
   return {
     name: nameOf(name, 'the name of a user'),

@@ -6,14 +6,14 @@ import { EtcdError } from '../../../client/errors.js';
 import { openChannel } from '../connect.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { untilDone } from './attempts.js';
-import { readNewPassword, readUsersFile, type WantedRole, type WantedUser } from './users-file.js';
+import { retryUntilDone } from './attempts.js';
+import { type DesiredRole, type DesiredUser, readNewPassword, readUsersFile } from './users-file.js';
 
 export async function reconcileUsers(session: Session): Promise<void> {
   const { roles, users } = readUsersFile(session.onlyArgument('reconcile users needs the path of a file'));
   if (!session.isGiven('root-password-file')) throw badArguments('reconcile users needs --root-password-file');
   const root = { name: 'root', roles: ['root'], password: readNewPassword(session.text('root-password-file')) };
-  await untilDone(session, async ({ auth }) => {
+  await retryUntilDone(session, async ({ auth }) => {
     const wasEnabled = await auth.isEnabled();
     const [knownRoles, knownUsers] = [await auth.roles(), await auth.users()];
     // Passwords can be tested only while auth is enabled. The test can reject the file, so it precedes all writes.
@@ -35,7 +35,7 @@ export async function reconcileUsers(session: Session): Promise<void> {
 }
 
 /** Updates a role's permissions. It grants before it revokes, so that clients never briefly lose access. */
-async function setPermissions(auth: Auth, { name, permissions }: WantedRole): Promise<void> {
+async function setPermissions(auth: Auth, { name, permissions }: DesiredRole): Promise<void> {
   const had = await auth.permissionsOf(name);
   for (const wanted of permissions)
     if (!had.some((old) => isDeepStrictEqual(old, wanted)))
@@ -44,7 +44,7 @@ async function setPermissions(auth: Auth, { name, permissions }: WantedRole): Pr
     if (!permissions.some((wanted) => isDeepStrictEqual(wanted.keys, keys))) await auth.revokePermission(name, keys);
 }
 
-async function setRoles(auth: Auth, { name, roles }: WantedUser): Promise<void> {
+async function setRoles(auth: Auth, { name, roles }: DesiredUser): Promise<void> {
   const had = await auth.rolesOf(name);
   for (const role of roles) if (!had.includes(role)) await auth.grantRole(name, role);
   if (name === 'root') return;

@@ -9,7 +9,7 @@ export interface WatchArguments {
 }
 
 /** Returns the key and range end from `ETCDCTL_WATCH_KEY` and `ETCDCTL_WATCH_RANGE_END`. */
-export function keysOfEnvironment(): readonly string[] {
+export function keysFromEnvironment(): readonly string[] {
   const { ETCDCTL_WATCH_KEY: key = '', ETCDCTL_WATCH_RANGE_END: end = '' } = process.env;
   if (key === '' && end !== '')
     throw badArguments(`ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=${quote(end)}`);

@@ -14,7 +14,7 @@ import { keyRange } from '../kv/key-range.js';
 import { wordsOf } from '../kv/words.js';
 import { inSession, type Session } from '../session.js';
 import { readLine } from '../stdin.js';
-import { keysOfEnvironment, type WatchArguments, watchArguments } from './arguments.js';
+import { keysFromEnvironment, type WatchArguments, watchArguments } from './arguments.js';
 import { ResponseWatch } from './response-watch.js';
 import { formatWatch, typeOf } from './watch-output.js';
 
@@ -32,7 +32,7 @@ export const watchCommand: Command = {
   group: groups.keyValue,
   flags: [...watchFlags, ...decodeFlags],
   run: inSession(async (session) => {
-    const ofEnvironment = keysOfEnvironment();
+    const ofEnvironment = keysFromEnvironment();
     if (session.isOn('interactive')) return converse(session, ofEnvironment);
     const wanted = watchArguments(session.line.argv, session.args, ofEnvironment);
     await follow(session, await begin(session, wanted, session.flags), wanted.program);

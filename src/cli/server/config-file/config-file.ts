@@ -12,8 +12,8 @@ import { jsonKind } from '../options/value-types.js';
 import { anyOption, type OptionName, optionNames } from '../options.js';
 import { GivenOptions } from '../sources/given-options.js';
 import type { Note } from '../validation/note.js';
-import { folded, goFieldKeys, inAnyCase, unsupportedFields } from './config-keys.js';
-import { readYamlTable, unmarshal } from './yaml-table.js';
+import { foldCase, getIgnoringCase, goFieldKeys, unsupportedFields } from './config-keys.js';
+import { readYamlTable, unmarshalErrorPrefix } from './yaml-table.js';
 import { isTable, type Table } from './yaml-values.js';
 
 /** An error in the configuration file. `exitCode` is set only where etcd uses a special exit code. */
@@ -102,7 +102,7 @@ function readOld(
   given: GivenOptions,
   path: string,
 ): FileRefusal | undefined {
-  const found = inAnyCase(root, key);
+  const found = getIgnoringCase(root, key);
   if (found === undefined || found === null) return undefined;
   const value = option.type.fromFile(found, undefined);
   if (!value.ok) return faulty({ flag: key, fileKey: key, type: option.type }, found, value);
@@ -113,7 +113,7 @@ function readOld(
 /** Returns the paths of unrecognized keys that have a value. */
 function unknownKeys(table: Table, prefix: string): readonly string[] {
   return Object.entries(table).flatMap(([key, value]) => {
-    const path = prefix + folded(key);
+    const path = prefix + foldCase(key);
     if (value === null) return [];
     if (!knownKeys.includes(path) && !goKeys.includes(path)) return [prefix + key];
     return isTable(value) ? unknownKeys(value, `${path}.`) : [];
@@ -142,10 +142,10 @@ function lookUp(root: Table, path: string): Parsed<unknown> {
       const group = walked.join('.');
       const owner = group.includes('transport-security') ? 'configYAML.configJSON' : 'configYAML.Config';
       return refused(
-        `${unmarshal} ${jsonKind(value)} into Go struct field ${owner}.${group} of type ${groupTypes[group] ?? 'transport.TLSInfo'}`,
+        `${unmarshalErrorPrefix} ${jsonKind(value)} into Go struct field ${owner}.${group} of type ${groupTypes[group] ?? 'transport.TLSInfo'}`,
       );
     }
-    value = inAnyCase(value, key);
+    value = getIgnoringCase(value, key);
     walked.push(key);
   }
   return parsed(value);
@@ -158,7 +158,9 @@ function faulty(option: Key, value: unknown, fault: FileRefusal): FileRefusal {
   const { fileKey: key = '', type } = option;
   if (type.textInFile && typeof value === 'string') return faultyText(option, fault);
   const goType = type.goType.replace('[]', Array.isArray(value) ? '' : '[]');
-  return refused(`${unmarshal} ${fault.why} into Go struct field ${ownerOf(option)}.${key} of type ${goType}`);
+  return refused(
+    `${unmarshalErrorPrefix} ${fault.why} into Go struct field ${ownerOf(option)}.${key} of type ${goType}`,
+  );
 }
 
 /** Returns the path of the Go struct that holds the key, for error messages. */

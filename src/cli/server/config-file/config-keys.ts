@@ -2,14 +2,14 @@
 import { isTable, type Table } from './yaml-values.js';
 
 /** Case-folds a key as Go does, which includes mapping the long s (ſ) to s. */
-export const folded = (key: string): string => key.toLowerCase().replaceAll('ſ', 's');
+export const foldCase = (key: string): string => key.toLowerCase().replaceAll('ſ', 's');
 
 /**
  * Looks up a key case-insensitively. As in Go, duplicate spellings apply in sorted order: later values win, and tables
  * are merged.
  */
-export function inAnyCase(table: Table, key: string): unknown {
-  const spellings = Object.keys(table).filter((name) => folded(name) === key);
+export function getIgnoringCase(table: Table, key: string): unknown {
+  const spellings = Object.keys(table).filter((name) => foldCase(name) === key);
   return spellings.sort().reduce<unknown>((earlier, name) => overlaid(earlier, table[name]), undefined);
 }
 
@@ -17,8 +17,10 @@ function overlaid(earlier: unknown, later: unknown): unknown {
   // Null empties a list, and leaves other values as they are.
   if (later === null) return Array.isArray(earlier) ? null : (earlier ?? null);
   if (!isTable(earlier) || !isTable(later)) return later ?? earlier;
-  const keys = [...Object.keys(earlier), ...Object.keys(later)].map(folded);
-  return Object.fromEntries(keys.map((key) => [key, overlaid(inAnyCase(earlier, key), inAnyCase(later, key))]));
+  const keys = [...Object.keys(earlier), ...Object.keys(later)].map(foldCase);
+  return Object.fromEntries(
+    keys.map((key) => [key, overlaid(getIgnoringCase(earlier, key), getIgnoringCase(later, key))]),
+  );
 }
 
 /** Options that etcd's configuration file can set only by their Go field names. */
@@ -48,7 +50,9 @@ const refusedFields: readonly string[] = [
 /** Returns the unsupported Go fields that the file sets. */
 export function unsupportedFields(root: Table): readonly string[] {
   const valueAt = (path: string) =>
-    path.split('.').reduce<unknown>((value, key) => (isTable(value) ? inAnyCase(value, folded(key)) : undefined), root);
+    path
+      .split('.')
+      .reduce<unknown>((value, key) => (isTable(value) ? getIgnoringCase(value, foldCase(key)) : undefined), root);
   return refusedFields.filter((path) => isSet(valueAt(path)));
 }
 

@@ -12,7 +12,7 @@ import { jsonKind } from '../options/value-types.js';
 import type { Note } from '../validation/note.js';
 import { isTable, type Table, YamlValues } from './yaml-values.js';
 
-export const unmarshal = 'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal';
+export const unmarshalErrorPrefix = 'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal';
 const notYaml = 'error converting YAML to JSON: yaml:';
 
 /** Errors that Go's library tolerates, with the warning that we log for each. */
@@ -57,7 +57,7 @@ export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
     return refused(`${notYaml} ${cause instanceof Error ? cause.message : String(cause)}`);
   }
   if (isTable(value)) return parsed(value);
-  return refused(`${unmarshal} ${jsonKind(value)} into Go value of type embed.configYAML`);
+  return refused(`${unmarshalErrorPrefix} ${jsonKind(value)} into Go value of type embed.configYAML`);
 }
 
 /** Parses YAML, indenting continuation lines that only Go's library accepts. If that fails, returns the original errors. */

@@ -4,7 +4,7 @@ import { invalidValueText, scanFlags, splitFlag } from '../../go-flags.js';
 import { oldFlags } from '../options/old-options.js';
 import { anyOption, ignoredFlags, type OptionName, optionNames } from '../options.js';
 import { GivenOptions } from './given-options.js';
-import { flagMeantBy } from './hints.js';
+import { suggestFlag } from './hints.js';
 
 /** Flags that are not options of a member: they select an action or the configuration file. */
 type ModeFlags = { configFile: string; version: boolean; checkConfig: boolean };
@@ -44,7 +44,7 @@ export function parseCommandLine(argv: readonly string[], given = new GivenOptio
     } else {
       const name = flag.unknownName;
       if (faults.length === 0 && (name === 'help' || name === 'h')) return { kind: 'help' };
-      faults.push({ message: flag.why, meant: name && flagMeantBy(name) });
+      faults.push({ message: flag.why, meant: name && suggestFlag(name) });
     }
   }
   const [stray, ...rest] = args;

@@ -18,7 +18,7 @@ import {
 } from '../options.js';
 import type { Note } from '../validation/note.js';
 import type { GivenOptions } from './given-options.js';
-import { variableMeantBy } from './hints.js';
+import { suggestVariable } from './hints.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -96,7 +96,7 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
 
 /** Warns about an unknown variable. Its value may be a password, so it is shown only if the name resembles an option. */
 function unrecognized(variable: string, value = ''): Note {
-  const meant = variableMeantBy(variable);
+  const meant = suggestVariable(variable);
   const shown = meant === undefined && value !== '' ? hidden : redactValue(meant ?? '', redactValue(variable, value));
   const fields = { 'environment-variable': `${variable}=${shown}`, 'did-you-mean': meant };
   return { level: 'warn', msg: 'unrecognized environment variable', fields };

@@ -9,7 +9,7 @@ const flags = optionNames.map((name) => anyOption(name).flag);
 const experimental = /^experimental-/;
 
 /** `listen-client-url` -> `--listen-client-urls`. */
-export function flagMeantBy(name: string): string | undefined {
+export function suggestFlag(name: string): string | undefined {
   const plain = name.replace(experimental, '');
   const gate = plain === name ? undefined : nearest(plain.replace(/^enable-|-enabled$/g, ''), featureNames);
   const flag = gate === undefined ? nearest(plain, flags) : `feature-gates=${gate}=true`;
@@ -17,10 +17,10 @@ export function flagMeantBy(name: string): string | undefined {
 }
 
 /** `ETCD_LISTEN_CLIENT_URL` -> `ETCD_LISTEN_CLIENT_URLS`. */
-export function variableMeantBy(variable: string): string | undefined {
+export function suggestVariable(variable: string): string | undefined {
   const prefix = environmentPrefixOf(variable) ?? '';
   const name = variable.slice(prefix.length).toLowerCase().replaceAll('_', '-');
-  const [, flag, value = ''] = /^--([^=]+)(.*)$/.exec(flagMeantBy(name) ?? '') ?? [];
+  const [, flag, value = ''] = /^--([^=]+)(.*)$/.exec(suggestFlag(name) ?? '') ?? [];
   const meant = flag && environmentName(flag, prefix) + value;
   // A valid variable ends up here if it is empty. Do not suggest it as its own correction.
   return meant === variable ? undefined : meant;

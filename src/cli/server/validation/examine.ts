@@ -16,8 +16,8 @@ import { addImageDefaults, type ImageDefaults } from '../sources/image-defaults.
 import { oldOptionsWarning, type Translation, translate } from '../sources/translate.js';
 import { derive, raiseRaftTimeouts } from './derive.js';
 import { type Note, noteText } from './note.js';
-import { impossible, type Runtime, withinRuntime } from './runtime-limits.js';
-import { faultsOf } from './validate.js';
+import { disableUnsupportedOptions, type Runtime, unsupportedOptionError } from './runtime-limits.js';
+import { validationErrors } from './validate.js';
 
 export type Inputs = Runtime & {
   /** The full command line, including the program name. */
@@ -174,10 +174,10 @@ function checkConfig(inputs: Inputs, config: Config, { given, keys, loaded }: Re
   // etcd names deprecated flags even if it refuses their values.
   if (isFirst && loaded.length === 0 && found.problems.length > 0) found.late.push(...deprecated);
   found.note('late', deprecated);
-  const missing = impossible(config, given.origins);
+  const missing = unsupportedOptionError(config, given.origins);
   if (missing !== undefined) found.problems.push({ report: 'impossible', why: missing });
   const derived: Note[] = [];
-  const possible = withinRuntime(config, inputs, derived);
+  const possible = disableUnsupportedOptions(config, inputs, derived);
   if (found.problems.length === 0) {
     const settled = derive(possible, inputs.defaultHost, derived);
     const warningUnaryRequestDurationMs = settled.warningUnaryRequestDurationMs || 300;
@@ -190,7 +190,7 @@ function checkRelations(config: Config, given: GivenOptions, found: Findings): v
   // Options that failed to parse have their defaults, so further errors about them would be misleading.
   const unread = given.unread.map((name) => `--${anyOption(name).flag}`);
   const notes: Note[] = [];
-  for (const why of faultsOf(config, notes)) {
+  for (const why of validationErrors(config, notes)) {
     found.note('late', notes.splice(0));
     if (!unread.some((flag) => why.includes(flag))) found.refuse(why);
   }

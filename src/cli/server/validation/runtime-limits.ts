@@ -14,7 +14,7 @@ export type Runtime = {
  * Returns an error for an unsupported option that is unsafe to ignore. Without `--memory-mlock`, secrets could be
  * swapped out.
  */
-export function impossible(config: Config, origins: ReadonlyMap<OptionName, string>): string | undefined {
+export function unsupportedOptionError(config: Config, origins: ReadonlyMap<OptionName, string>): string | undefined {
   if (!config.memoryMlock) return undefined;
   const origin = origins.get('memoryMlock');
   const source = origin === undefined || origin === '--memory-mlock' ? '' : ` (set by ${origin})`;
@@ -22,7 +22,11 @@ export function impossible(config: Config, origins: ReadonlyMap<OptionName, stri
 }
 
 /** Disables unsupported options that are safe to ignore. For example, k3s always sets `reuse-port`. */
-export function withinRuntime(config: Config, { nodeVersion, platform = 'linux' }: Runtime, notes: Note[]): Config {
+export function disableUnsupportedOptions(
+  config: Config,
+  { nodeVersion, platform = 'linux' }: Runtime,
+  notes: Note[],
+): Config {
   const isSupported = reusingPlatforms.includes(platform);
   if (!config.socketReusePort || (isSupported && canReusePorts(nodeVersion))) return config;
   const reason = isSupported

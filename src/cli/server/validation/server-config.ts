@@ -27,9 +27,9 @@ type Lines = {
   readonly logging: LogSettings | undefined;
 };
 
-export type Start = Print | Settled;
+export type Start = Print | StartDecision;
 type Print = { readonly kind: 'print'; readonly stdout: string; readonly stderr: string; readonly exitCode: number };
-export type Settled =
+export type StartDecision =
   | ({ readonly kind: 'refused'; readonly exitCode: number } & Lines)
   | ({
       readonly kind: 'run';

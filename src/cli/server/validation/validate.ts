@@ -25,7 +25,7 @@ type Faults = Generator<string, undefined>;
  * Yields every validation error, and adds notes at the points where etcd logs them. See `log-settings.ts` for logging
  * options.
  */
-export function* faultsOf(config: Config, notes: Note[]): Faults {
+export function* validationErrors(config: Config, notes: Note[]): Faults {
   yield* bindFaults(config, notes);
   yield* advertiseFaults(config);
   yield* bootstrapFaults(config);

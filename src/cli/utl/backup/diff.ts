@@ -8,7 +8,7 @@ import type { Output } from '../../command-tree.js';
 import { colored } from '../../ctl/color.js';
 import { briefText } from '../../ctl/data/plain-text.js';
 import { text } from '../../flags.js';
-import { byKey } from '../../key-pairs.js';
+import { joinByKey } from '../../key-pairs.js';
 import { BadArguments, backupSubcommand, required } from './subcommand.js';
 
 export const diffCommand = backupSubcommand(
@@ -42,7 +42,7 @@ A restore to that point would undo these changes.`,
 
 async function printKeys(before: RestoredState, after: RestoredState, prefix: Bytes, output: Output): Promise<void> {
   const counts = { deleted: 0, changed: 0, created: 0 };
-  for await (const [old, young] of byKey(before.pairs(prefix), after.pairs(prefix))) {
+  for await (const [old, young] of joinByKey(before.pairs(prefix), after.pairs(prefix))) {
     if (old && young && equalBytes(old.value, young.value)) continue;
     counts[young === undefined ? 'deleted' : old === undefined ? 'created' : 'changed']++;
     if (old !== undefined) output.out(colored('red', `- ${lineOf(old)}`));

@@ -47,12 +47,12 @@ export const listCommand = backupSubcommand(
     else output.out(format === 'table' ? chainTable(chains) : visibleLines(chains.map(chainText).join('\n')));
     const advice = all.length === 0 ? await placeAdvice(repository.store) : '';
     if (advice !== '') output.err(`${visibleText(advice)}\n`);
-    else if (format !== 'json') output.err(foreignWarning(foreign));
+    else if (format !== 'json') output.err(unknownFilesWarning(foreign));
     return 0;
   },
 );
 
-export function foreignWarning(paths: readonly string[]): string {
+export function unknownFilesWarning(paths: readonly string[]): string {
   const shown = paths
     .slice(0, 10)
     .map((path) => `Warning: ${visibleText(path)} is not part of a backup, and is ignored\n`);

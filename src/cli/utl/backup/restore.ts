@@ -11,7 +11,7 @@ import { isVacant } from '../../../disk/new-directory.js';
 import { type RestoreOptions, restoreDirectory, restoredClusterId } from '../../../disk/offline/restore-directory.js';
 import { saveSnapshotFile } from '../../../disk/snapshot-file.js';
 import { pointFlags } from '../../backup-flags.js';
-import { findPoint, pointText, stateText, withPoint, withScratch } from '../../backup-reading.js';
+import { findPoint, pointText, stateText, withPoint, withTempDirectory } from '../../backup-reading.js';
 import { isRelativeTime } from '../../backup-time.js';
 import { restoreFlags, restoreTarget } from '../restore-flags.js';
 import { BadArguments, backupSubcommand, type Invocation } from './subcommand.js';
@@ -56,7 +56,7 @@ export async function restoreMember(
   const { dataDir, founders } = target;
   const { point, chains } = await findPoint(repository, choice);
   // Unpack next to the data directory, because the system's temp directory is often in memory.
-  return withScratch(nearestFolder(dataDir), async (scratchIn) => {
+  return withTempDirectory(nearestFolder(dataDir), async (scratchIn) => {
     const file = join(scratchIn, 'snapshot.db');
     const reached = await withPoint(repository, point, { output, scratchIn }, async (state) => {
       output.err(`Restoring ${pointText(point, state)}\n`);

@@ -15,7 +15,7 @@ import { stateText, withPoint } from '../../backup-reading.js';
 import type { Output } from '../../command-tree.js';
 import { texts } from '../../flags.js';
 import { exitCode, failed } from '../failure.js';
-import { foreignWarning } from './list.js';
+import { unknownFilesWarning } from './list.js';
 import { backupSubcommand } from './subcommand.js';
 
 const readsAtOnce = 8;
@@ -32,7 +32,7 @@ export const verifyCommand = backupSubcommand(
     const foreign: string[] = [];
     const all = await requireChains(repository, (path) => foreign.push(path));
     const chains = all.filter(({ name }) => name.includes(choice.chain ?? ''));
-    output.err(foreignWarning(foreign));
+    output.err(unknownFilesWarning(foreign));
     if (chains.length === 0) throw new BackupError('no chain matches --chain');
     const problems = new Set<string>();
     const keyOf = ({ info }: Chain) => keys.find(({ id }) => id === info?.keyId);
@@ -91,7 +91,7 @@ async function verifyChain(repository: Repository, chain: Chain, problems: Set<s
     },
   });
   await flush();
-  output.err(foreignWarning(foreign));
+  output.err(unknownFilesWarning(foreign));
   for (const { gap } of ranges) if (gap !== undefined) problems.add(gapText(gap));
   const point = tail && (await pointAt(repository, chain, { kind: 'index', index: tail.end.index }));
   if (point === undefined) return void problems.add(`chain ${name} has no snapshot`);

@@ -25,7 +25,7 @@ export const obstacle = findingOf('obstacle');
 export const unchecked = findingOf('unchecked');
 export const note = findingOf('note');
 
-export interface MovingMember {
+export interface MigratingMember {
   readonly id: bigint;
   /** Its name, or its id if it has none yet. */
   readonly name: string;
@@ -36,7 +36,7 @@ export interface MovingMember {
 }
 
 export interface Cluster {
-  readonly members: readonly MovingMember[];
+  readonly members: readonly MigratingMember[];
   /** The cluster version, such as `3.5.0`, or undefined if it has not been decided yet. */
   readonly version: string | undefined;
   readonly hasV2Data: boolean;

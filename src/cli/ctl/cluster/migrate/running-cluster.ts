@@ -13,9 +13,9 @@ import { errors } from '../../../../wire/errors.js';
 import { securityOf } from '../../connect.js';
 import { compareData } from '../../diagnostics/data-comparison.js';
 import { diagnose } from '../../diagnostics/diagnosis.js';
-import { findMembers, infoOf, type MemberInfo } from '../../diagnostics/member-info.js';
+import { fetchMemberInfo, findMembers, type MemberInfo } from '../../diagnostics/member-info.js';
 import { errorText, isExpected } from '../../failure.js';
-import { metricsOf } from '../../metrics.js';
+import { fetchMetrics } from '../../metrics.js';
 import type { Session } from '../../session.js';
 import {
   type Account,
@@ -47,7 +47,7 @@ const isDenial = (text: string) => text === errors.permissionDenied.text || text
 export async function examineCluster(session: Session): Promise<Examination> {
   session.configure();
   const timeoutMs = session.durationMs('command-timeout');
-  const members = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
+  const members = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
   const denied = members.find(({ fault }) => isDenial(fault));
   if (denied !== undefined)
     return { cluster: undefined, findings: [unchecked(`${denied.name} denied the request: ${denied.fault}.`, asRoot)] };
@@ -111,7 +111,7 @@ async function pagesOf(session: Session, member: MemberInfo): Promise<Pages> {
   try {
     const version = await page('/version');
     if (version.status !== 200) throw new Error(`/version has status ${version.status}`);
-    const metric = await metricsOf(session, member.endpoint, timeoutMs);
+    const metric = await fetchMetrics(session, member.endpoint, timeoutMs);
     const decided = fieldOf(version, 'etcdcluster');
     return {
       member,

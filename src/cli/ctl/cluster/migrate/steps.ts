@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { shellCommand } from '../../../../base/shell-word.js';
 import { apiVersion, joinedVersionMin } from '../../../../base/version.js';
 import { keptVersion, shortVersion } from '../../../../cluster/version.js';
-import { type Cluster, isOlder, type MovingMember, needsUpgrade } from './findings.js';
+import { type Cluster, isOlder, type MigratingMember, needsUpgrade } from './findings.js';
 
 /** An instruction, followed by its commands. */
 export type Step = readonly [text: string, ...commands: string[]];
@@ -28,9 +28,9 @@ function backup({ stopped, hasV2Data }: Cluster): Step {
 const untilHealthy = 'quoratectl endpoint health --cluster';
 
 /** The leader comes last, so that there is only one election. */
-function inPlace({ stopped, hasV2Data, members }: Cluster, left: readonly MovingMember[]): Step[] {
+function inPlace({ stopped, hasV2Data, members }: Cluster, left: readonly MigratingMember[]): Step[] {
   const start = `start quorate with the same flags${hasV2Data ? ', including --enable-v2' : ''}`;
-  const rank = ({ name, isLeader, isLearner }: MovingMember) =>
+  const rank = ({ name, isLeader, isLearner }: MigratingMember) =>
     name === stopped?.name ? 0 : isLearner ? 1 : isLeader ? 3 : 2;
   // A learner never reports itself healthy.
   const wait = members.some(({ isLearner }) => isLearner) ? 'quoratectl doctor' : untilHealthy;

@@ -29,7 +29,7 @@ import { MemoryValues } from '../../../../mvcc/memory-values.js';
 import { BoltFile } from '../../../../wire/bolt/bolt-file.js';
 import type { OpenWal } from '../../../../wire/wal/open.js';
 import { withoutPayloads } from '../../../../wire/wal/replay.js';
-import { refusalOf } from '../../../utl/stopped-directory.js';
+import { dataDirError } from '../../../utl/stopped-directory.js';
 import {
   accountFindings,
   type Cluster,
@@ -57,7 +57,7 @@ const only = (...findings: Finding[]): Examination => ({ cluster: undefined, fin
 
 export async function examineMember(member: StoppedMember): Promise<Examination> {
   const { dataDir } = member;
-  const refusal = await refusalOf(dataDir);
+  const refusal = await dataDirError(dataDir);
   if (refusal !== undefined) return only(unchecked(`${refusal}.`));
   if (!isGoDataDir(dataDir)) {
     if (verify({ ...member, progress() {} }).values === undefined)

@@ -15,9 +15,9 @@ const vacantMsMax = 120_000;
 export const snapshotNowCommand: Command = {
   use: 'snapshot',
   short: 'Adds a full snapshot to the continuous backup, and waits for it',
-  long: `Adds a full snapshot to the continuous backup, and waits until it is stored. If nothing has changed since the last one, that one counts.
+  long: `Adds a full snapshot to the continuous backup, and waits until it is stored. If nothing has changed since the last one, no new one is taken.
 
-It needs the role root. It waits for as long as the upload takes, unless --command-timeout is given.`,
+It requires the root role. It waits for as long as the upload takes, unless --command-timeout is given.`,
   flags: [],
   run: inSession(async (session) => {
     if (session.args.length > 0)

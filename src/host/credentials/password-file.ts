@@ -1,9 +1,12 @@
 /** A password in a file, such as a key of a mounted Kubernetes Secret. */
 import { readFileSync } from 'node:fs';
+import { savedText } from '../../base/saved-text.js';
 
-/** A byte order mark and the final line end are not part of it. Throws if the file cannot be read or is empty. */
+/** Strips the byte order mark and trailing line breaks. Throws if the file is unreadable, empty or not text. */
 export function readPassword(path: string): string {
-  const password = readFileSync(path, 'utf8').replace(/^\ufeff|(?<![\r\n])[\r\n]+$/g, '');
+  const text = savedText(readFileSync(path));
+  if (!text.ok) throw new Error(`${path}: ${text.why}`);
+  const password = text.value.replace(/(?<![\r\n])[\r\n]+$/g, '');
   if (password === '') throw new Error(`${path} contains no password`);
   return password;
 }

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { utf8 } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
 import { jsonText, parseJson } from '../../base/json.js';
+import { savedText } from '../../base/saved-text.js';
 import { UnfinishedFile } from '../../disk/unfinished-file.js';
 
 export class ClusterFile {
@@ -18,14 +19,16 @@ export class ClusterFile {
 
   /** Returns undefined if there is no file yet. Throws if it cannot be read. */
   read(): readonly string[] | undefined {
-    let content: string;
+    let content: Uint8Array;
     try {
-      content = readFileSync(this.path, 'utf8');
+      content = readFileSync(this.path);
     } catch (cause) {
       if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return undefined;
       throw new Error(faultText(cause), { cause });
     }
-    const read = parseJson(content);
+    const text = savedText(content);
+    if (!text.ok) throw new Error(`${this.path}: ${text.why}`);
+    const read = parseJson(text.value);
     const urls = typeof read === 'object' && read !== null && 'PeerURLs' in read ? read.PeerURLs : undefined;
     if (!Array.isArray(urls) || !urls.every((url) => typeof url === 'string'))
       throw new Error(`${this.path} does not list peer URLs; remove it to find the cluster by the flags again`);

@@ -1,7 +1,8 @@
 /** The options of `startMember`, and their validation. An error names the option in one line. */
 import type { BackupOptions } from '../backup/options.js';
 import { quote } from '../base/go-text.js';
-import type { Logger } from '../base/logger.js';
+import { type Logger, silentLogger } from '../base/logger.js';
+import { type ClientLogger, loggerOf } from '../client/log.js';
 import { type MemberOptions, memberDefaults } from '../member/options.js';
 import { isSecure } from '../net/address.js';
 import type { TlsSettings } from '../net/tls/tls-settings.js';
@@ -10,6 +11,7 @@ import type { TokenDiscovery } from './bootstrap/discovery/by-token.js';
 import type { Discovery } from './bootstrap/discovery/discovery.js';
 import type { UrlDiscovery } from './bootstrap/discovery/url-registry.js';
 import { backupFault } from './embed-backup.js';
+import { authAdvice, findMisplaced } from './embed-misplaced.js';
 import { warnOfMistakes } from './embed-warnings.js';
 
 export interface EmbedOptions {
@@ -62,8 +64,8 @@ export interface EmbedOptions {
   readonly backup?: BackupOptions;
   /** If true, the process may end while the member runs. Otherwise it runs until the member is closed. */
   readonly isBackground?: boolean;
-  /** Default: nothing is logged. */
-  readonly log?: Logger;
+  /** `console`, or a pino, Bunyan or winston logger, which receives no debug lines. Default: nothing is logged. */
+  readonly log?: Logger | ClientLogger;
   /** Overrides etcd's defaults. See `MemberOptions`. */
   readonly member?: Partial<Omit<MemberOptions, 'memberId' | 'clusterId' | 'name' | 'clientUrls'>>;
 }
@@ -87,7 +89,7 @@ const faults: Readonly<Record<keyof EmbedOptions, (value: unknown) => Fault>> = 
   backup: (value) => backupFault(value, { text: textFault, flag, number: numberFault, settings: settingsFault }),
   tls: tlsFault,
   peerTls: tlsFault,
-  log: (value) => (typeof value === 'function' ? undefined : objectFault(value)),
+  log: logFault,
   member: objectFault,
 };
 
@@ -95,19 +97,35 @@ const faults: Readonly<Record<keyof EmbedOptions, (value: unknown) => Fault>> = 
 const switchable: readonly string[] = ['tls', 'peerTls', 'discovery', 'backup'];
 
 /**
- * Returns the options that are set, and throws if one is invalid. `null` counts as not set. Other properties are left
- * out with a warning, because programs pass objects that also hold settings of their own.
+ * Returns the options that are set, and throws if one is invalid. `null` counts as not set. Unknown properties are
+ * ignored with a warning, because programs pass objects that also hold their own settings.
  */
-export function readOptions(given: EmbedOptions): EmbedOptions {
+export function readOptions(given: EmbedOptions): EmbedOptions & { readonly log: Logger } {
   if (objectFault(given) !== undefined) refuse(`cannot use its options: ${objectFault(given)}`);
   const options = setIn(given, Object.keys(faults), (name, value) => value === false && switchable.includes(name));
   for (const [name, value] of Object.entries(options)) {
     const fault = faults[name as keyof EmbedOptions](value);
     if (fault !== undefined) refuse(`cannot use ${name}: ${fault}`);
   }
+  refuseMisplaced(given, '', options);
+  refuseMisplaced(options.member ?? {}, 'member.', options);
   checkRelations(options);
-  warnOfMistakes(given, Object.keys(faults));
-  return { ...options, member: setIn(options.member ?? {}, Object.keys(memberDefaults)) };
+  const log = memberLogger(options.log ?? silentLogger);
+  warnOfMistakes(given, Object.keys(faults), log);
+  return { ...options, log, member: setIn(options.member ?? {}, Object.keys(memberDefaults)) };
+}
+
+function refuseMisplaced(given: object, prefix: string, options: EmbedOptions): void {
+  const found = findMisplaced(given, options);
+  if (found === undefined) return;
+  refuse(`has no option ${quote(prefix + found.name)}: ${found.correctPath ? `use ${found.correctPath}` : authAdvice}`);
+}
+
+/** Adapts a third-party logger. Debug lines are off, because a member writes one for every request. */
+function memberLogger(log: Logger | ClientLogger): Logger {
+  if ('named' in log) return log;
+  const adapted: Logger = { ...loggerOf(log), debugEnabled: false, debug() {}, named: () => adapted };
+  return adapted;
 }
 
 function setIn<Options extends object>(
@@ -160,6 +178,12 @@ function urlsFault(value: unknown): Fault {
 
 function flag(value: unknown): Fault {
   return typeof value === 'boolean' ? undefined : mustBe('a boolean', value);
+}
+
+function logFault(value: unknown): Fault {
+  const hasMethod = (name: string) => typeof Reflect.get(Object(value), name) === 'function';
+  const isLogger = hasMethod('named') || ['debug', 'info', 'warn', 'error'].every(hasMethod);
+  return isLogger ? undefined : 'it must have debug, info, warn and error methods, like console';
 }
 
 function objectFault(value: unknown): Fault {

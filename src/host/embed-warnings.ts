@@ -5,6 +5,7 @@
  * log by default, and a mistyped `dir` or `tls` would go unnoticed.
  */
 import { quote } from '../base/go-text.js';
+import type { Logger } from '../base/logger.js';
 import { nearest } from '../base/nearest.js';
 import { memberDefaults } from '../member/options.js';
 import type { EmbedOptions } from './embed-options.js';
@@ -19,12 +20,12 @@ const synonyms: readonly (readonly [RegExp, keyof EmbedOptions])[] = [
   [/cert|tls|tsl|ssl|(key|ca)[-_]?file/i, 'tls'],
 ];
 
-export function warnOfMistakes(options: EmbedOptions, optionNames: readonly string[]): void {
+export function warnOfMistakes(options: EmbedOptions, optionNames: readonly string[], log: Logger): void {
   const memberNames = Object.keys(memberDefaults);
   const known = [...optionNames, ...[...memberNames, ...derived].map(inMember)];
   const given = [...Object.keys(options), ...Object.keys(options.member ?? {}).map(inMember)];
   for (const path of given.filter((each) => !known.includes(each))) {
-    options.log?.warn('ignored unknown option', { option: path });
+    log.warn('ignored unknown option', { option: path });
     const name = path.replace(/^member\./, '');
     const ofMember = nearest(name, memberNames);
     const meant =

@@ -46,11 +46,11 @@ test('properties of the program are only logged', async (t) => {
 });
 
 test('a property that looks like an option causes a warning of the process', async (t) => {
-  const options = { listenClientURLs: 'a', dataDir: 'a', certFile: 'a', electionMs: 1, member: { quotaByte: 1 } };
+  const options = { listenClientURLs: 'a', dataDir: 'a', certDir: 'a', electionMs: 1, member: { quotaByte: 1 } };
   deepEqual((await warningsOf(t, options)).emitted, [
     'startMember ignores "listenClientURLs". Did you mean "listenClientUrls"?',
     'startMember ignores "dataDir". Did you mean "dir"?',
-    'startMember ignores "certFile". Did you mean "tls"?',
+    'startMember ignores "certDir". Did you mean "tls"?',
     'startMember ignores "electionMs". Did you mean "member.electionMs"?',
     'startMember ignores "member.quotaByte". Did you mean "member.quotaBytes"?',
   ]);
@@ -137,4 +137,36 @@ test('an in-memory member serves until it is disposed', async () => {
     equal(await health(clientUrl), '{"health":"true","reason":""}');
   }
   equal(await health(clientUrl).catch(() => 'gone'), 'gone');
+});
+
+const startAndClose = async (options: object) => (await startMember(options)).close();
+
+test('misplaced TLS and authentication options are refused', async () => {
+  const tls = { cert: server.cert, key: server.key };
+  const misplaced: [options: object, name: string, advice: string][] = [
+    [{ certFile: 'a', keyFile: 'b' }, 'certFile', 'use tls.cert'],
+    [tls, 'cert', 'use tls.cert'],
+    [{ 'peer-cert-file': 'a' }, 'peer-cert-file', 'use peerTls.cert'],
+    [{ TLS: tls }, 'TLS', 'use tls'],
+    [{ member: { tls } }, 'member.tls', 'use tls'],
+    [{ tls, trustedCaFile: 'a' }, 'trustedCaFile', 'use tls.ca'],
+    [{ tls, clientCertAuth: true }, 'clientCertAuth', 'use tls.requestCert'],
+    [{ member: { authToken: 'jwt' } }, 'member.authToken', 'use authToken'],
+    [{ rootPassword: 'a' }, 'rootPassword', 'add users and enable authentication through a client'],
+  ];
+  for (const [options, name, advice] of misplaced)
+    await rejects(startAndClose(options), { message: `startMember has no option "${name}": ${advice}` });
+});
+
+test('a misplaced option only warns if it is off, or is also set in the right place', async (t) => {
+  const options = { certFile: 'a', autoTls: false, caFile: '', tls: { cert: server.cert, key: server.key } };
+  deepEqual((await warningsOf(t, options)).logged, ['certFile', 'autoTls', 'caFile']);
+});
+
+test('console works as a logger, and an object without its methods is refused', async (t) => {
+  const [debug, info] = (['debug', 'info', 'warn'] as const).map((level) => t.mock.method(console, level, () => {}));
+  await startAndClose({ log: console });
+  match(String(info?.mock.calls.map((call) => call.arguments[0])), /ready to serve client requests/);
+  equal(debug?.mock.callCount(), 0);
+  await rejects(startAndClose({ log: {} }), /startMember cannot use log: it must have debug, info, warn and error/);
 });

@@ -1,5 +1,4 @@
 /** The member behind `startMember`, with its server. */
-import { silentLogger } from '../base/logger.js';
 import { takeDataDir } from '../disk/data-dir.js';
 import type { DataDirLock } from '../disk/data-dir-lock.js';
 import { memberDefaults, requestDefaults } from '../member/options.js';
@@ -19,12 +18,7 @@ export async function startEmbedded(
   given: EmbedOptions,
 ): Promise<{ readonly member: EmbeddedMember; readonly server: Server }> {
   const options = readOptions(given);
-  const {
-    dir = 'memory',
-    listenClientUrls = defaultClientUrls(options),
-    name = 'default',
-    log = silentLogger,
-  } = options;
+  const { dir = 'memory', listenClientUrls = defaultClientUrls(options), name = 'default', log } = options;
   const { listenPeerUrls = '', advertisePeerUrls = listenPeerUrls || somePeerUrl } = options;
   const urls = listenClientUrls.split(',');
   const peerUrls = advertisePeerUrls.split(',');

@@ -4,6 +4,7 @@ import { Etcd } from '../client/etcd.js';
 import { expired, Lease } from '../client/lease/lease.js';
 import { AlarmRequestAlarmAction, AlarmType, maintenanceService } from '../gen/api.js';
 import type { EmbeddedMember } from '../host/embed.js';
+import { authAdvice, findMisplaced } from '../host/embed-misplaced.js';
 import { startEmbedded } from '../host/embedded.js';
 import { selfSigned } from '../net/tls/certificate.js';
 import { Fault } from './fault.js';
@@ -19,8 +20,9 @@ const dayMs = 24 * 60 * 60 * 1000;
  * Starts a member in memory. It is ready within milliseconds and shares nothing with others. A process ends although a
  * test has forgotten to close one.
  */
-export async function testMember({ secure = false }: TestMemberOptions = {}): Promise<TestMember> {
-  const { ca, tls } = secure ? certificates() : {};
+export async function testMember(options: TestMemberOptions = {}): Promise<TestMember> {
+  const { ca, tls } = options.secure ? certificates() : {};
+  refuseMisplaced(options, { tls });
   const { member, server } = await startEmbedded({ member: timing, isBackground: true, ...(tls && { tls }) });
   return new RunningMember({
     member,
@@ -28,6 +30,13 @@ export async function testMember({ secure = false }: TestMemberOptions = {}): Pr
     network: await Relay.to(member.clientUrl),
     leaderless: new Leaderless(server),
   });
+}
+
+function refuseMisplaced(given: object, effective: object): void {
+  const found = findMisplaced(given, effective);
+  if (found === undefined) return;
+  const advice = found.correctPath ? 'use "secure: true" for TLS, or startMember for other settings' : authAdvice;
+  throw new Error(`testMember has no option "${found.name}": ${advice}`);
 }
 
 /** Made anew for each member. */

@@ -40,7 +40,12 @@ test('every row has a route', () => {
     passwords: plainPasswords,
   });
   const rules = { cors: [], hostWhitelist: [] };
-  const profiler = { recordCpu: () => undefined, heap: () => fail(), sendHeapSnapshot: () => fail() };
+  const profiler = {
+    recordCpu: () => undefined,
+    pprof: { cpu: () => new Uint8Array(), heap: () => new Uint8Array() },
+    heap: () => fail(),
+    sendHeapSnapshot: () => fail(),
+  };
   const page = { canChange: false, file: () => undefined };
   const options = { rules, extensiveMetrics: false, gateway: true, features: [], profiler, page };
   const gateway = bodiless((_, respond) => respond(okEmpty));

@@ -10,6 +10,7 @@ import { plainBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { CallFrame, CpuProfile, HeapNode, HeapProfile, Profiler } from '../../http/debug/profiler.js';
 import type { Exchange, Receiver } from '../../http/exchange.js';
+import { cpuPprof, heapPprof } from './pprof-file.js';
 
 /** A long recording takes fewer samples per second, so that its profile stays small. */
 const samplesMax = 10_000;
@@ -21,6 +22,7 @@ const heapIntervalBytes = 128 * 1024;
 export type SourceOf = (frame: CallFrame) => Pick<CallFrame, 'url' | 'lineNumber'>;
 
 export class V8Profiler implements Profiler {
+  readonly pprof = { cpu: cpuPprof, heap: heapPprof };
   readonly #sourceOf: SourceOf;
   readonly #heap = new Session();
   #isRecording = false;

@@ -34,6 +34,7 @@ test('how long a recording takes', () => {
     heap: () => ({
       head: { callFrame: { functionName: '', url: '', lineNumber: 0, columnNumber: 0 }, selfSize: 0, children: [] },
     }),
+    pprof: { cpu: () => new Uint8Array(), heap: () => new Uint8Array() },
     sendHeapSnapshot: () => ({}),
   };
   const routes = debugRoutes({

@@ -19,7 +19,6 @@ import {
 import type { Gzip } from '../metrics/scrape.js';
 import { rootCaller } from '../root-refusal.js';
 import { onlyGet, type Routes } from '../router.js';
-import { cpuPprof, heapPprof } from './pprof-file.js';
 import type { CpuProfile, Profiler } from './profiler.js';
 
 export interface DebugParts {
@@ -51,12 +50,15 @@ export function debugRoutes(parts: DebugParts): Routes {
   const simple: readonly (readonly [string, Handler])[] = [
     ['', indexHandler],
     ['cmdline', (_, respond) => respond(pageResponse(textType, argv.join('\0')))],
-    ['heap', (_, respond) => pprof('heap', heapPprof(profiler.heap()), respond)],
+    ['heap', (_, respond) => pprof('heap', profiler.pprof.heap(profiler.heap()), respond)],
     ['heap.heapprofile', (_, respond) => json('heap.heapprofile', profiler.heap(), respond)],
   ];
   return new Map<string, Serve>([
     ...simple.map(([name, handler]) => [`${prefix}${name}`, bodiless(onlyGet(handler))] as const),
-    [`${prefix}profile`, recording(profiler, (profile, respond) => pprof('profile', cpuPprof(profile), respond))],
+    [
+      `${prefix}profile`,
+      recording(profiler, (profile, respond) => pprof('profile', profiler.pprof.cpu(profile), respond)),
+    ],
     [`${prefix}cpu.cpuprofile`, recording(profiler, (profile, respond) => json('cpu.cpuprofile', profile, respond))],
     [`${prefix}heap.heapsnapshot`, snapshotServe(parts)],
   ]);

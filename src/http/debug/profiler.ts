@@ -1,4 +1,5 @@
 /** What the debug pages need to profile the process, and V8's profiles as Chrome's tools read them. */
+import type { Bytes } from '../../base/bytes.js';
 import type { Exchange, Receiver } from '../exchange.js';
 
 export interface CallFrame {
@@ -36,6 +37,8 @@ export interface HeapProfile {
 }
 
 export interface Profiler {
+  /** Encodes profiles for `go tool pprof`. */
+  readonly pprof: { cpu(profile: CpuProfile): Bytes; heap(profile: HeapProfile): Bytes };
   /**
    * Records where the process spends its time, for some seconds. Returns a function that ends this early, or undefined
    * if there is a recording already. `done` is called in a later turn.

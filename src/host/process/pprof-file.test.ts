@@ -2,9 +2,9 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, text } from '../../base/bytes.js';
+import type { CallFrame } from '../../http/debug/profiler.js';
 import { Reader } from '../../wire/proto/reader.js';
 import { cpuPprof, heapPprof } from './pprof-file.js';
-import type { CallFrame } from './profiler.js';
 
 type Fields = ReadonlyMap<number, readonly (number | Bytes)[]>;
 

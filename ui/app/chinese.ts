@@ -536,6 +536,9 @@ export const chinese = {
   'Export keys as of revision {n}': '导出修订版 {n} 时的键',
   'Imports an export file or the output of "etcdctl get -w json". Keys that had a lease are skipped.':
     '写入导出文件或 "etcdctl get -w json" 输出中的键。带租约的键会被跳过。',
+  'The file is too large for a browser. Use "quoratectl import".':
+    '文件过大，浏览器无法处理。请使用“quoratectl import”。',
+  'The next {n} may also have been written.': '随后的 {n} 个键也可能已写入。',
   'The file is not UTF-8. Nothing was imported.': '文件不是 UTF-8 编码，未写入任何内容。',
   'Stopped.': '已停止。',
   Stop: '停止',

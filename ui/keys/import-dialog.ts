@@ -1,5 +1,6 @@
 /** The dialog that imports a file of keys. */
 
+import { shellCommand } from '../../src/base/shell-word';
 import { t } from '../app/texts';
 import type { Confirmation } from '../components/confirmation';
 import { refresh } from './entries';
@@ -7,12 +8,15 @@ import { Import } from './import';
 import { pairsIn } from './key-file';
 import { putAll } from './store';
 
+/** The file is decoded into one string, and V8 limits strings to just under 512 MiB. */
+const fileBytesMax = 511 << 20;
+
 export function importDialog(): Confirmation {
   const keepsExisting = (form: FormData) => form.get('existing') !== 'replaced';
   return {
     title: t('Import keys'),
     consequence: t('Imports an export file or the output of "etcdctl get -w json". Keys that had a lease are skipped.'),
-    command: (form) => `quoratectl import ${keepsExisting(form) ? '--keep-existing ' : ''}keys.jsonl`,
+    command: (form) => shellCommand('quoratectl import', { 'keep-existing': keepsExisting(form) }, 'keys.jsonl'),
     label: t('Import'),
     fields: [
       { name: 'file', label: t('File'), isFile: true },
@@ -26,7 +30,9 @@ export function importDialog(): Confirmation {
       },
     ],
     async run(form, running) {
-      const pairs = pairsIn(new Uint8Array(await (form.get('file') as File).arrayBuffer()));
+      const file = form.get('file') as File;
+      if (file.size > fileBytesMax) throw new Error(t('The file is too large for a browser. Use "quoratectl import".'));
+      const pairs = pairsIn(new Uint8Array(await file.arrayBuffer()));
       return new Import(pairs, (batch) => putAll(batch, keepsExisting(form)), running).run().finally(refresh);
     },
   };

@@ -92,3 +92,10 @@ for (const [reason, attempts] of [
     await rejects(withoutPauses(t, job.run), new RegExp(`a: etcdserver: ${reason}. Imported 0 of 2 keys.`));
     equal(job.batches.length, attempts);
   });
+
+test('a transaction that timed out is reported as possibly written', async (t) => {
+  const job = importOf(['a', 'b'], () => {
+    throw new ApiError('etcdserver: request timed out');
+  });
+  await rejects(withoutPauses(t, job.run), /Imported 0 of 2 keys. The next 2 may also have been written./);
+});

@@ -10,6 +10,7 @@ import { whole } from '../components/format';
 const attemptsMax = 10;
 const retryMs = 1000;
 const transient = /timed out|no leader|leader changed|too many requests|proposal dropped/;
+const mayHaveApplied = /timed out|deadline exceeded|leader changed|server stopped/;
 /** Refusals that concern one pair, and not the cluster. */
 const aboutOneKey = /permission denied|too large|larger than max|too many operations/;
 
@@ -23,6 +24,8 @@ export class Import {
   readonly #running: Operation;
   #put = 0;
   #kept = 0;
+  /** The number of pairs in a transaction whose outcome is unknown. */
+  #uncertain = 0;
 
   constructor(pairs: readonly ReadPair[], putBatch: PutBatch, running: Operation) {
     this.#pairs = pairs.filter(({ hasLease }) => !hasLease);
@@ -52,12 +55,14 @@ export class Import {
       const put = await this.#putBatch(batch);
       this.#put += put;
       this.#kept += batch.length - put;
+      this.#uncertain = 0;
     } catch (cause) {
       if (batch.length > 1 && aboutOneKey.test(errorMessage(cause))) {
         // Halving finds the pair that is refused.
         await this.#send(batch.slice(0, batch.length >> 1));
         return this.#send(batch.slice(batch.length >> 1));
       }
+      if (!(cause instanceof ApiError) || mayHaveApplied.test(cause.message)) this.#uncertain = batch.length;
       const isTransient = !(cause instanceof ApiError) || transient.test(cause.message);
       if (!isTransient || attempt === attemptsMax) throw cause;
       await new Promise((resolve) => setTimeout(resolve, retryMs));
@@ -72,6 +77,8 @@ export class Import {
     ];
     if (this.#kept > 0) sentences.push(t('{n} already existed.', { n: whole(this.#kept) }));
     if (this.#leased > 0) sentences.push(t('Skipped {n} with a lease.', { n: whole(this.#leased) }));
+    if (this.#uncertain > 0)
+      sentences.push(t('The next {n} may also have been written.', { n: whole(this.#uncertain) }));
     return sentences.join(' ');
   }
 }

@@ -84,3 +84,11 @@ test('any bytes come back from an export', () => {
     );
   });
 });
+
+test('an export escapes the characters that control a terminal', () => {
+  equal(lineOf(utf8('a\u202e'), utf8('\x7f\x9b\u2028')), '{"key":"a\\u202e","value":"\\u007f\\u009b\\u2028"}\n');
+});
+
+test('an encoding error names its line', () => {
+  throws(() => pairsIn(Buffer.from('\n{"key":"a","value":"café"}', 'latin1')), /line 2: invalid UTF-8/);
+});

@@ -1,10 +1,11 @@
 /** Reads and writes keys through `/v3/`, with the permissions of the user. */
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import type { KeyHistory } from '../../src/http/ui-api/views';
-import { fetchJson } from '../api/api';
+import { fetchJson, send } from '../api/api';
 import { fromBase64, percentEncoded, toBase64 } from '../api/bytes';
 import { errorMessage } from '../api/errors';
 import { hasQuorum } from '../live/facts';
+import { Pager } from './pager';
 
 export interface Version {
   readonly key: Uint8Array;
@@ -41,36 +42,30 @@ const versionOf = (kv: KeyValue): Version => ({
 });
 
 /** Without a quorum, this member tells what it has, and the page says that it may be old. */
-const range = (request: object) =>
-  fetchJson<RangeAnswer>('v3/kv/range', { ...request, serializable: !hasQuorum.peek() });
+const range = (request: object) => send('v3/kv/range', { ...request, serializable: !hasQuorum.peek() });
 
 /** The key as it was at a revision, or as it is. Undefined if there was none. */
 export async function get(key: Uint8Array, revision = 0): Promise<Version | undefined> {
-  const { kvs } = await range({ key: toBase64(key), revision: String(revision) });
+  const response = await range({ key: toBase64(key), revision: String(revision) });
+  const { kvs }: RangeAnswer = await response.json();
   return kvs?.[0] && versionOf(kvs[0]);
 }
-
-/** Pages grow while their values are small, because a thousand large ones would be more than a browser can parse. */
-const pageKeysMin = 16;
-const pageKeysMax = 1024;
-const pageBytes = 4 << 20;
 
 /** All keys that begin with the prefix, in pages, as they were at one revision. 0 is that of the first page. */
 export async function* rangeOf(prefix: Uint8Array, revision: number): AsyncIterable<readonly Version[]> {
   let [key, at]: [Uint8Array, string] = [prefix.length === 0 ? Uint8Array.of(0) : prefix, String(revision)];
   const end = toBase64(rangeEndOfPrefix(prefix));
-  let pageKeys = pageKeysMin;
+  const pager = new Pager();
   for (let isMore = true; isMore; ) {
-    const request = { key: toBase64(key), range_end: end, limit: String(pageKeys), revision: at };
-    const { header, kvs = [], more = false } = await range(request);
+    const request = { key: toBase64(key), range_end: end, revision: at };
+    const body = await pager.read((limit) => range({ ...request, limit: String(limit) }));
+    const { header, kvs = [], more = false }: RangeAnswer = JSON.parse(body);
     const page = kvs.map(versionOf);
     yield page;
-    const bytes = page.reduce((sum, { value }) => sum + value.length, 0);
-    pageKeys = bytes > pageBytes ? pageKeysMin : Math.min(2 * pageKeys, pageKeysMax);
     const last = page.at(-1);
     if (at === '0') at = header?.revision ?? '0';
     isMore = more && last !== undefined;
-    if (last !== undefined) key = Uint8Array.of(...last.key, 0);
+    if (last !== undefined) key = Uint8Array.from([...last.key, 0]);
   }
 }
 
@@ -82,11 +77,23 @@ interface TxnAnswer {
   }[];
 }
 
-/** Puts all pairs in one transaction, or those whose keys do not exist. Returns how many. */
-export async function putAll(
-  pairs: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[],
-  keepsExisting: boolean,
-): Promise<number> {
+type Pair = Pick<Version, 'key' | 'value'>;
+
+/** Writes the pairs, skipping existing keys if `keepsExisting`. Returns how many were written. */
+export async function putAll(pairs: readonly Pair[], keepsExisting: boolean): Promise<number> {
+  try {
+    return await putInTxn(pairs, keepsExisting);
+  } catch (cause) {
+    const [pair] = pairs;
+    if (pair === undefined || pairs.length > 1 || !/too large|larger than max/.test(errorMessage(cause))) throw cause;
+    // A pair at the size limit fits in a put but not in a transaction, so this existence check cannot be atomic.
+    if (keepsExisting && (await get(pair.key)) !== undefined) return 0;
+    await fetchJson('v3/kv/put', { key: toBase64(pair.key), value: toBase64(pair.value) });
+    return 1;
+  }
+}
+
+async function putInTxn(pairs: readonly Pair[], keepsExisting: boolean): Promise<number> {
   const success = pairs.map(({ key, value }) => {
     const put = { request_put: { key: toBase64(key), value: toBase64(value) } };
     const isNew = { key: toBase64(key), target: 'VERSION', result: 'EQUAL', version: '0' };

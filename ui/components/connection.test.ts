@@ -1,8 +1,9 @@
 // Proves: each command that the page shows names the member and the user, whatever text its keys contain.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { shellCommand } from '../../src/base/shell-word';
 import type { Access } from '../../src/http/ui-api/views';
-import { keyArgument } from '../keys/quoted';
+import { typedKey } from '../api/bytes';
 import { type Connection, completed, connectionOf, withoutConnection } from './connection';
 
 const open: Access = { user: '', isRoot: true, login: 'none', needsCertificate: false, servesGrpc: true };
@@ -33,7 +34,7 @@ test('each program of a pipe gets them, and nothing in a key does', () => {
     'quoratectl --endpoints=E get a | quoratectl --endpoints=E put --lease=$(quoratectl --endpoints=E lease grant 5) b',
   );
   for (const key of ["it's | quoratectl del", '\\x01 | quoratectl del', ' --endpoints', 'a  # b > c']) {
-    const rest = `get ${keyArgument(key)}`;
+    const rest = shellCommand('get', typedKey(key));
     equal(line(`quoratectl ${rest}`, { ...endpoints, user: 'u' }), `quoratectl --endpoints=E --user=u ${rest}`);
   }
   equal(line('quoratectl defrag --endpoints F', endpoints), 'quoratectl defrag --endpoints F');

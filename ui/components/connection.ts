@@ -1,5 +1,5 @@
 /** Completes the commands that the page shows, so that they can be pasted into a shell as they are. */
-import { shellWord } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/shell-word';
 import type { Access } from '../../src/http/ui-api/views';
 
 /** The flags that name the member and the user, by name. Files have the names of `docs/tutorials/secure-cluster.md`. */
@@ -30,16 +30,13 @@ export interface Piece {
 }
 
 /** Quoted text comes first, so that nothing in a key is taken for one of the others. */
-const syntax = /'[^']*'|\\.|(?<=^|\| |\$\()quoratectl(?= )| --endpoints\b|[|<>]|\$\(| {2}# .*/g;
+const syntax = /'[^']*'|\\.|(?<=^|^\w+=.* |\| |\$\()quoratectl(?= )| --endpoints\b|[|<>]|\$\(| {2}# .*/g;
 
 export function completed(command: string, connection: Connection): readonly Piece[] {
   const found = [...command.matchAll(syntax)];
   const programs = found.filter(([text]) => text === 'quoratectl');
   const hasEndpoints = found.some(([text]) => text === ' --endpoints');
-  const flags = Object.entries(connection)
-    .filter(([name]) => name !== 'endpoints' || !hasEndpoints)
-    .map(([name, value]) => ` --${name}=${shellWord(value)}`)
-    .join('');
+  const flags = shellCommand('', { ...connection, ...(hasEndpoints && { endpoints: false }) });
   const end = found.find(([text]) => text.startsWith('  #'))?.index ?? command.length;
   const cuts = [0, ...programs.map(({ 0: text, index }) => index + text.length)];
   const pieces = cuts.flatMap((from, i) => [

@@ -1,11 +1,12 @@
 /** Key actions that need no editor. Each applies only if the key is unchanged since it was displayed. */
+
+import { shellCommand } from '../../src/base/shell-word';
 import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';
 import { whole } from '../components/format';
 import { showNewest } from './open-key';
-import { keyArgument, quoted } from './quoted';
 import { attach, isDeletion, put, remove, type Version, type Written } from './store';
 
 export function deletion({ key, revision }: Version, onGone: () => void): Confirmation {
@@ -15,7 +16,7 @@ export function deletion({ key, revision }: Version, onGone: () => void): Confir
     consequence: t(
       'Clients will no longer find this key. Its previous values remain readable until the next compaction.',
     ),
-    command: `quoratectl del ${keyArgument(name)}`,
+    command: shellCommand('quoratectl del', key),
     label: t('Delete key'),
     isDanger: true,
     async run() {
@@ -27,14 +28,14 @@ export function deletion({ key, revision }: Version, onGone: () => void): Confir
 }
 
 export function restoring(old: Version, now: Version): Confirmation {
-  const name = keyArgument(shownKey(now.key));
-  const value = `quoratectl get --rev=${old.revision} -w json ${name} | jq -j '.kvs[0].value // ""' | base64 -d`;
+  const get = shellCommand('quoratectl get -w json', { rev: old.revision }, now.key);
+  const value = `${get} | jq -j '.kvs[0].value // ""' | base64 -d`;
   return {
     title: t('Restore the value from revision {n}?', { n: whole(old.revision) }),
     consequence: isDeletion(now)
       ? t('The key is recreated without a lease.')
       : t('The old value is written as a new version, byte for byte. The current value stays in the history.'),
-    command: `${value} | quoratectl put${now.lease === '0' ? '' : ' --ignore-lease'} ${name}`,
+    command: `${value} | ${shellCommand('quoratectl put', { 'ignore-lease': now.lease !== '0' }, now.key)}`,
     label: t('Restore'),
     run: async () => show(await put(now.key, old.value, isDeletion(now) ? 0 : now.revision)),
   };
@@ -52,8 +53,8 @@ export function expiry(now: Version): Confirmation {
       'The key is moved to a new lease that is not renewed. Leave the field empty to make the key permanent.',
     ),
     command(form) {
-      const lease = ` --lease=$(quoratectl lease grant ${quoted(secondsIn(form))} | cut -d' ' -f2)`;
-      return `quoratectl put --ignore-value${secondsIn(form) === '' ? '' : lease} ${keyArgument(name)}`;
+      const lease = ` --lease=$(${shellCommand('quoratectl lease grant', secondsIn(form))} | cut -d' ' -f2)`;
+      return shellCommand(`quoratectl put --ignore-value${secondsIn(form) === '' ? '' : lease}`, now.key);
     },
     label: t('Set TTL'),
     fields: [{ name: 'seconds', label: t('Seconds from now'), isOptional: true }],

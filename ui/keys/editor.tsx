@@ -3,6 +3,7 @@
  * conflict, the changes are merged if possible, and otherwise the user decides. Typed text is never lost.
  */
 import { useState } from 'preact/hooks';
+import { shellCommand } from '../../src/base/shell-word';
 import { bytesOf, shownKey, textOf, typedKey } from '../api/bytes';
 import { cluster } from '../api/cluster';
 import { takeFocus } from '../app/focus';
@@ -17,7 +18,6 @@ import { mergedLines } from './line-merge';
 import { type Merge, merged } from './merge';
 import { MergeNotice } from './merge-notice';
 import { RevealButton } from './object';
-import { keyArgument } from './quoted';
 import { put, type Version } from './store';
 import { ValueText } from './value-text';
 
@@ -215,7 +215,7 @@ function asBefore(text: string, version: Version | undefined): string {
 }
 
 const putCommand = (key: string, over: number): string =>
-  `quoratectl put${over === 0 ? '' : ' --ignore-lease'} ${keyArgument(key)} < value  # ${t('overwrites unconditionally')}`;
+  `${shellCommand('quoratectl put', { 'ignore-lease': over !== 0 }, typedKey(key))} < value  # ${t('overwrites unconditionally')}`;
 
 const savedHow = (revision: number): string =>
   revision === 0

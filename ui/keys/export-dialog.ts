@@ -1,11 +1,12 @@
 /** The dialog that exports keys as JSON Lines, like `quoratectl export`. */
+
+import { shellCommand } from '../../src/base/shell-word';
 import { typedKey } from '../api/bytes';
 import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';
 import { download } from '../components/download';
 import { whole } from '../components/format';
 import { pairLine } from './key-file';
-import { keyArgument } from './quoted';
 import { rangeOf } from './store';
 
 export function exportDialog(folder: string, revision: number): Confirmation {
@@ -13,9 +14,9 @@ export function exportDialog(folder: string, revision: number): Confirmation {
     title: revision === 0 ? t('Export keys') : t('Export keys as of revision {n}', { n: whole(revision) }),
     consequence: t('Exports all keys with this prefix and their values as JSON Lines, at a single revision.'),
     command(form) {
-      const prefix = keyArgument(textIn(form, 'prefix'));
-      if (revision === 0) return `quoratectl export ${prefix} > keys.jsonl`;
-      return `quoratectl get --prefix --rev=${revision} -w json ${prefix} > keys.jsonl`;
+      const prefix = typedKey(textIn(form, 'prefix'));
+      if (revision === 0) return `${shellCommand('quoratectl export', prefix)} > keys.jsonl`;
+      return `${shellCommand('quoratectl get --prefix -w json', { rev: revision }, prefix)} > keys.jsonl`;
     },
     label: t('Export'),
     fields: [{ name: 'prefix', label: t('Key prefix'), value: folder, isOptional: true }],

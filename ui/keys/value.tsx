@@ -1,5 +1,6 @@
 /** The key that is open, and what can be done with it. */
 import { useEffect, useState } from 'preact/hooks';
+import { shellCommand } from '../../src/base/shell-word';
 import { shownKey, textOf } from '../api/bytes';
 import { canChange } from '../api/can-change';
 import { hexOf } from '../api/ids';
@@ -17,7 +18,6 @@ import { Editor } from './editor';
 import { isHidden, recognized } from './kubernetes';
 import { ObjectValue } from './object';
 import { type OpenKey, reread, showNewest, shownRevision } from './open-key';
-import { keyArgument } from './quoted';
 import { isDeletion, type Version } from './store';
 import { timeAgoOf, ValueText } from './value-text';
 
@@ -92,7 +92,11 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
           )}
           <div class="under">
             <Command
-              text={`quoratectl get${found === undefined ? '' : ' --decode'}${hasQuorum.value ? '' : ' --consistency=s'}${isPast ? ` --rev=${shown.revision}` : ''} ${keyArgument(name)}`}
+              text={shellCommand(
+                'quoratectl get',
+                { decode: found !== undefined, consistency: !hasQuorum.value && 's', rev: isPast && shown.revision },
+                shown.key,
+              )}
             />
           </div>
         </>

@@ -1,5 +1,6 @@
 /** The page of leases, with the holders and waiters of locks. */
 import { useState } from 'preact/hooks';
+import { shellCommand } from '../../src/base/shell-word';
 import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { canChange } from '../api/can-change';
@@ -29,7 +30,7 @@ export function Leases() {
     showConfirmation({
       title: t('Revoke the lease of {name}?', { name }),
       consequence,
-      command: `quoratectl lease revoke ${id}`,
+      command: shellCommand('quoratectl lease revoke', id),
       label: t('Revoke lease'),
       isDanger: true,
       async run() {

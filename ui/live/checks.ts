@@ -1,5 +1,6 @@
 /** The usual etcd alerts, each with its value and threshold. The diagnosis rules decide whether a check fails. */
 
+import { shellCommand } from '../../src/base/shell-word';
 import { backupAgesOf } from '../../src/diagnosis/backups';
 import type { Finding } from '../../src/diagnosis/finding';
 import { oldRevisionsOf } from '../../src/diagnosis/space';
@@ -128,7 +129,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
       limit: fullest?.quotaBytes === null ? '' : percent(thresholds.quotaShare),
       isBad: fails('nearlyFull', 'noSpace'),
       about: t('Once the quota is reached, all writes are rejected.'),
-      command: `quoratectl compaction ${fullest?.revision ?? ''}`,
+      command: shellCommand('quoratectl compaction', fullest?.revision ?? 'REVISION'),
     },
     {
       name: t('Reclaimable space'),

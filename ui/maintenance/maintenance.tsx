@@ -1,4 +1,6 @@
 /** The maintenance page: database sizes, compaction, defragmentation, alarms and snapshots. */
+
+import { shellCommand } from '../../src/base/shell-word';
 import type { View } from '../../src/http/ui-api/views';
 import { canManage, isRoot } from '../api/access';
 import { fetchJson } from '../api/api';
@@ -102,13 +104,13 @@ function actions(): readonly Action[] {
     {
       label: t('Compact the key history'),
       about: t('Every write keeps the previous value. Compaction discards these old values to make room for new ones.'),
-      command: `quoratectl compaction ${revision}`,
+      command: shellCommand('quoratectl compaction', revision),
       confirmation: {
         title: t('Compact the history before revision {n}?', { n: whole(revision) }),
         consequence: t(
           'Current values are not affected. Older values can no longer be read, and watchers that are behind this revision must restart.',
         ),
-        command: `quoratectl compaction ${revision}`,
+        command: shellCommand('quoratectl compaction', revision),
         label: t('Compact history'),
         isDanger: true,
         run: () => fetchJson('v3/kv/compaction', { revision: String(revision) }),

@@ -1,5 +1,6 @@
 /** The members page: one column per member for easy comparison, and membership actions. */
 import { useState } from 'preact/hooks';
+import { shellCommand } from '../../src/base/shell-word';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage } from '../api/access';
 import { fetchJson } from '../api/api';
@@ -13,7 +14,6 @@ import { size, whole, withMs } from '../components/format';
 import { MemberLink } from '../components/member-link';
 import { useSubmission } from '../components/submission';
 import { Events } from '../events/events';
-import { quoted } from '../keys/quoted';
 import { isSilent } from '../live/findings/presentation';
 import { behindOf } from '../live/findings/speed';
 import { lastOf } from '../live/time-series';
@@ -140,7 +140,7 @@ function actionsFor(member: Member): readonly Confirmation[] {
     found.push({
       title: t('Promote {name} to a voting member?', { name }),
       consequence: t('It will count toward the quorum. Promotion is rejected until the learner has caught up.'),
-      command: `quoratectl member promote ${id}`,
+      command: shellCommand('quoratectl member promote', id),
       label: t('Promote {name}', { name }),
       run: () => fetchJson('v3/cluster/member/promote', { ID: decimalOf(id) }),
     });
@@ -148,14 +148,14 @@ function actionsFor(member: Member): readonly Confirmation[] {
     found.push({
       title: t('Transfer leadership to {name}?', { name }),
       consequence: t('Writes pause briefly. No data is moved, and you can transfer leadership back.'),
-      command: `quoratectl move-leader ${id}`,
+      command: shellCommand('quoratectl move-leader', id),
       label: t('Make {name} the leader', { name }),
       run: () => fetchJson('v3/maintenance/transfer-leadership', { targetID: decimalOf(id) }),
     });
   found.push({
     title: t('Remove {name} from the cluster?', { name }),
     consequence: `${afterRemoval(member)} ${t('{name} will shut down, and its data directory cannot be reused.', { name })}`,
-    command: `quoratectl member remove ${id}`,
+    command: shellCommand('quoratectl member remove', id),
     label: t('Remove {name}', { name }),
     isDanger: true,
     run: () => fetchJson('v3/cluster/member/remove', { ID: decimalOf(id) }),
@@ -184,7 +184,13 @@ function Adding() {
     );
     await fetchJson('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
     setAdded(
-      `quorate --name=${quoted(name)} --initial-advertise-peer-urls=${url} --listen-peer-urls=${url} --initial-cluster-state=existing --initial-cluster=${[...others, `${name}=${url}`].join(',')}`,
+      shellCommand('quorate', {
+        name,
+        'initial-advertise-peer-urls': url,
+        'listen-peer-urls': url,
+        'initial-cluster-state': 'existing',
+        'initial-cluster': [...others, `${name}=${url}`].join(','),
+      }),
     );
   });
   return (
@@ -211,7 +217,9 @@ function Adding() {
         />
         <button type="submit">{t('Add as learner')}</button>
       </form>
-      {name !== '' && <Command text={`quoratectl member add ${quoted(name)} --learner --peer-urls=${quoted(url)}`} />}
+      {name !== '' && (
+        <Command text={shellCommand('quoratectl member add', name, { learner: true, 'peer-urls': url })} />
+      )}
       {refusal !== '' && (
         <p class="bad" role="alert">
           {refusal}

@@ -2,11 +2,10 @@
 
 import { equalBytes } from '../../src/base/bytes';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
+import { type ShellFlags, shellCommand, type Word } from '../../src/base/shell-word';
 import { fetchJson } from '../api/api';
-import { shownKey } from '../api/bytes';
 import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';
-import { quoted, quotedKey } from '../keys/quoted';
 import { type Accounts, type Permission, shownRange, typedRange, wireRange } from './store';
 
 export interface Form extends Confirmation {
@@ -15,12 +14,12 @@ export interface Form extends Confirmation {
 }
 
 /** The keys of a permission, as arguments of quoratectl. */
-function rangeWords({ key, end }: Pick<Permission, 'key' | 'end'>): string {
+function rangeWords({ key, end }: Pick<Permission, 'key' | 'end'>): readonly (Word | ShellFlags)[] {
   const isZero = (bytes: Uint8Array) => bytes.length === 1 && bytes[0] === 0;
-  const from = quotedKey(isZero(key) ? '' : shownKey(key));
-  if (end.length === 0) return from;
-  if (isZero(end)) return `--from-key ${from}`;
-  return equalBytes(end, rangeEndOfPrefix(key)) ? `--prefix ${from}` : `${from} ${quotedKey(shownKey(end))}`;
+  const from = isZero(key) ? '' : key;
+  if (end.length === 0) return [from];
+  if (isZero(end)) return [{ 'from-key': true }, from];
+  return equalBytes(end, rangeEndOfPrefix(key)) ? [{ prefix: true }, from] : [from, end];
 }
 
 export const userForms = {
@@ -28,7 +27,7 @@ export const userForms = {
     button: t('Add user'),
     title: t('Add a user'),
     consequence: t('A user has no permissions until it is granted a role.'),
-    command: (form) => `quoratectl user add ${quoted(textIn(form, 'name'))}`,
+    command: (form) => shellCommand('quoratectl user add', textIn(form, 'name')),
     label: t('Add user'),
     fields: [
       { name: 'name', label: t('Name') },
@@ -43,7 +42,7 @@ export const userForms = {
     consequence: t('The change applies to the next request from this user.'),
     command(form) {
       const role = textIn(form, 'role');
-      return `quoratectl user ${granted.includes(role) ? 'revoke' : 'grant'}-role ${quoted(user)} ${quoted(role)}`;
+      return shellCommand(`quoratectl user ${granted.includes(role) ? 'revoke' : 'grant'}-role`, user, role);
     },
     label: t('Change'),
     fields: [
@@ -69,7 +68,7 @@ export const userForms = {
     button: t('Password'),
     title: t('Change the password of {name}', { name }),
     consequence: t('All clients of this user must log in again.'),
-    command: `quoratectl user passwd ${quoted(name)}`,
+    command: shellCommand('quoratectl user passwd', name),
     label: t('Change password'),
     fields: [{ name: 'password', label: t('New password'), isSecret: true }],
     run: (form) => fetchJson('v3/auth/user/changepw', { name, password: textIn(form, 'password') }),
@@ -79,7 +78,7 @@ export const userForms = {
     button: t('Delete'),
     title: t('Delete user {name}?', { name }),
     consequence: t('Clients of this user lose access immediately. No keys are deleted.'),
-    command: `quoratectl user delete ${quoted(name)}`,
+    command: shellCommand('quoratectl user delete', name),
     label: t('Delete {name}', { name }),
     isDanger: true,
     run: () => fetchJson('v3/auth/user/delete', { name }),
@@ -91,7 +90,7 @@ export const roleForms = {
     button: t('Add role'),
     title: t('Add a role'),
     consequence: t('A role allows nothing until it is granted a permission.'),
-    command: (form) => `quoratectl role add ${quoted(textIn(form, 'name'))}`,
+    command: (form) => shellCommand('quoratectl role add', textIn(form, 'name')),
     label: t('Add role'),
     fields: [{ name: 'name', label: t('Name') }],
     run: (form) => fetchJson('v3/auth/role/add', { name: textIn(form, 'name') }),
@@ -102,7 +101,12 @@ export const roleForms = {
     title: t('Grant a permission to {name}', { name }),
     consequence: t('It applies to all users with this role. End the key with * to match a prefix.'),
     command: (form) =>
-      `quoratectl role grant-permission ${quoted(name)} ${textIn(form, 'type').toLowerCase()} ${rangeWords(typedRange(textIn(form, 'range')))}`,
+      shellCommand(
+        'quoratectl role grant-permission',
+        name,
+        textIn(form, 'type').toLowerCase(),
+        ...rangeWords(typedRange(textIn(form, 'range'))),
+      ),
     label: t('Grant permission'),
     fields: [
       {
@@ -127,7 +131,7 @@ export const roleForms = {
     button: t('Revoke'),
     title: t('Revoke access to {range}?', { range: shownRange(permission) }),
     consequence: t('Users with the role {role} lose access to these keys, unless another role grants it.', { role }),
-    command: `quoratectl role revoke-permission ${quoted(role)} ${rangeWords(permission)}`,
+    command: shellCommand('quoratectl role revoke-permission', role, ...rangeWords(permission)),
     label: t('Revoke permission'),
     isDanger: true,
     run: () => fetchJson('v3/auth/role/revoke', { role, ...wireRange(permission) }),
@@ -137,7 +141,7 @@ export const roleForms = {
     button: t('Delete'),
     title: t('Delete role {role}?', { role }),
     consequence: t('Users with this role lose its permissions.'),
-    command: `quoratectl role delete ${quoted(role)}`,
+    command: shellCommand('quoratectl role delete', role),
     label: t('Delete {name}', { name: role }),
     isDanger: true,
     run: () => fetchJson('v3/auth/role/delete', { role }),

@@ -1,12 +1,12 @@
 /** The page of users and roles, with an access check. */
 
 import { useEffect, useState } from 'preact/hooks';
+import { shellCommand } from '../../src/base/shell-word';
 import { canManage } from '../api/access';
 import { cluster } from '../api/cluster';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { showConfirmation } from '../components/confirmation';
-import { quoted } from '../keys/quoted';
 import { type Form, roleForms, switchForm, userForms } from './forms';
 import { type Accounts, readAccounts, refusal, roleThatAllows, shownRange, store } from './store';
 
@@ -50,7 +50,7 @@ function Refusal() {
     <div class="empty">
       <p>{t('Viewing users and roles requires the root role.')}</p>
       <code>{refusal.value}</code>
-      {name !== '' && <Command text={`quoratectl user get ${quoted(name)}`} />}
+      {name !== '' && <Command text={shellCommand('quoratectl user get', name)} />}
     </div>
   );
 }

@@ -2,6 +2,7 @@
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { equalBytes } from '../../src/base/bytes';
+import { shellCommand, shellWord } from '../../src/base/shell-word';
 import { textOf, typedKey } from '../api/bytes';
 import { linkTo } from '../app/route';
 import { t } from '../app/texts';
@@ -11,7 +12,6 @@ import { changesOf } from '../keys/changes';
 import { FieldChanges } from '../keys/field-changes';
 import { labelOf, recognized } from '../keys/kubernetes';
 import { RevealButton } from '../keys/object';
-import { quoted } from '../keys/quoted';
 import { type Change, changes, refusal, seen, watch } from './stream';
 
 /** What was there when somebody pressed Pause. */
@@ -70,9 +70,7 @@ export function Watch() {
           value={from}
           onChange={(event) => setFrom(event.currentTarget.value)}
         />
-        <Command
-          text={`quoratectl watch --prefix ${prefix === '' ? '""' : quoted(prefix)}${revision > 0 ? ` --rev=${revision}` : ''} --prev-kv`}
-        />
+        <Command text={watchCommand(typedKey(prefix), revision)} />
       </div>
       <div class="two">
         <div class="tail" role="log" aria-live="off" aria-label={t('Changes')}>
@@ -188,4 +186,11 @@ function Detail({ change: { key, kind, value, before, revision } }: { change: Ch
       <a href={linkTo('keys', key)}>{t('View history')}</a>
     </div>
   );
+}
+
+/** `watch` runs whatever follows `--` as a program, so a key that starts with a dash goes in the environment. */
+function watchCommand(prefix: Uint8Array, revision: number): string {
+  const flags = { rev: revision > 0 && revision, 'prev-kv': true };
+  if (prefix[0] !== '-'.charCodeAt(0)) return shellCommand('quoratectl watch --prefix', prefix, flags);
+  return `ETCDCTL_WATCH_KEY=${shellWord(prefix)} ${shellCommand('quoratectl watch --prefix', flags)}`;
 }

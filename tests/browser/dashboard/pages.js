@@ -41,7 +41,7 @@ export const pages = {
   async 'a shell reads the command of a watch, whatever the key'({ browser, lone }) {
     const opened = await openPage(browser, `${lone.url}/ui/#/watch`);
     const { page } = opened;
-    await page.getByText(`quoratectl --endpoints=${lone.url} watch --prefix "" --prev-kv`).waitFor();
+    await page.getByText(`quoratectl --endpoints=${lone.url} watch --prefix '' --prev-kv`).waitFor();
     await page.getByRole('searchbox').fill("it's");
     await page.getByRole('searchbox').press('Enter');
     await page.getByText(String.raw` watch --prefix 'it'\''s' --prev-kv`).waitFor();

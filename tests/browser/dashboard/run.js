@@ -3,6 +3,7 @@
  * three members with users, and attacks it there. Then it breaks another cluster, and reads what the page says. With
  * `--shots`, it leaves pictures of the pages in both themes. `--keys 1000000` gives the operator's round a large cluster.
  */
+
 import { parseArgs } from 'node:util';
 import { openBrowser } from '../../harness/browser.js';
 import { attacks } from './attacks.js';
@@ -16,6 +17,7 @@ import { rounds } from './round.js';
 import { transfers } from './transfers.js';
 import { TroubledCluster } from './troubled-cluster.js';
 import { troubles } from './troubles.js';
+import { unusualInput } from './unusual-input.js';
 
 const { values } = parseArgs({
   options: {
@@ -25,7 +27,7 @@ const { values } = parseArgs({
   },
 });
 /** Each makes the data that it needs, so any of them can run alone. One of `pages` kills a member for a while. */
-const visits = { ...keys, ...edits, ...transfers, ...commands, ...pages };
+const visits = { ...keys, ...edits, ...transfers, ...unusualInput, ...commands, ...pages };
 const strange = 'evil.example';
 /** On a busy machine, members with the usual times would change their leader, and writes would fail. */
 const calm = ['--heartbeat-interval=100', '--election-timeout=5000', '--auth-token-ttl=86400'];

@@ -1,10 +1,10 @@
 /** Data mismatches between members. They are the most serious findings, because clients read different values. */
 
+import { shellCommand } from '../../../src/base/shell-word';
 import { type MemberState, namesOf } from '../../../src/diagnosis/state';
 import { summaries } from '../../../src/diagnosis/summaries';
 import { t } from '../../app/texts';
 import { whole } from '../../components/format';
-import { quoted } from '../../keys/quoted';
 import type { FindingPresenter, Remedy } from './presentation';
 
 const compareCommand = 'quoratectl endpoint hashkv --cluster';
@@ -53,10 +53,10 @@ function replaceRemedy(member: MemberState | undefined): Remedy {
     page: 'members',
     steps: [
       { text: t('Confirm the mismatch:'), command: compareCommand },
-      { text: t('Remove the member.'), command: `quoratectl member remove ${member.id}` },
+      { text: t('Remove the member.'), command: shellCommand('quoratectl member remove', member.id) },
       {
         text: t('Move its data directory aside, add it again, and start it as an existing member.'),
-        command: `quoratectl member add ${quoted(name)} --peer-urls=${quoted(member.peerUrls.join(','))}`,
+        command: shellCommand('quoratectl member add', name, { 'peer-urls': member.peerUrls.join(',') }),
       },
       { text: t('When it has caught up, disarm the alarm.'), command: 'quoratectl alarm disarm' },
     ],

@@ -1,11 +1,11 @@
 /** The types with which the dashboard presents the findings of `src/diagnosis/` and their remedies. */
 
+import { shellCommand } from '../../../src/base/shell-word';
 import type { Detailed, Details } from '../../../src/diagnosis/finding';
 import type { MemberState } from '../../../src/diagnosis/state';
 import type { Cluster, Member } from '../../../src/http/ui-api/views';
 import { nameOf } from '../../api/membership';
 import { t } from '../../app/texts';
-import { quoted } from '../../keys/quoted';
 
 export interface Step {
   readonly text: string;
@@ -63,8 +63,8 @@ type Reachable = Pick<MemberState, 'peerUrls'> | undefined;
 
 export function reachabilityCommand(member: Reachable): string {
   const url = member?.peerUrls[0] ?? '';
-  const tls = url.startsWith('https:') ? '--cacert PEER_CA_FILE --cert PEER_CERT_FILE --key PEER_KEY_FILE ' : '';
-  return `curl ${tls}${quoted(`${url}/version`)}`;
+  const tls = url.startsWith('https:') ? ' --cacert PEER_CA_FILE --cert PEER_CERT_FILE --key PEER_KEY_FILE' : '';
+  return shellCommand(`curl${tls}`, `${url}/version`);
 }
 
 export const startSteps = (member: Reachable): readonly Step[] => [

@@ -1,5 +1,6 @@
 /** Members that do not answer, and what that means for the others. */
 
+import { shellCommand } from '../../../src/base/shell-word';
 import { namesOf } from '../../../src/diagnosis/state';
 import { summaries } from '../../../src/diagnosis/summaries';
 import type { Cluster, Member } from '../../../src/http/ui-api/views';
@@ -137,7 +138,7 @@ export const silentMember: FindingPresenter<'silent' | 'neverStarted'> = (_, fac
         ...startSteps(first),
         {
           text: t('If its disk is lost, replace it with a new member:'),
-          command: `quoratectl member remove ${first.id}`,
+          command: shellCommand('quoratectl member remove', first.id),
         },
       ],
     },

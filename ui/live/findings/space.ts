@@ -1,5 +1,6 @@
 /** The quota is reached, or will be soon. */
 
+import { shellCommand } from '../../../src/base/shell-word';
 import { summaries } from '../../../src/diagnosis/summaries';
 import { quotaUsedBytesOf } from '../../../src/diagnosis/vitals';
 import { fullestOf } from '../../api/membership';
@@ -53,7 +54,7 @@ const freeing = (revision: number, ...afterwards: readonly Step[]): Remedy => ({
   title: t('Reclaim space from old revisions'),
   page: 'maintenance',
   steps: [
-    { text: t('Compact up to the current revision.'), command: `quoratectl compaction ${revision}` },
+    { text: t('Compact up to the current revision.'), command: shellCommand('quoratectl compaction', revision) },
     { text: t('Defragment the members, one at a time.'), command: 'quoratectl defrag --cluster' },
     ...afterwards,
   ],

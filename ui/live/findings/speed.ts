@@ -1,12 +1,12 @@
 /** Members that are too slow to take over from a failed one. */
 
+import { shellCommand } from '../../../src/base/shell-word';
 import { namesOf } from '../../../src/diagnosis/state';
 import { summaries } from '../../../src/diagnosis/summaries';
 import type { Follower, Member } from '../../../src/http/ui-api/views';
 import { quorumOf, votersAmong } from '../../api/membership';
 import { t } from '../../app/texts';
 import { ms, whole } from '../../components/format';
-import { quoted } from '../../keys/quoted';
 import { type FindingPresenter, isSilent } from './presentation';
 
 export const slowDisk: FindingPresenter<'slowDisk'> = ({ members }, { cluster, leader }) => {
@@ -33,7 +33,7 @@ export const slowDisk: FindingPresenter<'slowDisk'> = ({ members }, { cluster, l
           ? [
               {
                 text: t('In the meantime, transfer leadership:'),
-                command: `quoratectl move-leader ${other.id} --endpoints=${quoted(member.endpoint)}`,
+                command: shellCommand('quoratectl move-leader', other.id, { endpoints: member.endpoint }),
               },
             ]
           : []),

@@ -1,0 +1,59 @@
+// @ts-check
+/** Names that need quoting, and values at the size limit. */
+import { equal, ok } from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { base64, end, visit } from './visitor.js';
+
+/** @type {Record<string, (given: Parameters<typeof visit>[0]) => Promise<void>>} */
+export const unusualInput = {
+  async 'displayed commands quote names, and separate them from flags'(given) {
+    const opened = await visit(given, 'root', '#/members');
+    const { page } = opened;
+    await page.route('**/v3/cluster/member/add', accept);
+    await page.getByLabel('Name').fill('-a $(b)');
+    await page.getByLabel('Peer URL').fill('http://[::1]:1');
+    await page.getByText("member add --learner --peer-urls='http://[::1]:1' -- '-a $(b)'").waitFor();
+    await page.getByRole('button', { name: 'Add as learner' }).click();
+    await page.getByText(/--initial-cluster='[^']*,-a \$\(b\)=http:\/\/\[::1\]:1'$/).waitFor();
+    await page.evaluate("location.hash = '#/watch'");
+    await page.getByLabel('Key prefix').fill('-a\\x01');
+    await page
+      .getByText(/^ETCDCTL_WATCH_KEY=\$'-a\\x01' quoratectl --endpoints=.* watch --prefix --prev-kv$/)
+      .waitFor();
+    await page.evaluate("location.hash = '#/users'");
+    await page.getByRole('button', { name: 'Add user…' }).click();
+    await page.getByRole('dialog').getByLabel('Name').fill('-a');
+    await page.getByText('user add -- -a').waitFor();
+    await end(opened);
+  },
+
+  async 'the largest value and a very long key are exported and imported'(given) {
+    const { root } = given;
+    const removeAll = () => root.ask('kv/deleterange', { key: base64('large/'), range_end: base64('large0') });
+    // This pair fits in a put, but not in a transaction that also compares the key.
+    const [key, value] = [`large/${'k'.repeat(200_000)}`, 'v'.repeat(1_372_000)];
+    await root.put(key, value);
+    const opened = await visit(given, 'root', '#/keys');
+    const { page } = opened;
+    await page.getByRole('button', { name: 'Export…' }).click();
+    await page.getByLabel('Key prefix').fill('large/');
+    const downloading = page.waitForEvent('download');
+    await page.getByRole('button', { name: 'Export', exact: true }).click();
+    const path = await (await downloading).path();
+    equal((await readFile(path, 'utf8')).length, JSON.stringify({ key, value }).length + 1);
+    await removeAll();
+    for (const result of ['Imported 1 of 1 keys.', 'Imported 0 of 1 keys. 1 already existed.']) {
+      await page.getByRole('button', { name: 'Import…' }).click();
+      await page.getByLabel('File').setInputFiles(path);
+      await page.getByRole('button', { name: 'Import', exact: true }).click();
+      await page.getByText(result).waitFor();
+      await page.getByRole('button', { name: 'Close' }).click();
+    }
+    ok((await root.get(key)) === value);
+    await removeAll();
+    await end(opened);
+  },
+};
+
+/** @param {import('playwright-core').Route} route */
+const accept = (route) => route.fulfill({ json: {} });

@@ -17,6 +17,7 @@ import { isBug } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
 import { printBytes, printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
+import { shellCommand } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { loadMembers } from '../../member/recorded-members.js';
@@ -134,7 +135,7 @@ function openLog({ dataDir, walDir, budget }: Conversion): OpenWal {
   if (!logExists(walDir)) {
     throw new Unservable(
       `the data directory has the database of an etcd, but there is no log in ${walDir}`,
-      `start with the --wal-dir that etcd had; if there is only the database, run quorateutl snapshot restore ${databaseIn(dataDir)} --skip-hash-check`,
+      `start with the --wal-dir that etcd had; if there is only the database, run ${shellCommand('quorateutl snapshot restore', databaseIn(dataDir), { 'skip-hash-check': true })}`,
     );
   }
   const payloads = {
@@ -167,7 +168,7 @@ function checkRoom({ dataDir, walDir }: Conversion, wal: OpenWal): void {
   if (free >= needed) return;
   throw new Unservable(
     `converting the data directory of etcd needs ${printBytes(needed)} of free space, but ${dataDir} has ${printBytes(free)}; nothing was changed`,
-    `make room, or convert onto another disk with quorateutl adopt ${dataDir} --data-dir NEW`,
+    `make room, or convert onto another disk with ${shellCommand('quorateutl adopt', dataDir, { 'data-dir': 'NEW' })}`,
   );
 }
 

@@ -5,7 +5,7 @@
 
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import { shellWord } from '../../base/shell-word.js';
+import { shellCommand } from '../../base/shell-word.js';
 import { hasStalePeerUrls, type Member } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
@@ -46,6 +46,6 @@ function warnOfStaleUrls(member: Member, advertised: readonly string[], log: Log
   log.warn('the member list has other peer URLs for this member, so peers may not reach it', {
     'member-peer-urls': member.peerUrls,
     'configured-peer-urls': advertised,
-    'what-to-do': `if it has moved, run this before you add a member: quoratectl member update ${idToHex(member.id)} --peer-urls=${shellWord(advertised.join())}`,
+    'what-to-do': `if it has moved, run this before you add a member: ${shellCommand('quoratectl member update', idToHex(member.id), { 'peer-urls': advertised.join() })}`,
   });
 }

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { idToHex } from '../../base/ids.js';
+import { shellCommand } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { hasRun, sharesUrl } from '../../cluster/first-start.js';
 import type { RunningCluster } from '../../cluster/joining.js';
@@ -76,7 +77,7 @@ export async function refuseLoneRestore(
   for (const { id, members } of seen.filter((cluster) => cluster !== undefined)) {
     const own = members.find((member) => (id === clusterId ? member.id === memberId : isOwn(member)));
     if (own === undefined && !members.some((member) => restored.some((one) => sharesUrl(one, member)))) continue;
-    const removing = own === undefined ? '' : `quoratectl member remove ${idToHex(own.id)}, then `;
+    const removing = own === undefined ? '' : `${shellCommand('quoratectl member remove', idToHex(own.id))}, then `;
     const replacing = `on another member: ${removing}quoratectl member add; start this one on an empty directory with --initial-cluster-state=existing`;
     // The others began from the same backup. This member could elect a leader that lacks what it has acknowledged.
     if (id === clusterId && own !== undefined && hasRun(own))

@@ -1,7 +1,7 @@
 /** What an operator can do about damage that the process does not repair. */
 
 import { dirname } from 'node:path';
-import { shellWord } from '../../base/shell-word.js';
+import { shellCommand } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
 import type { Ending } from '../../member/lifecycle/lifecycle.js';
@@ -18,8 +18,8 @@ export function adviceFor(directory: RepairDirectory, autoRepair: boolean): stri
 }
 
 function adviceWithoutRepair({ options: { memberFolder, walDir } }: RepairDirectory): string {
-  const place = `--data-dir ${shellWord(dirname(memberFolder))}${walDir && ` --wal-dir ${shellWord(walDir)}`}`;
-  const rescue = `quorateutl snapshot save rescued.db ${place} --despite-damage`;
+  const flags = { 'data-dir': dirname(memberFolder), 'wal-dir': walDir || undefined, 'despite-damage': true };
+  const rescue = shellCommand('quorateutl snapshot save rescued.db', flags);
   return `${damageAdvice}, or save what can still be read with \`${rescue}\`; see docs/how-to/recovery.md`;
 }
 

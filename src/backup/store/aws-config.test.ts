@@ -44,3 +44,13 @@ test('a mistyped URL is not taken for a folder', () => {
   for (const bad of ['', 's3:/abc', 's3://', 'gs://abc', 'https://abc', 's3://k:s/t@abc', 's3://abc/../x'])
     equal(parsePlace(bad).ok, false, bad);
 });
+
+test("a role profile in UTF-16 is refused, because AWS's library would skip it and use another identity", () => {
+  const env = { HOME, AWS_PROFILE: 'role', AWS_CONFIG_FILE: join(HOME, 'roles') };
+  const text = `\ufeff[profile role]\r\nrole_arn = r\r\n${profile('static', 'S')}`;
+  writeFileSync(env.AWS_CONFIG_FILE, text, 'utf16le');
+  throws(() => awsCredentials({}, env), /roles: save the file as UTF-8 to use role_arn/);
+  equal(awsCredentials({}, { ...env, AWS_PROFILE: 'static' })?.accessKeyId, 'S');
+  writeFileSync(env.AWS_CONFIG_FILE, text);
+  equal(awsCredentials({}, env), undefined);
+});

@@ -7,7 +7,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { faultText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
-import { savedText } from '../../base/saved-text.js';
+import { encodingOf, savedText } from '../../base/saved-text.js';
 import { codeOf } from '../../disk/platform.js';
 import { BackupError } from '../errors.js';
 import type { S3Options } from '../options.js';
@@ -72,10 +72,19 @@ export function awsCredentials({ credentialsFile }: S3Options, env: Environment)
   if (env.AWS_ACCESS_KEY_ID || env.AWS_SECRET_ACCESS_KEY)
     throw new BackupError('AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must both be set');
   const shared = env.AWS_SHARED_CREDENTIALS_FILE || inHome(env, 'credentials');
-  return (
+  const found =
     credentialsIn(readProfile(shared, [name], Boolean(env.AWS_SHARED_CREDENTIALS_FILE))) ??
-    credentialsIn(configProfile(env))
-  );
+    credentialsIn(configProfile(env));
+  if (found === undefined) for (const path of [shared, configPath(env)]) refuseUtf16Role(path, name);
+  return found;
+}
+
+/** AWS's library reads these files itself, and only as UTF-8. It would skip the profile and use another identity. */
+function refuseUtf16Role(path: string, name: string): void {
+  const settings = [...readProfile(path, [name, `profile ${name}`], false).keys()];
+  const setting = settings.find((key) => /^(role_arn|credential_process|login_session|sso_\w+)$/.test(key));
+  if (setting !== undefined && encodingOf(readFileSync(path)) !== 'utf-8')
+    throw new BackupError(`cannot read ${path}: save the file as UTF-8 to use ${setting}`);
 }
 
 type Profile = ReadonlyMap<string, string>;
@@ -96,9 +105,11 @@ function credentialsOf(id = '', secret = '', token = ''): Credentials | undefine
 
 const profileName = (env: Environment): string => env.AWS_PROFILE || 'default';
 
+const configPath = (env: Environment): string => env.AWS_CONFIG_FILE || inHome(env, 'config');
+
 function configProfile(env: Environment): Profile {
   const name = profileName(env);
-  return readProfile(env.AWS_CONFIG_FILE || inHome(env, 'config'), [name, `profile ${name}`], false);
+  return readProfile(configPath(env), [name, `profile ${name}`], false);
 }
 
 function inHome(env: Environment, name: string): string {

@@ -1,4 +1,4 @@
-/** Loads the code for backups, which a member without them never does. */
+/** Loads the backup code on demand, so that a member without backups does not pay for it. */
 
 import { BackupError } from '../backup/errors.js';
 import type { CreateBackups } from '../backup/member/service.js';
@@ -11,7 +11,7 @@ export interface HostBackup extends BackupOptions {
   readonly walDir: string;
 }
 
-/** Rejects if the encryption key cannot be read, or if the place is among the member's own files. */
+/** Rejects if the encryption key cannot be read, or if the backup location is inside the member's own directories. */
 export async function loadBackups(backup: HostBackup | undefined, dataDir: string): Promise<CreateBackups | undefined> {
   if (backup === undefined) return undefined;
   const inside = ownFolderFault(backup.to, { ...backup, dataDir });

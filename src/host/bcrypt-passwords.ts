@@ -1,8 +1,8 @@
 /**
- * Runs bcrypt outside the main thread. Hosts take turns, so one that floods the member with wrong passwords delays nobody
- * else for long, and it gets only one thread.
+ * Runs bcrypt in worker threads. Client hosts are served round-robin, with at most one thread each, so a host that
+ * floods the member with wrong passwords barely delays the others.
  *
- * The instances of a program usually start together with one password. Once that is found right, all of them are let in.
+ * Instances of a program usually start together with the same password. One successful check admits them all.
  */
 import { createHash } from 'node:crypto';
 import { availableParallelism } from 'node:os';
@@ -12,13 +12,13 @@ import { hostOfPeer } from '../base/usage.js';
 import { nativeFault } from '../disk/native-packages.js';
 import type { PasswordTask } from './password-worker.js';
 
-/** Source: bcrypt in Go. A cost of 10 takes some 50 ms. */
+/** Source: bcrypt in Go. A cost of 10 takes about 50 ms. */
 export const bcryptCosts = { min: 4, max: 31, default: 10 };
-/** Of all hosts together. A request counts once more for each KiB. */
+/** The queue limit across all hosts. A request counts as one, plus one per KiB. */
 const waitingMax = 5000;
-/** A host with fewer than this many waiting is never refused. */
+/** A host with fewer queued requests than this is never refused. */
 const shareMin = 20;
-/** Another thread starts for every so many waiting passwords. */
+/** One more thread is started for this many queued passwords. */
 const waitingPerThread = 4;
 const validHash = /^\$2[abxy]\$\d\d\$[./\w]{53}$/;
 
@@ -42,28 +42,28 @@ interface Host {
 export class BcryptPasswords implements Passwords {
   readonly #cost: number;
   readonly #threadsMax: number;
-  /** Called in the event of every result, to let the server act on it. */
+  /** Called after each result, so that the server can act on it. */
   readonly #onResult: () => void;
-  /** Those with waiting or running passwords. The first one is next. */
+  /** Hosts with queued or running requests, in round-robin order. */
   readonly #hosts = new Map<string, Host>();
   readonly #threads = new Set<Worker>();
   #idle: Worker | undefined;
   #weight = 0;
-  /** The hash of no password, for users who do not exist or have no valid hash. */
+  /** A hash that matches no password. It is used for unknown users and for users without a valid hash. */
   readonly #decoy: string;
 
-  /** Throws if bcrypt cannot be loaded. Otherwise its thread would fail at the first password, and end the member. */
+  /** Throws if bcrypt cannot be loaded. Otherwise the worker would crash the member at the first password. */
   constructor(cost: number, onResult: () => void, bufferScale = 1) {
     const fault = nativeFault('@node-rs/bcrypt');
     if (fault !== undefined) throw new Error(fault);
     this.#cost = cost;
-    // Each takes some 10 MB while it exists.
+    // Each thread uses about 10 MB.
     this.#threadsMax = Math.max(2, Math.min(16 * bufferScale, availableParallelism() - 1));
     this.#decoy = `$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`;
     this.#onResult = onResult;
   }
 
-  /** Number of passwords that are being hashed or checked, or wait for it. */
+  /** The number of passwords that are queued, or are being hashed or checked. */
   get waiting(): number {
     return [...this.#hosts.values()].reduce((count, { queue, running }) => count + queue.length + running, 0);
   }
@@ -82,7 +82,7 @@ export class BcryptPasswords implements Passwords {
     await Promise.all([...this.#threads].map((thread) => thread.removeAllListeners('message').terminate()));
   }
 
-  /** Returns false if too many passwords are waiting, and this host has its share of them. */
+  /** Queues a task. Returns false if the queue is full and this host has used up its share. */
   #add(call: PasswordCall, task: PasswordTask, done: Waiting['done']): boolean {
     const name = hostOfPeer(call.peer);
     const host = this.#hosts.get(name) ?? { name, queue: [], weight: 0, running: 0, wasRight: false };
@@ -126,7 +126,7 @@ export class BcryptPasswords implements Passwords {
   #finished(thread: Worker, host: Host, checked: Waiting, result: string | boolean): void {
     host.running--;
     host.wasRight = result !== false;
-    // A wrong password is not shared: all unknown users have the same hash, so the timing would reveal them.
+    // Failed checks are not shared: all unknown users have the same hash, so the timing would reveal which users exist.
     const alike = this.#take(result === true ? checked : undefined);
     if (this.#idle === undefined) this.#idle = thread;
     else if (this.#threads.delete(thread)) void thread.terminate();
@@ -137,8 +137,8 @@ export class BcryptPasswords implements Passwords {
   }
 
   /**
-   * Takes the calls that have ended, and those with the `right` password. Only a host's first guess for that hash counts,
-   * or somebody else's login would test thousands of guesses for it.
+   * Dequeues the calls that have ended, and those with the `right` password. Only each host's first guess for that hash
+   * counts. Otherwise another client's login would test thousands of guesses for an attacker.
    */
   #take(right: Waiting | undefined): Waiting[] {
     const hashOf = ({ task }: Waiting) => (task.kind === 'check' ? task.hash : undefined);
@@ -155,8 +155,8 @@ export class BcryptPasswords implements Passwords {
   }
 
   #startThread(): Worker {
-    // The path also holds for the bundle, which lies in the folder next to this one. Some flags of Node that a program
-    // may have been started with, such as --input-type, would make the thread fail.
+    // This path also works from the bundle, which is in a sibling folder. Node flags are not inherited, because some,
+    // such as --input-type, would make the worker fail.
     const thread = new Worker(new URL('../host/password-worker.js', import.meta.url), { execArgv: [] });
     thread.unref();
     this.#threads.add(thread);

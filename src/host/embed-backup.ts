@@ -1,4 +1,4 @@
-/** Checks the option `backup` of `startMember`. */
+/** Validates the `backup` option of `startMember`. */
 import { type BackupOptions, backupFaults, type S3Options } from '../backup/options.js';
 
 type Check = (value: unknown) => string | undefined;

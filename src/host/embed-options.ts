@@ -26,13 +26,13 @@ export interface EmbedOptions {
   /** URLs for other members, separated by commas. Default: none, for a member that runs alone. */
   readonly listenPeerUrls?: string;
   /**
-   * Certificates for clients. Without `listenClientUrls`, the member then listens on `https://127.0.0.1:0`. Files are
-   * read again when they are replaced.
+   * TLS settings for the client port. Without `listenClientUrls`, the member then listens on `https://127.0.0.1:0`.
+   * Files are read again when they are replaced.
    *
    *     tls: { cert: 'server.crt', key: 'server.key', ca: 'clients-ca.crt' }
    */
   readonly tls?: TlsSettings;
-  /** The same for other members. It applies to connections in both directions. */
+  /** TLS settings for peer connections, both incoming and outgoing. */
   readonly peerTls?: TlsSettings;
   /** URLs that other members are told to use. Default: `listenPeerUrls`. */
   readonly advertisePeerUrls?: string;
@@ -42,8 +42,7 @@ export interface EmbedOptions {
    */
   readonly initialCluster?: string;
   /**
-   * Finds the members of a new cluster, instead of `initialCluster`: those that have the same token, or those that the
-   * SRV records of a domain name.
+   * Discovers the members of a new cluster through a token or DNS SRV records. An alternative to `initialCluster`.
    *
    *     discovery: { token: '...', endpoints: ['http://10.0.0.9:2379'] }
    *     discovery: { url: 'http://10.0.0.9:2379/v2/keys/discovery/TOKEN' }
@@ -62,7 +61,7 @@ export interface EmbedOptions {
    *     backup: { to: 's3://bucket/prefix', encryptionKeyFile: 'backup.key' }
    */
   readonly backup?: BackupOptions;
-  /** If true, the process may end while the member runs. Otherwise it runs until the member is closed. */
+  /** If true, the member does not keep the process alive. */
   readonly isBackground?: boolean;
   /** `console`, or a pino, Bunyan or winston logger, which receives no debug lines. Default: nothing is logged. */
   readonly log?: Logger | ClientLogger;
@@ -153,7 +152,7 @@ function checkRelations(options: EmbedOptions): void {
 export const defaultClientUrls = ({ tls }: EmbedOptions): string =>
   tls === undefined ? 'http://127.0.0.1:0' : 'https://127.0.0.1:0';
 
-/** Certificates and secure URLs need each other. */
+/** Checks that TLS settings come with a secure URL, and the reverse. */
 function checkTls(name: string, tls: TlsSettings | undefined, urlsName: string, urls: string): void {
   const secure = urls.split(',').find(isSecure);
   if (tls !== undefined && secure === undefined)
@@ -249,7 +248,7 @@ function discoveryFault(value: unknown): Fault {
   return isWhole ? undefined : 'it needs either "srv", or "url", or "token" and "endpoints"';
 }
 
-/** Checks the settings that an option consists of. */
+/** Validates the fields of a nested option. */
 function settingsFault(value: unknown, faultOf: Readonly<Record<string, (value: unknown) => Fault>>): Fault {
   if (typeof value !== 'object' || value === null) return objectFault(value);
   for (const [name, setting] of Object.entries(value)) {

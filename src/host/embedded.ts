@@ -1,4 +1,4 @@
-/** The member behind `startMember`, with its server. */
+/** Implements `startMember`. */
 import { takeDataDir } from '../disk/data-dir.js';
 import type { DataDirLock } from '../disk/data-dir-lock.js';
 import { memberDefaults, requestDefaults } from '../member/options.js';
@@ -13,7 +13,7 @@ import { type HostSettings, hostOptionsOf } from './host-options.js';
 /** Advertised by a member that runs alone. Nothing listens there. */
 const somePeerUrl = 'http://localhost:2380';
 
-/** `server` is for tests that interfere with the member. */
+/** Starts a member. Also returns its `server`, so that tests can inject faults. */
 export async function startEmbedded(
   given: EmbedOptions,
 ): Promise<{ readonly member: EmbeddedMember; readonly server: Server }> {

@@ -1,9 +1,9 @@
 /**
  * Runs a server on this machine, with real files, sockets and clocks.
  *
- * A start has the same order as in etcd. Ports are bound first, so that a busy port stops the start before anything is
- * written. Then the log and the values are read. Then raft runs, and clients are served once the member has published
- * itself. A stop goes through these steps in reverse. A repair repeats all of them but the first (`supervised-host.ts`).
+ * Startup follows etcd's order. Ports are bound first, so that a busy port stops the start before anything is written.
+ * Then the log and the values are read. Then raft runs, and clients are served once the member has published itself. A
+ * stop goes through these steps in reverse. A repair repeats all of them but the first (`supervised-host.ts`).
  */
 
 import { randomInt } from 'node:crypto';
@@ -56,7 +56,7 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly counters: Counters;
   /** 4 to 31. Each step doubles the time that checking a password takes. */
   readonly bcryptCost: number;
-  /** The default are simple tokens. */
+  /** Default: simple tokens. */
   readonly tokens?: Tokens | undefined;
   /** Feature gate SetMemberLocalAddr: the address that connections to other members come from. */
   readonly localAddress?: string | undefined;
@@ -64,11 +64,11 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly snapshotBytesPerSecond?: number | undefined;
   /** No quota was configured, so `member.quotaBytes` applies only to a cluster that has always had one. */
   readonly isQuotaDefault?: boolean;
-  /** Told of the quota that applies, at each start of the server. */
+  /** Called with the effective quota each time the server starts. */
   quotaKnown?(bytes: number): void;
   /** Other processes may listen on the same ports. */
   readonly reusePort?: boolean;
-  /** The process may end while the member runs. */
+  /** If true, the member does not keep the process alive. */
   readonly isBackground?: boolean;
   /** Feature gate InitialCorruptCheck: a restarted member compares its data with the other members before it serves. */
   readonly initialCorruptCheck?: boolean;
@@ -77,16 +77,16 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly backup?: HostBackup | undefined;
   /** The value of `--initial-cluster`. */
   readonly initialCluster?: () => string;
-  /** Finds out who this member and the others are. Called only if the log does not say. */
+  /** Determines this member's identity and its peers. Called only if the log does not contain them. */
   bootstrap(context: BootstrapContext): Promise<Bootstrap>;
   /** Opens the log and the values. `identity` is called only if they have to be created. */
   openStorage(identity: () => Promise<Identity>): Promise<Storage>;
-  /** Called once, before `openStorage`. Without a result, the member never repairs itself. */
+  /** Called once, before `openStorage`. If it resolves to undefined, the member never repairs itself. */
   openRepairs?(): Promise<RepairDirectory | undefined>;
 }
 
 export interface Host {
-  /** A repair replaces it. */
+  /** The current server. A repair replaces it. */
   readonly server: Server;
   /** The configured client URLs, with the ports that the system chose. */
   readonly clientUrls: readonly string[];
@@ -174,7 +174,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   }
 }
 
-/** A restore founds a cluster too. A member that joins one follows its other members. */
+/** Determines the effective quota. A restored cluster counts as new, and a joining member follows its peers. */
 function withQuota(
   options: HostOptions,
   storage: Storage,
@@ -230,7 +230,7 @@ class RunningHost implements Run {
       const hasOwnData = !isEmpty(startState.recovered) && parts.link.directory?.progress.isActive !== true;
       if (options.initialCorruptCheck === true && hasOwnData) await compareAtStart(server);
     } catch (cause) {
-      // This server must not serve the data, or not with these options.
+      // The data cannot be served, at least with these options.
       peers.stop();
       await storage.close(undefined);
       throw cause;
@@ -260,13 +260,13 @@ class RunningHost implements Run {
   async release(): Promise<void> {
     await this.#backups?.stop();
     this.#loop.stop();
-    // The last messages leave at the end of this turn.
+    // Pending messages are flushed at the end of this turn.
     await sleep(pollMs);
     this.#peers.stop();
     await this.#parts.storage.close(undefined);
   }
 
-  /** Damage that a write finds has no stack to unwind. */
+  /** Reports damage found by background writes, which have no caller to throw to. */
   #reportDamage(): void {
     const { storage, link } = this.#parts;
     const { boundary, options } = this.server.assembled;
@@ -274,7 +274,7 @@ class RunningHost implements Run {
     if (directory === undefined) return;
     storage.onDamage?.({
       repairs(found) {
-        // A stop that has begun waits for writes that would never end.
+        // A shutdown in progress would wait forever for the failed writes.
         if (directory.canRepair && link.lifecycle.state !== 'stopping') boundary.caught(found);
         return boundary.isHalted;
       },
@@ -349,7 +349,7 @@ function serverOf(options: HostOptions, parts: HostParts, world: World): Server 
       link: parts.link,
       log,
       counters: options.counters,
-      // An operator may choose the plain index because the kept one crashes the member, so the kept one is not loaded.
+      // Skip the saved index, because the operator may have chosen the plain index to avoid a crash that it causes.
       savedIndex: member.plainIndex ? undefined : storage.loadIndex(),
       around: watch,
       defragment: (done) => storage.defragment(done),
@@ -421,7 +421,10 @@ function transportOf(
   });
 }
 
-/** Rejects if this member must not serve. Nothing else is running yet, so the comparison is driven here. */
+/**
+ * Compares data hashes with the peers, and rejects if this member must not serve. Nothing else is running yet, so the
+ * comparison is driven here.
+ */
 async function compareAtStart(server: Server): Promise<void> {
   let found: { readonly fault: string | undefined } | undefined;
   server.compareAtStart((fault) => {

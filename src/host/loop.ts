@@ -3,8 +3,8 @@
  *
  *     sockets, disk -> server -> [end of turn] server.endTurn -> one write per connection -> [if there is any] server.work
  *
- * Events of sockets and disk are handled between two calls of `work`. So a request waits at most for the call during
- * which it arrives.
+ * Socket and disk events are handled between two calls of `work`. So a request waits at most for the call during which
+ * it arrives.
  */
 import type { Turn } from '../net/turn.js';
 import type { Server } from '../server/server.js';
@@ -52,7 +52,7 @@ export class Loop {
     }
   };
 
-  /** Does not keep the process running any more. */
+  /** Lets the process exit while the loop is running. */
   unref(): void {
     this.#isBackground = true;
     this.#ticker.unref();

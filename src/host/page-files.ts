@@ -1,4 +1,6 @@
-/** The files of the dashboard, as `npm run build` left them next to the compiled code. Each is read once, when it is asked for. */
+/**
+ * Loads the dashboard's built files, which `npm run build` puts next to the compiled code. Each is cached on first use.
+ */
 import { readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -10,6 +10,6 @@ parentPort?.on('message', (task: PasswordTask) => parentPort?.postMessage(result
 
 function resultOf(task: PasswordTask): string | boolean {
   if (task.kind === 'check') return verifySync(task.password, task.hash);
-  // Go writes the version 2a, and no other. The versions differ only for passwords of more than 255 bytes.
+  // Go always writes bcrypt version 2a. The versions differ only for passwords longer than 255 bytes.
   return `$2a${hashSync(task.password, task.cost).slice(3)}`;
 }

@@ -18,10 +18,10 @@ import type { Server } from '../server/server.js';
 import { openToClients } from './listener-fault.js';
 import type { MemberUrls } from './logging/lifecycle-log.js';
 
-/** How long connections from peers may be silent. There is no limit for a whole request, as snapshots may take long. */
+/** The idle timeout of peer connections. Requests have no overall timeout, because snapshots can be slow. */
 const peerSilenceMs = 60_000;
 
-/** How clients and peers use TLS. URLs for HTTP only and for metrics are for clients. */
+/** TLS settings for clients and peers. HTTP-only and metrics URLs use the client settings. */
 export interface MemberTls {
   readonly client?: TlsSettings | undefined;
   readonly peer?: TlsSettings | undefined;
@@ -35,7 +35,7 @@ export interface PortsParts {
   readonly clients: Connections;
   readonly others: Connections;
   readonly reusePort: boolean;
-  /** The process may end while the ports are open. */
+  /** If true, the open ports do not keep the process alive. */
   readonly isBackground: boolean;
 }
 
@@ -92,7 +92,10 @@ export class Ports {
     for (const url of listenMetricsUrls) await this.#metrics.listen({ url, tls: isSecure(url) ? client : undefined });
   }
 
-  /** A later call replaces `serve`, because a member without data answers before there is a server. */
+  /**
+   * Sets the peer port's handler. It can be replaced later, because a member without data responds before its server
+   * exists.
+   */
   servePeers(serve: Http1Serve): void {
     const isFirst = this.#servePeers === undefined;
     this.#servePeers = serve;
@@ -115,7 +118,9 @@ export class Ports {
     this.#clientHttp.serve({ http1: this.#http1(http.client) });
   }
 
-  /** Until `serveClients`, the client ports speak no gRPC, so that clients choose another member. */
+  /**
+   * Serves only HTTP on the client ports until `serveClients` is called, so that gRPC clients choose another member.
+   */
   standBy(serve: Serve): void {
     for (const listener of [this.#client, this.#clientHttp]) listener.serve({ http1: this.#http1(serve) });
   }

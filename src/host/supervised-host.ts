@@ -1,6 +1,6 @@
 /**
- * This machine as the lifecycle of a member sees it. The process and its ports last, while servers come and go.
- * `member/lifecycle/lifecycle.ts` decides when.
+ * Carries out the decisions of `member/lifecycle/lifecycle.ts` on this machine. Servers are started and stopped, while
+ * the process and its ports stay up.
  */
 import { check } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
@@ -47,7 +47,7 @@ export interface SupervisedHostParts {
   readonly isBackground: boolean;
   transport(identity: Identity, events: PeerEvents): PeerTransport;
   open(link: LifecycleLink): Promise<Run>;
-  /** Closes what all runs share. A run that stops does that by itself. */
+  /** Closes the resources shared by all runs. `Run.stop` closes them too. */
   close(): Promise<void>;
 }
 
@@ -115,7 +115,7 @@ class HostMachine implements SupervisedMachine {
     const { ports, directory } = this.#parts;
     const opened = (run: Run) => {
       this.#run = run;
-      // A start after a crash continues its repair.
+      // Resume a repair that a crash interrupted.
       if (directory?.progress.isActive === true) this.standBy();
       if (this.#clients === 'unserved') ports.serveMetrics(run.server.http.metrics);
       run.server.start();
@@ -172,7 +172,7 @@ class HostMachine implements SupervisedMachine {
     const [run, peers] = [this.#run, this.#peers];
     this.#run = this.#peers = undefined;
     this.#parts.ports.servePeers(this.#peerPort);
-    // The caller may be in the middle of either.
+    // Defer this, because the call may have come from inside `peers` or `run`.
     Promise.resolve()
       .then(() => peers?.stop())
       .then(() => run?.release())
@@ -200,7 +200,7 @@ class HostMachine implements SupervisedMachine {
       .then(this.stopped.resolve, this.stopped.reject);
   }
 
-  /** A disk that fails during a repair ends the member, and not a program that embeds it. */
+  /** Runs a repair step. A disk failure stops the member, but must not crash a program that embeds it. */
   #attempt(act: () => void): void {
     try {
       act();

@@ -1,6 +1,6 @@
 /**
- * Finds out who this member is when it starts without data: a founder of a new cluster, a member that was added to a
- * running cluster, which assigns its id, or one that has lost its data. A member with a log does not need this.
+ * Determines the identity of a member that starts without data. It may found a new cluster, join a running cluster that
+ * has assigned its ID, or have lost its data. A member with a log skips this step.
  */
 
 import { noQuotaPath } from '../../apply/quota.js';
@@ -29,12 +29,12 @@ import type { Joined, Replacement } from './replacement/replacement.js';
 
 /** What the host contributes to `BootstrapOptions`. */
 export interface BootstrapContext {
-  /** For members with `https` URLs. */
+  /** Used to dial members with `https` URLs. */
   readonly dialing: SecureDialing;
   readonly ports: EarlyPorts;
-  /** The member for which an earlier start has created a log that is still empty. */
+  /** The identity in the log, if an earlier start created a log that is still empty. */
   readonly logged: Identity | undefined;
-  /** Without it, a member that has lost its data is refused. */
+  /** Replaces a member that has lost its data. If unset, such a member is refused. */
   readonly replacement?: Replacement;
 }
 
@@ -55,9 +55,9 @@ export interface Bootstrap {
    * log.
    */
   readonly founders: readonly Member[];
-  /** Members to contact until the log says who the members are. */
+  /** The members to contact until the log provides the membership. */
   readonly members: readonly Member[];
-  /** A member of the running cluster says that it was founded without a quota. */
+  /** True if a peer reports that the cluster was founded without a quota. */
   readonly hasNoQuota?: boolean;
 }
 
@@ -73,8 +73,8 @@ export async function bootstrapCluster(options: BootstrapOptions): Promise<Boots
 }
 
 /**
- * A member with a lower quota than its cluster would stop all writes, so silence is no answer. Other programs and older
- * versions respond with 404.
+ * Asks the peers whether the cluster runs without a quota. A timeout does not count as "no", because a member with a
+ * lower quota than its cluster would stop all writes. etcd and older releases respond with 404.
  */
 async function hasNoQuota(
   { members, identity }: Bootstrap,
@@ -118,7 +118,7 @@ async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
     log.warn('this member has lost its data and is replacing itself', { 'lost-member-id': idToHex(verdict.own.id) });
   else log.info('this member has no data and is joining its running cluster', { 'cluster-id': idToHex(cluster.id) });
   const ask = { timeoutMs: options.requestTimeoutMs, dialing };
-  // This comes before any change, so that the old member is not removed for one that cannot run in the cluster.
+  // Check compatibility first, so that the old member is not removed for a replacement that cannot join.
   const others = cluster.members.filter((member) => verdict.kind !== 'lost' || member !== verdict.own);
   const why = await incompatibilityWith(others, ask, log);
   if (why !== undefined && why.bound !== 'unknown') throw new Error(incompatible);
@@ -144,7 +144,7 @@ async function joinCluster(options: BootstrapOptions): Promise<Bootstrap> {
     () => [...cluster.members, ...named.members].flatMap(({ peerUrls }) => peerUrls),
     log,
   );
-  // etcd does not look here. A member whose log is there but empty was stopped before it had promised anything.
+  // etcd does not check this. An existing but empty log is safe: the member stopped before it acknowledged anything.
   if (hasRun(own) && logged?.memberId !== own.id) throw bootstrappedBefore(own, log);
   return joinAs({ cluster, own }, options);
 }

@@ -1,6 +1,6 @@
 /**
- * Notices the data directory of another member. Started on a copy, a member takes the identity of the one that it was copied
- * from, and the others reject it. Their errors alone do not show why. Also notices a member that has moved.
+ * Detects a data directory that was copied from another member, or a member that has moved. A member that starts on a
+ * copy takes the original's identity, and its peers reject it with errors that do not explain why.
  */
 
 import { idToHex } from '../../base/ids.js';
@@ -18,7 +18,9 @@ export interface Configured {
   readonly isForced?: boolean;
 }
 
-/** A member may get another name or another URL, but hardly both at once. */
+/**
+ * Warns if the directory seems to belong to another member. A member's name or URL may change, but rarely both at once.
+ */
 export function warnOfCopy(
   { identity, values }: Pick<Storage, 'identity' | 'values'>,
   { name, advertisePeerUrls, isForced }: Configured,
@@ -28,7 +30,7 @@ export function warnOfCopy(
   loadMembers(values, store);
   const owner = store.member(identity.memberId);
   if (owner === undefined || owner.peerUrls.some((url) => advertisePeerUrls.includes(url))) return;
-  // The backup of a single server is often restored without a name, which then comes with the first start.
+  // A single server's backup is often restored without a name. The first start then sets it.
   const isUnnamed = owner.name === '' || (store.list().length === 1 && owner.clientUrls.length === 0);
   if (isForced || isUnnamed || owner.name === name) return warnOfStaleUrls(owner, advertisePeerUrls, log);
   log.warn('this data directory belongs to another member; was it copied?', {

@@ -15,9 +15,11 @@ import type { RequestOptions } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { currentStateOf, stateOf } from './peer-states.js';
 
-/** An absent member delays the others by one round. Its request goes on, so a slow answer counts in a later round. */
+/**
+ * An absent member delays the others by one round. Its request stays open, so a slow answer counts in a later round.
+ */
 const roundMs = 2000;
-/** Requests get longer as the wait goes on, to allow for a slow name server. */
+/** The timeout grows up to this limit, to allow for a slow name server. */
 const timeoutMsMax = 30_000;
 const pauseMsFirst = 25;
 const pauseMsMax = 250;
@@ -48,13 +50,16 @@ export async function pollPeers(start: FirstStart, options: PollOptions): Promis
   }
 }
 
-/** A text is the reason why there is no answer. */
+/** A peer's state, or a string that explains why it did not respond. */
 type Answer = PeerState | string | undefined;
 
 class PeerPoll {
   readonly #start: FirstStart;
   readonly #others: readonly Member[];
-  /** An answer stays valid when its member falls silent, because any earlier run of this member was before it. */
+  /**
+   * Each peer's answer. It stays valid if the peer stops responding, because any earlier run of this member predates
+   * it.
+   */
   readonly #answers = new Map<Member, PeerState>();
   readonly #faults = new Map<Member, string>();
 
@@ -88,7 +93,7 @@ class PeerPoll {
 
   #note(member: Member, answer: Answer): void {
     if (typeof answer === 'string') this.#faults.set(member, answer);
-    // Answers may arrive out of order, and one that says more must not be lost.
+    // Answers may arrive out of order, so keep the most informative one.
     else if (answer !== undefined && this.#weightOf(answer) >= this.#weightOf(this.#answers.get(member)))
       this.#answers.set(member, answer);
   }

@@ -13,11 +13,14 @@ import { errorResponse, type HttpResponse, notFound, textType } from '../../http
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { clusterIn } from '../../net/running-cluster.js';
 
-/** Its value is the id of the cluster that the member would found, or `none`. */
+/**
+ * The header that marks a member without data. Its value is the ID of the cluster that the member would found, or
+ * `none`.
+ */
 const emptyHeader = 'x-quorate-empty-member';
 const waitingText = 'this member has no data yet and is waiting for its peers';
 
-/** Resolves to what the member says at any of its URLs, or to the reason why it says nothing. */
+/** Fetches a member's state from any of its peer URLs. Resolves to an error message if none responds. */
 export async function stateOf({ peerUrls }: Member, ask: RequestOptions): Promise<PeerState | string> {
   return Promise.any(peerUrls.map((url) => stateAt(url, ask))).catch(faultText);
 }
@@ -42,7 +45,7 @@ async function stateAt(url: string, ask: RequestOptions): Promise<PeerState> {
   if (typeof empty === 'string') return { kind: 'empty', founds: idFromHex(empty) as ClusterId | undefined };
   const cluster = clusterIn(answer);
   if (!cluster.ok) throw new Error(cluster.why);
-  // It has just joined a cluster of which it knows nothing yet. That says neither yes nor no.
+  // The peer has only just joined and does not know the membership yet, so its answer is inconclusive.
   if (cluster.value.members.length === 0) throw new Error('it has not received the log yet');
   return { kind: 'running', cluster: cluster.value, isCurrent: false };
 }
@@ -59,7 +62,7 @@ export function answerAsEmpty(ports: EarlyPorts, founds: ClusterId | undefined, 
   ports.serveMetrics(bodiless(({ path }, respond) => respond(probeAnswer(path, isReplacing()))));
 }
 
-/** A restart would not help, so the member is alive. */
+/** Answers a health probe. Liveness passes, because a restart would not help. */
 function probeAnswer(path: string, isReplacing: boolean): HttpResponse {
   const page = (body: string, type = textType) => ({ status: 200, headers: { 'Content-Type': type }, body });
   if (path.startsWith('/livez')) return page('ok\n');

@@ -1,4 +1,4 @@
-/** Checks before a member with data starts. They ask the other members that its data directory names. */
+/** Startup checks for a member with data. They query the peers listed in its data directory. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { idToHex } from '../../base/ids.js';
@@ -14,7 +14,7 @@ import { loadMembers } from '../../member/recorded-members.js';
 import { clusterAt } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
-/** Short, because those that are lost do not answer. */
+/** The timeout is short, because lost members never respond. */
 const timeoutMs = 1000;
 
 function otherMembersOf({ identity, values }: Pick<Storage, 'identity' | 'values'>): readonly Member[] {
@@ -31,8 +31,8 @@ async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing): Prom
 }
 
 /**
- * Refuses `--force-new-cluster` while other members of the cluster run. The forced member tells them that they have been
- * removed, so they would stop, and with them a cluster that may have worked. A Go etcd does not look.
+ * Refuses `--force-new-cluster` while other members of the cluster run. The forced member tells them that they have
+ * been removed, which would stop a cluster that may be healthy. etcd does not check this.
  */
 export async function refuseIfOthersRun(storage: Storage, dialing: SecureDialing): Promise<void> {
   const others = otherMembersOf(storage);
@@ -46,13 +46,16 @@ export async function refuseIfOthersRun(storage: Storage, dialing: SecureDialing
   );
 }
 
-/** The others may be starting, too. If all were restored, they wait for each other, so this must be short. */
+/**
+ * How long to wait for peers that may also be starting. It must be short, because restored members all wait for each
+ * other.
+ */
 const waitMs = 3000;
 const pauseMs = 200;
 
 /**
- * Refuses the first start of a restored member whose cluster runs on without it. `configured` are the members that its
- * flags name, which the restore may have left out.
+ * Refuses the first start of a restored member whose cluster is still running without it. `configured` are the members
+ * that its flags name, which the restore may have left out.
  */
 export async function refuseLoneRestore(
   storage: Storage,
@@ -79,7 +82,8 @@ export async function refuseLoneRestore(
     if (own === undefined && !members.some((member) => restored.some((one) => sharesUrl(one, member)))) continue;
     const removing = own === undefined ? '' : `${shellCommand('quoratectl member remove', idToHex(own.id))}, then `;
     const replacing = `on another member: ${removing}quoratectl member add; start this one on an empty directory with --initial-cluster-state=existing`;
-    // The others began from the same backup. This member could elect a leader that lacks what it has acknowledged.
+    // The peers were restored from the same backup. This member could help elect a leader that lacks entries it has
+    // acknowledged.
     if (id === clusterId && own !== undefined && hasRun(own))
       throw new Unservable(
         `member ${idToHex(own.id)} has run in this cluster since the backup was restored, and would have forgotten what it acknowledged`,

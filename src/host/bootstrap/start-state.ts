@@ -25,7 +25,7 @@ export interface StartState {
   readonly recovered: RecoveredLog;
   /** The first members of a new cluster. Empty if the log names the members, or if a leader will send the log. */
   readonly founders: () => readonly ClusterMember[];
-  /** Members to contact until the log says who the members are. */
+  /** The members to contact until the log provides the membership. */
   readonly known: readonly ClusterMember[];
 }
 
@@ -36,9 +36,9 @@ export interface StartStateParts {
   readonly dialing: SecureDialing;
   readonly peerUrls: readonly string[];
   readonly initialCluster: (() => string) | undefined;
-  /** Undefined for a member in memory. */
+  /** Undefined for an in-memory member. */
   readonly directory: RepairDirectory | undefined;
-  /** Finds out who this member and the others are. Called only if the log does not say. */
+  /** Determines this member's identity and its peers. Called only if the log does not contain them. */
   bootstrap(): Promise<Bootstrap>;
 }
 

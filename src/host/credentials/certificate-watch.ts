@@ -1,4 +1,4 @@
-/** Follows when the certificates of a member expire, for its metrics. */
+/** Tracks the expiry times of a member's certificates, for its metrics. */
 import type { Logger } from '../../base/logger.js';
 import { thresholds } from '../../diagnosis/thresholds.js';
 import { type CertificateUse, certificateFlags, type Expirations } from '../../diagnosis/vitals.js';
@@ -7,10 +7,13 @@ import { followExpiry } from '../../net/tls/certificate-expiry.js';
 import type { MemberUrls } from '../logging/lifecycle-log.js';
 import type { MemberTls } from '../ports.js';
 
-/** Warns once of those that expire soon. Call it after the ports are bound, which has checked the files. */
+/**
+ * Starts tracking, and warns once about certificates that expire soon. Call it after binding the ports, which validates
+ * the files.
+ */
 export function watchCertificates(tls: MemberTls, urls: MemberUrls, log: Logger): () => Expirations {
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenPeerUrls } = urls;
-  // Plain URLs ignore the files, so it does not matter when they expire.
+  // Certificates are unused on plaintext URLs, so their expiry does not matter.
   const ofClients = [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(isSecure) && tls.client;
   const ofPeers = listenPeerUrls.some(isSecure) && tls.peer;
   const client = ofClients ? followExpiry(ofClients) : undefined;

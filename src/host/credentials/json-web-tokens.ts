@@ -31,7 +31,7 @@ interface SecretAlgorithm {
 /** Signs with a private key and verifies with the public one. */
 interface KeyAlgorithm {
   readonly family: 'RS' | 'PS' | 'ES' | 'EdDSA';
-  /** Null for EdDSA, which has its own. */
+  /** The hash function. Null for EdDSA, which has one built in. */
   readonly digest: string | null;
   /** The only curve that the algorithm may use, if it uses one. */
   readonly curve?: string;
@@ -53,12 +53,12 @@ export const jwtAlgorithms: ReadonlyMap<string, Algorithm> = new Map<string, Alg
   ['EdDSA', { family: 'EdDSA', digest: null }],
 ]);
 
-/** Verified tokens are remembered, because a signature costs more to verify than a read. */
+/** The size of the cache of verified tokens. Verifying a signature costs more than serving a read. */
 const rememberedMax = 10_000;
 
 export interface JsonWebTokenOptions {
   readonly algorithm: string;
-  /** PEM, or the secret itself for HS256 and its like. */
+  /** A PEM key, or the shared secret for HMAC algorithms such as HS256. */
   readonly privateKey?: Buffer | undefined;
   /** PEM of a key or a certificate. Without a private key, tokens can be verified but not issued. */
   readonly publicKey?: Buffer | undefined;
@@ -90,7 +90,10 @@ export class JsonWebTokens implements Tokens {
     if (this.#signingKey !== undefined) this.#tryToSign(this.#signingKey);
   }
 
-  /** Otherwise, a key that is too short for the algorithm would fail while a login is applied, and end the process. */
+  /**
+   * Tests the key at startup. A key that is too short for the algorithm would otherwise crash the process when a login
+   * is applied.
+   */
   #tryToSign(key: KeyObject): void {
     try {
       this.#sign(this.#header, key);
@@ -120,7 +123,7 @@ export class JsonWebTokens implements Tokens {
     return 0;
   }
 
-  /** A signed token cannot be revoked, but the store knows when the logins of a user ended: `AuthStore.isLoggedIn`. */
+  /** Does nothing, because a signed token cannot be revoked. `AuthStore.isLoggedIn` rejects ended logins instead. */
   revoke(): void {}
   revokeAll(): void {}
   tick(): void {}
@@ -137,7 +140,7 @@ export class JsonWebTokens implements Tokens {
     }
   }
 
-  /** Throws if the token is invalid. The texts are those of Go's library, and contain nothing of the token. */
+  /** Verifies a token and returns its claims. Errors match Go's library, and never quote the token. */
   #claimsOf(token: string): Claims {
     const [header = '', payload = '', signature, more] = token.split('.', 4);
     if (signature === undefined || more !== undefined)
@@ -231,7 +234,7 @@ function bytesOf(part: string, name: string): Buffer {
 function decoded(part: string, name: string): Readonly<Record<string, unknown>> {
   const bytes = bytesOf(part, name);
   try {
-    // Anything else than an object has no such fields.
+    // A JSON value that is not an object is treated as having no fields.
     return Object(JSON.parse(bytes.toString()));
   } catch {
     // The error of `JSON.parse` quotes the text, which may be a secret that was sent by mistake.
@@ -239,14 +242,20 @@ function decoded(part: string, name: string): Readonly<Record<string, unknown>> 
   }
 }
 
-/** A claim in seconds, as milliseconds. As in Go's library, 0 stands for no claim, and too large a number for the past. */
+/**
+ * Converts a time claim from seconds to milliseconds. As in Go's library, 0 means unset, and an overflow counts as the
+ * past.
+ */
 function momentOf(claim: unknown, fallback: number): number {
   if (claim === undefined || claim === 0) return fallback;
   if (typeof claim !== 'number') throw new Error('token has invalid claims: invalid type for claim');
   return claim < 2 ** 63 ? claim * 1000 : Number.NEGATIVE_INFINITY;
 }
 
-/** Go drops the fraction. It takes a negative revision for one of the far future, which no later change would end. */
+/**
+ * Parses the revision claim, dropping any fraction as Go does. A negative value is rejected: Go reads it as a huge
+ * revision, which no later change would invalidate.
+ */
 function revisionOf(claim: unknown): number {
   if (typeof claim !== 'number' || !(claim >= 0 && claim <= Number.MAX_SAFE_INTEGER))
     throw new Error('failed to obtain revision claims from jwt token');

@@ -1,5 +1,5 @@
 /**
- * The certificate that a member makes for itself (`--auto-tls`, `--peer-auto-tls`), in `fixtures` in its data directory.
+ * A member's self-signed certificate (`--auto-tls`, `--peer-auto-tls`), in `fixtures` in its data directory.
  *
  * It encrypts connections, but nobody can verify it without a copy of the file. As in etcd, a start reuses the files of
  * an earlier one. Unlike etcd, it replaces a certificate that has expired.

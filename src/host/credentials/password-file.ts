@@ -1,4 +1,4 @@
-/** A password in a file, such as a key of a mounted Kubernetes Secret. */
+/** Reads a password from a file, such as a mounted Kubernetes Secret. */
 import { readFileSync } from 'node:fs';
 import { savedText } from '../../base/saved-text.js';
 

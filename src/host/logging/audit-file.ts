@@ -7,7 +7,7 @@ import { LogWriter } from './log-writer.js';
 import { OldLogFiles, type Rotation } from './old-log-files.js';
 import { openStandard } from './open-logger.js';
 
-/** Lines are gathered for this long, because a write costs more than many lines. */
+/** Lines are batched for this long, because one write costs more than formatting many lines. */
 const gatherMs = 20;
 
 /** Throws if the file cannot be opened. */

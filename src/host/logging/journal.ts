@@ -1,8 +1,8 @@
 /**
  * Writes log lines to the systemd journal, with their priorities, so that `journalctl -p warning` finds them.
  *
- * Node has no datagram sockets for the journal's native protocol. Lines go to the stream socket instead that systemd
- * gives services as their stderr. It expects a header of seven lines, and a priority before each line:
+ * Node has no datagram sockets for the journal's native protocol. Instead, lines go to the stream socket that systemd
+ * uses for a service's stderr. It expects a header of seven lines, and a priority before each line:
  *
  *     quorate      identifier
  *                  unit; the journal knows it
@@ -20,18 +20,18 @@ import { type Losses, type Sink, waitingBytesMax } from './log-sink.js';
 
 export const journalSocket = '/run/systemd/journal/stdout';
 
-/** Syslog's numbers. */
+/** Syslog priorities. */
 const priorities: Readonly<Record<Level, number>> = { debug: 7, info: 6, warn: 4, error: 3, panic: 2, fatal: 2 };
 const dialAgainMs = 1000;
 
 export class Journal implements Sink {
   readonly #path: string;
-  /** Takes the lines while the journal cannot. */
+  /** Receives the lines while the journal is unavailable. */
   readonly #fallback: Sink;
   readonly #losses: Losses;
   #socket: Socket | undefined;
   #dialAtMs = 0;
-  /** Lines since the socket was created, until it is connected. */
+  /** Lines buffered while the socket is connecting. */
   #early: { readonly line: string; readonly level: Level }[] = [];
 
   /** Throws if this machine has no journal. The text is etcd's. */
@@ -51,7 +51,7 @@ export class Journal implements Sink {
     else this.#send(this.#socket, line, level);
   }
 
-  /** A connected socket has taken its lines already. */
+  /** Flushes the lines that have not been handed to a connected socket. */
   flush(): void {
     for (const { line, level } of this.#early.splice(0)) this.#fallback.write(line, level);
     this.#fallback.flush?.();
@@ -61,7 +61,7 @@ export class Journal implements Sink {
     const nowMs = performance.now();
     if (nowMs < this.#dialAtMs) return undefined;
     this.#dialAtMs = nowMs + dialAgainMs;
-    // The journal ends its own side at once, because it only reads.
+    // The journal only reads, so it half-closes the connection immediately.
     const socket = connect({ path: this.#path, allowHalfOpen: true });
     socket.on('connect', () => {
       socket.write(`${basename(process.argv[1] ?? 'quorate', '.js')}\n\n${priorities.info}\n1\n0\n0\n0\n`);
@@ -78,7 +78,7 @@ export class Journal implements Sink {
     return socket;
   }
 
-  /** A stack trace has lines of its own, and each needs the priority. */
+  /** Prefixes every line with the priority, because a stack trace spans several lines. */
   #send(socket: Socket, text: string, level: Level): void {
     const lines = text.trimEnd().split('\n');
     socket.write(lines.map((line) => `<${priorities[level]}>${line}\n`).join(''));

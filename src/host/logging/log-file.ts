@@ -59,7 +59,7 @@ export class LogFile implements OpenFile {
     return this.#old !== undefined && this.size > 0 && this.size + bytes > this.#old.rotation.bytesMax;
   }
 
-  /** Finds out whether the path still leads to the open file, and rotates the file if it is full. */
+  /** Reopens the file if it was moved, and rotates it if it is full. */
   async #look(nowMs: number, bytes: number): Promise<void> {
     this.#lookAtMs = nowMs + lookEveryMs;
     const there = await stat(this.#path).catch(() => undefined);

@@ -1,19 +1,19 @@
 /**
- * Where log lines go. No sink may stop the server: if its reader or its disk is too slow, lines wait in memory, and
- * beyond a limit they are dropped and counted.
+ * Log outputs. No sink may block the server: if its reader or its disk is too slow, lines wait in memory, and beyond a
+ * limit they are dropped and counted.
  */
 import type { Writable } from 'node:stream';
 import type { Level } from '../../base/logger.js';
 
 export interface Sink {
   write(line: string, level: Level): void;
-  /** Writes what still waits, without the event loop, because the process is about to end. */
+  /** Writes buffered lines synchronously, because the process is about to exit. */
   flush?(): void;
-  /** Files have this: the next line goes to a new file if the old one was moved away. */
+  /** Reopens the log file before the next line, if it was moved. Only file sinks have this method. */
   readonly reopen?: (() => void) | undefined;
 }
 
-/** Bytes that may wait for a slow output. */
+/** The buffer limit for a slow output. */
 export const waitingBytesMax = 4 << 20;
 
 /** Counts dropped lines, and reports them once lines are written again. */
@@ -40,7 +40,7 @@ export class Losses {
   }
 }
 
-/** A pipe, a terminal or a socket. Node writes what it takes at once, and keeps the rest. */
+/** Logs to a pipe, a terminal or a socket. Node buffers whatever the stream cannot accept immediately. */
 export class LogStream implements Sink {
   readonly #stream: Writable;
   readonly #losses: Losses;
@@ -48,7 +48,7 @@ export class LogStream implements Sink {
   constructor(stream: Writable, losses: Losses) {
     this.#stream = stream;
     this.#losses = losses;
-    // The process that reads our log may exit. That must not end ours.
+    // Do not crash if the process that reads our log exits.
     if (stream.listenerCount('error') === 0) stream.on('error', () => {});
     stream.on('drain', () => losses.ended());
   }

@@ -1,8 +1,8 @@
 /**
- * Writes lines to a file in the background, one write at a time. On a busy disk, even a small write can take seconds, and
- * a member that waited for it would miss its heartbeats.
+ * Writes lines to a file in the background, one write at a time. On a busy disk, even a small write can take seconds,
+ * and a member that waited for it would miss its heartbeats.
  *
- * The price is that a process that is killed loses the lines of its last turn. At any other end, `flush` writes them.
+ * As a result, a killed process loses the lines of its last turn. On any other exit, `flush` writes them.
  */
 
 import { fstatSync, write, writeSync } from 'node:fs';
@@ -98,7 +98,7 @@ export class LogWriter implements Sink {
     }
   }
 
-  /** The event loop no longer reports that the write is done, but the size of the file does. */
+  /** Waits for the write in progress by polling the file size, because the event loop has stopped. */
   #awaitWrite(): void {
     if (this.#inFlight === 0) return;
     const sizeAfter = this.#file.size + this.#inFlight;

@@ -24,7 +24,7 @@ export type LogFormat = 'json' | 'console';
 type Sample = { periodStartMs: number; count: number; caller: string };
 type Caller = (...values: never[]) => void;
 
-/** What a logger has in common with those that were made from it by `named`. */
+/** State shared between a logger and its `named` children. */
 class Shared {
   readonly samples = new Map<string, Sample>();
 
@@ -87,7 +87,7 @@ export class LineLogger implements Logger {
     return new LineLogger(this.#shared, this.#name === '' ? name : `${this.#name}.${name}`);
   }
 
-  /** Writes what still waits. Call this before a signal ends the process. */
+  /** Writes buffered lines. Call this before a signal ends the process. */
   flush(): void {
     for (const sink of this.#shared.sinks) sink.flush?.();
   }
@@ -96,7 +96,7 @@ export class LineLogger implements Logger {
     return this.#shared.sinks.some(({ reopen }) => reopen !== undefined);
   }
 
-  /** Opens log files again that were moved away. */
+  /** Reopens log files that were moved. */
   reopen(): void {
     for (const sink of this.#shared.sinks) sink.reopen?.();
   }
@@ -108,7 +108,8 @@ export class LineLogger implements Logger {
     const sample = this.#count(level + msg, nowMs);
     if (sample.count > sampledAlways && (sample.count - sampledAlways) % sampledThen !== 0) return;
     const grave = rank[level] >= rank.error;
-    // A stack costs more than the rest of a line, and an overloaded member repeats the same few lines.
+    // Avoid capturing the stack for repeats: it is the most expensive part of a line, and an overloaded member repeats
+    // a few lines often.
     const stack = grave || sample.count === 1 ? stackOf(from, grave ? stackFramesMax : 1) : [];
     if (stack.length > 0) sample.caller = callerOf(stack);
     const entry = {

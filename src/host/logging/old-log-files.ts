@@ -1,6 +1,6 @@
 /**
- * The rotated log files next to the current one. Names, limits and compression are those of lumberjack, which etcd uses,
- * so that either program goes on with the other's files.
+ * The rotated log files next to the current one. Names, limits and compression are those of lumberjack, which etcd
+ * uses, so that either program can manage the other's files.
  *
  *     etcd.log                              the current file
  *     etcd-2026-12-21T12-30-00.000.log      until this time
@@ -14,9 +14,9 @@ import { createGzip } from 'node:zlib';
 
 export interface Rotation {
   readonly bytesMax: number;
-  /** Old files that are kept; 0 for all. */
+  /** How many rotated files to keep. 0 keeps all. */
   readonly filesMax: number;
-  /** Days for which they are kept; 0 means forever. */
+  /** How many days to keep rotated files. 0 keeps them forever. */
   readonly daysMax: number;
   /** Names contain local time instead of UTC. */
   readonly localTime: boolean;
@@ -25,7 +25,7 @@ export interface Rotation {
 
 interface OldFile {
   readonly name: string;
-  /** Without `.gz`. */
+  /** The file name without `.gz`. */
   readonly plainName: string;
   readonly unixMs: number;
 }
@@ -55,7 +55,7 @@ export class OldLogFiles {
     return join(this.#dir, `${this.#prefix}${time}${this.#extension}`);
   }
 
-  /** Deletes and compresses old files as configured. What fails is tried again after the next rotation. */
+  /** Deletes and compresses old files as configured. Failures are retried after the next rotation. */
   tidy(nowMs = Date.now()): Promise<void> {
     const { filesMax, daysMax, compress } = this.rotation;
     if (filesMax > 0 || daysMax > 0 || compress)
@@ -92,7 +92,7 @@ export class OldLogFiles {
   }
 }
 
-/** Node compresses in a thread of its own. A copy that an earlier process left unfinished is replaced. */
+/** Compresses a file in Node's thread pool. Overwrites any partial output from an earlier process. */
 async function compressFile(path: string): Promise<void> {
   const copy = `${path}${compressed}`;
   const { mode } = await stat(path);

@@ -15,7 +15,7 @@ export interface LogSettings {
   readonly format: LogFormat;
   /** `stderr`, `stdout`, `systemd/journal` or file paths, without duplicates. With none, all lines are discarded. */
   readonly outputs: readonly string[];
-  /** For the output that is a file. */
+  /** Rotation settings for the file output. */
   readonly rotation?: Rotation | undefined;
 }
 
@@ -46,7 +46,7 @@ function standardSink(name: 'stderr' | 'stdout', losses: Losses): Sink {
 export function openStandard(name: 'stderr' | 'stdout', losses: Losses): Sink {
   const fd = name === 'stdout' ? 1 : 2;
   const stats = fstatSync(fd);
-  // Node would write to a file in the foreground.
+  // Node would write to a file synchronously.
   if (stats.isFile()) return new LogWriter({ fd, size: stats.size }, losses);
   return new LogStream(process[name], losses);
 }

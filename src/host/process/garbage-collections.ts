@@ -12,7 +12,7 @@ const kinds = new Map<number, CollectionKind>([
   [constants.NODE_PERFORMANCE_GC_WEAKCB, 'weak'],
 ]);
 
-/** The types of Node do not describe these entries. */
+/** A GC performance entry, which Node's type definitions lack. */
 interface Collection extends PerformanceEntry {
   readonly detail: { readonly kind: number };
 }
@@ -22,14 +22,14 @@ export interface Pause {
   readonly ms: number;
 }
 
-/** Go keeps as many. */
+/** The number of recent pauses to keep, as in Go. */
 const recentMax = 256;
 
 export class GarbageCollections {
   readonly seconds = new HistogramsBy<CollectionKind>(doubling(0.0001, 14));
   count = 0;
   totalMs = 0;
-  /** The latest pauses. Number `i` of all is at `i % recentMax`. */
+  /** A ring buffer of recent pauses. Pause `i` is at `i % recentMax`. */
   readonly recent: Pause[] = [];
   readonly #observer: PerformanceObserver;
 

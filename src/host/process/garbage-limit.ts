@@ -7,9 +7,9 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** With more memory, dead buffers do less harm than the pauses. */
+/** Above this memory limit, dead buffers do less harm than extra GC pauses. */
 const smallLimitBytes = 512 * 2 ** 20;
-/** What a process takes apart from the used heap and its buffers. */
+/** The process's memory use beyond the heap and buffers. */
 const overheadBytes = 64 * 2 ** 20;
 const busyBytes = 256 * 2 ** 10;
 const busyIntervalMs = 10;
@@ -22,7 +22,8 @@ export const heapLimitBytesOf = (limitBytes: number): number =>
 let collector: (() => void) | undefined;
 
 function collect(): void {
-  // Not earlier, because V8 rejects compiled code once a flag has changed. Runtimes without V8 have no collector.
+  // Set the flags late, because V8 rejects cached code once a flag has changed. Runtimes without V8 expose no
+  // collector.
   if (collector === undefined) setFlagsFromString('--expose-gc --no-concurrent-array-buffer-sweeping');
   collector ??= runInNewContext('globalThis.gc') ?? (() => {});
   collector?.();
@@ -34,8 +35,8 @@ function usedBytes(): { readonly heap: number; readonly all: number } {
 }
 
 /**
- * Collects whenever heap and buffers have grown by an eighth of the limit, or sooner if the data leaves little room.
- * With much memory, they must be large too.
+ * Triggers GC whenever the heap and buffers have grown by an eighth of the limit, or sooner if memory is tight. Under a
+ * large limit, it waits until their total is large too.
  */
 export function limitGarbage(limitBytes: number): void {
   const isSmall = limitBytes <= smallLimitBytes;

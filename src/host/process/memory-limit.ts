@@ -7,11 +7,11 @@
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 
-/** Returns the text of a file, or an empty one if it cannot be read. */
+/** Returns the text of a file, or an empty string if it cannot be read. */
 type Read = (path: string) => string;
 
 export function memoryLimitBytes(read: Read = textOf, machineBytes = totalmem()): number {
-  // Without a limit, version 2 has the word "max" here, and version 1 a huge number.
+  // For no limit, cgroup v2 has "max" here, and v1 has a huge number.
   const limits = limitFiles(read('/proc/self/cgroup')).map((path) => Number(read(path)));
   return Math.min(machineBytes, ...limits.filter((bytes) => bytes > 0));
 }
@@ -22,11 +22,11 @@ function limitFiles(groups: string): string[] {
   if (v1 !== undefined) return lineage('/sys/fs/cgroup/memory', v1).map((group) => `${group}/memory.limit_in_bytes`);
   const [, v2] = /^0::(.*)$/m.exec(groups) ?? [];
   if (v2 === undefined) return [];
-  // Above `memory.high`, the kernel slows a process down so much that it is as good as dead.
+  // Treat `memory.high` as a limit, because above it the kernel throttles the process until it is unusable.
   return lineage('/sys/fs/cgroup', v2).flatMap((group) => [`${group}/memory.max`, `${group}/memory.high`]);
 }
 
-/** The folders of a group and of those above it. A container often sees only its own group, at the mount point. */
+/** The directories of a cgroup and its ancestors. A container often sees only its own group, at the mount point. */
 function lineage(mountPoint: string, group: string): string[] {
   const names = group.split('/').filter((name) => name !== '');
   return [mountPoint, ...names.map((_, i) => [mountPoint, ...names.slice(0, i + 1)].join('/'))];

@@ -1,6 +1,6 @@
 /**
- * The memory of this process under the names of Go's `runtime.MemStats`, which `/debug/vars` has in etcd. What V8 does
- * not count is 0.
+ * Memory statistics for `/debug/vars`, named after Go's `runtime.MemStats` as in etcd. Fields that V8 does not track
+ * are 0.
  */
 import { getHeapStatistics } from 'node:v8';
 import type { JsonOut } from '../../base/json.js';

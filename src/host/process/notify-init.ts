@@ -12,12 +12,12 @@ import type { Logger } from '../../base/logger.js';
 import { progressChannel } from '../../disk/progress-channel.js';
 import { readyChannel } from './ready-channel.js';
 
-/** systemd's default for a whole start. */
+/** systemd's default start timeout. */
 const extensionMs = 90_000;
 const extendEveryMs = 1000;
 const retryMs = 100;
 
-/** Keeps the start from timing out while a conversion or a repair advances. Returns a function that ends this. */
+/** Extends the start timeout while a conversion or a repair makes progress. Returns a function that stops doing so. */
 export function extendStartOnProgress({ NOTIFY_SOCKET }: NodeJS.ProcessEnv): () => void {
   let nextMs = 0;
   const extend = () => {
@@ -34,7 +34,7 @@ export function notifyReady(log: Logger, { NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDO
   if (!NOTIFY_SOCKET) return;
   log.info('notifying init daemon');
   sendReady(NOTIFY_SOCKET, log);
-  // Like /livez, the watchdog shows only that the event loop turns. A lost quorum must not restart every member.
+  // Like /livez, the watchdog shows only that the event loop is running. A lost quorum must not restart every member.
   const everyMs = Math.min(Number(WATCHDOG_USEC) / 4000, extensionMs);
   if (everyMs > 0 && Number(WATCHDOG_PID ?? process.pid) === process.pid)
     setInterval(() => send(NOTIFY_SOCKET, 'WATCHDOG=1'), everyMs).unref();
@@ -64,7 +64,7 @@ const linux = { afUnix: 1, sockDgram: 2, sockNonblock: 0o4000, sockCloexec: 0o20
 function openDatagramSocket(): NonNullable<typeof sendTo> {
   if (process.platform !== 'linux') throw new Error('NOTIFY_SOCKET is supported only on Linux');
   const koffi: typeof import('koffi') = createRequire(import.meta.url)('koffi');
-  // The symbols of this process, whichever C library it has.
+  // Load symbols from the process itself, which works with any C library.
   const libc = koffi.load(null);
   const sendto = libc.func('long sendto(int, const void *, size_t, int, const void *, unsigned int)');
   const lastError = () => getSystemErrorName(-koffi.errno());

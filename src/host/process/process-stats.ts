@@ -1,4 +1,4 @@
-/** Reads metrics of this process from the operating system. One that the system does not provide is 0. */
+/** Reads metrics of this process from the operating system. Unavailable metrics are 0. */
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
@@ -16,14 +16,14 @@ import { LoopDelay } from './loop-delay.js';
 import { memoryLimitBytes } from './memory-limit.js';
 import { memoryStats } from './memory-stats.js';
 
-/** Metrics that parts of the host count anyway. */
+/** Metrics that other parts of the host already track. */
 export interface HostStats {
   clientConnections(): number;
-  /** Passwords that are being checked or hashed, or wait for it. */
+  /** The number of passwords that are queued, or are being hashed or checked. */
   waitingPasswords(): number;
 }
 
-/** What the operating system calls a value without a limit. */
+/** The operating system's value for "unlimited". */
 const unlimited = 2 ** 64;
 
 /** Measures the process from its creation until it is closed. */
@@ -112,7 +112,7 @@ function virtualBytes(): number {
   return Number(kilobytes ?? 0) * 1024;
 }
 
-/** Of all processes that share this one's network, as in Go. */
+/** The traffic of the whole network namespace, as in Go. */
 function networkBytes(): readonly [received: number, sent: number] {
   const [names = [], values = []] = [...proc('net/netstat').matchAll(/^IpExt: (.*)$/gm)].map(([, row = '']) =>
     row.split(' '),

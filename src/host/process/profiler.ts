@@ -1,8 +1,8 @@
 /**
  * Profiles this process with V8's own profilers, while it serves.
  *
- * Measured under load with a heap of 35 MB: the process stands still for 0.1 s when a recording begins, for 20 ms when
- * it ends, and for 1 s for a heap snapshot. Sampling the heap has no measurable cost.
+ * Measured under load with a heap of 35 MB: the process pauses for 0.1 s when a recording begins, for 20 ms when it
+ * ends, and for 1 s for a heap snapshot. Sampling the heap has no measurable cost.
  */
 import { Session } from 'node:inspector';
 import { getHeapSnapshot } from 'node:v8';

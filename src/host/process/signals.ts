@@ -1,6 +1,6 @@
 /**
- * Handles SIGINT and SIGTERM. The process stops in order and then ends by the same signal, so that its parent sees the
- * cause (a shell shows 130 or 143). A second signal ends it immediately.
+ * Handles SIGINT and SIGTERM. The process shuts down gracefully and then re-raises the signal, so that its parent sees
+ * the cause (a shell shows 130 or 143). A second signal ends it immediately.
  *
  * Windows has no signals. Node reports Ctrl-C, Ctrl-Break and a closed console as SIGINT, SIGBREAK and SIGHUP, but
  * `process.kill` ends a process at once, whatever the signal.
@@ -15,7 +15,7 @@ type Signal = keyof typeof goNames;
 const exitAnywayMs = 1000;
 
 const isWindows = (): boolean => process.platform === 'win32';
-/** What a shell shows for a process that a signal has ended. */
+/** The exit code that a shell reports for a process killed by `signal`. */
 const exitCodeOf = (signal: Signal): number => 128 + constants.signals[signal];
 
 /** Calls `stop` once, and waits for it without a timeout. */
@@ -36,14 +36,14 @@ export function stopOnSignals(log: Logger, stop: () => Promise<void>): void {
   for (const signal of signals) process.on(signal, handle);
 }
 
-/** Sends a signal to this process. Its handlers run, also on Windows. Without any, the process ends. */
+/** Sends a signal to this process. Its handlers run, even on Windows. Without any, the process ends. */
 export function raise(signal: Signal): void {
   if (!isWindows()) process.kill(process.pid, signal);
   else if (!process.emit(signal, signal)) process.exit(exitCodeOf(signal));
 }
 
 function endBy(signal: Signal): void {
-  // As the first process of a container, we would survive the signal, because we have no handler for it.
+  // PID 1 in a container ignores signals that it has no handler for, so exit explicitly.
   if (process.pid === 1) process.exit(0);
   process.removeAllListeners(signal);
   raise(signal);

@@ -9,7 +9,10 @@ import { conflictAdvice } from '../../member/repair/conflict-alarm.js';
 import type { RepairDirectory } from '../../member/repair/directory.js';
 import { damageAdvice } from '../../wire/wal/open.js';
 
-/** `autoRepair` is the flag. `--force-new-cluster` turns repairs off too, but then the peers are lost. */
+/**
+ * Returns advice for a damaged member. `autoRepair` is the value of `--auto-repair`. `--force-new-cluster` also
+ * disables repairs, but implies that the peers are lost.
+ */
 export function adviceFor(directory: RepairDirectory, autoRepair: boolean): string {
   if (directory.canRepair) return 'start this member again; the next start repairs it from its peers';
   if (directory.knowsPeers && !autoRepair)

@@ -1,4 +1,4 @@
-/** Lets the status of a repair say why the database of a peer could not be stored. */
+/** Records in the repair status why a peer's database could not be stored. */
 
 import type { DiskCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
@@ -12,7 +12,7 @@ import type { RepairDirectory } from '../../member/repair/directory.js';
 import { snapFolderIn } from '../../member/repair/replacement.js';
 import { noSpaceFailure } from '../../member/repair/status.js';
 
-/** Less than this may come and go with the files of other programs. */
+/** Smaller changes in free space are ignored, because other programs can cause them. */
 const notableBytes = 1 << 20;
 /** Node has no name for EDQUOT before version 22. */
 const lackOfSpace = /no space left on device|EDQUOT|Unknown system error -(122|69)\b/;
@@ -22,7 +22,7 @@ export function reportingIntake(intake: DatabaseIntake, directory: RepairDirecto
   if (directory?.progress.isActive !== true) return intake;
   const { progress, options } = directory;
   const freeBytes = freeBytesOf(snapFolderIn(options));
-  // The failure stays while the attempts are as hopeless as the last.
+  // Keep reporting the failure until noticeably more space is free.
   if (freeBytes > (progress.status?.freeBytes ?? 0) + notableBytes) progress.unblocked();
   const note = (failed: string) =>
     progress.blocked(lackOfSpace.test(failed) ? noSpaceFailure : 'the received database was refused', freeBytes);
@@ -42,7 +42,7 @@ export function reportingIntake(intake: DatabaseIntake, directory: RepairDirecto
   };
 }
 
-/** For a member whose server does not run. It takes no database that it has not asked for. */
+/** Receives a database while the server is halted. It accepts only a database that the member has requested. */
 export function rebuildIntake(
   directory: RepairDirectory,
   index: number,
@@ -77,7 +77,7 @@ function countedIntake(
       intake.write(piece, written);
     },
     finish(kept) {
-      // The damaged files stay in place unless the new values have room beside them.
+      // The damaged files are replaced only if there is enough space for the new values beside them.
       const free = freeBytesOf(snapFolderIn(options));
       if (free >= receivedBytes) return intake.finish(kept);
       intake.abort();

@@ -6,7 +6,7 @@ import type { Assembled } from '../../member/assembly.js';
 import type { RepairDirectory } from '../../member/repair/directory.js';
 import { decodeIdentity, identityFileIn } from '../../member/repair/identity-file.js';
 
-/** It ends when the storage is closed. */
+/** Starts the scrub, which runs until the storage is closed. */
 export function startScrub(storage: Storage, { options, repair, boundary }: Assembled): void {
   const { scrubIntervalMs: intervalMs, autoRepair } = options;
   const { directory } = repair;

@@ -107,7 +107,7 @@ class SrvSearch {
     let why = '';
     try {
       const records = await srvRecords(service, domain, this.lookups.dns);
-      // All at once, so that names without an answer do not add up.
+      // Resolve in parallel, so that timeouts do not add up.
       const found = records.map(async ({ name, port }) => ({
         url: `${scheme}://${name}:${port}`,
         address: await resolvedAddress(name, port, this.lookups),

@@ -1,6 +1,6 @@
 /**
- * Finds the members of a new cluster through a token in another cluster, together with all others that have the token.
- * As in etcd, only the first login has a time limit.
+ * Finds the members of a new cluster through a discovery token that is stored in another cluster. As in etcd, only the
+ * first login has a timeout.
  */
 import type { Logger } from '../../../base/logger.js';
 import { registrantOf } from '../../../cluster/discovery.js';
@@ -9,7 +9,7 @@ import { Joining, joinedCluster, type LogEvent } from './joining.js';
 import { type RegistryAccess, RegistryClient } from './registry-client.js';
 
 export interface TokenDiscovery extends RegistryAccess {
-  /** `quorate discovery new` makes one. It serves for a single cluster. */
+  /** Created by `quorate discovery new`. Each token is valid for one cluster. */
   readonly token: string;
 }
 

@@ -1,4 +1,4 @@
-/** Finds the members of a new cluster through a token in a store with the v2 API, as all etcd up to 3.5 can. */
+/** Finds the members of a new cluster through v2 discovery, which etcd supports up to 3.5. */
 
 import type { Logger } from '../../../base/logger.js';
 import { withoutPassword } from '../../../base/redact.js';

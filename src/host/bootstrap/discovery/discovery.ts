@@ -1,4 +1,4 @@
-/** Finds the members of a cluster where no flag names them: through a token, or in DNS. */
+/** Discovers the members of a cluster through a token or DNS, when no flag lists them. */
 import type { Logger } from '../../../base/logger.js';
 import type { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { membersBySrv, type OwnMember, type SrvDiscovery } from './by-srv.js';
@@ -11,11 +11,11 @@ export type Discovery = SrvDiscovery | TokenDiscovery | UrlDiscovery;
 export interface DiscoveryContext extends OwnMember {
   readonly state: 'new' | 'existing';
   readonly log: Logger;
-  /** For connections to the members that are found. */
+  /** Used to dial the discovered members. */
   readonly dialing: SecureDialing;
 }
 
-/** What the flags `--initial-cluster` and `--initial-cluster-token` would say. */
+/** The discovered equivalents of `--initial-cluster` and `--initial-cluster-token`. */
 export interface Discovered {
   readonly initialCluster: string;
   readonly token?: string;

@@ -1,6 +1,6 @@
 /**
- * Joins a new cluster through a registry. `cluster/discovery.ts` decides what happens, and this module does it. A
- * registry that does not answer is asked again, for as long as it takes.
+ * Joins a new cluster through a registry, by carrying out the decisions of `cluster/discovery.ts`. Requests to an
+ * unresponsive registry are retried indefinitely.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { faultText } from '../../../base/fault.js';
@@ -12,7 +12,7 @@ import { type JoinableRegistry, RegistryRefusal } from './registry.js';
 /** This member cannot join. The text is etcd's. */
 export class DiscoveryFailed extends Error {
   override readonly name = 'DiscoveryFailed';
-  /** As many members as intended have registered before this one. */
+  /** True if the cluster reached its intended size before this member registered. */
   readonly isFull: boolean;
 
   constructor(cause: unknown) {
@@ -24,7 +24,7 @@ export class DiscoveryFailed extends Error {
 
 export type LogEvent = (level: 'info' | 'warn' | 'error', msg: string, fields: Fields) => void;
 
-/** Resolves to the members that `join` has found, and logs how it went. Rejects with `DiscoveryFailed`. */
+/** Resolves to the members that `join` has found, and logs the outcome. Rejects with `DiscoveryFailed`. */
 export async function joinedCluster(join: () => Promise<string>, logEvent: LogEvent): Promise<string> {
   try {
     const cluster = await join();
@@ -36,7 +36,7 @@ export async function joinedCluster(join: () => Promise<string>, logEvent: LogEv
   }
 }
 
-/** Tries again after each failure, unless another attempt would end in the same way. */
+/** Retries `attempt` until it succeeds or fails permanently. */
 export async function untilAnswered<T>(attempt: () => Promise<T>, logEvent: LogEvent): Promise<T> {
   for (let failures = 1; ; failures++) {
     try {

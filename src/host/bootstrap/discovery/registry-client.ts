@@ -26,10 +26,10 @@ export interface RegistryAccess
   readonly endpoints: readonly string[];
 }
 
-/** A log and a command line show the cluster's own text. */
+/** Rethrows an error with the server's own message, for logs and the command line. */
 function plainly(cause: unknown): never {
   if (!(cause instanceof EtcdError)) throw cause;
-  // It is useless to try again with the same password.
+  // Retrying with the same password cannot succeed.
   throw cause.is('authFailed') ? new RegistryRefusal(cause.text, { cause }) : new Error(cause.text, { cause });
 }
 

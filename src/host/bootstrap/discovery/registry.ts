@@ -7,7 +7,7 @@ export interface RegistryAtRevision extends Registry {
 
 /** All methods reject if the registry does not answer. */
 export interface JoinableRegistry {
-  /** The beginning of the members' keys. */
+  /** The key prefix of the member entries. */
   readonly members: string;
   read(): Promise<RegistryAtRevision>;
   register(own: Registrant): Promise<void>;
@@ -15,7 +15,7 @@ export interface JoinableRegistry {
   changed(since: number): Promise<void>;
 }
 
-/** The registry has answered, and another attempt would get the same answer. */
+/** A permanent error from the registry. It is not retried. */
 export class RegistryRefusal extends Error {
   override readonly name = 'RegistryRefusal';
 }

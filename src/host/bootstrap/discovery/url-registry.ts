@@ -17,7 +17,7 @@ import { type JoinableRegistry, type RegistryAtRevision, RegistryRefusal } from 
 export interface UrlDiscovery {
   /** The token's directory: `http://10.0.0.9:2379/v2/keys/discovery/TOKEN`, or `https://discovery.example/TOKEN`. */
   readonly url: string;
-  /** An HTTP proxy on the way there: `http://host:port`. */
+  /** The HTTP proxy for reaching `url`: `http://host:port`. */
   readonly proxy?: string | undefined;
   readonly requestTimeoutMs?: number | undefined;
 }
@@ -36,7 +36,7 @@ const codes = { keyNotFound: 100, exists: 105, outdatedIndex: 401 } as const;
 export class UrlRegistry implements JoinableRegistry {
   readonly members: string;
   readonly #url: URL;
-  /** As in etcd's discovery, the proxy of the environment is not used. */
+  /** As in etcd's discovery, proxy environment variables are ignored. */
   readonly #proxy: ProxyServer | 'none';
   readonly #timeoutMs: number;
   readonly #dialing: SecureDialing;
@@ -68,7 +68,10 @@ export class UrlRegistry implements JoinableRegistry {
     };
   }
 
-  /** An entry that exists stays as it is. The next `read` shows whether it is this member's own, from an earlier start. */
+  /**
+   * Registers this member without overwriting an existing entry. The next `read` shows whether such an entry is from an
+   * earlier start of this member.
+   */
   async register({ id, urls }: Registrant): Promise<void> {
     const answer = await this.#ask(`/${id}?prevExist=false`, {
       method: 'PUT',
@@ -95,7 +98,7 @@ export class UrlRegistry implements JoinableRegistry {
     return { node: nodeOf(read.node), index: /^\d+$/.test(index) ? index : '0' };
   }
 
-  /** Rejects with an error that is worth another attempt if the service does not answer, or has a problem of its own. */
+  /** Sends a request. Rejects with a retryable error if the service does not respond or reports a server error. */
   async #ask(path: string, more: Omit<HttpRequest, 'path' | 'dialing'>): Promise<HttpReply> {
     const url = new URL(this.#url);
     const [below = '', query = ''] = path.split('?');

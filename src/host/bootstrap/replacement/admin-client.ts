@@ -17,7 +17,7 @@ export interface Credentials {
   readonly passwordFile: string | undefined;
 }
 
-/** What a replacement asks of the cluster. */
+/** The membership operations that a replacement needs. */
 export interface AdminClient extends Disposable {
   /** A linearizable list, so it also proves that the cluster has a quorum. */
   list(): Promise<readonly Member[]>;
@@ -26,7 +26,7 @@ export interface AdminClient extends Disposable {
   promote(id: MemberId): Promise<void>;
 }
 
-/** The cluster does not let this member change members. */
+/** This member's credentials do not allow membership changes. */
 export class NotAuthorized extends Error {
   override readonly name = 'NotAuthorized';
 
@@ -38,7 +38,7 @@ export class NotAuthorized extends Error {
   }
 }
 
-/** Returns a `NotAuthorized` for a refusal of the user, and any other error as it is. */
+/** Wraps authentication and permission errors in `NotAuthorized`. Returns other errors unchanged. */
 export function asAuthError(cause: unknown): unknown {
   const isRefused =
     cause instanceof EtcdError &&
@@ -47,8 +47,8 @@ export function asAuthError(cause: unknown): unknown {
 }
 
 /**
- * Rejects unless a voter other than `own` knows a leader. The leader itself is preferred, because a Go follower cannot
- * forward the promotion by a user who has a certificate.
+ * Connects to a voter other than `own` that knows a leader, or rejects. It prefers the leader, because a Go follower
+ * cannot forward a promotion from a user who is authenticated by certificate.
  */
 export async function connectTo(
   cluster: RunningCluster,
@@ -82,7 +82,7 @@ async function leaderAmong(channel: Channel, endpoints: readonly string[], clust
   let follower: string | undefined;
   const leading = endpoints.map(async (endpoint) => {
     const { header, leader } = await channel.call(maintenanceService.status, {}, { endpoint });
-    // A URL such as `http://localhost:2379` may lead somewhere else from here.
+    // A URL such as `http://localhost:2379` may reach a different server from this machine.
     if (header?.clusterId !== clusterId) throw new Error(`${endpoint} belongs to another cluster`);
     if (leader === header.memberId) return endpoint;
     if (leader !== 0n) follower = endpoint;

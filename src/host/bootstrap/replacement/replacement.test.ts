@@ -44,7 +44,7 @@ class Cluster implements AdminClient {
   }
   [Symbol.dispose]() {}
 
-  /** One process of the member. Resolves to its id. */
+  /** One process of the member. Resolves to its ID. */
   async run(as = own, loggedId?: MemberId): Promise<MemberId> {
     const replacement = new Replacement({
       log: silentLogger,

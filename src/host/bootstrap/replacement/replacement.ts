@@ -1,13 +1,13 @@
 /**
- * Takes a member without data into its running cluster, under a new id:
+ * Rejoins a member that has no data to its running cluster, under a new ID:
  *
  *     remove the old member  ->  add a learner  ->  (the member starts and catches up)  ->  promote it
  *
- * The next step follows from the cluster's current list of members, and nothing else is stored. So a kill, or an answer
- * that is lost, can interrupt any step.
+ * The next step follows from the cluster's current list of members, and nothing else is stored. So any step can safely
+ * be interrupted by a crash or a lost response.
  *
- * Invariant: the cluster tolerates no fewer failures than the lost disk left it. The old member could not vote any more,
- * a learner does not count for the quorum, and the new member gets its vote only when it runs.
+ * Invariant: no step reduces fault tolerance further than the lost disk already has. The old member could not vote any
+ * more, a learner does not count for the quorum, and the new member gets its vote only when it runs.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isBug } from '../../../base/check.js';
@@ -24,7 +24,10 @@ import { type AdminClient, asAuthError, NotAuthorized } from './admin-client.js'
 const retryMs = 500;
 /** Attempts between two log lines with the same error. */
 const quietAttempts = 20;
-/** Longer than a pause between attempts, so that another member that has lost its data gets this one's answer too. */
+/**
+ * How long this member keeps answering polls. It exceeds the retry interval, so that another member without data also
+ * gets an answer.
+ */
 const lastAnswersMs = 3000;
 
 export interface ReplacementParts {
@@ -40,7 +43,7 @@ export interface JoinRequest {
   readonly own: Member;
   /** The cluster as some member has described it. The list may be stale. */
   readonly cluster: RunningCluster;
-  /** The member for which an earlier start has created a log that is still empty. */
+  /** The member ID in the log, if an earlier start created a log that is still empty. */
   readonly loggedId: MemberId | undefined;
   readonly learnersMax: number;
   stateOf(member: Member): Promise<PeerState | string>;
@@ -51,7 +54,7 @@ export interface Joined {
   readonly own: Member;
 }
 
-/** Trying again would not help. */
+/** A permanent failure, which is not retried. */
 class Refused extends Error {}
 
 export class Replacement {
@@ -97,7 +100,7 @@ export class Replacement {
       log.info('added this member to its cluster as a learner', { 'local-member-id': idToHex(this.#added) });
       return undefined;
     }
-    // The leader remembers what a learner has acknowledged. So only one that is known to have no past is used.
+    // The leader remembers what a learner has acknowledged, so reuse an entry only if it is known never to have run.
     if (old.isLearner ? old.id === this.#added || old.id === loggedId : !hasRun(old)) return old;
     const shown = `member ${idToHex(old.id)} (${old.name}, ${old.peerUrls.join(', ')})`;
     if (old.name !== '' && old.name !== own.name)
@@ -111,7 +114,7 @@ export class Replacement {
     return undefined;
   }
 
-  /** Returns a fresher list of members if there is one. Throws if those that have data can never be a quorum. */
+  /** Returns a fresher list of members if there is one. Throws if the members with data can never form a quorum. */
   async #refreshMembers({ own, cluster, stateOf }: JoinRequest): Promise<RunningCluster> {
     const old = entryOf(own, cluster.members, true);
     const others = cluster.members.filter((member) => member !== old);
@@ -129,13 +132,13 @@ export class Replacement {
       );
     }
     const lists = states.flatMap((state) => (state?.kind === 'running' ? [state.cluster] : []));
-    // Taking turns keeps one stale member from hiding the others.
+    // Rotate through the lists, so that one stale member cannot hide the others.
     const ofOurs = lists.filter(({ id }) => id === cluster.id);
     return ofOurs[this.#failure.attempts % ofOurs.length] ?? cluster;
   }
 
   /**
-   * Resolves when the running member `id` is no learner any more, or when `signal` aborts. A missing permission is only
+   * Promotes the running learner `id`, retrying until it is a voter or `signal` aborts. A missing permission is only
    * logged, because the learner does no harm and an operator can promote it.
    */
   async promote(id: MemberId, current: () => RunningCluster, signal: AbortSignal): Promise<void> {
@@ -150,7 +153,7 @@ export class Replacement {
     if (own?.isLearner !== true) return true;
     try {
       using changes = await this.#parts.connect(cluster, own);
-      // A member that is stopping would be a voter that is down.
+      // Promoting a member that is stopping would add an unavailable voter.
       if (signal.aborted) return true;
       await changes.promote(id);
       this.#parts.log.info('promoted this member, which has caught up', { 'local-member-id': idToHex(id) });

@@ -1,4 +1,4 @@
-/** Runs a member that takes itself into its cluster when it has no data, or none that it may use. */
+/** Runs a member that rejoins its cluster automatically when its data is missing or unusable. */
 import type { Logger } from '../../../base/logger.js';
 import { finishSettingAside, type MemberFolders, setMemberAside } from '../../../disk/set-member-aside.js';
 import type { Server } from '../../../server/server.js';
@@ -10,7 +10,7 @@ import { Replacement } from './replacement.js';
 export interface ReplacingOptions {
   readonly folders: MemberFolders;
   readonly credentials: Credentials;
-  /** A member that turns out at its start to have been removed joins again, instead of ending. */
+  /** If true, a member that finds at startup that it was removed rejoins instead of exiting. */
   readonly rejoins: boolean;
 }
 

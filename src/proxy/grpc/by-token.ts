@@ -1,4 +1,4 @@
-/** What clients with the same token share, as long as one of them uses it. */
+/** Reference-counted state, shared by clients with the same token. */
 import type { Caller } from '../../client/caller.js';
 import { TokenCaller } from './token-caller.js';
 

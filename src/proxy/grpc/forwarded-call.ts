@@ -1,9 +1,9 @@
 /**
- * One call on its way through the proxy. Requests and responses are passed on as the bytes that they are.
+ * One call forwarded by the proxy. Requests and responses pass through as raw bytes.
  *
- * A call that has certainly done nothing yet, or changes nothing, is made again if its member fails. If a member does not
- * answer a read, another one is asked as well, and the client gets what arrives first. Whoever sends faster than the other
- * side reads is made to wait, so a call takes little memory, however large its messages are.
+ * If its member fails, a call is retried provided that it is read-only or cannot have taken effect. Slow reads are
+ * hedged to a second member, and the first response wins. Backpressure in both directions keeps memory use low, however
+ * large the messages are.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { Slab } from '../../base/slab.js';
@@ -18,23 +18,26 @@ import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '.
 import type { Answer } from './cache/range-cache.js';
 import type { Mapping } from './mapping.js';
 
-/** Responses live until their status arrives, which is usually at once. */
+/** Holds responses until their status arrives, which is usually immediately. */
 const received = new Slab();
-/** A call that keeps failing is not repeated any more after this time. */
+/** Retries stop after this time. */
 const timeoutMs = 10_000;
 
 export interface Route {
   readonly kind: Method['kind'];
-  /** The answer may take any time. */
+  /** True if the call may block indefinitely. */
   readonly standing: boolean;
-  /** Changes messages on their way. */
+  /** Rewrites requests and responses. */
   readonly mapping: Mapping | undefined;
   readonly receivedBytesMax: number;
-  /** Called when a unary call has ended, before its client knows. The answer is missing if it failed, or was large. */
+  /**
+   * Called when a unary call ends, before its client is told. The response is undefined if the call failed or the
+   * response was large.
+   */
   readonly settled?: Settled | undefined;
 }
 
-/** The request is as the cluster got it. */
+/** Receives the outcome of a unary call. `request` is the message as it was sent to the cluster. */
 export type Settled = (client: ClientSide, request: Bytes, answer: Answer | undefined) => void;
 
 export class ForwardedCall extends RequestCall {
@@ -43,7 +46,7 @@ export class ForwardedCall extends RequestCall {
   readonly #route: Route;
   readonly #beganMs: number;
   #answer: Answer | undefined = undefined;
-  /** The client has been sent something, so the call cannot begin again. */
+  /** True once the client has received data. The call cannot be retried after that. */
   #isAnswered = false;
   /** More parts of a large message will follow. */
   #isInMessage = false;
@@ -63,14 +66,14 @@ export class ForwardedCall extends RequestCall {
     if (this.current !== undefined) this.current.inParts = this.#route.mapping === undefined;
   }
 
-  /** The client has left. */
+  /** Called when the client disconnects or cancels. */
   leave(): void {
     if (this.isDone) return;
     this.finish();
     this.cancelAttempts();
   }
 
-  /** The client reads again. */
+  /** Called when the client resumes reading. */
   readOn(): void {
     this.current?.resume();
   }
@@ -81,7 +84,7 @@ export class ForwardedCall extends RequestCall {
     return !this.#route.standing && !this.#isAnswered && this.#answer === undefined;
   }
 
-  /** If several members were asked, the others are not needed any more. */
+  /** Keeps the first attempt that responds, and cancels the hedged ones. */
   #heard(call: ClientCall): void {
     if (this.slow.length === 0 || !this.isAwaited) return;
     const others = this.slow.concat(this.current ?? []).filter((other) => other !== call);

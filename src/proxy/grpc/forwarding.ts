@@ -6,7 +6,7 @@ import { ForwardedCall, type Route } from './forwarded-call.js';
 import { termsOf, type Upstream } from './upstream.js';
 
 export interface ForwardedMethod {
-  /** `/etcdserverpb.KV/Put` */
+  /** The method's path, such as `/etcdserverpb.KV/Put`. */
   readonly path: string;
   readonly desc: DescMethod;
   readonly kind: Method['kind'];

@@ -1,5 +1,5 @@
 /**
- * etcd's gRPC proxy: clients use it like a member, and it uses the members of a cluster for all of them together.
+ * etcd's gRPC proxy: it looks like a member to clients, and multiplexes their calls onto the cluster.
  *
  *     const proxy = new GrpcProxy({ channel, ... });
  *     await proxy.listen('http://127.0.0.1:23790');
@@ -37,16 +37,16 @@ import { type ProxyServices, proxyServices, type ServiceOptions } from './servic
 import type { WatchStats } from './watch/watch-method.js';
 
 export interface GrpcProxyOptions extends ServiceOptions {
-  /** For the metrics of members, which are read over HTTP. */
+  /** Used to fetch the members' metrics over HTTP. */
   readonly dialing: SecureDialing;
   readonly limits: Partial<GrpcServerOptions>;
-  /** Limits their number. */
+  /** Limits the number of client connections. */
   readonly connections?: Connections;
-  /** The proxy registers, so that others can name it to their clients. */
+  /** Registers this proxy, so that other proxies can list it to their clients. */
   readonly resolver?: Pick<RegistrationOptions, 'prefix' | 'ttlSeconds'> | undefined;
-  /** Itself as its clients see it, if it advertises an address. */
+  /** A client connected to this proxy's advertised address, if it has one. */
   readonly self: Etcd | undefined;
-  /** More of what is served over HTTP. */
+  /** Additional HTTP routes. */
   readonly pages?: Routes;
   /** Logs every unary call. */
   readonly logsCalls?: boolean;
@@ -56,7 +56,7 @@ export interface GrpcProxyOptions extends ServiceOptions {
 }
 
 const tickMs = 100;
-/** Calls in progress may take this long after the proxy was told to stop. */
+/** The grace period for calls in flight at shutdown. */
 const graceMs = 5_000;
 
 export class GrpcProxy {
@@ -127,7 +127,7 @@ export class GrpcProxy {
     return this.#clients.listen({ url, tls });
   }
 
-  /** Serves metrics and health alone. */
+  /** Serves only metrics and health checks on this URL. */
   listenToScrapers(url: string, tls?: TlsSettings): Promise<NetAddress> {
     return this.#scrapers.listen({ url, tls });
   }
@@ -138,7 +138,7 @@ export class GrpcProxy {
     this.#services.keepAlive.tick(nowMs);
   }
 
-  /** Completes the calls in progress, apart from those that would last. */
+  /** Stops the proxy. Calls in flight may finish, except for long-lived ones. */
   async close(): Promise<void> {
     this.#gateway.drain();
     await this.#registration?.close();
@@ -151,7 +151,7 @@ export class GrpcProxy {
   }
 }
 
-/** As at a member, the JSON API also has its path of etcd 3.3. */
+/** Like a member, the proxy also serves the JSON API under its etcd 3.3 path. */
 function gatewayRoutes({ serve }: Gateway): Routes {
   const serveOld: Serve = (exchange) => {
     const { head } = exchange;
@@ -164,7 +164,7 @@ function gatewayRoutes({ serve }: Gateway): Routes {
   ]);
 }
 
-/** A response in parts is reported twice, so its beginning does not count. */
+/** Logs a call. A streamed response is reported at its start and its end, so the first report is skipped. */
 function logCall(log: Logger, { call, stage, tookMs, requestBytes, answerBytes, error }: SlowCall): void {
   if (stage === 'begun') return;
   log.info('finished call', {

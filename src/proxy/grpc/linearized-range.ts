@@ -1,8 +1,8 @@
 /**
  * `--experimental-serializable-ordering`: no read shows an older state than one before it, whichever member answers.
  *
- * So each read is linearizable. (etcd's proxy compares revisions instead, and asks other members until one is recent
- * enough.)
+ * The proxy guarantees this by making every read linearizable. (etcd's proxy compares revisions instead, and asks other
+ * members until one is recent enough.)
  */
 import type { Bytes } from '../../base/bytes.js';
 import { RangeRequest } from '../../gen/api.js';

@@ -7,7 +7,10 @@ import { TxnRequest } from '../../wire/messages/txn-request.js';
 import { unaryRefusal } from '../../wire/proto/failure.js';
 import type { Namespace } from './namespace.js';
 
-/** Mapping makes several objects for each operation. A member's default limit is 128 in a list. */
+/**
+ * The operation limit of a transaction, because rewriting allocates several objects per operation. By default, a member
+ * allows 128 per list.
+ */
 const operationsMax = 50_000;
 
 export interface Mapping {
@@ -37,7 +40,7 @@ export class NamespaceMapping implements Mapping {
   }
 }
 
-/** The compares and operations of a transaction, at any depth. */
+/** Counts the compares and operations of a transaction, at any depth. */
 function operationsIn(bytes: Bytes): number {
   const txn = new TxnRequest();
   txn.decode(bytes, 0, bytes.length);

@@ -1,17 +1,14 @@
-/**
- * `MemberList` as clients of the proxy need it: it names proxies instead of members, because clients connect to whom it
- * names.
- */
+/** The proxy's `MemberList`. It lists proxies instead of members, because clients connect to the listed addresses. */
 import { hostname } from 'node:os';
 import { clusterService, MemberListResponse } from '../../gen/api.js';
 import type { Method } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import type { ProxyMember, Registration } from './registration.js';
 
-/** Who the members are, for `quoratectl doctor`, which must ask each of them. Proxies of etcd do not tell. */
+/** Lists the real members, for `quoratectl doctor`, which queries each of them. etcd's proxy has no such method. */
 export const listBehindProxy = { ...clusterService.memberList, path: '/quorate.Cluster/MemberList' };
 
-/** Until the first proxy is registered, this one names itself. */
+/** Lists the registered proxies, or only this one if none is registered yet. */
 export function memberListMethod(address: string, registration: Registration | undefined): Method {
   const self: ProxyMember = { name: hostname(), clientURLs: [address] };
   return {

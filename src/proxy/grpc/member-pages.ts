@@ -1,8 +1,8 @@
 /**
- * Pages that members answer for the proxy. A member that is down is skipped.
+ * HTTP endpoints that the proxy forwards to members, skipping any that are down.
  *
- * With `--listen-client-http-urls`, members serve no pages at the addresses that the proxy knows. The version and the
- * readiness are then found out over gRPC.
+ * With `--listen-client-http-urls`, members serve no HTTP at the addresses that the proxy knows. The proxy then gets
+ * the version and readiness over gRPC.
  */
 import { jsonText } from '../../base/json.js';
 import type { Caller } from '../../client/caller.js';
@@ -14,7 +14,7 @@ import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
 export interface Members {
   readonly caller: Caller;
-  /** Their URLs. */
+  /** The members' client URLs. */
   endpoints(): readonly string[];
   readonly dialing: SecureDialing;
 }
@@ -24,7 +24,7 @@ const scrapeMs = 10_000;
 /** As in etcd, `HTTP_PROXY` does not apply. */
 const direct = { proxy: 'none' } as const;
 
-/** The metrics of one member, which is another one each time. */
+/** Serves one member's metrics, choosing a different member each time. */
 export function memberMetrics({ endpoints, dialing }: Members): Handler {
   const scrape = async (): Promise<HttpResponse> => {
     const urls = endpoints();
@@ -39,7 +39,7 @@ export function memberMetrics({ endpoints, dialing }: Members): Handler {
   return (_, respond) => void scrape().then(respond);
 }
 
-/** Clients of the JSON API ask for it first, to learn the path of the API. */
+/** Serves `/version`, which JSON API clients request first to choose the API's path. */
 export function memberVersion(members: Members): Handler {
   const version = async (): Promise<HttpResponse> => {
     const answer = await bestAnswer(members, '/version');
@@ -51,12 +51,15 @@ export function memberVersion(members: Members): Handler {
 
 async function versionByStatus(caller: Caller): Promise<HttpResponse> {
   const { version, storageVersion } = await caller.call(maintenanceService.status, {}, { timeoutMs: pageMs });
-  // The version of the storage follows that of the cluster. Before etcd 3.6 there is none.
+  // The storage version tracks the cluster version. etcd reports it only since 3.6.
   const etcdcluster = storageVersion || version.replace(/^(\d+\.\d+).*/, '$1.0');
   return jsonResponse(jsonText({ etcdserver: version, etcdcluster, storage: storageVersion || 'unknown' }));
 }
 
-/** `/readyz`, or a single check. It passes if it does at any member. `otherwise` answers if no member does. */
+/**
+ * Serves `/readyz` or one of its checks, which passes if it passes on any member. Falls back to `otherwise` if no
+ * member responds.
+ */
 export function memberChecks(members: Members, otherwise: () => Promise<HttpResponse>): Handler {
   const check = async (target: string): Promise<HttpResponse> => {
     const answer = await bestAnswer(members, target);
@@ -65,7 +68,7 @@ export function memberChecks(members: Members, otherwise: () => Promise<HttpResp
     return { status: answer.status, headers, body: answer.body };
   };
   return onlyGet(({ path, query }, respond) => {
-    // Encoded again, so that nothing but this page is asked for.
+    // Re-encode the path, so that it cannot address anything but this endpoint.
     const target = `${path.split('/').map(encodeURIComponent).join('/')}?${new URLSearchParams(query)}`;
     void check(target).then(respond);
   });
@@ -77,7 +80,7 @@ async function bestAnswer({ endpoints, dialing }: Members, target: string): Prom
   const ask = async (url: string) => {
     const answer = await get(url, target, { ...direct, timeoutMs: pageMs, dialing });
     if (answer.status === 200) return answer;
-    // A port for gRPC alone refuses every page with 415.
+    // A gRPC-only port responds to all other requests with 415.
     if (answer.status !== 415) failure = answer;
     throw new Error(`status ${answer.status}`);
   };

@@ -1,4 +1,4 @@
-/** The metrics of etcd's gRPC proxy, and what ours tells in addition. */
+/** The proxy's metrics: etcd's, plus our own. */
 import { areaFamilies, type Rows } from '../../http/metrics/metric-rows.js';
 import type { Family } from '../../http/metrics/metrics-text.js';
 import type { RangeCache } from './cache/range-cache.js';

@@ -1,7 +1,7 @@
 /**
  * `--namespace`: clients see only the keys that begin with a prefix, and see them without it.
  *
- * A namespace works on decoded messages, whatever their type, because all have the same names for the same things: `key`,
+ * A namespace works on decoded messages, whatever their type, because they all use the same field names: `key`,
  * `rangeEnd`, `keys`, and `name` for locks and elections.
  */
 import { type Bytes, concatBytes, equalBytes } from '../../base/bytes.js';
@@ -16,7 +16,7 @@ export class Namespace {
     this.#prefix = prefix;
   }
 
-  /** The request as the cluster must get it. */
+  /** Adds the prefix to a request's keys. */
   request<Message extends object>(message: Message): Message {
     return changed(message, (name, bytes) => {
       if (name === 'name' || (name === 'key' && bytes.length > 0)) return concatBytes([this.#prefix, bytes]);
@@ -26,7 +26,7 @@ export class Namespace {
     });
   }
 
-  /** The response as the client must get it. */
+  /** Strips the prefix from a response's keys. */
   response<Message extends object>(message: Message): Message {
     const inside = changed(message, (name, bytes) =>
       (name === 'key' || name === 'name') && this.#has(bytes) ? bytes.subarray(this.#prefix.length) : bytes,
@@ -42,7 +42,7 @@ export class Namespace {
   }
 }
 
-/** A copy of the message in which every field of bytes is changed, at any depth. */
+/** Copies a message, applying `change` to every bytes field at any depth. */
 function changed<Message extends object>(message: Message, change: Change): Message {
   const copy: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(message)) copy[name] = changedField(name, value, change);

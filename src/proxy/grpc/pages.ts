@@ -13,7 +13,7 @@ import { type Members, memberChecks, memberMetrics, memberVersion } from './memb
 
 export interface PagesParts {
   readonly cluster: Etcd;
-  /** The address that clients use, as one of them. Undefined if the proxy advertises none. */
+  /** A client connected to this proxy's advertised address, if it has one. */
   readonly proxy: Etcd | undefined;
   readonly members: Members;
   families(): readonly Family[];
@@ -55,7 +55,7 @@ function health(fault: (query: string) => Promise<string | undefined>): Handler 
   });
 }
 
-/** A cluster that refuses the read because nobody has logged in is healthy. */
+/** Tries a read, and returns its error if it fails. An authentication error counts as healthy. */
 async function readFault(etcd: Etcd, serializable = false): Promise<string | undefined> {
   try {
     await etcd.get('a', { serializable, timeoutMs: readMs });

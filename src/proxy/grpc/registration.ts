@@ -1,7 +1,7 @@
 /**
- * The proxies in front of a cluster, as they know each other: each has a key that lives as long as it does.
+ * Registers this proxy under a leased key, and tracks the other proxies.
  *
- * Keys and values are those of etcd's proxies, so both kinds can stand side by side.
+ * Keys and values match etcd's, so both kinds of proxy can run side by side.
  */
 import { once } from 'node:events';
 import { hostname } from 'node:os';
@@ -14,16 +14,16 @@ import type { Namespace } from '../../client/namespace.js';
 import { Backoff } from '../../client/retry.js';
 
 export interface RegistrationOptions {
-  /** The proxies with the same prefix know each other. */
+  /** Proxies with the same prefix list each other. */
   readonly prefix: string;
-  /** Where clients find this one. */
+  /** This proxy's advertised address. */
   readonly address: string;
-  /** How long its key outlives it. */
+  /** The TTL of the registration's lease. */
   readonly ttlSeconds: number;
   readonly log: Logger;
 }
 
-/** What clients are told about a proxy, as if it were a member. */
+/** A proxy's entry in the member list. */
 export interface ProxyMember {
   readonly name: string;
   readonly clientURLs: readonly string[];
@@ -77,7 +77,7 @@ export class Registration {
     if (!signal.aborted) log.warn('session expired; possible network partition or server restart');
   }
 
-  /** The key is deleted at once, so that no client is sent here any more. */
+  /** Deletes the registration immediately, so that no more clients are directed here. */
   async close(): Promise<void> {
     this.#closing.abort();
     this.#proxies.close();

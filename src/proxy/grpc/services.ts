@@ -1,4 +1,4 @@
-/** The methods of the proxy. What it has no own way for is passed on as it is. */
+/** The proxy's gRPC methods. Those without special handling are forwarded unchanged. */
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
 import { Auth, Cluster, KV, Lease, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
@@ -20,7 +20,7 @@ import type { Upstream } from './upstream.js';
 import { JoiningWatchMethod } from './watch/watch-method.js';
 
 export interface ServiceOptions extends Upstream {
-  /** The address that clients are told. Empty: they are told those of the members. */
+  /** The address advertised to clients. If empty, clients get the members' addresses. */
   readonly advertised: string;
   /** Clients see only the keys that begin with this. Empty: all keys. */
   readonly namespace: string;
@@ -42,7 +42,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   const namespace = prefix === '' ? undefined : new Namespace(utf8(prefix));
   const caller = namespace === undefined ? channel : new NamespacedCaller(channel, namespace);
   const cache = new RangeCache();
-  // Whoever has seen an event must not read what was there before it.
+  // Invalidate the cache, so that a client that has seen an event cannot read the older value.
   const changed = (key: Bytes) => {
     if (cache.size > 0) cache.invalidate(new Span(namespace?.request({ key }).key ?? key, noBytes));
   };
@@ -81,7 +81,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
 const range = '/etcdserverpb.KV/Range';
 const memberList = '/etcdserverpb.Cluster/MemberList';
 
-/** The messages of all other methods contain no keys, except those of users and roles, which belong to the cluster. */
+/** The methods whose messages contain keys. Auth methods are excluded, because users and roles are cluster-wide. */
 const withKeys = /^\/(etcdserverpb\.KV\/(?!Compact)|etcdserverpb\.Lease\/LeaseTimeToLive|v3lockpb|v3electionpb)/;
 
 /** Methods outside of KV that change keys, without saying which. */
@@ -90,7 +90,7 @@ const changesKeys = /^\/(etcdserverpb\.Lease\/LeaseRevoke|v3lockpb|v3electionpb)
 const mappingOf = ({ path, desc }: ForwardedMethod, namespace: Namespace | undefined) =>
   namespace === undefined || !withKeys.test(path) ? undefined : new NamespaceMapping(desc, namespace);
 
-/** They last until another client acts, so a proxy that stops does not wait for them. */
+/** These methods block until another client acts, so shutdown does not wait for them. */
 const standing: ReadonlySet<string> = new Set(['Lock', 'Campaign', 'Observe']);
 
 const forwardedMethods: readonly ForwardedMethod[] = [KV, Lease, Cluster, Maintenance, Auth, Election, Lock]

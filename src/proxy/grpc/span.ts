@@ -1,4 +1,4 @@
-/** Ranges of keys, as clients name them: one key, or all keys from one to another. */
+/** A key range in a request: a single key, or an interval. */
 import { type Bytes, compareBytes } from '../../base/bytes.js';
 import { endOfKey } from '../../base/range-ends.js';
 
@@ -8,9 +8,9 @@ export class Span {
   readonly key: Bytes;
   /** As in requests: empty for a single key, and one zero byte for all keys from `key` on. */
   readonly rangeEnd: Bytes;
-  /** The first key that is not in the range. Undefined if every key from `key` on is. */
+  /** The exclusive end of the range. Undefined if it is unbounded. */
   readonly #end: Bytes | undefined;
-  /** Equal for equal ranges only. */
+  /** A string that uniquely identifies the range. */
   readonly name: string;
 
   constructor(key: Bytes, rangeEnd: Bytes) {
@@ -33,7 +33,7 @@ export class Span {
     return compareBytes(this.key, key) <= 0 && isBefore(key, this.#end);
   }
 
-  /** Whether a key can be in both ranges. */
+  /** Whether the ranges overlap. */
   touches(other: Span): boolean {
     return isBefore(this.key, other.#end) && isBefore(other.key, this.#end);
   }

@@ -1,4 +1,4 @@
-/** The way to the cluster, and how large messages may be on it. */
+/** The channel to the cluster, and its message size limits. */
 import type { CallOptions } from '../../client/caller.js';
 import type { Channel } from '../../client/channel/channel.js';
 import type { Call } from '../../wire/grpc/service.js';
@@ -13,7 +13,7 @@ export interface Upstream {
   readonly receivedBytesMax: number;
 }
 
-/** The client decides how long it waits. When it leaves, its call is canceled. */
+/** The options of a forwarded call. It has no timeout of its own, and is canceled when its client leaves. */
 export const termsOf = (call: Call): CallOptions => ({
   token: tokenOf(call),
   requireLeader: requiresLeader(call),

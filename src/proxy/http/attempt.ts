@@ -1,4 +1,4 @@
-/** One attempt to get a response from one member, with a timeout for each of its parts. */
+/** One attempt to get a response from one member, with a timeout for each phase. */
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Bytes } from '../../base/bytes.js';
 import type { HttpHeadAsk, PeerHttp } from '../../net/peers/peer-http.js';
@@ -8,9 +8,9 @@ import { dialErrorText } from '../../net/tls/tls-errors.js';
 /** 0 means no limit. */
 export interface AttemptTimeouts {
   readonly dialMs: number;
-  /** For sending the request. */
+  /** The timeout for sending the request. */
   readonly writeMs: number;
-  /** How long the member may be silent. A client that waits for a change needs a longer one, or none. */
+  /** The idle timeout for the response. Long polls need a large value, or none. */
   readonly readMs: number;
 }
 
@@ -47,7 +47,8 @@ export class Attempt {
       request.on('error', (error) => {
         clearTimeout(this.#timer);
         if (this.#isOver) return;
-        // The member may have closed a kept connection just as it was used again. Our own timeouts have no code.
+        // The member may have closed a keep-alive connection just as we reused it. Our own timeout errors have no
+        // `code`.
         if (request.reusedSocket && 'code' in error && head.method !== 'POST') {
           this.#request = send();
           return;

@@ -1,6 +1,6 @@
 /**
- * `proxy/cluster` in the data directory: the peer URLs of the cluster, as last seen. A proxy that is started again finds
- * the cluster by them, even if all members that its flags name have been replaced. The format is etcd's.
+ * `proxy/cluster` in the data directory: the peer URLs of the cluster, as last seen. A restarted proxy uses them to
+ * find the cluster, even if all members that its flags name have been replaced. The format is etcd's.
  */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,7 +35,7 @@ export class ClusterFile {
     return urls;
   }
 
-  /** Replaces the file at once, so that a crash leaves the old one or the new one. */
+  /** Replaces the file atomically, so that a crash leaves the old one or the new one. */
   write(peerUrls: readonly string[]): void {
     mkdirSync(join(this.path, '..'), { recursive: true, mode: 0o700 });
     const file = new UnfinishedFile(this.path, '.bak');

@@ -1,11 +1,11 @@
-/** What the proxy counts. Names, labels and buckets are etcd's. */
+/** The proxy's metrics. Names, labels and buckets are etcd's. */
 import { doubling, HistogramsBy } from '../../base/histogram.js';
 import type { Family, Sample } from '../../http/metrics/metrics-text.js';
 
 export type DropReason = 'zero_endpoints' | 'failed_sending_request' | 'failed_getting_response';
 
 const firstBucketSeconds = 0.0005;
-/** Others are counted together, because clients can make up any number of them. */
+/** Other methods share one label, because clients can invent any number of them. */
 const methods = new Set(['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'PATCH']);
 const known = (method: string): string => (methods.has(method) ? method : 'other');
 

@@ -19,7 +19,7 @@ import type { DropReason, ProxyCounts } from './counts.js';
 import type { Upstreams } from './upstreams.js';
 
 export interface ForwardingParts {
-  /** Names this proxy to the next ones, as one word. */
+  /** Identifies this proxy in the `Via` header. It must be one word. */
   readonly name: string;
   readonly upstreams: Upstreams;
   readonly http: PeerHttp;
@@ -33,7 +33,7 @@ export const forwarding =
   (exchange) =>
     new Forwarding(exchange, parts);
 
-/** These concern a single connection (RFC 9110, section 7.6.1). `Date` is added to every response anyway. */
+/** Hop-by-hop headers (RFC 9110, section 7.6.1). `Date` is added to every response anyway. */
 const ofConnection = new Set([
   'connection',
   'keep-alive',
@@ -75,12 +75,12 @@ class Forwarding implements Receiver {
     this.#refuse(500, `failed to read request body: ${reason}`);
   }
 
-  /** The client may have left, and a change that it waits for may never come. */
+  /** Cancels a long poll, because the client may have left and the change may never come. */
   halfClosed(): void {
     if (/(?:^|&)(?:wait|stream)=true(?:&|$)/.test(this.#exchange.head.query)) this.#exchange.abort();
   }
 
-  /** The proxy cannot wait for such a change either. */
+  /** Cancels a long poll, which would otherwise block shutdown. */
   stopping(): void {
     this.halfClosed();
   }
@@ -94,7 +94,7 @@ class Forwarding implements Receiver {
   }
 
   #begin(body: Bytes): void {
-    // A member may advertise the address of the proxy. Each request would then become the next one.
+    // Detect loops, which occur if a member advertises the proxy's address.
     if (this.#exchange.head.headers.via?.includes(this.#parts.name))
       return this.#refuse(508, 'the members of the cluster advertise the URL of this proxy');
     const urls = this.#parts.upstreams.available;
@@ -134,7 +134,7 @@ class Forwarding implements Receiver {
       if (!exchange.writable) response.pause();
     });
     response.on('end', () => exchange.end());
-    // After a response without its end, the client must not take it for complete.
+    // The client must not mistake a truncated response for a complete one.
     response.on('error', () => {});
     response.on('close', () => {
       if (!response.complete && !exchange.ended) exchange.abort();
@@ -165,7 +165,7 @@ function targetOf({ path, query }: HttpHead): string {
 
 function headersFor({ headers, host, peer = '' }: HttpHead, body: Bytes, name: string): Record<string, string> {
   const sent: Record<string, string> = {};
-  // A client can name further headers that end here.
+  // `Connection` can name more hop-by-hop headers.
   const named = new Set(headers.connection?.toLowerCase().split(/\s*,\s*/));
   for (const [name, value] of Object.entries(headers))
     if (value !== undefined && !ofConnection.has(name) && !named.has(name) && name !== 'expect') sent[name] = value;

@@ -28,13 +28,13 @@ import { forwarding } from './forwarding.js';
 import { Upstreams } from './upstreams.js';
 
 export interface HttpProxyOptions {
-  /** Where the proxy first looks for the cluster. */
+  /** The peer URLs to try first. */
   readonly peerUrls: readonly string[];
   readonly file: ClusterFile;
-  /** For the peer URLs, and for the client URLs. */
+  /** TLS settings for dialing peer URLs and client URLs. */
   readonly dialing: { readonly peers: SecureDialing; readonly clients: SecureDialing };
   readonly timeouts: AttemptTimeouts;
-  /** How long a member that failed is left out. */
+  /** How long to skip a member after it fails. */
   readonly failureWaitMs: number;
   readonly refreshMs: number;
   /** Only GET is forwarded. */
@@ -45,7 +45,7 @@ export interface HttpProxyOptions {
   readonly log: Logger;
 }
 
-/** With long intervals, a proxy without members looks for them this often. */
+/** The longest refresh interval while the proxy knows no members. */
 const quickRefreshMs = 1000;
 const longMs = 30_000;
 const refreshMsMin = 100;
@@ -67,7 +67,7 @@ export class HttpProxy {
     this.serve = this.#routes();
   }
 
-  /** Asks the cluster for its members now, and again and again from then on. */
+  /** Fetches the member list now, and periodically from then on. */
   async refresh(): Promise<void> {
     const { dialing, refreshMs, log } = this.#options;
     const ask = { timeoutMs: membersTimeoutMs, dialing: dialing.peers };
@@ -78,7 +78,7 @@ export class HttpProxy {
       this.#follow([...new Set(members.flatMap(({ peerUrls }) => peerUrls))].sort());
       this.#upstreams.replace([...new Set(members.flatMap(({ clientUrls }) => clientUrls))]);
     } else {
-      // The members stay in use. etcd forgets them, and refuses all requests until a peer answers again.
+      // Keep the known members. etcd forgets them, and refuses all requests until a peer answers again.
       log.warn('failed to get cluster from remote peers', { 'peer-urls': this.#peerUrls, error: answer.why });
     }
     const needsQuickRefresh = refreshMs >= longMs && this.#upstreams.available.length === 0;

@@ -1,4 +1,4 @@
-/** The client URLs of the cluster behind the proxy. One that failed is left out for a while. */
+/** The client URLs of the cluster behind the proxy. A URL that fails is skipped for a while. */
 import { performance } from 'node:perf_hooks';
 import { Random } from '../../base/random.js';
 
@@ -16,13 +16,13 @@ export class Upstreams {
     this.#nowMs = nowMs;
   }
 
-  /** Their order is drawn anew each time, so that the proxies of a cluster do not all use the same member. */
+  /** Replaces the URLs and shuffles them, so that proxies do not all use the same member. */
   replace(urls: readonly string[]): void {
     this.#urls = this.#random.shuffle([...urls]);
     for (const url of this.#failedUntilMs.keys()) if (!urls.includes(url)) this.#failedUntilMs.delete(url);
   }
 
-  /** In the order in which they are tried. */
+  /** The usable URLs, in the order to try them. */
   get available(): readonly string[] {
     const nowMs = this.#nowMs();
     return this.#urls.filter((url) => (this.#failedUntilMs.get(url) ?? 0) <= nowMs);

@@ -9,9 +9,9 @@ import { addressOf, type Endpoint } from './remotes.js';
 
 export interface DialerOptions {
   readonly own: OwnAddress;
-  /** Verifies the certificates of endpoints that need a proof. */
+  /** Verifies the certificates of endpoints that require verification. */
   readonly dialing: SecureDialing;
-  /** etcd waits for as long as the system does, which can be minutes. */
+  /** The connect timeout. etcd uses the system's, which can be minutes. */
   readonly timeoutMs: number;
 }
 
@@ -28,8 +28,8 @@ export class Dialer {
   }
 
   /**
-   * Checks that an endpoint answers and, if it needs a proof, that its certificate is valid. Clients verify it again for
-   * themselves, but those that do not would otherwise give their passwords to whoever forged a DNS record.
+   * Checks that an endpoint responds and, if required, that its certificate is valid. This keeps clients that skip
+   * verification from sending their passwords to the target of a forged DNS record.
    */
   async probe(endpoint: Endpoint): Promise<void> {
     const tls = endpoint.needsProof ? this.#options.dialing.to(endpoint.host) : undefined;
@@ -55,7 +55,7 @@ export class Dialer {
     }
   }
 
-  /** Throws if the endpoint has no address but the gateway's. */
+  /** Filters out the gateway's own addresses. Throws if none remain. */
   #withoutOwn(addresses: readonly string[], endpoint: Endpoint): readonly string[] {
     const others = addresses.filter((address) => !this.#options.own.isAt(address, endpoint.port));
     if (others.length === 0) throw this.#loop(endpoint, addresses[0] ?? endpoint.host);
@@ -67,7 +67,7 @@ export class Dialer {
   }
 }
 
-/** The text is etcd's. */
+/** etcd's error message for an endpoint that points to the gateway itself. */
 export function loopText({ host, port }: Endpoint, address: string, listenAddr: string): string {
   const way = `${joinHostPort(host, port)}->${joinHostPort(address, port)}`;
   return `SRV or endpoint (${way}) should not resolve to the gateway listen addr (${listenAddr})`;

@@ -1,9 +1,8 @@
 /**
- * A client's connection and the one to the cluster that belongs to it.
+ * Pipes a client connection to its upstream connection.
  *
- * Node's pipes pass on the bytes, and stop reading one side while the other takes none. The end of one direction is
- * passed on too, while the other may still carry data. A side that has gone without a word is found by the system's
- * keepalive probes.
+ * Node's pipes provide backpressure. A half-close is forwarded, while the other direction stays open. TCP keepalive
+ * detects a peer that has disappeared.
  */
 import type { Socket } from 'node:net';
 
@@ -35,7 +34,9 @@ export class Link {
   }
 }
 
-/** A connection that breaks off breaks off the other, so that nobody takes half an answer for a whole one. */
+/**
+ * Pipes one direction. If one socket aborts, so does the other, so that a truncated response does not look complete.
+ */
 function pass(from: Socket, to: Socket): void {
   from.pipe(to);
   from.on('error', () => {});

@@ -2,8 +2,9 @@
  * Decides which endpoint gets the next connection.
  *
  * Endpoints with the lowest priority number come first. Among them, weights are shares of the connections (RFC 2782),
- * and without weights the endpoints take turns. An endpoint that failed is set aside: it is used again only once it
- * answers, or if there is no other. etcd then refuses all connections, although the cluster may have restarted.
+ * and without weights the endpoints take turns. An endpoint that failed is marked inactive, and is used again only once
+ * it responds, or if no other is left. In that case etcd refuses all connections, although the cluster may have
+ * restarted.
  */
 export interface Endpoint {
   readonly host: string;
@@ -18,7 +19,7 @@ export interface Endpoint {
 
 export interface Remote {
   readonly endpoint: Endpoint;
-  /** `127.0.0.1:2379` */
+  /** For example, `127.0.0.1:2379`. */
   readonly address: string;
   isSetAside: boolean;
 }
@@ -43,7 +44,10 @@ export class Remotes {
     return this.#all;
   }
 
-  /** Replaces the endpoints. Those that stay keep their state. An endpoint that needs a proof begins set aside. */
+  /**
+   * Replaces the endpoints. Those that stay keep their state. An endpoint that requires verification starts out
+   * inactive.
+   */
   replace(endpoints: readonly Endpoint[]): void {
     this.#all = endpoints.map((endpoint) => {
       const known = this.#all.find((remote) => sameEndpoint(remote.endpoint, endpoint));
@@ -63,7 +67,8 @@ export class Remotes {
   #pickOne(equals: readonly Remote[]): Remote | undefined {
     const sum = equals.reduce((total, { endpoint }) => total + endpoint.weight, 0);
     if (sum === 0) return equals[this.#turns++ % equals.length];
-    // Those without a weight stand first and share the draw 0, so they get few connections, but some.
+    // Endpoints with weight 0 come first and are picked only when the random number is 0, so they still get a few
+    // connections.
     const weightless = equals.filter(({ endpoint }) => endpoint.weight === 0);
     let rest = this.#below(sum + (weightless.length > 0 ? 1 : 0));
     if (weightless.length > 0 && rest-- === 0) return weightless[this.#turns++ % weightless.length];

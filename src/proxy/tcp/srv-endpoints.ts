@@ -1,4 +1,4 @@
-/** Where a domain's SRV records say that the cluster is. The records are looked up again and again. */
+/** Resolves a cluster's endpoints from DNS SRV records, and refreshes them periodically. */
 
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
@@ -11,7 +11,7 @@ export interface SrvEndpointsOptions {
   readonly domain: string;
   /** Appended to the names of the services. */
   readonly srvName: string;
-  /** Accepts endpoints without certificates, and does not look at certificates. */
+  /** Accepts plaintext endpoints, and skips certificate verification. */
   readonly isInsecure: boolean;
   readonly log: Logger;
   readonly dns?: SrvResolver;
@@ -30,7 +30,7 @@ export class SrvEndpoints {
     const { domain, srvName, isInsecure, log, dns } = this.#options;
     const found = await srvEndpoints(domain, srvName, dns);
     const endpoints = found.map(({ url }) => url);
-    // A name server may list them in a new order each time.
+    // Sort the records, because a name server may return them in any order.
     const known = found
       .map((each) => Object.values(each).join())
       .sort()
@@ -50,7 +50,7 @@ export class SrvEndpoints {
     });
   }
 
-  /** Calls `changed` whenever the records have changed. What was found before stays in use while a lookup fails. */
+  /** Calls `changed` whenever the records have changed. The previous endpoints stay in use while a lookup fails. */
   follow(everyMs: number, changed: (endpoints: readonly Endpoint[]) => void): NodeJS.Timeout {
     const look = async () => {
       try {

@@ -27,24 +27,24 @@ import { type Endpoint, type Remote, Remotes } from './remotes.js';
 export interface TcpGatewayOptions {
   readonly address: NetAddress;
   readonly endpoints: readonly Endpoint[];
-  /** Verifies the certificates of endpoints that need a proof. */
+  /** Verifies the certificates of endpoints that require verification. */
   readonly dialing: SecureDialing;
-  /** How long an endpoint that failed is left alone. */
+  /** How long to wait before retrying a failed endpoint. */
   readonly retryDelayMs: number;
   readonly dialTimeoutMs?: number;
-  /** Number of file descriptors that the process may open. 0 if the system does not tell. */
+  /** Number of file descriptors that the process may open. 0 if unknown. */
   readonly descriptorsMax?: number;
   readonly log: Logger;
 }
 
 const dialTimeoutMsDefault = 5000;
-/** At the end, a connection is closed once it has been quiet for this long, and at the latest after the whole time. */
+/** At shutdown, a connection is closed after being idle for this long, or when the grace period ends. */
 const quietMsDefault = 200;
 const endMsMax = 5000;
 
 /**
- * Clients that leave without a word, such as health probes, get no connection to the cluster. Otherwise, two gateways
- * that forward to each other would open connections forever, after their client has long gone.
+ * Whether the client closed without sending data, as health probes do. It then gets no upstream connection. Otherwise
+ * two gateways that forward to each other would keep opening connections forever.
  */
 const hasLeft = (client: Socket): boolean => client.destroyed || (client.readableEnded && client.bytesRead === 0);
 
@@ -94,13 +94,13 @@ export class TcpGateway {
     return this.#remotes.all.map(({ address }) => address);
   }
 
-  /** Replaces the endpoints. Resolves when those that need a proof have been tried. */
+  /** Replaces the endpoints. Resolves when those that require verification have been probed. */
   async use(endpoints: readonly Endpoint[]): Promise<void> {
     this.#remotes.replace(endpoints);
     await this.retry();
   }
 
-  /** Tries the endpoints that are set aside. */
+  /** Probes the inactive endpoints. */
   async retry(): Promise<void> {
     const setAside = this.#remotes.all.filter((remote) => remote.isSetAside);
     await Promise.all(
@@ -112,7 +112,7 @@ export class TcpGateway {
     );
   }
 
-  /** Stops accepting connections, and closes the open ones between two requests if they have such a moment. */
+  /** Stops accepting connections, and closes the open ones, between requests where possible. */
   async close(quietMs = quietMsDefault): Promise<void> {
     clearInterval(this.#retry);
     this.#server.close();
@@ -126,7 +126,7 @@ export class TcpGateway {
   async #serve(client: Socket): Promise<void> {
     client.on('error', () => client.destroy());
     this.#connections.admit(client);
-    // In these turns, a client that is already leaving again says so.
+    // Wait two turns to notice a client that disconnects immediately.
     for (let turn = 0; turn < 2; turn++) await nextTurn();
     const server = await this.#connect(client);
     if (server === undefined) {
@@ -154,7 +154,7 @@ export class TcpGateway {
   }
 
   #setAside(remote: Remote, cause: unknown): void {
-    // Others may have failed to connect at the same time.
+    // A concurrent connection may have marked it inactive already.
     if (remote.isSetAside) return;
     remote.isSetAside = true;
     this.#options.log.warn('deactivated endpoint', this.#fieldsOf(remote, cause));

@@ -1,4 +1,4 @@
-/** A method of KV, with the cache in front of it: serializable reads use it, and all other requests keep it true. */
+/** A KV method behind the cache. Serializable reads use the cache, and all other requests invalidate it. */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
 import { RangeRequest } from '../../../wire/messages/kv-requests.js';
@@ -24,10 +24,10 @@ export class CachedMethod implements Method {
   readonly #cache: RangeCache;
   readonly #namespace: Namespace | undefined;
   readonly #inner: Method;
-  /** What the cluster was asked for, and may be kept. */
+  /** The pending cache entry of each forwarded read. */
   readonly #asked = new WeakMap<Call, Entry>();
 
-  /** `forwarding` makes the method that asks the cluster. */
+  /** `forwarding` creates the method that forwards calls to the cluster. */
   constructor(path: KvPath, { cache, namespace }: CacheParts, forwarding: (settled: Settled) => Method) {
     this.#path = path;
     this.#cache = cache;
@@ -46,7 +46,7 @@ export class CachedMethod implements Method {
     this.#inner.message(call, bytes, start, end);
   }
 
-  /** As the cluster gets it. */
+  /** The request's key range, including the namespace prefix. */
   #spanOf({ key, rangeEnd }: RangeRequest): Span {
     const own = { key: key.slice(), rangeEnd: rangeEnd.slice() };
     const sent = this.#namespace?.request(own) ?? own;

@@ -1,29 +1,29 @@
 /**
- * Answers to serializable reads, for clients that ask the same again.
+ * Caches responses to serializable reads.
  *
- * An answer is dropped when somebody writes one of its keys through this proxy, reads it with a guarantee or is told of a
- * change, and after a second at the latest, because others write as well. An answer that was asked for before that is not
- * even kept. No answer outlives the connection that brought it, because the next one may lead to a restored cluster.
+ * An entry is invalidated when the proxy sees a write, a linearizable read or a watch event for one of its keys. A
+ * response that is in flight at that time is not cached. Entries also expire after a second, because writes can bypass
+ * the proxy, and when their connection closes, because the next one may reach a restored cluster.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Span } from '../span.js';
 
 const entriesMax = 2048;
-/** A larger answer costs more to keep than to ask for. */
+/** Larger responses cost more to cache than to fetch again. */
 const answerBytesMax = 16_384;
 const freshMs = 1_000;
 
-/** An answer of the cluster. */
+/** A response from the cluster. */
 export interface Answer {
   readonly bytes: Bytes;
-  /** The connection that it came on. */
+  /** The connection that delivered the response. */
   readonly source: { readonly open: boolean };
 }
 
 export interface Entry {
   readonly name: string;
   readonly span: Span;
-  /** Missing while the cluster is asked. */
+  /** Undefined while the request is in flight. */
   answer: Answer | undefined;
   askedMs: number;
 }
@@ -31,9 +31,9 @@ export interface Entry {
 export class RangeCache {
   hits = 0;
   misses = 0;
-  /** The longest unused first. */
+  /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
-  /** Entries of one key, by the name of its span. */
+  /** Single-key entries, by span name. */
   readonly #ofKeys = new Map<string, Set<Entry>>();
   readonly #ofRanges = new Set<Entry>();
 
@@ -41,7 +41,7 @@ export class RangeCache {
     return this.#entries.size;
   }
 
-  /** `name` says who asks what. */
+  /** Looks up a cached response. `name` identifies both the user and the request. */
   find(name: string, nowMs: number): Bytes | undefined {
     const entry = this.#entries.get(name);
     if (entry?.answer?.source.open !== true || nowMs - entry.askedMs > freshMs) {
@@ -54,7 +54,7 @@ export class RangeCache {
     return entry.answer.bytes;
   }
 
-  /** The cluster is asked. */
+  /** Adds a pending entry for a request that is being forwarded. */
   ask(name: string, span: Span, nowMs: number): Entry {
     const known = this.#entries.get(name);
     if (known !== undefined) this.#drop(known);
@@ -75,7 +75,7 @@ export class RangeCache {
     else entry.answer = { bytes: answer.bytes.slice(), source: answer.source };
   }
 
-  /** What is known about these keys may be out of date. */
+  /** Drops the entries that overlap `span`. */
   invalidate(span: Span): void {
     if (this.#entries.size === 0) return;
     if (span.isOneKey) for (const entry of this.#ofKeys.get(span.name) ?? []) this.#drop(entry);

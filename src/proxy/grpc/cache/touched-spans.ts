@@ -21,7 +21,7 @@ export function touchedSpans(path: KvPath, bytes: Bytes): readonly Span[] {
   request.decode(bytes, 0, bytes.length);
   const spans: Span[] = [];
   const ops: RequestOp[] = [request];
-  // Transactions may be nested so deep that a recursion would have no stack.
+  // Iterate, because deeply nested transactions would overflow the stack.
   for (let op = ops.pop(); op !== undefined; op = ops.pop()) {
     if (op.kind === 'txn') {
       for (const { key, rangeEnd } of op.compare) spans.push(new Span(key, rangeEnd));

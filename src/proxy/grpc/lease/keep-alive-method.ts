@@ -1,4 +1,4 @@
-/** `etcdserverpb.Lease/LeaseKeepAlive` of the proxy: each client has a stream of its own, and the cluster sees a few. */
+/** The proxy's `LeaseKeepAlive`. It multiplexes all client streams onto a few upstream streams. */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
 import type { EtcdError } from '../../../client/errors.js';
@@ -12,7 +12,7 @@ import { tokenOf } from '../identity.js';
 import type { Renewer } from './renewals.js';
 import { SharedRenewals } from './shared-renewals.js';
 
-/** A client with more unanswered requests has to wait. */
+/** A client is paused when it has more pending requests than this. */
 const waitingMax = 1_000;
 
 /** One client's stream. */
@@ -59,7 +59,7 @@ class KeepAliveClient implements Renewer {
     this.advance();
   }
 
-  /** A client that does not read its answers may not ask either. */
+  /** Applies backpressure: a client that does not read its responses is paused. */
   advance(): void {
     if (this.#call.ended) return;
     if (this.#isHalfClosed && this.#waiting === 0) {

@@ -1,9 +1,9 @@
 /**
- * One stream of keep-alive requests to the cluster, for the leases of many clients.
+ * One upstream keep-alive stream, which renews the leases of many clients.
  *
- * A member answers one request after the other. So if the stream ends with an error, that is the answer to the oldest
- * request, and the others are sent again on a new stream. That also happens if no answer comes for a while, because the
- * member may hang. The new stream leads to another one, early enough for the shortest leases.
+ * A member responds in order, so a stream error belongs to the oldest request. The other requests are resent on a new
+ * stream. They are also resent after a timeout, because the member may be hung. The new stream goes to another member,
+ * in time for even the shortest lease.
  */
 import type { Caller, Stream } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
@@ -12,15 +12,15 @@ import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService }
 import { wantsLogin } from '../identity.js';
 
 /**
- * Leases live for two seconds at least, and their clients renew them after a third of that. The timeout grows while nobody
- * answers, because all members may be slow.
+ * The initial response timeout. Leases live for two seconds at least, and their clients renew them after a third of
+ * that. The timeout grows while nobody answers, because all members may be slow.
  */
 const timeoutMsMin = 500;
 const timeoutMsMax = 5_000;
 
-/** Wants to know the outcome of one renewal. */
+/** A client that is waiting for a renewal. */
 export interface Renewer {
-  /** It does not want to know any more. */
+  /** True once the client has disconnected. */
   readonly hasLeft: boolean;
   renewed(response: LeaseKeepAliveResponse): void;
   failed(error: EtcdError): void;
@@ -33,15 +33,18 @@ interface Renewal {
 
 export class Renewals {
   readonly #caller: Caller;
-  /** Those that have been sent, or will be on the next stream, the oldest first. */
+  /** Renewals in flight, or to be resent on the next stream, oldest first. */
   readonly #sent = new Set<Renewal>();
-  /** Those that leave at the end of this turn. Whoever wants the same lease renewed joins them. */
+  /** Renewals to send at the end of this turn. Requests for the same lease share one. */
   readonly #leaving = new Map<bigint, Renewal>();
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
   #retry: NodeJS.Timeout | undefined;
   readonly #backoff = new Backoff();
   #timeoutMs = timeoutMsMin;
-  /** Since when requests wait while nothing is answered. Undefined if none do, or if something was answered since `tick`. */
+  /**
+   * When the current wait for a response began. Undefined if nothing is pending, or if a response arrived since the
+   * last `tick`.
+   */
   #quietSinceMs: number | undefined;
 
   constructor(caller: Caller) {
@@ -67,7 +70,7 @@ export class Renewals {
     else for (const { id } of leaving) this.#stream.send({ ID: id });
   }
 
-  /** Everything that is not answered is sent. */
+  /** Opens a stream and sends all pending renewals. */
   #begin(): void {
     this.#retry = undefined;
     this.#joinRepeated();
@@ -82,8 +85,8 @@ export class Renewals {
   }
 
   /**
-   * While the cluster cannot be reached, clients ask again and again, and one renewal answers them all. The leases of
-   * those who have left are not renewed any more.
+   * Merges duplicate renewals, which pile up while the cluster is unreachable. Drops the renewals of clients that have
+   * left.
    */
   #joinRepeated(): void {
     const renewers = new Map<bigint, Renewer[]>();
@@ -111,7 +114,8 @@ export class Renewals {
   #ended(error: EtcdError | undefined): void {
     this.#stream = undefined;
     if (error !== undefined && !isTransient(error)) {
-      // All requests have the same token, and their clients must log in again before the leases end.
+      // An authentication error fails all requests, because they share a token. Their clients must log in again before
+      // the leases expire.
       for (const refused of [...this.#sent].slice(0, wantsLogin(error) ? undefined : 1)) {
         this.#sent.delete(refused);
         for (const renewer of refused.renewers) renewer.failed(error);

@@ -1,13 +1,13 @@
 /**
- * The renewals of all clients with the same token, on a few streams. Only few, because a cluster has to look after each,
- * and several, because a renewal that takes long delays those behind it.
+ * Spreads the renewals for one token over a small pool of streams. Each stream costs the cluster resources, but on a
+ * single stream one slow renewal would delay all the others.
  */
 import type { Caller } from '../../../client/caller.js';
 import type { Shared } from '../by-token.js';
 import { Renewals, type Renewer } from './renewals.js';
 
 const streamsMax = 8;
-/** Many clients open a stream for each renewal, so those to the cluster stay open between them. */
+/** How long idle upstream streams stay open. Many clients open a new stream for each renewal. */
 const idleMs = 30_000;
 
 export class SharedRenewals implements Shared {

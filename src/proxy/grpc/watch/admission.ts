@@ -1,8 +1,7 @@
 /**
- * What must be known before a watch begins: whether its client may read the keys, and which revision is the present one.
+ * Checks a client's read permission and fetches the current revision before its watch starts.
  *
- * The cluster is asked once for all clients with the same token and range that have come since the last question. So a
- * crowd that connects again costs a few questions.
+ * Concurrent checks for the same token and range share one request, so a mass reconnect costs only a few.
  */
 import type { Caller } from '../../../client/caller.js';
 import { kvService, type ResponseHeader } from '../../../gen/api.js';
@@ -10,7 +9,7 @@ import type { Span } from '../span.js';
 
 export class WatchAdmission {
   readonly #caller: Caller;
-  /** Questions on their way, and those that will follow them, by what they ask. */
+  /** Checks in flight and those queued behind them, keyed by request. */
   readonly #asked = new Map<string, Promise<unknown>>();
   readonly #next = new Map<string, Promise<ResponseHeader | undefined>>();
 
@@ -18,7 +17,10 @@ export class WatchAdmission {
     this.#caller = caller;
   }
 
-  /** Rejects with `EtcdError` if the client may not read these keys. `isRecent`: the answer is not older than the call. */
+  /**
+   * Rejects with `EtcdError` if the client may not read these keys. With `isRecent`, the revision is at least as new as
+   * this call.
+   */
   ask(span: Span, isRecent: boolean): Promise<ResponseHeader | undefined> {
     const name = `${isRecent} ${span.name}`;
     let answer = this.#next.get(name);

@@ -1,9 +1,9 @@
 /**
- * One watch of a client. It gets each event once and in order, whichever feeds it comes from, because it knows the next
- * revision that it needs.
+ * One client watch. It tracks the next revision that it needs, so it gets each event once and in order, even across
+ * feeds.
  *
- * For a client that does not read, nothing is kept. Its watchers stay behind, and go on from the window of their feed, or
- * from the cluster, when it reads again.
+ * Nothing is buffered for a slow client. Its watchers fall behind, and later catch up from their feed's window or from
+ * the cluster.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
@@ -19,7 +19,7 @@ export interface WatcherStream {
   fellBehind(watcher: ClientWatcher): void;
   /** The cluster will send no more events. */
   canceled(watcher: ClientWatcher, why: { readonly cancelReason: string } | { readonly compactRevision: number }): void;
-  /** Ends the stream as a member does that stops, so that the client resumes its watches on a new one. */
+  /** Ends the stream like a member that is shutting down, so that the client resumes its watches on a new one. */
   interrupt(reason: string): void;
   /** The watcher has been sent everything up to this revision. */
   reached(watcher: ClientWatcher, revision: number): void;
@@ -60,7 +60,7 @@ export class ClientWatcher implements EventFilter {
     this.next = question.from;
   }
 
-  /** There is nothing for it before this revision. */
+  /** Advances to `revision`. The caller knows that no earlier events are due. */
   skipTo(revision: number): void {
     this.next = Math.max(this.next, revision);
   }
@@ -75,7 +75,7 @@ export class ClientWatcher implements EventFilter {
     this.next = batch.last + 1;
   }
 
-  /** Gets what its feed still has for it. */
+  /** Sends the events in `batches` that the watcher has not received yet. */
   catchUp(batches: readonly EventBatch[]): void {
     this.isBehind = false;
     for (const batch of batches) {

@@ -1,4 +1,4 @@
-// Proves: watches have the ids that their client chose, and it is told how far they are only if the cluster has said so of
+// Proves: watches have the IDs that their client chose, and it is told how far they are only if the cluster has said so of
 // all of them.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** One watch stream of a client: the watches that it has created, and the responses to its requests, in their order. */
+/** One client's watch stream. It owns the client's watchers, and answers requests in order. */
 import type { Bytes } from '../../../base/bytes.js';
 import { EtcdError } from '../../../client/errors.js';
 import { isTransient } from '../../../client/retry.js';
@@ -14,14 +14,14 @@ import { ClientWatcher, type WatcherStream, type WatchSpec } from './client-watc
 import type { JoinedWatches, WatchClient } from './joined-watches.js';
 import { WatchAnswer } from './watch-answer.js';
 
-/** Responses for watchers that accept fragments are split beyond this, as by a member. */
+/** Larger responses are split for watchers that accept fragments, as a member would split them. */
 const fragmentBytes = 2 << 20;
-/** With more requests in the queue, the client has to wait. */
+/** A client is paused when it has more queued requests than this. */
 const stepsMax = 1_000;
-/** The watch id in responses that concern no watcher, or the whole stream. */
+/** The watch ID in responses that concern no watcher, or the whole stream. */
 const noWatch = -1;
 
-/** A request that is answered when it is ready, and those before it are answered. */
+/** A queued request. It is answered once it is ready and all earlier requests have been answered. */
 interface Step {
   isReady: boolean;
   answer: () => void;
@@ -60,7 +60,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
     );
   }
 
-  /** The client may read the keys. `header` has the present revision. */
+  /** Starts a watcher that has passed the permission check. `header` has the current revision. */
   #begin(question: WatchSpec, header: ResponseHeader | undefined): void {
     this.#joined.header = header;
     if (question.span.isEmpty) return this.#refuse(errors.watchRangeEmpty.text, header);
@@ -76,7 +76,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
   #refused(cause: unknown): void {
     if (!(cause instanceof EtcdError)) throw cause;
     if (!isTransient(cause)) return this.#refuse(statusText(cause));
-    // Its client tries again, perhaps through another proxy.
+    // The client will retry, possibly through another proxy.
     this.interrupt(cause.text);
   }
 
@@ -85,7 +85,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
     if (!this.#call.ended) this.#call.fail(grpcCode.unavailable, reason);
   }
 
-  /** Undefined if the client wants one that is in use. */
+  /** Assigns a watch ID. Returns undefined if the requested ID is in use. */
   #idFor(wanted: Int64): Int64 | undefined {
     if (wanted !== 0) return this.#watchers.has(wanted) ? undefined : wanted;
     while (this.#watchers.has(this.#nextId)) this.#nextId++;
@@ -177,7 +177,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
     this.#call.fail(errors.noLeader.code, errors.noLeader.text);
   }
 
-  /** The client reads again. */
+  /** Called when the client resumes reading. */
   drained(): void {
     const behind = [...this.#behind];
     this.#behind.clear();

@@ -1,28 +1,28 @@
 /**
- * Brings news to the watchers of a feed, a few in each turn. Otherwise, one event for thousands of clients would fill
- * thousands of buffers at once, and all other calls would have to wait.
+ * Delivers a feed's events to a few watchers per turn. Otherwise one event for thousands of clients would fill
+ * thousands of buffers at once, and block all other calls.
  *
- * News that arrive meanwhile are given to those who are still to come together with the old ones. The others get them in
- * another round.
+ * If more events arrive during a round, the remaining watchers get them together with the earlier ones. Watchers that
+ * were already served get them in the next round.
  */
 
 import type { ClientWatcher } from './client-watcher.js';
 import type { EventBatch } from './event-batch.js';
 import type { Group } from './subscribers.js';
 
-/** As many buffers as connections keep to use again. */
+/** Matches the size of the connections' buffer pool. */
 const watchersEachTurn = 64;
 
 export class Delivery {
   readonly #give: (watcher: ClientWatcher) => void;
   readonly #done: () => void;
-  /** Groups with news, the longest waiting first. */
+  /** Groups with undelivered events, longest waiting first. */
   readonly #due = new Set<Group>();
   #current: Group | undefined;
   #left: Iterator<ClientWatcher> | undefined;
   #isScheduled = false;
 
-  /** `give` sends a watcher all that it has not had. `done` is called when everybody has everything. */
+  /** `give` sends a watcher its undelivered events. `done` is called when all watchers are up to date. */
   constructor(give: (watcher: ClientWatcher) => void, done: () => void) {
     this.#give = give;
     this.#done = done;

@@ -1,8 +1,8 @@
 /**
- * The events of one response of the cluster: whole revisions, in order.
+ * The events of one upstream response: whole revisions, in order.
  *
- * Most watchers want the same of them, under the same id. So what was encoded for one is sent to all, and queues of slow
- * clients share the memory.
+ * Most watchers have the same filter and watch ID. They share one encoded response, which also saves memory in the
+ * queues of slow clients.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import { type Event, EventEventType, type ResponseHeader } from '../../../gen/api.js';
@@ -11,17 +11,17 @@ import { encode } from '../../../wire/proto/table-codec.js';
 import type { Span } from '../span.js';
 import { WatchAnswer } from './watch-answer.js';
 
-/** What a watcher wants of the events in its feed. */
+/** Selects the events of a feed that a watcher receives. */
 export interface EventFilter {
   readonly id: Int64;
-  /** Undefined if it wants all keys of the feed. */
+  /** The watcher's range, or undefined if it covers the whole feed. */
   readonly within: Span | undefined;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
 }
 
-/** What an event takes beside its keys and values. */
+/** The memory overhead of an event, excluding its keys and values. */
 const eventBytes = 300;
 const encodedMax = 16;
 
@@ -33,7 +33,7 @@ export class EventBatch {
   readonly #header: ResponseHeader | undefined;
   readonly #encoded = new Map<string, readonly Bytes[]>();
 
-  /** There is at least one event. */
+  /** `events` must not be empty. */
   constructor(events: readonly Event[], header: ResponseHeader | undefined) {
     this.#events = events;
     this.#header = header;
@@ -47,8 +47,8 @@ export class EventBatch {
   }
 
   /**
-   * The responses with what this watcher wants from revision `from` on. There is none if it wants nothing, and several if
-   * they would be longer than `bytesMax`.
+   * Encodes the matching events from revision `from` on. Returns no response if none match, and several if one would
+   * exceed `bytesMax`.
    */
   responsesFor(wanted: EventFilter, from: number, bytesMax: number): readonly Bytes[] {
     const { id, within, noPut, noDelete, prevKv } = wanted;
@@ -80,13 +80,13 @@ export class EventBatch {
     );
   }
 
-  /** The encoded responses are not needed for the moment. */
+  /** Drops the cached encodings. */
   forget(): void {
     this.#encoded.clear();
   }
 }
 
-/** Each part has as many events as fit, but at least one. */
+/** Splits events into fragments of up to `bytesMax`, each with at least one event. */
 function fragmentsOf(events: readonly Event[], bytesMax: number): readonly (readonly Event[])[] {
   const parts: Event[][] = [];
   let roomBytes = 0;

@@ -1,4 +1,4 @@
-/** One watch of the cluster. It serves all clients that watch its keys, or some of them. */
+/** A feed is one upstream watch. It serves all clients that watch its range or a part of it. */
 import type { Init } from '../../../base/message-table.js';
 import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchCreateRequest, WatchResponse } from '../../../gen/api.js';
@@ -10,19 +10,19 @@ import { Subscribers } from './subscribers.js';
 import { Window, type Windows } from './window.js';
 
 export interface FeedEvents {
-  /** Number of progress requests that the cluster has been sent. */
+  /** The number of progress requests sent to the cluster. */
   readonly progressRequests: number;
-  /** Sends a watcher what it has not had. */
+  /** Sends a watcher its undelivered events. */
   catchUp(watcher: ClientWatcher): void;
   received(response: WatchResponse): void;
-  /** All watchers of the feed have had everything, so they can go on with another one. */
+  /** Called when all of the feed's watchers are up to date, and so can move to another feed. */
   settled(feed: Feed): void;
 }
 
 let feeds = 0;
 
 export class Feed implements StreamWatch {
-  /** Feeds that began earlier have lower ones. */
+  /** A sequence number. Older feeds have lower numbers. */
   readonly number = feeds++;
   readonly span: Span;
   readonly prevKv: boolean;
@@ -31,17 +31,17 @@ export class Feed implements StreamWatch {
   readonly #events: FeedEvents;
   readonly #windows: Windows;
   readonly #delivery: Delivery;
-  /** The first revision of which the events have not arrived. */
+  /** The next revision expected from the cluster. */
   #next: number;
-  /** Whether the cluster has accepted the watch, and how many progress requests it had been sent before it was asked. */
+  /** Whether the cluster has accepted the watch, and how many progress requests preceded its create request. */
   #isServed = false;
   #requestsBefore = 0;
-  /** Whether the cluster has accepted it on any stream. */
+  /** Whether the cluster has ever accepted the watch. */
   wasServed = false;
-  /** Since when nobody has watched. */
+  /** When the last watcher left. */
   idleSinceMs = Number.POSITIVE_INFINITY;
 
-  /** Begins where this watcher stands. */
+  /** Starts the feed at the watcher's next revision. */
   constructor(events: FeedEvents, windows: Windows, { span, prevKv, next }: ClientWatcher) {
     this.#events = events;
     this.span = span;
@@ -60,22 +60,22 @@ export class Feed implements StreamWatch {
     return this.#next;
   }
 
-  /** Whether the cluster has accepted the watch on the present stream. */
+  /** Whether the cluster has accepted the watch on the current stream. */
   get isServed(): boolean {
     return this.#isServed;
   }
 
-  /** Whether answers to progress requests concern this watch. If it has just begun, they may be older than it. */
+  /** Whether progress responses cover this watch. For a new watch, they may answer requests that predate it. */
   get isAnsweredFor(): boolean {
     return this.#isServed && this.#events.progressRequests > this.#requestsBefore;
   }
 
-  /** Some watchers have not had the latest events yet. */
+  /** Whether some watchers have yet to receive the latest events. */
   get isDelivering(): boolean {
     return this.#delivery.isRunning;
   }
 
-  /** Whether the watcher can get all that it needs from here. */
+  /** Whether this feed has all the events that the watcher needs. */
   canServe({ span, prevKv, next }: ClientWatcher): boolean {
     return this.window.from <= next && (this.prevKv || !prevKv) && this.span.covers(span);
   }
@@ -87,7 +87,7 @@ export class Feed implements StreamWatch {
     watcher.catchUp(this.window.since(watcher.next));
   }
 
-  /** The watcher leaves, with all that it has had. */
+  /** Removes a watcher, which keeps its position. */
   delete(watcher: ClientWatcher): void {
     if (!watcher.isBehind) watcher.skipTo(this.watchers.dueFor(watcher, this.#next));
     this.watchers.delete(watcher);
@@ -102,7 +102,7 @@ export class Feed implements StreamWatch {
     return { key, rangeEnd, startRevision: this.#next, prevKv: this.prevKv, progressNotify: true, watchId };
   }
 
-  /** The stream has ended. The next one may lead to a restored cluster, so the events of this one are not sent again. */
+  /** Called when the stream ends. Drops the buffered events, because the next stream may reach a restored cluster. */
   lost(): void {
     this.#isServed = false;
     this.window.beginAt(this.#next);

@@ -1,16 +1,16 @@
 /**
  * The watches of all clients with the same token, on one stream to the cluster.
  *
- * A watcher joins a feed that covers its keys and still has what it needs. Otherwise the cluster is asked for a new feed,
- * which ends again as soon as its watchers can go on with another one:
+ * A watcher joins a feed that covers its keys and still has its next revision. Otherwise a new feed is opened, and
+ * closed as soon as its watchers can move to another one:
  *
  *     feed from 900   [900 . . . . . . . 1000]--------->   most clients
- *     feed from 12    [12 . . . 700]------>                 one that was away for long; soon it joins the others
+ *     feed from 12    [12 . . . 700]------>                 a client that is catching up
  *
  * Clients with different tokens never share a feed, because the cluster authorizes each by its own token.
  *
- * Clients do not notice when the proxy has to connect again, except where they must act themselves: if their token is not
- * accepted any more, or if the cluster has been restored. Then their streams end, as they would at a member.
+ * Upstream reconnects are hidden from clients, unless they must act: if their token is no longer valid, or if the
+ * cluster has been restored. Then their streams end, as they would at a member.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
@@ -28,9 +28,9 @@ import type { ClientWatcher } from './client-watcher.js';
 import { Feed, type FeedEvents } from './feed.js';
 import type { Windows } from './window.js';
 
-/** Whoever waits for the answer to a progress request, or requires a leader. */
+/** A client stream that is waiting for a progress response, or that requires a leader. */
 export interface WatchClient {
-  /** Returns false if that is not true of its watches yet. */
+  /** Reports progress up to `revision`. Returns false if the client's watchers have not reached it yet. */
   progressed(revision: number): boolean;
   lostLeader(): void;
 }
@@ -38,7 +38,7 @@ export interface WatchClient {
 /** Feeds without watchers are kept for this long, for clients that connect again. */
 const idleMs = 30_000;
 const idleFeedsMax = 1_000;
-/** A cluster has no leader if so many members in a row say so. */
+/** The cluster counts as leaderless after this many consecutive "no leader" errors. */
 const leaderlessMax = 3;
 
 export class JoinedWatches implements FeedEvents, Shared {
@@ -46,11 +46,11 @@ export class JoinedWatches implements FeedEvents, Shared {
   readonly #caller: Caller;
   readonly #windows: Windows;
   readonly #changed: (key: Bytes) => void;
-  /** By the name of their range. */
+  /** Feeds by span name. */
   readonly #feeds = new Map<string, Set<Feed>>();
-  /** Those of several keys. */
+  /** Feeds that cover more than one key. */
   readonly #wide = new Set<Feed>();
-  /** Those without watchers, the longest idle first. */
+  /** Feeds without watchers, longest idle first. */
   readonly #idle = new Set<Feed>();
   #stream: WatchStream<Feed> | undefined;
   #retry: NodeJS.Timeout | undefined;
@@ -59,7 +59,7 @@ export class JoinedWatches implements FeedEvents, Shared {
   readonly clients = new Set<WatchClient>();
   readonly #awaitingProgress = new Set<WatchClient>();
   progressRequests = 0;
-  /** The latest one that the cluster has sent. */
+  /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
 
   constructor(caller: Caller, windows: Windows, changed: (key: Bytes) => void) {
@@ -73,14 +73,14 @@ export class JoinedWatches implements FeedEvents, Shared {
     return this.#feeds.size === 0 && this.clients.size === 0;
   }
 
-  /** The watches that the cluster sees. */
+  /** The upstream watches. */
   get feeds(): readonly Feed[] {
     return [...this.#feeds.values()].flatMap((feeds) => [...feeds]);
   }
 
   // Watchers
 
-  /** Serves the watcher from where it stands. */
+  /** Serves the watcher, starting at its next revision. */
   add(watcher: ClientWatcher): void {
     const feed = this.#feedFor(watcher) ?? this.#open(watcher);
     this.#idle.delete(feed);
@@ -103,7 +103,7 @@ export class JoinedWatches implements FeedEvents, Shared {
     if (this.#idle.size > idleFeedsMax) for (const longest of this.#idle) return this.#close(longest);
   }
 
-  /** The client of the watcher reads again. */
+  /** Sends a watcher the events that it missed while its client was not reading. */
   catchUp(watcher: ClientWatcher): void {
     const { feed } = watcher;
     if (feed !== undefined && feed.window.from <= watcher.next) return watcher.catchUp(feed.window.since(watcher.next));
@@ -139,7 +139,7 @@ export class JoinedWatches implements FeedEvents, Shared {
     this.#stream?.cancel(feed);
   }
 
-  /** From `Feed`. */
+  /** Called by a `Feed` for each upstream response. */
   received({ header, events }: WatchResponse): void {
     for (const { kv } of events) if (kv !== undefined) this.#changed(kv.key);
     this.header = header;
@@ -151,7 +151,7 @@ export class JoinedWatches implements FeedEvents, Shared {
     for (const other of this.#wide) if (replaces(other, feed)) return this.#join(feed);
   }
 
-  /** Its watchers go on with others. Those that have fallen behind do so when their clients read again. */
+  /** Moves the feed's watchers to other feeds. Watchers that are behind move when their clients resume reading. */
   #join(feed: Feed): void {
     const watchers = [...feed.watchers];
     for (const watcher of watchers) feed.delete(watcher);
@@ -175,11 +175,14 @@ export class JoinedWatches implements FeedEvents, Shared {
 
   #served(): void {
     this.#backoff.succeeded();
-    // The stream asks nothing before it has a watch.
+    // Progress can be requested only once the stream has a watch.
     if (this.#awaitingProgress.size > 0) this.#askProgress();
   }
 
-  /** Feeds that the cluster has not accepted yet have nothing of the discarded history, so they go on. */
+  /**
+   * Handles a cluster restore. Feeds that were not accepted yet continue, because they saw none of the discarded
+   * history.
+   */
   restored(): void {
     this.header = undefined;
     this.#end();
@@ -203,7 +206,7 @@ export class JoinedWatches implements FeedEvents, Shared {
     const watchers = [...feed.watchers];
     for (const watcher of watchers) feed.delete(watcher);
     this.#forget(feed);
-    // These watches were accepted once. Only their clients can log in again.
+    // These watches were accepted earlier, so the token has become invalid. Only the clients can log in again.
     const needsLogin = !feed.isServed && wantsLogin(cause);
     for (const watcher of watchers) {
       const isSame = watcher.span.name === feed.span.name;
@@ -230,7 +233,7 @@ export class JoinedWatches implements FeedEvents, Shared {
     if (this.#feeds.size > 0) this.#retry ??= setTimeout(() => this.#begin(), this.#backoff.delayMs());
   }
 
-  /** Asks how far the watches of the cluster have come. There is no answer if one of them is behind. */
+  /** Sends a progress request upstream. The cluster does not respond while any watch is behind. */
   askProgress(client: WatchClient): void {
     this.#awaitingProgress.add(client);
     this.#askProgress();
@@ -263,7 +266,7 @@ export class JoinedWatches implements FeedEvents, Shared {
   }
 }
 
-/** Whether all watchers of `feed` can go on with `other`. Of two that are alike, the one that began earlier stays. */
+/** Whether all watchers of `feed` can move to `other`. If the feeds are equivalent, the older one is kept. */
 function replaces(other: Feed, feed: Feed): boolean {
   if (other === feed || other.window.from > feed.next) return false;
   if (!other.span.covers(feed.span) || (feed.prevKv && !other.prevKv)) return false;

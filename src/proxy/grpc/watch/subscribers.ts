@@ -1,6 +1,6 @@
 /**
- * The watchers of a feed. Those that want only some of its keys are found by key, so an event costs no more because
- * thousands watch other keys.
+ * The watchers of a feed, indexed by key, so that the cost of an event does not grow with the number of watchers on
+ * other keys.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import { Span } from '../span.js';
@@ -11,17 +11,17 @@ import type { EventBatch } from './event-batch.js';
 export interface Group {
   readonly span: Span;
   readonly watchers: Set<ClientWatcher>;
-  /** The first revision of the news that some of them have not had. Undefined if all have everything. */
+  /** The oldest revision not yet delivered to every watcher in the group. Undefined if all are up to date. */
   dueSince: number | undefined;
-  /** The same for what has come while those were being sent. */
+  /** Like `dueSince`, for events that arrived during the current delivery round. */
   dueAgainSince: number | undefined;
 }
 
 export class Subscribers implements Iterable<ClientWatcher> {
   readonly #span: Span;
-  /** By the name of their range. */
+  /** Groups by span name. */
   readonly #groups = new Map<string, Group>();
-  /** Those of the groups that watch several keys, but not all of the feed's. */
+  /** Groups that watch a range smaller than the feed's, other than a single key. */
   readonly #partial = new Set<Group>();
   #size = 0;
 
@@ -47,7 +47,9 @@ export class Subscribers implements Iterable<ClientWatcher> {
     this.#size++;
   }
 
-  /** The first revision that this watcher may not have had, unless it is behind. `next` is that of the feed. */
+  /**
+   * The oldest revision that may be undelivered to a watcher that is keeping up. `next` is the feed's next revision.
+   */
   dueFor({ span }: ClientWatcher, next: number): number {
     return this.#groups.get(span.name)?.dueSince ?? next;
   }
@@ -65,7 +67,7 @@ export class Subscribers implements Iterable<ClientWatcher> {
     for (const { watchers } of this.#groups.values()) yield* watchers;
   }
 
-  /** Those with watchers that want some of these events. */
+  /** Returns the groups that watch any key in the batch. */
   groupsFor(batch: EventBatch): ReadonlySet<Group> {
     const found = new Set<Group>();
     const add = (group: Group | undefined) => group !== undefined && found.add(group);

@@ -1,4 +1,4 @@
-/** A response to a client. Unlike ours, its ids may be any 64-bit numbers, because it may choose them. */
+/** A watch response to a client. Clients can choose their watch IDs, so the ID may be any 64-bit number. */
 import type { Table } from '../../../base/message-table.js';
 import { WatchResponse } from '../../../gen/api.js';
 import type { Int64 } from '../../../wire/proto/int64.js';

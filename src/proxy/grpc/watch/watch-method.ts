@@ -1,4 +1,4 @@
-/** `etcdserverpb.Watch` of the proxy: each client has a stream of its own, but the cluster sees their watches joined. */
+/** The proxy's `Watch`. It coalesces the watches of all clients into a few upstream watches. */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
@@ -10,19 +10,19 @@ import { ClientWatches } from './client-watches.js';
 import { JoinedWatches } from './joined-watches.js';
 import { Windows } from './window.js';
 
-/** Memory for events that clients may still need. */
+/** The memory limit for recent events that clients may still need. */
 const windowBytesMax = 64 << 20;
 
 export interface WatchStats {
-  /** Watches of clients. */
+  /** The number of client watches. */
   readonly watchers: number;
-  /** Watches that the cluster sees. */
+  /** The number of upstream watches. */
   readonly feeds: number;
-  /** Watches of clients for which the cluster has none of their own. */
+  /** The number of client watches that share another's upstream watch. */
   readonly joinedWatchers: number;
-  /** Responses that clients have got without one of the cluster for them alone. */
+  /** The number of client responses that reused an upstream response. */
   readonly joinedResponses: number;
-  /** Memory for events that clients may still need. */
+  /** The memory used by recent events. */
   readonly windowBytes: number;
 }
 
@@ -67,7 +67,7 @@ export class JoiningWatchMethod implements Method {
     if (call.state instanceof ClientWatches) call.state.drained();
   }
 
-  /** The cluster has been restored from a backup. */
+  /** Called when the cluster has been restored from a backup. */
   restored(): void {
     for (const joined of this.#joined.all()) joined.restored();
   }

@@ -1,8 +1,7 @@
 /**
- * The latest events of a feed, for watchers that begin a little earlier than now: clients that connect again, and slow
- * ones.
+ * Buffers a feed's recent events for reconnecting and slow clients.
  *
- * All windows share one limit. Beyond it, those are emptied first whose feeds have been quiet for longest.
+ * All windows share one memory limit. Above it, the least recently active windows are evicted first.
  */
 import type { EventBatch } from './event-batch.js';
 
@@ -11,9 +10,9 @@ export class Windows {
   #sizeBytes = 0;
   /** Responses that were sent to clients beyond the first one for each event. */
   joinedResponses = 0;
-  /** Those with events, the longest quiet first. */
+  /** Non-empty windows, least recently active first. */
   readonly #all = new Set<Window>();
-  /** Batches that hold responses which others may be sent, too. */
+  /** Batches with cached encodings. */
   readonly #sent = new Set<EventBatch>();
 
   constructor(bytesMax: number) {
@@ -42,7 +41,7 @@ export class Windows {
     this.#sent.add(batch);
   }
 
-  /** Called a few times a second. Encoded responses are not needed for longer. */
+  /** Drops the cached encodings, which are only useful briefly. Called a few times a second. */
   tick(): void {
     for (const batch of this.#sent) batch.forget();
     this.#sent.clear();
@@ -59,7 +58,7 @@ export class Window {
   readonly #batches: EventBatch[] = [];
   /** All events from this revision on are here. */
   #from: number;
-  /** The latest events are being sent, so they must stay. */
+  /** True while the latest events are being delivered, and so cannot be evicted. */
   #isHeld = false;
 
   constructor(windows: Windows, from: number) {
@@ -89,7 +88,7 @@ export class Window {
     return this.#batches.slice(at);
   }
 
-  /** Everybody has had the latest events. */
+  /** Allows eviction again, once all watchers have the latest events. */
   release(): void {
     this.#isHeld = false;
     this.#windows.trim();
@@ -99,7 +98,7 @@ export class Window {
     this.#windows.sent(batch);
   }
 
-  /** Returns false if there is none that may go. */
+  /** Evicts the oldest batch. Returns false if none can be evicted. */
   dropOldest(): boolean {
     if (this.#isHeld && this.#batches.length === 1) return false;
     const oldest = this.#batches.shift();
@@ -114,7 +113,7 @@ export class Window {
     while (this.dropOldest()) {}
   }
 
-  /** Forgets everything before this revision, also that some revisions had no events. */
+  /** Restarts the window at `revision`. It can no longer serve earlier revisions, even those without events. */
   beginAt(revision: number): void {
     this.clear();
     this.#from = revision;

@@ -28,7 +28,10 @@ export interface DebugParts {
   readonly guard: Guard;
   /** Calls `ready` when the cluster can do without this member for a few seconds. */
   beforeStandstill(ready: () => void): void;
-  /** For a proxy, which knows no users: tells why the cluster does not take this token for one of root. */
+  /**
+   * Used by a proxy, which has no user database. Asks the cluster whether the token is root's, and reports the reason
+   * if not.
+   */
   readonly askCluster?: (token: string | undefined, answered: (refusal: string | undefined) => void) => void;
 }
 
@@ -110,7 +113,10 @@ function secondsOf(query: string): number {
   return asked > 0 ? Math.min(asked, secondsMax) : defaultSeconds;
 }
 
-/** A snapshot contains all text in memory, such as tokens and passwords. So it is only for root, if there are users. */
+/**
+ * Serves a heap snapshot. It requires root when authentication is enabled, because the heap contains tokens and
+ * passwords.
+ */
 function snapshotServe({ profiler, guard, beforeStandstill, askCluster }: DebugParts): Serve {
   return (exchange) => {
     let sending: Receiver = {};

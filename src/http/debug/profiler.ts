@@ -1,9 +1,9 @@
-/** What the debug pages need to profile the process, and V8's profiles as Chrome's tools read them. */
+/** The profiler interface behind the debug pages, and V8's profile formats. */
 import type { Bytes } from '../../base/bytes.js';
 import type { Exchange, Receiver } from '../exchange.js';
 
 export interface CallFrame {
-  /** Empty for anonymous functions. V8 uses names in parentheses for what is no function: `(garbage collector)`. */
+  /** Empty for anonymous functions. V8 uses names in parentheses for pseudo-frames: `(garbage collector)`. */
   readonly functionName: string;
   readonly url: string;
   /** Where the function begins. Both count from 0. */
@@ -46,6 +46,6 @@ export interface Profiler {
   recordCpu(seconds: number, done: (profile: CpuProfile) => void): (() => void) | undefined;
   /** Which functions allocated the memory that is in use, estimated from samples since the start. */
   heap(): HeapProfile;
-  /** Sends all objects of the heap, as a `.heapsnapshot` file. The process stands still while they are copied. */
+  /** Sends all objects of the heap, as a `.heapsnapshot` file. The process pauses while they are copied. */
   sendHeapSnapshot(exchange: Exchange): Receiver;
 }

@@ -1,4 +1,4 @@
-/** Who may ask the endpoints below `/quorate/`, and as which user. */
+/** Authenticates and authorizes requests under `/quorate/`. */
 import type { Caller } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
 import type { KeyRange } from '../../auth/key-range.js';
@@ -20,14 +20,14 @@ interface Admitted {
 }
 
 type UserHandler = (request: HttpRequest, respond: Respond, admitted: Admitted) => void;
-/** The keys that a caller may read, or why it may not ask. */
+/** Returns the key ranges that a caller may read, or an error if access is denied. */
 type Allow = (caller: Caller) => readonly KeyRange[] | ErrorName;
-/** Other members ask with the token of a user. Their certificates name none. */
+/** The port that a request arrived on. Peers forward the user's token, because their certificates identify no user. */
 type Port = 'peers' | { readonly rules: AccessRules; readonly localLogins: LocalLogins };
 
 const peerRules: AccessRules = { cors: [], hostWhitelist: [] };
 
-/** Handles requests of users, or of everybody while there are none. */
+/** Wraps a handler so that it requires a user when authentication is enabled. */
 export function forUsers({ guard, member, members }: Assembled, port: Port, allow: Allow) {
   const { rules = peerRules, localLogins = undefined } = port === 'peers' ? {} : port;
   return (handle: UserHandler, onlyMethod = onlyGet): Handler =>
@@ -46,7 +46,7 @@ export function forUsers({ guard, member, members }: Assembled, port: Port, allo
         if (typeof readable === 'string') return respond(refusalOf(readable));
         const { isOpen, revision } = guard;
         const login = isOpen ? 'none' : local !== undefined ? 'local' : token === undefined ? 'certificate' : 'token';
-        // A search takes many turns. If permissions have changed meanwhile, it begins again with the new ones.
+        // A search spans many turns, so it restarts if permissions change meanwhile.
         const isCurrent = () => guard.isOpen || (!isOpen && guard.revision === revision);
         handle(request, (response) => (isCurrent() ? respond(response) : answer()), { caller, login, readable });
       };
@@ -58,7 +58,7 @@ export function forUsers({ guard, member, members }: Assembled, port: Port, allo
 
 const refusalOf = (error: ErrorName) => errorResponse(error === 'permissionDenied' ? 403 : 401, errors[error].text);
 
-/** Tells the page which buttons to offer, and which flags the commands need that it shows. */
+/** Describes the caller's access, so that the dashboard can choose its buttons and the flags of displayed commands. */
 export function accessOf(
   { guard, settings }: { readonly guard: Guard; readonly settings: readonly Setting[] },
   { secure, commonName }: HttpRequest,

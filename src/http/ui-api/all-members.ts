@@ -1,8 +1,7 @@
 /**
- * Asks all members for the same thing, through their peer ports. A browser could ask them all by itself, but then each of
- * them would need to be reachable from there.
+ * Sends a query to every member's peer port, so that the browser needs to reach only one member.
  *
- * A member that does not answer in time, or at all, is `silent`. One that runs etcd has no such thing to tell.
+ * A member that does not respond in time is `silent`. Go etcd members do not support these queries.
  */
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
@@ -11,10 +10,10 @@ import type { Assembled } from '../../member/assembly.js';
 import { getRequest, type PeerAnswer } from '../../member/peers.js';
 import type { Member } from './views.js';
 
-/** The page asks once a second. */
+/** The timeout for each member. It is short because the dashboard polls once a second. */
 const answerMs = 500;
 
-/** What is known of a member without asking it, and the JSON text of its answer; `null` without one. */
+/** A member's locally known details and its JSON response, which is `null` if it did not respond. */
 export interface MemberAnswer {
   readonly known: Omit<Member, 'view'>;
   readonly json: string;
@@ -22,11 +21,11 @@ export interface MemberAnswer {
 
 export interface MemberQuery {
   readonly path: string;
-  /** Of the user for whom the others are asked. */
+  /** The token of the user on whose behalf the peers are queried. */
   readonly token?: string | undefined;
 }
 
-/** `own` is the answer of this member. Calls `done` when all have answered or timed out. */
+/** Queries all members. `own` is the answer of this member. Calls `done` when all have answered or timed out. */
 export function askAll(
   { member, members, peers }: Pick<Assembled, 'member' | 'members' | 'peers'>,
   { path, token }: MemberQuery,
@@ -61,13 +60,13 @@ export function askAll(
   }
 }
 
-/** The answers as a list of members, each with its own under `name`. */
+/** Formats the responses as a JSON list of members, with each response in the field `name`. */
 export const membersJson = (answers: readonly MemberAnswer[], name: string): string =>
   `[${answers.map(({ known, json }) => `${jsonText(known).slice(0, -1)},"${name}":${json}}`).join()}]`;
 
 const isUnavailable = (answer: PeerAnswer | undefined): boolean => answer === undefined || answer.status === 503;
 
-/** The text of an answer, if it is one. It is passed on as it is, so it must be JSON. */
+/** Returns the response body if it is valid JSON. It must be, because it is forwarded verbatim. */
 function jsonIn(answer: PeerAnswer | undefined): string | undefined {
   if (answer?.status !== 200) return undefined;
   const json = text(answer.body);

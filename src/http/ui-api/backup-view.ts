@@ -1,4 +1,6 @@
-/** The continuous backup for operators. It needs the role root, because errors name buckets, paths and cloud accounts. */
+/**
+ * The continuous backup's endpoints. They require the root role, because errors name buckets, paths and cloud accounts.
+ */
 import type { BackupCounters } from '../../base/backup-counters.js';
 import { jsonText } from '../../base/json.js';
 import type { Assembled } from '../../member/assembly.js';
@@ -24,7 +26,7 @@ export function backupReports(backup: BackupCounters): readonly BackupReport[] {
     : [];
 }
 
-/** Asks for a snapshot with all writes up to now. The member that makes the backup finds the request when it next polls. */
+/** Requests a snapshot that includes all writes so far. The uploader sees the request at its next poll. */
 export function requestSnapshot({ member, counters: { backup } }: Assembled, respond: Respond): void {
   member.readIndex({
     confirmed() {

@@ -1,4 +1,4 @@
-/** All members as seen from this one, at `/quorate/cluster`, each with its own view of itself. */
+/** `/quorate/cluster`: the status that each member reports, collected by this member. */
 
 import type { LocalLogins } from '../../auth/local-logins.js';
 import { idToHex } from '../../base/ids.js';
@@ -25,13 +25,13 @@ export interface ViewSources {
   readonly meter: Meter;
   readonly vitalsReader: VitalsReader;
   readonly localLogins: LocalLogins;
-  /** What this member was started with. */
+  /** This member's configuration. */
   readonly settings: readonly Setting[];
   /** Runs searches. */
   readonly taskQueue: TaskQueue;
 }
 
-/** Asking all members costs milliseconds. So pages that ask the same within this time share one answer. */
+/** Identical requests within this time share one response, because querying all members takes milliseconds. */
 const sharedMs = 400;
 
 export class ClusterViews {

@@ -1,18 +1,18 @@
 /**
- * The metrics of a longer time, such as a day. Each row is made of those of a few seconds, so there are as many rows as for
- * the last ten minutes, and memory stays flat.
+ * Downsamples metrics for a longer time range, such as a day. Each row aggregates several seconds, so every range has
+ * the same number of rows and memory use is constant.
  */
 import { type Columns, Samples } from './samples.js';
 import { type MetricName, recorded } from './views.js';
 
-/** The worst counts, so that a short trouble is still seen. */
+/** These metrics keep their maximum, so that short spikes stay visible. */
 const highest = new Set<MetricName>(['writeP99', 'readP99', 'syncP99', 'commitP99', 'leads']);
 const newest = new Set<MetricName>(['sizeBytes', 'revision', 'compacted', 'term']);
 
 export class Downsampler {
   readonly periodSeconds: number;
   readonly samples: Samples<MetricName>;
-  /** The seconds of the present period. */
+  /** The per-second rows of the current period. */
   #rows: Columns<MetricName>[] = [];
 
   constructor(periodSeconds: number, length: number) {

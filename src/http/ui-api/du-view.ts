@@ -56,7 +56,7 @@ function addTo(sums: Sums, more: Sizes): Sums {
 
 /** Keys arrive in order, so a row is complete as soon as a key lacks its prefix. */
 class Rows {
-  /** Each is a prefix of the next. */
+  /** The unfinished rows. Each one's prefix is a prefix of the next. */
   readonly #open: Row[] = [];
   readonly #largest: Row[] = [];
   readonly #others = noSizes();

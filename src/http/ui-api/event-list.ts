@@ -1,6 +1,6 @@
 /**
- * What has happened to the cluster since this member started, as it saw it: `/quorate/events`. The state is compared with
- * the one a second before, so nothing on the path of a request knows of this.
+ * `/quorate/events`: the cluster events that this member has seen since it started. They are found by comparing the
+ * state once a second, which adds nothing to the request path.
  */
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
@@ -9,7 +9,7 @@ import type { ClusterEvent } from './views.js';
 
 const eventsKept = 200;
 
-/** Something that holds for a while, with the events for its beginning and its end. */
+/** A temporary condition, with the events to record when it starts and ends. */
 interface Fact {
   readonly about: string;
   readonly begins?: ClusterEvent['kind'];

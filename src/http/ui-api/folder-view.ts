@@ -1,6 +1,6 @@
 /**
- * `/quorate/keys`: one folder of the keys as JSON, or the keys in it that have a text in their names. In the query, keys
- * are percent-encoded, since they may hold any bytes. In the response they are base64, as in `/v3/`.
+ * `/quorate/keys`: one folder of the keys as JSON, or the keys in it that match a search. In the query, keys are
+ * percent-encoded, since they may hold any bytes. In the response they are base64, as in `/v3/`.
  *
  *     ?under=/registry/&from=/registry/pods/&limit=100&revision=2000
  *     ?contains=limits        ?matches=^/registry/pods/.*-\d$
@@ -57,7 +57,7 @@ function entryJson(entry: TreeEntry): JsonOut {
   return { key, revision, version, lease: lease === noLease ? undefined : String(lease), storedBytes };
 }
 
-/** Undefined if nothing is searched for. */
+/** Compiles the query's search pattern. Returns undefined if there is none. */
 function patternIn(asked: Query): Compiled | undefined {
   const [part, expression] = [asked.get('contains'), asked.get('matches')];
   if (((part ?? expression)?.length ?? 0) > patternLettersMax) return { ok: false, fault: 'it is too long' };

@@ -1,6 +1,6 @@
 /**
- * `/quorate/history`: the changes of one key that no compaction has removed, newest first. Ranges cannot look behind a
- * deletion, and a watch would read the changes of all other keys, too. The index knows them directly.
+ * `/quorate/history`: the uncompacted changes of one key, newest first. It reads the index directly, because ranges
+ * cannot see past a deletion, and a watch would scan the changes of all keys.
  */
 import { noLease } from '../../base/ids.js';
 import { endOfKey } from '../../base/range-ends.js';

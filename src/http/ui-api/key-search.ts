@@ -1,6 +1,6 @@
 /**
- * Looks for a pattern in all keys that the caller may read. It works in slices between the turns of the member, so that no
- * request waits for it. After a second, or with enough found, it answers with what it has, and says where to go on.
+ * Searches the keys that the caller may read for a pattern. It runs in slices, so that it does not block other
+ * requests. After a second, or when the page is full, it returns its matches and the key to continue from.
  */
 import type { KeyRange } from '../../auth/key-range.js';
 import type { Bytes } from '../../base/bytes.js';
@@ -20,12 +20,12 @@ import {
 import type { Pattern } from './pattern/pattern.js';
 
 const sliceMs = 2;
-/** Keys between two looks at the clock. */
+/** The number of keys between clock checks. */
 const keysEach = 500;
 const answerMs = 1000;
-/** Takes up to a millisecond. */
+/** The matching budget between clock checks. It takes up to a millisecond. */
 const effortEach = 2000;
-/** A key for which a pattern needs more looks is given up, and with it the search. No pattern that people write does. */
+/** The search fails if one key needs more budgets than this. No realistic pattern does. */
 const looksMax = 500;
 
 export interface SearchParts {
@@ -43,14 +43,14 @@ export class KeySearch implements BackgroundTask {
   /** Where the next slice begins; undefined at the end. */
   #at: Bytes | undefined;
   #sinceMs = -1;
-  /** Looks at the present key that did not suffice. */
+  /** How many budgets the current key has used up. */
   #looks = 0;
   #hasReadKey = false;
   #keyBytes = 0;
-  /** A key was found that has no room in the page. */
+  /** True if a matching key did not fit in the page. */
   #isCut = false;
 
-  /** `done` gets nothing if the pattern takes too long. */
+  /** `done` receives undefined if the pattern takes too long. */
   constructor(parts: SearchParts, folder: Folder, pattern: Pattern, done: (page: TreePage | undefined) => void) {
     this.#parts = parts;
     this.#folder = folder;
@@ -65,14 +65,14 @@ export class KeySearch implements BackgroundTask {
     const isStuck = () => this.#looks > looksMax;
     while (this.#at !== undefined && !isFull() && !isStuck() && this.#parts.nowMs() - nowMs < sliceMs)
       this.#at = this.#look(this.#at);
-    // The next page begins with the key that was not read to its end, so it must not be the first one again.
+    // The next page restarts at the unfinished key, so finish at least one key to guarantee progress.
     const isLate = nowMs - this.#sinceMs >= answerMs && (this.#hasReadKey || this.#looks === 0);
     if (this.#at !== undefined && !isFull() && !isStuck() && !isLate) return 0;
     this.#done(isStuck() ? undefined : { entries: this.#entries, next: this.#at });
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Looks at a few keys from `from` on. Returns where to go on. */
+  /** Searches a few keys, starting at `from`. Returns the key to continue from. */
   #look(from: Bytes): Bytes | undefined {
     const { store, readable } = this.#parts;
     const { prefix, revision, limit } = this.#folder;

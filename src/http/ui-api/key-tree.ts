@@ -1,13 +1,14 @@
 /**
- * Lists one folder of the keys: what is directly in it, with the number of keys below each subfolder. A folder is a
- * prefix up to a slash.
+ * Lists a key folder: its direct children, with the number of keys below each subfolder. A folder is a prefix up to a
+ * slash.
  *
  *     /registry/pods/default/a      under "/registry/" are the folder "pods/" with 2 keys, and the key "leader"
  *     /registry/pods/default/b
  *     /registry/leader
  *
- * The index counts a subfolder without visiting its keys, so a folder of millions costs as much as one of two. At an older
- * revision it cannot, and only small folders are counted. Keys that the caller may not read are neither listed nor counted.
+ * The index counts a subfolder without visiting its keys, so a folder of millions costs as much as one of two. At an
+ * older revision it cannot, and only small folders are counted. Keys that the caller may not read are neither listed
+ * nor counted.
  */
 
 import { compareEnds, type KeyRange } from '../../auth/key-range.js';
@@ -20,7 +21,7 @@ export type TreeEntry =
   | {
       readonly kind: 'folder';
       readonly key: Bytes;
-      /** These two are undefined if there are too many keys to add them up. */
+      /** The count and the size are undefined if the folder is too large to add up. */
       readonly keys: number | undefined;
       readonly storedBytes: number | undefined;
     }
@@ -32,7 +33,7 @@ export interface KeyEntry {
   readonly revision: number;
   readonly version: number;
   readonly lease: LeaseId;
-  /** Of the key, its value and its revisions, as stored. */
+  /** The stored size of the key, its value and its revision numbers. */
   readonly storedBytes: number;
 }
 
@@ -45,20 +46,20 @@ export interface TreePage {
 /** Deleted keys stay in the index until the next compaction. A page that has passed this many of them ends early. */
 const lookedMax = 20_000;
 const slash = 0x2f;
-/** A page is built in one piece, so it ends when its keys are this long together. */
+/** The limit on a page's total key length, because a page is built in one turn. */
 export const pageKeyBytesMax = 256 * 1024;
 
-/** Small folders are added up key by key, as long as a page has not looked at this many keys. */
+/** Small folders are summed key by key, until the page has visited this many keys. */
 const summedMax = 20_000;
-/** Keys that the index looks at in one go. */
+/** The number of keys per index scan. */
 const keysEach = 20;
 
 export interface Folder {
   readonly prefix: Bytes;
-  /** Where the page begins; before the prefix means at the beginning. */
+  /** The key at which the page starts. Any key before the prefix selects the first page. */
   readonly from: Bytes;
   readonly limit: number;
-  /** 0 for the keys as they are. */
+  /** The revision to read at, or 0 for the latest. */
   readonly revision: number;
 }
 
@@ -101,7 +102,7 @@ export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folde
   return { entries, next: undefined };
 }
 
-/** The shortest beginning of `key` that is not before `from`. The next request must have room for it in its URL. */
+/** The shortest prefix of `key` that sorts at or after `from`. It is kept short to fit in the next request's URL. */
 export function shortestFrom(from: Bytes, key: Bytes): Bytes {
   let shared = 0;
   while (shared < from.length && from[shared] === key[shared]) shared++;
@@ -114,7 +115,7 @@ export function countWithin(index: KeyIndex, readable: readonly KeyRange[], want
   return keys;
 }
 
-/** Scans that end once they have looked at enough keys together. */
+/** Index scans that share one limit on the number of keys visited. */
 class Scans {
   constructor(
     readonly index: KeyIndex,
@@ -122,7 +123,10 @@ class Scans {
     public left: number,
   ) {}
 
-  /** Returns where it ended early. The index tells nothing of deleted keys that it passes, so it gets a few at a time. */
+  /**
+   * Scans a range, and returns the key to resume from if it stopped early. It scans a few keys at a time, because the
+   * index does not report the deleted keys that it skips.
+   */
   scan(start: Bytes, end: Bytes | undefined, visit: KeyVisitor): Bytes | undefined {
     for (let at = start; ; ) {
       const cut = this.index.scan(at, end, this.revision, visit, keysEach)?.slice();
@@ -171,7 +175,7 @@ function folderOf(key: Bytes, prefix: Bytes): Bytes | undefined {
   return at < 0 ? undefined : key.slice(0, at + 1);
 }
 
-/** The parts of `ranges` in `wanted`. */
+/** Intersects `ranges` with `wanted`. */
 export function* within(ranges: readonly KeyRange[], wanted: KeyRange): Iterable<KeyRange> {
   for (const range of ranges) {
     const start = laterOf(range.start, wanted.start);

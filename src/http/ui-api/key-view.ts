@@ -1,4 +1,4 @@
-/** What the endpoints have in common that tell about keys. Each shows only the keys that its caller may read. */
+/** Code shared by the key endpoints. Each endpoint shows only the keys that its caller may read. */
 
 import { compareEnds, type KeyRange } from '../../auth/key-range.js';
 import { compareBytes } from '../../base/bytes.js';
@@ -15,12 +15,12 @@ export interface KeyViewParts {
   readonly leases: LeaseStore;
   readonly readable: readonly KeyRange[];
   readonly taskQueue: TaskQueue;
-  /** The client who asks. */
+  /** The usage counters of the requesting client. */
   readonly usage?: Usage | undefined;
   nowMs(): number;
 }
 
-/** The status of a fault is 400 by default. */
+/** A JSON result or an error. The default error status is 400. */
 export type KeyAnswer = { readonly json: JsonOut } | { readonly fault: string; readonly status?: number };
 export type KeyView = (parts: KeyViewParts, query: Query, answer: (found: KeyAnswer) => void) => void;
 

@@ -1,6 +1,6 @@
 /**
- * `/quorate/locks`: the names of all locks, elections and queues that are in use. etcd has no list of them, but their keys
- * have a lease, and a form of their own:
+ * `/quorate/locks`: the names of all locks, elections and queues that are in use. etcd has no list of them, but their
+ * keys have a lease, and a recognizable layout:
  *
  *     NAME/694d9e63a1b2c3d4      holds a lock or leads, or waits for that; the key ends with the id of its lease
  *     NAME/worker/ITEM           works on the item `NAME/taken/ITEM` of a queue
@@ -15,7 +15,7 @@ import { pageKeyBytesMax } from './key-tree.js';
 import { covers, type KeyView, type KeyViewParts } from './key-view.js';
 import type { Locks } from './views.js';
 
-/** A lease with more keys is one for data that expires, such as the events of Kubernetes. */
+/** Leases with more keys are skipped. They hold expiring data, such as Kubernetes events. */
 const keysMax = 500;
 const workerKey = /^(.+)\/worker\/(.+)$/s;
 
@@ -32,7 +32,7 @@ function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budg
   const isFull = () => locks.size + queues.size >= limit || nameBytes >= pageKeyBytesMax;
   const add = (names: Set<string>, name: string) => {
     const start = utf8(`${name}/`);
-    // Somebody who may read only a part of it would see a wrong order.
+    // Skip locks that the caller can only partly read, because their order would look wrong.
     if (isFull() || names.has(name) || !covers(readable, { start, end: endOfPrefix(start) })) return;
     names.add(name);
     nameBytes += start.length;

@@ -1,4 +1,4 @@
-/** What one member tells about itself, as JSON. Members exchange it, so that each of them can show all. */
+/** One member's status as JSON. Members exchange it, so that any of them can show the whole cluster. */
 
 import { idToHex, noMember } from '../../base/ids.js';
 import { productVersion } from '../../base/version.js';
@@ -82,5 +82,5 @@ function seriesJson<Name extends string>({ last, columns }: SampleSeries<Name>):
   return { last, ...rows };
 }
 
-/** To a microsecond. JSON has no `NaN`: a missing metric is null. */
+/** Rounds to a microsecond. A missing metric becomes null, because JSON has no `NaN`. */
 const rounded = (value: number) => (Number.isNaN(value) ? null : Math.round(value * 1000) / 1000);

@@ -1,12 +1,11 @@
 /**
- * Which requests of browsers are refused below `/quorate/`. Everybody who can reach a member without users may read it,
- * and so could a web page that such a person opens, in two ways:
+ * Rejects cross-site browser requests under `/quorate/`. Without authentication, anyone who can reach a member can read
+ * it. A web page that such a person opens could do so in two ways:
  *
- *     the page asks this member        the browser says from which site, in `Sec-Fetch-Site` or `Origin`
- *     the page's own host name turns   the browser believes that this member is that site; only `Host` still has the
- *     into this member's address       name (DNS rebinding)
+ * - It sends a request to the member. The browser then names the site in `Sec-Fetch-Site` or `Origin`.
+ * - It points its own host name at the member's address (DNS rebinding). Only `Host` reveals this.
  *
- * With users, a page needs a token, and browsers never send one by themselves.
+ * With authentication, the page would need a token, which browsers never send automatically.
  */
 import { splitHostPort } from '../../base/urls.js';
 import type { AccessRules } from '../access.js';
@@ -14,9 +13,9 @@ import type { HttpHead } from '../message.js';
 
 export interface OwnNames {
   readonly rules: AccessRules;
-  /** True if there are users. */
+  /** True if authentication is enabled. */
   readonly hasUsers: boolean;
-  /** The URLs under which members serve clients. */
+  /** The client URLs of all members. */
   readonly clientUrls: readonly string[];
 }
 

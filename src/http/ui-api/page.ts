@@ -1,8 +1,8 @@
 /**
- * Serves the web page at `/ui/`. Its files are built by `npm run build`, and sent as they are, already compressed.
+ * Serves the dashboard at `/ui/`. `npm run build` builds and compresses its files.
  *
- * The headers let the page load and ask nothing but this member, and let no other page frame it. All its addresses are
- * relative, so it also works below the path of a proxy.
+ * The security headers restrict it to this member, and forbid framing. All its URLs are relative, so it also works
+ * under a proxy's path prefix.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { jsonText } from '../../base/json.js';
@@ -17,9 +17,9 @@ export interface PageFile {
 }
 
 export interface Page {
-  /** Without it, the page only shows. What a user may do is not its business: the API decides that. */
+  /** If false, the dashboard is read-only. Either way, the API enforces the user's permissions. */
   readonly canChange: boolean;
-  /** By name, such as `index.html`. Undefined if there is no such file. */
+  /** Looks up a file by name, such as `index.html`. Undefined if there is no such file. */
   file(name: string): PageFile | undefined;
 }
 
@@ -49,7 +49,7 @@ export const pageHeaders = {
 
 export function pageRoutes(page: Page): readonly (readonly [path: string, serve: Serve])[] {
   return [
-    // A proxy may have removed the beginning of the path, so the redirect is relative.
+    // A proxy may have stripped a path prefix, so the redirect is relative.
     ['/ui', bodiless((_, respond) => respond({ status: 308, headers: { ...pageHeaders, Location: 'ui/' }, body: '' }))],
     [pagePath, bodiless(pageHandler(page))],
   ];

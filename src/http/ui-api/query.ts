@@ -1,4 +1,4 @@
-/** The query of a request for keys. They are percent-encoded, since they may hold any bytes. */
+/** Parses the query string of a key request. Keys are percent-encoded, because they may contain any bytes. */
 import { type Bytes, concatBytes, noBytes, text, utf8 } from '../../base/bytes.js';
 
 const entriesMax = 1000;
@@ -30,7 +30,7 @@ export class Query {
     return this.#number('revision');
   }
 
-  /** 0 if it is missing. */
+  /** Reads a numeric parameter, which defaults to 0. */
   #number(name: string): number {
     const given = text(this.get(name) ?? noBytes);
     return /^\d*$/.test(given) ? Number(given) : Number.NaN;

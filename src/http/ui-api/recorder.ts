@@ -1,7 +1,7 @@
 /**
- * Records what this member does: a row each second for the last ten minutes, as many rows for the last hour and the last
- * day, and its size and revision each minute for a day. It costs a few microseconds a second. Requests are only counted where they end
- * (`RecentTimes`).
+ * Records this member's metrics: a row each second for the last ten minutes, as many rows for the last hour and the
+ * last day, and its size and revision each minute for a day. It costs a few microseconds a second. Requests are only
+ * counted where they end (`RecentTimes`).
  */
 import type { DiskCounters } from '../../base/counters.js';
 import type { MemberId } from '../../base/ids.js';
@@ -14,16 +14,16 @@ import { longPeriods, recorded } from './views.js';
 
 export const secondsKept = 600;
 export const minutesKept = 1440;
-/** A write that waits for the disk for longer is recorded before it ends. */
+/** A disk write that takes longer than this is recorded while it is still in progress. */
 const stalledMs = 500;
 
 export class Recorder {
   readonly seconds = new Samples(recorded, secondsKept);
-  /** An hour, and a day. */
+  /** The series for the last hour and the last day. */
   readonly longer: readonly Downsampler[] = longPeriods.map((seconds) => new Downsampler(seconds, secondsKept));
   readonly minutes = new Samples(['sizeBytes', 'revision'], minutesKept);
   readonly events = new EventList();
-  /** What each follower last took to answer that it has an entry on disk. Empty unless this member leads. */
+  /** Each follower's latest acknowledgement latency. Empty unless this member is the leader. */
   readonly answers = new Map<MemberId, TimesTaken>();
   readonly #assembled: Assembled;
   readonly #wallMs: () => number;
@@ -82,7 +82,7 @@ export class Recorder {
     };
   }
 
-  /** Keeps the last answer of a follower while nothing is written. */
+  /** Updates the followers' latencies, keeping the previous values while there are no writes. */
   #takeAnswers(): void {
     const { member, members } = this.#assembled;
     if (!member.isLeader) return this.answers.clear();
@@ -93,7 +93,7 @@ export class Recorder {
   }
 }
 
-/** While the disk does not answer, nothing is measured. So the write that waits for it counts, with its time so far. */
+/** Returns recent sync times. A stalled disk completes no syncs, so the pending one counts with its elapsed time. */
 function syncsOf(nowMs: number, { recentSyncs, syncingSinceMs = nowMs }: DiskCounters): TimesTaken {
   const taken = recentSyncs.take();
   const waitingMs = nowMs - syncingSinceMs;

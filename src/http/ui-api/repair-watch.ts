@@ -1,6 +1,7 @@
 /**
- * Follows the repairs of other members. One that rebuilds its data has no metrics to tell, so it is asked apart. Nobody waits
- * for that answer, because most members without metrics are down: the page gets it with its next question.
+ * Tracks the repairs of other members. A member that is rebuilding reports no metrics, so it is queried separately.
+ * That happens in the background, because most members without metrics are down. The dashboard sees the result at its
+ * next poll.
  */
 import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
@@ -11,19 +12,19 @@ import { getRequest } from '../../member/peers.js';
 import type { MemberAnswer } from './all-members.js';
 
 const answerMs = 900;
-/** An answer from before nobody looked says nothing about now. */
+/** Older responses are stale, which happens when no dashboard has been polling. */
 const validMs = 3000;
 
 export class RepairWatch {
   readonly #assembled: Pick<Assembled, 'member' | 'members' | 'peers'>;
-  /** By the id of the member in hex. */
+  /** The latest repair progress, by hex member ID. */
   readonly #told = new Map<string, { readonly repair: RepairProgress; readonly atMs: number }>();
 
   constructor(assembled: Pick<Assembled, 'member' | 'members' | 'peers'>) {
     this.#assembled = assembled;
   }
 
-  /** Adds what is known of repairs, and asks again. */
+  /** Adds the known repair progress to `answers`, and refreshes it in the background. */
   added(answers: readonly MemberAnswer[]): readonly MemberAnswer[] {
     return answers.map((answer) => {
       const { known, json } = answer;

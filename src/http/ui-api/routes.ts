@@ -1,6 +1,6 @@
 /**
- * The endpoints below `/quorate/`, for the page and for everybody else. They change no data, and each caller sees what its
- * user may see. `docs/reference/http-api.md` describes them.
+ * The endpoints below `/quorate/`, for the dashboard and other tools. They change no data, and each caller sees what
+ * its user may see. `docs/reference/http-api.md` describes them.
  */
 
 import { type JsonOut, jsonText } from '../../base/json.js';
@@ -26,7 +26,7 @@ import { sizeView } from './size-view.js';
 
 type HttpRoute = readonly [path: string, handler: Handler];
 
-/** What a member tells of itself to those with the role root, because it names keys and paths. */
+/** Per-member reports. They require the root role, because they contain keys and paths. */
 const told: Readonly<Record<string, (instruments: ViewSources, assembled: Assembled) => JsonOut>> = {
   slow: ({ slowRequests }) => slowRequests.newest,
   configuration: ({ settings }) => settings,
@@ -51,7 +51,7 @@ const busiestIn = (table: UsageTable, nowMs: number): UsageRow[] =>
 
 const keyViews = { keys: folderView, size: sizeView, du: duView, history: historyView, locks: locksView };
 
-/** For other members. */
+/** The routes that other members query on the peer port. */
 export function peerViewRoutes(assembled: Assembled, instruments: ViewSources): readonly HttpRoute[] {
   const { guard } = assembled;
   const forRoot = forUsers(assembled, 'peers', (caller) => guard.root(caller) ?? []);

@@ -4,7 +4,7 @@
  *     period    1000  1001  1002  1003        the clock stood still or the member was busy in 1002
  *     writes      45    44   NaN    46
  *
- * Rows have the numbers of their periods, so the rings of several members can be laid side by side.
+ * Rows are numbered by period, so that the samples of different members line up.
  */
 export type Columns<Name extends string> = Readonly<Record<Name, number>>;
 

@@ -7,7 +7,7 @@ import type { KeyState } from '../../mvcc/key-index.js';
 import { within } from './key-tree.js';
 import type { KeyView, KeyViewParts } from './key-view.js';
 
-/** Takes about half a millisecond. */
+/** A slice of this size takes about half a millisecond. */
 const keysPerSlice = 2000;
 
 export const sizeView: KeyView = (parts, query, answer) =>

@@ -1,9 +1,9 @@
-/** The last requests that took longer than 100 ms, with what they waited for. The log has them, too, as lines "trace". */
+/** Recent requests that took over 100 ms, with the time spent in each step. They are also logged as "trace" lines. */
 import type { Trace } from '../../rpc/request-traces.js';
 import type { SlowRequest } from './views.js';
 
 const kept = 200;
-/** A key may be long, and pages read all of this every few seconds. */
+/** Details are truncated, because keys can be long and dashboards poll this list every few seconds. */
 const lettersMax = 200;
 
 export class SlowRequests {

@@ -1,4 +1,4 @@
-/** The JSON of `/quorate/cluster`: members write it, and the page in `/dashboard` reads it. */
+/** The JSON types of the `/quorate/` endpoints, shared by the server and the dashboard in `ui/`. */
 import type { BackupContents } from '../../base/backup-counters.js';
 import type { RepairProgress } from '../../diagnosis/repair.js';
 import type { Vitals } from '../../diagnosis/vitals.js';
@@ -13,7 +13,7 @@ export const recorded = [
   'readP99',
   'syncP50',
   'syncP99',
-  // From a leader taking a write until a quorum has it on disk. Only leaders have it.
+  // The time from the leader receiving a write until a quorum has persisted it. Only the leader records it.
   'commitP50',
   'commitP99',
   'events',
@@ -22,12 +22,12 @@ export const recorded = [
   'revision',
   'compacted',
   'term',
-  // 1 in the seconds in which this member led.
+  // 1 while this member is the leader.
   'leads',
 ] as const;
 export type MetricName = (typeof recorded)[number];
 
-/** The seconds that a row stands for in the metrics of the last hour, and of the last day. Each has 600 rows. */
+/** Seconds per row in the series for the last hour and the last day. Each series has 600 rows. */
 export const longPeriods = [6, 144] as const;
 
 /** Oldest first. Null if nothing was measured. */
@@ -37,7 +37,7 @@ export type Series<Name extends string> = { readonly last: number } & Readonly<R
 
 export type Follower = {
   readonly id: string;
-  /** The last entry that it has. Null if it has not answered this leader yet, which then cannot know. */
+  /** The follower's last matching log index. Null until it has responded to this leader. */
   readonly match: number | null;
   readonly state: 'probe' | 'replicate' | 'snapshot';
   readonly isActive: boolean;
@@ -60,19 +60,19 @@ export type View = {
   readonly quotaBytes: number | null;
   /** The version of an older etcd, such as `3.5`, while members can still go back to it. */
   readonly keptVersion?: string;
-  /** The version that a downgrade leads to, while there is one. */
+  /** The target version of a downgrade in progress. */
   readonly downgradeTo?: string;
-  /** Values from its metrics. Members of earlier releases tell none. */
+  /** Selected metrics. Earlier releases do not report them. */
   readonly vitals?: Vitals;
-  /** While it catches up after a repair. */
+  /** Set while the member catches up after a repair. */
   readonly repair?: RepairProgress | undefined;
-  /** The CPU that its process used in the last seconds. Null at the first question. */
+  /** The process's recent CPU use, in cores. Null on the first request. */
   readonly cpuCores?: number | null;
-  /** Only a leader knows how far the others are. */
+  /** The replication progress of each follower. Only the leader reports it. */
   readonly followers: readonly Follower[];
   readonly seconds: Series<MetricName>;
   readonly minutes: Series<'sizeBytes' | 'revision'>;
-  /** Only if it was asked for: rows of `period` seconds. */
+  /** The downsampled series, with `period` seconds per row. Present only if requested. */
   readonly long?: Series<MetricName>;
 };
 
@@ -82,19 +82,19 @@ export type Member = {
   readonly isLearner: boolean;
   readonly clientUrls: readonly string[];
   readonly peerUrls: readonly string[];
-  /** `withoutMetrics`: it runs etcd, which reports none. */
+  /** `withoutMetrics` means that the member runs Go etcd, which does not report these metrics. */
   readonly state: 'answers' | 'silent' | 'withoutMetrics';
   /** A silent member that is connected may only be busy. */
   readonly isConnected: boolean;
-  /** Of a member that is silent because it rebuilds its data. */
+  /** Set if the member is silent because it is rebuilding its data. */
   readonly repair?: RepairProgress;
   readonly view: View | null;
 };
 
-/** What took long. Texts are those of etcd's log line "trace". */
+/** A slow request. Its wording matches etcd's "trace" log line. */
 export type SlowRequest = {
   readonly client?: string;
-  /** Since 1970. */
+  /** Unix time in milliseconds. */
   readonly endedMs: number;
   readonly operation: string;
   readonly details: readonly (readonly [name: string, value: string])[];
@@ -102,7 +102,7 @@ export type SlowRequest = {
   readonly steps: readonly (readonly [name: string, tookMs: number])[];
 };
 
-/** An option of a member, and what set it: a flag, a variable, a file, or nothing. */
+/** A member's option and its source: a flag, an environment variable, a file or the default. */
 export type Setting = {
   readonly flag: string;
   readonly value: string;
@@ -132,17 +132,17 @@ export type MemberReports<T> = {
 /** Hashes of the members' data at one revision, by member. */
 export type Compared = { readonly revision: number; readonly hashes: Readonly<Record<string, number>> };
 
-/** Who is asking, and how. */
+/** The caller's identity and how it authenticated. */
 export type Access = {
-  /** Empty while there are no users. */
+  /** Empty if authentication is disabled. */
   readonly user: string;
-  /** True for everybody while there are no users. */
+  /** Always true if authentication is disabled. */
   readonly isRoot: boolean;
-  /** `local`: this member alone has checked the password, so the token opens no keys. */
+  /** `local` means that only this member has checked the password, so the token gives no access to keys. */
   readonly login: 'none' | 'token' | 'certificate' | 'local';
   /** Whether clients must present a certificate. */
   readonly needsCertificate: boolean;
-  /** False if this port serves only HTTP, so that commands need another. */
+  /** False if this port serves only HTTP, in which case `quoratectl` needs a different port. */
   readonly servesGrpc: boolean;
 };
 
@@ -157,7 +157,7 @@ export type Cluster = {
   readonly compared: Compared | null;
 };
 
-/** A put, or with the version 0 a deletion. */
+/** A put, or a deletion if `version` is 0. */
 export type KeyChange = {
   readonly revision: number;
   readonly version: number;
@@ -165,20 +165,20 @@ export type KeyChange = {
   readonly lease?: string;
 };
 
-/** `/quorate/history`. With `next`, there are older changes, up to that revision. */
+/** The response of `/quorate/history`. If older changes exist, `next` is the revision to continue from. */
 export type KeyHistory = { readonly compacted: number; readonly changes: readonly KeyChange[]; readonly next?: number };
 
-/** `/quorate/locks` */
+/** The response of `/quorate/locks`. */
 export type Locks = { readonly locks: readonly string[]; readonly queues: readonly string[]; readonly isAll: boolean };
 
-/** One of `/quorate/events`. `about` is a member, an alarm or a revision. */
+/** An entry of `/quorate/events`. `about` is a member, an alarm or a revision. */
 export type ClusterEvent = {
   readonly second: number;
   readonly kind: 'leads' | 'leaderless' | 'added' | 'votes' | 'removed' | 'alarm' | 'disarmed' | 'compacted';
   readonly about: string;
 };
 
-/** Bytes are those of keys and values as they are stored. Old revisions include deletions. */
+/** Sizes count keys and values as stored. Old revisions include deletions. */
 export type Sizes = {
   readonly keys: number;
   readonly liveBytes: number;

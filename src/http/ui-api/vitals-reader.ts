@@ -1,14 +1,16 @@
-/** This member's vitals for the dashboard. Collecting metrics costs a moment, so all who ask within a second share them. */
+/**
+ * Reads this member's vitals for the dashboard. They are cached for a second, because collecting metrics is expensive.
+ */
 import { type SamplesOf, type Vitals, vitalsOf } from '../../diagnosis/vitals.js';
 
 export interface VitalsReading {
   readonly vitals: Vitals;
-  /** Since the reading before. Null if there was none lately. */
+  /** CPU use since the previous reading. Null if there was no recent one. */
   readonly cpuCores: number | null;
 }
 
 const sharedMs = 900;
-/** An average over a longer time would look like the present. */
+/** The longest time to average over. A longer average would misrepresent the current load. */
 const spanMsMax = 10_000;
 
 export class VitalsReader {

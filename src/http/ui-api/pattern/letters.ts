@@ -1,8 +1,8 @@
 /**
- * Letters as the bytes of their UTF-8. A key need not be text, so a search also reads stray bytes: those from 0x80 on
- * that are not part of a letter. Each is a symbol of its own, and counts as one letter, as in Go.
+ * Maps characters to UTF-8 bytes. Keys need not be text, so a search also handles stray bytes: bytes from 0x80 up that
+ * are not valid UTF-8. Each has its own symbol and counts as one character, as in Go.
  *
- *     symbols 0x00 to 0xff       bytes of letters
+ *     symbols 0x00 to 0xff       bytes of valid characters
  *     symbols 0x100 to 0x17f     the stray bytes 0x80 to 0xff
  */
 import { type Bytes, utf8 } from '../../../base/bytes.js';
@@ -23,11 +23,11 @@ const sameLength: readonly Range[] = [
   [0x10000, lastLetter],
 ];
 
-/** The length of the letter that begins at `at` with a byte from 0x80 on, or 0 if that byte is stray. */
+/** The length of the multi-byte character at `at`, or 0 if the byte there is stray. */
 export function letterBytes(key: Bytes, at: number): number {
   const first = key[at] as number;
   const length = first < 0xc2 || first > 0xf4 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-  // The second byte rules out overlong forms, surrogates, and what is beyond the last letter.
+  // The second byte rules out overlong forms, surrogates, and code points above U+10FFFF.
   const second = key[at + 1] ?? 0;
   if (second < (first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80)) return 0;
   if (second > (first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf)) return 0;
@@ -51,7 +51,7 @@ export function encodingsOf([first, last]: Range): Range[][] {
   return sameLength.flatMap(([low, high]) => sequences(Math.max(first, low), Math.min(last, high)));
 }
 
-/** Splits the range until any byte of one position may go with any byte of the next. */
+/** Splits the range until each part is the cross product of one byte range per position. */
 function sequences(first: number, last: number): Range[][] {
   if (first > last) return [];
   const [low, high] = [utf8(String.fromCodePoint(first)), utf8(String.fromCodePoint(last))];

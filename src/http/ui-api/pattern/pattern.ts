@@ -1,10 +1,9 @@
 /**
- * Finds a pattern in keys. Each byte is read once, whatever the pattern: JavaScript's own expressions may take hours for
- * `(a+)+b`.
+ * Matches a pattern against keys in linear time. JavaScript's own regular expressions can take hours for `(a+)+b`.
  *
- * The search is in several steps of the program at once. Each such set of steps is a state, and it is worked out when a
- * key first leads to it. Later keys only follow the arrows from state to state. Some patterns have new states for ever,
- * and each may take 0.1 ms. So a search has an `StepBudget`, and can pause in the middle of a key.
+ * This is a lazy DFA. Each state is a set of program steps, built when a key first reaches it, so later keys only
+ * follow cached transitions. Some patterns keep producing new states, at up to 0.1 ms each. A search therefore has a
+ * `StepBudget`, and can pause in the middle of a key.
  */
 import { type Bytes, equalBytes } from '../../../base/bytes.js';
 import { letterBytes, strayOffset, symbolCount } from './letters.js';
@@ -15,11 +14,11 @@ interface State {
   readonly steps: readonly number[];
   readonly next: (State | undefined)[];
   readonly isFound: boolean;
-  /** Whether it is found if the key ends here. */
+  /** Whether the pattern matches if the key ends here. */
   readonly isFoundAtEnd: boolean;
 }
 
-/** A few patterns have a great many states. They are forgotten then, and worked out again. */
+/** The size limit of the state cache. Beyond it, states are discarded and rebuilt as needed. */
 const statesMax = 500;
 
 /** Reading this many bytes through known states costs as much as one step. */
@@ -34,7 +33,7 @@ export interface StepBudget {
 interface ResumePoint {
   readonly key: Bytes;
   readonly at: number;
-  /** Where the last letter with several bytes ends. */
+  /** The end offset of the last multi-byte character. */
   readonly letterEnd: number;
   readonly state: State;
 }
@@ -43,7 +42,7 @@ export type Compiled =
   | { readonly ok: true; readonly pattern: Pattern }
   | { readonly ok: false; readonly fault: string };
 
-/** The pattern of a regular expression, or what is wrong with it. */
+/** Compiles a regular expression, or returns the error. */
 export function patternOf(text: string): Compiled {
   const read = readPattern(text);
   if (!read.ok) return read;
@@ -51,7 +50,7 @@ export function patternOf(text: string): Compiled {
   return program === undefined ? tooLong : { ok: true, pattern: new Pattern(program) };
 }
 
-/** Finds these bytes. */
+/** Compiles a pattern that matches these bytes literally. */
 export function literally(text: Bytes): Compiled {
   const program = programOf(literal(text));
   return program === undefined ? tooLong : { ok: true, pattern: new Pattern(program) };
@@ -71,7 +70,10 @@ class Pattern {
     this.#begin = this.#beginning();
   }
 
-  /** Undefined if the effort did not suffice. Asked for the same key again, it goes on where it paused. */
+  /**
+   * Whether the pattern matches `key`. Returns undefined if the budget runs out; another call with the same key then
+   * resumes.
+   */
   isIn(key: Bytes, effort: StepBudget): boolean | undefined {
     const paused = this.#paused;
     this.#paused = undefined;
@@ -120,7 +122,7 @@ class Pattern {
     return stateOf(this.#reached([first], ['start']), this.#reached([first], ['start', 'end']));
   }
 
-  /** The steps that can be reached without reading a byte, and that wait for one or for the end. */
+  /** The epsilon closure of `entered`, reduced to the steps that expect a byte or the end of the key. */
   #reached(entered: readonly number[], places: readonly Step['kind'][]): readonly number[] {
     const seen = new Set<number>();
     const waiting: number[] = [];

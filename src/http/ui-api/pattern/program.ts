@@ -1,5 +1,5 @@
 /**
- * A pattern as steps that follow each other. Two arrows may leave a step, so that a search is in several steps at once.
+ * Compiles a pattern to an NFA. A step may have two successors, so a search can be in several steps at once.
  *
  *     ab*c     a ──► either ──► c ──► found
  *                    ▲    └──► b
@@ -18,13 +18,13 @@ export interface Program {
   readonly first: number;
 }
 
-/** Each byte of a key may have to look at all steps. */
+/** The program size is limited, because each byte of a key may visit every step. */
 const stepsMax = 1000;
 
-/** The place of the last step. */
+/** The index of the accepting step. */
 export const foundStep = 0;
 
-/** Undefined if the pattern is too long. */
+/** Compiles a syntax tree. Returns undefined if the pattern is too long. */
 export function programOf(node: Node): Program | undefined {
   if (stepsOf(node) > stepsMax) return undefined;
   const steps: Step[] = [{ kind: 'found' }];
@@ -43,7 +43,7 @@ function stepsOf(node: Node): number {
   }
 }
 
-/** Adds the steps of `node`, which go on with the step `next`. Returns the first of them. */
+/** Adds the steps for `node`, followed by step `next`. Returns the index of the first. */
 function add(steps: Step[], node: Node, next: number): number {
   switch (node.kind) {
     case 'bytes':

@@ -1,11 +1,11 @@
 /**
- * Reads a regular expression for keys. It is a part of Go's syntax, and means the same, with one exception: `\x80` to
- * `\xff` are bytes, so that keys can be searched that are not text. Anything else is refused.
+ * Parses a regular expression for keys. The syntax is a subset of Go's, except that `\x80` to `\xff` match bytes, so
+ * that binary keys can be searched. Anything else is refused.
  *
- *     .  [a-z]  [^/]  [[:alpha:]]          a letter; `.` is any but a line feed
- *     \d  \w  \s  \D  \W  \S  \n  \xff     a digit, a letter of a word, a space; any other letter; one byte
- *     *  +  ?  {2}  {2,}  {2,5}            how often; a `?` after these does not change which keys are found
- *     a|b  (ab)  (?:ab)  ^  $              one of both, a group, the beginning and the end of the key
+ *     .  [a-z]  [^/]  [[:alpha:]]          a character; `.` is any but a line feed
+ *     \d  \w  \s  \D  \W  \S  \n  \xff     a digit, a word character, a space; their negations; one byte
+ *     *  +  ?  {2}  {2,}  {2,5}            repetition; a `?` after these does not change which keys are found
+ *     a|b  (ab)  (?:ab)  ^  $              alternation, a group, the beginning and the end of the key
  */
 import { type Bytes, utf8 } from '../../../base/bytes.js';
 import { encodingsOf, otherLetters, type Range, strayOffset, symbolCount } from './letters.js';
@@ -30,14 +30,14 @@ function symbols(ranges: readonly Range[]): Node {
   return { kind: 'bytes', set };
 }
 
-/** The symbols of bytes from 0x80 on, whether they are part of a letter or not. */
+/** The symbols for a range of non-ASCII bytes, both stray and within a character. */
 const anywhere = (bytes: Range): Range[] => [bytes, [bytes[0] + strayOffset, bytes[1] + strayOffset]];
 const strays: Range = [0x80 + strayOffset, symbolCount - 1];
 
 export const literal = (text: Bytes): Node =>
   row(Array.from(text, (byte) => symbols(byte < 0x80 ? [[byte, byte]] : anywhere([byte, byte]))));
 
-/** What an escape or a pair of brackets stands for. */
+/** A character class, written as an escape or in brackets. */
 interface Class {
   /** Code points. */
   readonly letters: readonly Range[];
@@ -51,7 +51,7 @@ function nodeOf({ letters, bytes }: Class): Node {
   const encodings = letters.flatMap(encodingsOf);
   const single = symbols([...encodings.filter(({ length }) => length === 1).flat(), ...bytes]);
   const longer = encodings.filter(({ length }) => length > 1).map((each) => row(each.map((one) => symbols([one]))));
-  // A search tells stray bytes from letters, so "any letter beyond ASCII" need not list the valid encodings.
+  // Stray bytes have their own symbols, so "any non-ASCII character" need not list the valid encodings.
   const isAnyLonger = letters.some(([first, last]) => first <= 0x80 && last === 0x10ffff);
   return longer.length === 0 ? single : either([single, ...(isAnyLonger ? anyLonger : longer)]);
 }
@@ -63,7 +63,7 @@ const anyLonger = [
   row([symbols([[0xf0, 0xff]]), further, further, further]),
 ];
 
-/** Each two characters are the ends of a range. */
+/** Reads each pair of characters as the bounds of a range. */
 const rangesIn = (ends: string): Range[] =>
   Array.from({ length: ends.length / 2 }, (_, i) => [ends.charCodeAt(2 * i), ends.charCodeAt(2 * i + 1)]);
 
@@ -92,7 +92,7 @@ function classOf(ends: string, isNot: boolean): Class {
   return isNot ? allBut(rangesIn(ends)) : { letters: rangesIn(ends), bytes: [] };
 }
 
-/** A letter, or a byte from 0x80 on. Either may be the end of a range. */
+/** A character or a non-ASCII byte. Either can be a bound of a range. */
 interface Single {
   readonly code: number;
   readonly isByte: boolean;
@@ -102,12 +102,15 @@ const singleOf = (letter: string): Single => ({ code: letter.codePointAt(0) ?? 0
 
 /** Groups are read by recursion, so their depth must be limited. */
 const groupDepthMax = 100;
-/** A pattern is read in one turn. One as long as a URL may be would stall the member for half a second. */
+/**
+ * The length limit of a pattern. Parsing takes one turn, and a pattern that fills a URL would stall the member for half
+ * a second.
+ */
 const charactersMax = 4096;
-/** Source: Go. */
+/** The highest repeat count, as in Go. */
 const countMax = 1000;
 
-/** Thrown and caught in this file. */
+/** A syntax error. It never escapes this file. */
 class Fault extends Error {}
 
 export function readPattern(text: string): Read {
@@ -143,7 +146,7 @@ class PatternReader {
     return true;
   }
 
-  /** Takes what a sticky expression finds at this place. */
+  /** Consumes the match of a sticky expression at the current position. */
   #tookAll(expression: RegExp): RegExpExecArray | undefined {
     expression.lastIndex = this.#at;
     const found = expression.exec(this.#text) ?? undefined;
@@ -225,7 +228,7 @@ class PatternReader {
     return singleOf(letter);
   }
 
-  /** `[a-z_]` or `[^/]`. */
+  /** Parses a bracketed class, such as `[a-z_]` or `[^/]`. */
   #choice(): Class {
     const isNot = this.#took('^');
     const parts = [this.#chosen()];
@@ -235,7 +238,7 @@ class PatternReader {
     if (bytes.length === 0) return allBut(letters);
     const others = otherLetters(letters);
     if (bytes.every((range) => range === strays)) return { letters: others, bytes: [] };
-    // With bytes in it, the choice is among single bytes.
+    // A class that contains raw bytes matches single bytes only.
     if (letters.some(([, last]) => last >= 0x80))
       throw new Fault('[^ ] cannot have both bytes and letters beyond ASCII');
     const otherAscii = others.map(([first, last]): Range => [first, Math.min(last, 0x7f)]);
@@ -243,7 +246,7 @@ class PatternReader {
     return { letters: otherAscii, bytes: otherBytes };
   }
 
-  /** One letter, range or class between brackets. */
+  /** Parses one character, range or class inside brackets. */
   #chosen(): Class {
     const start = this.#at;
     const [whole, not, name = ''] = this.#tookAll(/\[:(\^?)(.*?):\]/sy) ?? [];
@@ -263,7 +266,7 @@ class PatternReader {
     return letter === '\\' ? this.#escaped() : singleOf(letter);
   }
 
-  /** Takes `*`, `+`, `?` or a count in braces. As in Go, other braces are plain letters. */
+  /** Parses `*`, `+`, `?` or a count in braces. As in Go, other braces are literals. */
   #count(): { readonly least: number; readonly most: number } | undefined {
     const [whole, sign, from, comma, to] = this.#tookAll(/(?:([*+?])|\{(0|[1-9]\d*)(,(0|[1-9]\d*)?)?\})\??/y) ?? [];
     if (whole === undefined) return undefined;
@@ -276,7 +279,7 @@ class PatternReader {
   }
 }
 
-/** `written` is the range as the pattern has it. */
+/** Builds the class for a range. `written` is its source text, for error messages. */
 function rangeOf(first: Single, last: Single | Class, written: string): Class {
   if (!('code' in last) || last.code < first.code || (first.code >= 0x80 && first.isByte !== last.isByte))
     throw new Fault(`${written} is not a range`);

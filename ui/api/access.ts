@@ -1,11 +1,14 @@
-/** What the user of this page may do, and how a command reaches the cluster as that user. */
+/** The current user's permissions, and the connection flags for displayed commands. */
 import { computed } from '@preact/signals';
 import { type Connection, connectionOf } from '../components/connection';
 import { canChange } from './can-change';
 import { cluster, ownMember } from './cluster';
 
 export const isRoot = computed(() => cluster.value?.access.isRoot === true);
-/** Members, users, alarms and the database are for the role root. A login without a quorum changes nothing. */
+/**
+ * Whether the user can manage members, users, alarms and the database. That requires root, and a login confirmed by a
+ * quorum.
+ */
 export const canManage = computed(() => canChange.value && isRoot.value && cluster.value?.access.login !== 'local');
 
 export const connection = computed<Connection>(() =>

@@ -3,7 +3,7 @@ import { pageHeader } from '../../src/http/page-requests';
 import { mustLogIn, token, user, wantsLogin } from '../app/session';
 import { ApiError } from './errors';
 
-/** The page is at `.../ui/`, perhaps below the path of a proxy. The API is beside it. */
+/** The API's base URL. It is relative to `.../ui/`, because a proxy may add a path prefix. */
 const base = new URL('../', location.href.replace(/[?#].*/, ''));
 
 export async function fetchJson<Answer>(path: string, body?: unknown, signal?: AbortSignal): Promise<Answer> {
@@ -24,18 +24,18 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
   });
   if (response.ok) return response;
   const reason = reasonIn(await response.text());
-  // Somebody may have logged in since this request was sent.
+  // The user may have logged in since this request was sent.
   const isOld = sent !== token.value;
-  // Every user may see the cluster, so this certificate names none.
+  // Any user may view the cluster, so a denial means that the certificate matches no user.
   const isStranger = path.startsWith('quorate/cluster') && reason.includes('permission denied');
   const isEnded = /invalid auth token|user name is empty|revision of auth store is old/.test(reason);
-  // A login without a quorum is refused for most things, and has not ended because of that.
+  // Most endpoints reject a login made without a quorum. That does not mean it has expired.
   const isLimited = sent.startsWith('local-') && !path.startsWith('quorate/cluster');
   if (!isOld && (isStranger || (isEnded && !isLimited))) mustLogIn.value = true;
   throw new ApiError(reason);
 }
 
-/** The messages of a stream, which has one on each line. */
+/** Yields the messages of a newline-delimited JSON stream. */
 export async function* resultsIn<Result>(response: Response): AsyncGenerator<Result> {
   const reader = response.body?.getReader();
   const decoder = new TextDecoder();
@@ -52,7 +52,7 @@ export async function* resultsIn<Result>(response: Response): AsyncGenerator<Res
   }
 }
 
-/** `/v3/` answers with JSON, the other endpoints with text. */
+/** Extracts an error message. `/v3/` returns errors as JSON, and the other endpoints as text. */
 function reasonIn(text: string): string {
   try {
     const { message, error } = JSON.parse(text) as { message?: string; error?: string | { message?: string } };
@@ -62,11 +62,14 @@ function reasonIn(text: string): string {
   }
 }
 
-/** A leader that has lost its quorum takes seconds to notice. A busy cluster gets this long to answer. */
+/** The login has a timeout, because a leader takes seconds to notice that it has lost its quorum. */
 const usualLogin = { 'Grpc-Metadata-Hasleader': 'true', 'Grpc-Timeout': '4S' };
 const withoutQuorum = /no leader|timed out|deadline exceeded|leader changed|not supported for learner/;
 
-/** A login is an entry of the log. If the cluster cannot write one, the member checks the password by itself. */
+/**
+ * Logs in and returns a token. A normal login goes through Raft, so without a quorum the member checks the password
+ * locally.
+ */
 async function tokenFor(account: { readonly name: string; readonly password: string }): Promise<string> {
   const response = await send('v3/auth/authenticate', account, undefined, usualLogin).catch((cause) => {
     if (cause instanceof ApiError && withoutQuorum.test(cause.message))
@@ -81,7 +84,7 @@ export async function logIn(name: string, password: string): Promise<void> {
   const isOther = user.value === '' ? wantsLogin.value : user.value !== name;
   token.value = found;
   user.value = name;
-  // What the user before has seen must not stay in the page.
+  // Reload to clear the previous user's data.
   if (isOther) location.reload();
   mustLogIn.value = false;
   wantsLogin.value = false;

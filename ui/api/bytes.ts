@@ -11,7 +11,7 @@ export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   return bytes;
 }
 
-/** A letter for each byte. Such texts sort like the bytes. */
+/** Converts bytes to a string with one character per byte, which preserves their sort order. */
 export function lettersOf(bytes: Uint8Array): string {
   let letters = '';
   for (const byte of bytes) letters += String.fromCharCode(byte);
@@ -33,7 +33,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** A key as text that can be read, and told apart from all others: other bytes are written as `\x00`. */
+/** Formats a key for display, unambiguously. Unprintable bytes are escaped as `\x00`. */
 export function shownKey(bytes: Uint8Array): string {
   const text = textOf(bytes);
   if (text !== undefined && !text.includes('\\x') && visibleText(text) === text) return text;
@@ -44,7 +44,7 @@ export function shownKey(bytes: Uint8Array): string {
   ).join('');
 }
 
-/** The reverse: what somebody typed, or what is in an address. */
+/** Parses a key from user input or a URL. The inverse of `shownKey`. */
 export function typedKey(shown: string): Uint8Array {
   if (!shown.includes('\\x')) return bytesOf(shown);
   const bytes: number[] = [];

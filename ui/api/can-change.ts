@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
 import { fetchJson } from './api';
 
-/** Whether this member's page may offer to change anything (`--ui=on`). A member that does not tell lets it only show. */
+/** Whether the dashboard offers changes (`--ui=on`). It stays read-only until the member confirms this. */
 export const canChange = signal(false);
 void fetchJson<{ canChange: boolean }>('ui/settings.json').then(
   (settings) => {

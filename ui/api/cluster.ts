@@ -8,27 +8,27 @@ import { fetchJson } from './api';
 import { ApiError } from './errors';
 import { leaderAmong, viewsOf } from './membership';
 
-/** Its members are in the order of their names. */
+/** The latest cluster state, with members sorted by name. */
 export const cluster = signal<Cluster | undefined>(undefined);
-/** Why there was no answer, and since when. The last metrics stay, but they are old. */
+/** Why and since when polling has failed. The last metrics stay on screen meanwhile. */
 export const connectionLoss = signal<{ readonly sinceMs: number; readonly reason: string } | undefined>(undefined);
 
 export const leader = computed(() => leaderAmong(cluster.value?.members ?? []));
 
 export const ownMember = computed(() => cluster.value?.members.find(({ id }) => id === cluster.value?.seenFrom));
 
-/** The last second that all members have reported. One whose clock is far off does not hold up the others. */
+/** The last second that all members have reported. A member with a badly skewed clock is ignored. */
 function commonEnd({ members }: Cluster): number {
   const ends = viewsOf(members).map(({ seconds }) => seconds.last);
   const newest = Math.max(...ends);
   return Math.min(...ends.filter((end) => newest - end < 5));
 }
 
-/** A busy member may miss a question. It counts as silent when it has missed this many, or is not even connected. */
+/** A busy member may miss a poll. It counts as silent after this many misses, or immediately if it is disconnected. */
 const missesMax = 2;
 const misses = new Map<string, number>();
 
-/** The member, or what is known of it while it may only be busy. */
+/** Keeps a member's last known state until it has missed too many polls. */
 function withGracePeriod(member: Member): Member {
   const missed = member.state === 'silent' ? (misses.get(member.id) ?? 0) + 1 : 0;
   misses.set(member.id, missed);
@@ -36,10 +36,13 @@ function withGracePeriod(member: Member): Member {
   return missed > 0 && missed < missesMax && member.isConnected && known !== undefined ? known : member;
 }
 
-/** More than pass between two questions, unless the page or a member was away. */
+/**
+ * The seconds of samples fetched per poll. This covers the poll interval, unless the tab was hidden or a member was
+ * down.
+ */
 const secondsUsual = 10;
 
-/** Asks for the last seconds, and for everything only if a member has more that is new. */
+/** Fetches the latest samples, and the full history only if there is a gap. */
 async function fetchCluster(): Promise<Cluster> {
   const found = await fetchJson<Cluster>(`quorate/cluster?seconds=${secondsUsual}&minutes=2`);
   const isAll = found.members.every(({ id, view }) => view === null || newSeconds(id, view) <= secondsUsual);
@@ -64,13 +67,13 @@ async function poll(): Promise<void> {
 }
 
 const pollMs = 1000;
-/** The next look comes sooner if a member has missed a question or had a slow write, so that trouble is seen within 3 s. */
+/** The poll interval after a missed poll or a slow write, so that problems show within 3 s. */
 const quickPollMs = 200;
 const needsQuickPoll = () =>
   connectionLoss.value === undefined &&
   [...misses].some(([id, missed]) => (missed > 0 && missed < missesMax) || mayBecomeSlow(id));
 
-/** Looks once a second, while somebody can see the page. */
+/** Polls once a second while the tab is visible. */
 export async function startPolling(): Promise<void> {
   for (;;) {
     const began = performance.now();

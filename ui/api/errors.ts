@@ -1,6 +1,6 @@
 /** Why a request failed. Any error other than `ApiError` means that the member's answer did not arrive. */
 
-/** The member refused, with its own text. */
+/** An error response from the member. */
 export class ApiError extends Error {}
 
 /** Why something failed, as text to show. */

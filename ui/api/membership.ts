@@ -1,10 +1,10 @@
-/** What a list of members says: who votes, how many are a quorum, and who leads. */
+/** Derives the voters, the quorum and the leader from a member list. */
 import { quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import type { Member, View } from '../../src/http/ui-api/views';
 
 export { quorumOf } from '../../src/diagnosis/state';
 
-/** A member that was added and has not started yet has no name. */
+/** The member's name, or its ID if it has not started yet and so has no name. */
 export const nameOf = ({ name, id }: Pick<Member, 'name' | 'id'>): string => name || id;
 export const votersAmong = (members: readonly Member[]): readonly Member[] =>
   members.filter(({ isLearner }) => !isLearner);
@@ -16,7 +16,7 @@ export const fullestOf = (members: readonly Member[]): View | undefined =>
   viewsOf(members).toSorted((a, b) => quotaShareOf(b) - quotaShareOf(a) || b.sizeBytes - a.sizeBytes)[0];
 
 export function leaderAmong(members: readonly Member[]): Member | undefined {
-  // A member that was cut off may still believe in an old leader. The highest term is right.
+  // A partitioned member may still report an old leader, so trust the highest term.
   const views = viewsOf(members);
   const newest = views.toSorted((a, b) => b.term - a.term).find((view) => view.leader !== null);
   const isOver = views.some((view) => newest !== undefined && view.term > newest.term);

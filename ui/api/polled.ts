@@ -3,11 +3,11 @@ import { useEffect, useState } from 'preact/hooks';
 import { errorMessage } from './errors';
 
 const pauseMs = 3000;
-/** What is expensive for the member is asked for less often: the rest is this many times as long as the answer took. */
+/** The pause between polls, as a multiple of the response time, so that expensive requests are made less often. */
 const pauseFactor = 10;
 const pauseMsMax = 20_000;
 
-/** `read` is taken anew whenever `subject` changes. `refresh` reads at once. */
+/** Polls `read`, and restarts when `subject` changes. `refresh` polls immediately. */
 export function usePolled<T>(read: () => Promise<T>, subject = '') {
   const [data, setData] = useState<T | undefined>(undefined);
   const [error, setError] = useState('');

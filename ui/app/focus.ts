@@ -1,7 +1,7 @@
 /**
- * Keeps the focus on the page. If the element that has it disappears, a browser drops it, and `Tab` begins at the top
- * again. Here it goes back to what has opened the dialog or the editor, or else to the page. It never goes to a neighbour,
- * which might be a dangerous button.
+ * Restores the focus when the focused element is removed. Browsers would drop it, so that `Tab` restarts at the top.
+ * The focus returns to the element that opened the dialog or editor, or else to the page. It never moves to a
+ * neighbour, which could be a destructive button.
  */
 export function keepFocus(): void {
   let focused: HTMLElement | undefined;

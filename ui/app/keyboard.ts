@@ -4,7 +4,7 @@ import { pages } from './pages';
 import { navigate } from './route';
 import { areLettersOn, changeTheme, mustLogIn } from './session';
 
-/** `g` waits this long for its letter. */
+/** The timeout for the second key of a `g` shortcut. */
 const letterMs = 1500;
 let goingSinceMs = Number.NEGATIVE_INFINITY;
 

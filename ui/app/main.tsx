@@ -22,7 +22,7 @@ function App() {
   useEffect(() => {
     document.title = `${visibleText(verdict.value?.short ?? '…')} · Quorate`;
   });
-  // A login that has expired must not cost anybody the text in an editor, so the page stays behind the question.
+  // Keep the page mounted behind the login form, so that an expired login does not discard unsaved text.
   const isAsked = mustLogIn.value || wantsLogin.value;
   if (isAsked && cluster.value === undefined) return <Login />;
   const page = pages.find(({ id }) => id === route.value.page) ?? pages[0];
@@ -49,7 +49,7 @@ function App() {
   );
 }
 
-/** What is wrong, above every page. The first one says it at length. */
+/** The problem banner above each page. The overview page shows the details instead. */
 function Notice({ isLive }: { isLive: boolean }) {
   if (connectionLoss.value !== undefined) {
     const { sinceMs, reason } = connectionLoss.value;
@@ -76,7 +76,7 @@ escapeRenderedText();
 render(<App />, document.body);
 void startPolling();
 
-/** In a page, line breaks and tabs do no harm. */
+/** Escapes control characters in rendered text, except for line breaks and tabs, which are harmless in HTML. */
 function visibleChildren(children: unknown): unknown {
   if (typeof children === 'string') return children.replace(/[^ -~\t\r\n]+/g, visibleText);
   return Array.isArray(children) ? children.map(visibleChildren) : children;

@@ -1,4 +1,4 @@
-/** All pages in their order, with the letter that opens them after `g`, and the count beside their names. */
+/** The pages in sidebar order, each with its `g` shortcut and its count badge. */
 
 import type { ComponentType } from 'preact';
 import { cluster, ownMember } from '../api/cluster';
@@ -20,7 +20,9 @@ export interface Page {
   readonly id: string;
   readonly letter: string;
   readonly Content: ComponentType;
-  /** `login`: one that a quorum has confirmed, if there are users. `quorum`: such a login, and a quorum now. */
+  /**
+   * `login` requires a login confirmed by a quorum, if authentication is enabled. `quorum` also requires a quorum now.
+   */
   readonly needs?: 'login' | 'quorum';
   name(): string;
   count?(): string;

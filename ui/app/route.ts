@@ -3,7 +3,7 @@ import { signal } from '@preact/signals';
 
 export interface Route {
   readonly page: string;
-  /** For example the key that is open. */
+  /** The page's parameter, such as the open key. */
   readonly param: string;
 }
 

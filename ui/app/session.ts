@@ -1,8 +1,11 @@
-/** Who is logged in, and how the page looks. The token leaves this page only in the header of its own requests. */
+/**
+ * The current login and display preferences. The token is only ever sent in the headers of the dashboard's own
+ * requests.
+ */
 import { effect, signal } from '@preact/signals';
 import { language } from './texts';
 
-/** Storage may be forbidden, for example in a private window. The page then forgets. */
+/** A signal that persists in browser storage, unless storage is blocked, as in some private windows. */
 function storedSignal(storage: () => Storage, name: string) {
   const read = () => {
     try {
@@ -17,19 +20,19 @@ function storedSignal(storage: () => Storage, name: string) {
       if (value.value === '') storage().removeItem(name);
       else storage().setItem(name, value.value);
     } catch {
-      // Then it lasts as long as the page.
+      // Without storage, the value lasts until the page is reloaded.
     }
   });
   return value;
 }
 
-// Another tab must log in by itself, and a closed one has forgotten the token.
+// The token is stored per tab, and is discarded when the tab closes.
 export const token = storedSignal(() => sessionStorage, 'quorate.token');
 export const user = storedSignal(() => sessionStorage, 'quorate.user');
-/** True when the cluster wants to know who this is. */
+/** True if the cluster requires a login. */
 export const mustLogIn = signal(false);
 
-/** Somebody wants another login, although the present one works. */
+/** True if the user has asked to log in again while the current login is still valid. */
 export const wantsLogin = signal(false);
 export function askForLogin(): void {
   wantsLogin.value = true;
@@ -58,14 +61,14 @@ effect(() => {
   document.documentElement.lang = language.value;
 });
 
-/** What this user has seen must not stay in the page. */
+/** Logs out, and reloads to clear the user's data. */
 export function logOut(): void {
   token.value = '';
   user.value = '';
   location.reload();
 }
 
-/** Whether single letters are shortcuts. Some ways to speak or type to a browser press them by mistake. */
+/** Whether single-key shortcuts are enabled. Speech input and other assistive tools can trigger them by accident. */
 const letters = storedSignal(() => localStorage, 'quorate.letters');
 export const areLettersOn = (): boolean => letters.value !== 'off';
 export function turnLetters(isOn: boolean): void {

@@ -3,7 +3,7 @@ import { signal } from '@preact/signals';
 import { filled } from '../../src/diagnosis/advice';
 import { chinese } from './chinese';
 
-/** `session.ts` sets it when the page starts, and stores the reader's choice. */
+/** The display language. `session.ts` initializes it and persists the user's choice. */
 export const language = signal('en');
 
 export type Text = keyof typeof chinese;
@@ -13,6 +13,6 @@ export function t(text: Text, values: Readonly<Record<string, string | number>> 
   return filled(shown, values);
 }
 
-/** One key, two keys. */
+/** Uses the singular if `n` is 1: "1 key", "2 keys". */
 const inNumber = (text: string, n: unknown): string =>
   String(n) === '1' ? text.replace(/^(\{n\} \w+)s$/, '$1') : text;

@@ -1,4 +1,4 @@
-/** Stands in for a page that cannot work without a quorum, or with a login that was made without one. */
+/** The placeholder for a page that needs a quorum, or a login confirmed by one. */
 import type { ComponentChildren } from 'preact';
 import { cluster, leader } from '../api/cluster';
 import { hasQuorum } from '../live/facts';

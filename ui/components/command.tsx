@@ -5,7 +5,7 @@ import { completed } from './connection';
 
 const copiedMs = 1500;
 
-/** Without TLS, browsers let a page copy only on localhost. There is no button then, and the text can be selected. */
+/** A button that copies `text`. It is hidden without the clipboard API, which requires TLS or localhost. */
 export function CopyButton({ text, kind = '' }: { text: string; kind?: string }) {
   const [isCopied, setIsCopied] = useState(false);
   if (navigator.clipboard === undefined) return null;
@@ -26,7 +26,7 @@ export function CopyButton({ text, kind = '' }: { text: string; kind?: string })
 
 /** A command line to copy. Each `quoratectl` in it gets the flags for this member and this user. */
 export function Command({ text }: { text: string }) {
-  // A shell would cut the word there, and so name another key.
+  // A shell would truncate the argument at the NUL byte, and so address a different key.
   if (/\$'[^']*\\x00/.test(text))
     return <p class="quiet">{t('A key that contains a NUL byte cannot be passed on a command line.')}</p>;
   const pieces = completed(text, connection.value);

@@ -19,23 +19,23 @@ export interface Field {
 
 export interface Confirmation {
   readonly title: string;
-  /** What is lost, for whom, whether it can be taken back. */
+  /** Explains the effect: what is lost, who is affected, and whether it can be undone. */
   readonly consequence: string;
-  /** A function gets what is filled in so far. */
+  /** The equivalent command, or a function that builds it from the form's current values. */
   readonly command: string | ((form: FormData) => string);
-  /** The action and its object: "Remove m3". */
+  /** The label of the confirm button, such as "Remove m3". */
   readonly label: string;
   readonly isDanger?: boolean;
-  /** To fill in. */
+  /** The form's input fields. */
   readonly fields?: readonly Field[];
-  /** Throws if it was refused. A text that it returns is shown. */
+  /** Performs the action, and throws if it fails. A string result is shown to the user. */
   run(form: FormData, running: Operation): Promise<unknown>;
 }
 
 export interface Operation {
-  /** Somebody has pressed Stop, or has closed the question. */
+  /** Aborts when the user presses Stop or closes the dialog. */
   readonly stopped: AbortSignal;
-  /** Shows how far it has come. From then on, it can be stopped. */
+  /** Shows progress, and enables the Stop button. */
   setProgress(progress: string): void;
 }
 
@@ -45,17 +45,17 @@ const current = signal<Confirmation | undefined>(undefined);
 const close = () => {
   current.value = undefined;
 };
-// The question belongs to the page that asked it.
+// Close the dialog when the user navigates away.
 addEventListener('hashchange', close);
 
-/** Shows the question above the page. */
+/** Opens the confirmation dialog. */
 export function showConfirmation(confirmation: Confirmation): void {
   current.value = confirmation;
 }
 
 export const ConfirmationDialog = () => current.value && <ConfirmationForm {...current.value} />;
 
-/** The action of a question: how far it is, and how it has ended. */
+/** Tracks the progress and the outcome of a dialog's action. */
 function useAction(run: Confirmation['run']) {
   const [done, setDone] = useState('');
   const [progress, setProgress] = useState('');

@@ -1,8 +1,8 @@
-/** Completes the commands that the page shows, so that they can be pasted into a shell as they are. */
+/** Adds connection flags to displayed commands, so that they work when pasted into a shell. */
 import { shellCommand } from '../../src/base/shell-word';
 import type { Access } from '../../src/http/ui-api/views';
 
-/** The flags that name the member and the user, by name. Files have the names of `docs/tutorials/secure-cluster.md`. */
+/** The endpoint and credential flags, by name. File names follow `docs/tutorials/secure-cluster.md`. */
 export type Connection = Readonly<Record<string, string>>;
 
 export function connectionOf(
@@ -10,7 +10,8 @@ export function connectionOf(
   clientUrls: readonly string[],
   { origin, pathname }: Pick<Location, 'origin' | 'pathname'>,
 ): Connection {
-  // The address of the page is known to be reachable, also through a forwarded port. A proxy with a path is not the member.
+  // Prefer the page's origin, which is reachable even through a forwarded port. A path prefix means that the origin is
+  // a proxy.
   const isDirect = pathname.startsWith('/ui/') && access?.servesGrpc !== false;
   const endpoints = isDirect ? origin : (clientUrls[0] ?? origin);
   const { user = '', login = 'none', needsCertificate = false } = access ?? {};
@@ -23,13 +24,13 @@ export function connectionOf(
   };
 }
 
-/** A piece of a command line. `isAdded` pieces are the same in all commands. */
+/** A part of a command line. `isAdded` marks the connection boilerplate. */
 export interface Piece {
   readonly text: string;
   readonly isAdded: boolean;
 }
 
-/** Quoted text comes first, so that nothing in a key is taken for one of the others. */
+/** Matches shell syntax. Quoted strings match first, so that the contents of a key are never mistaken for syntax. */
 const syntax = /'[^']*'|\\.|(?<=^|^\w+=.* |\| |\$\()quoratectl(?= )| --endpoints\b|[|<>]|\$\(| {2}# .*/g;
 
 export function completed(command: string, connection: Connection): readonly Piece[] {
@@ -44,7 +45,7 @@ export function completed(command: string, connection: Connection): readonly Pie
     { text: command.slice(from, cuts[i + 1] ?? end), isAdded: false },
   ]);
   const comment = { text: command.slice(end), isAdded: false };
-  // quoratectl asks for a password on its standard input and output, which such a command has redirected.
+  // quoratectl cannot prompt for a password if its input or output is redirected.
   const isRedirected = found.some(([text]) => /^([|<>]|\$\()$/.test(text));
   if (programs.length === 0 || connection.user === undefined || !isRedirected) return [...pieces, comment];
   return [added(`(${askingPassword}; `), ...pieces, added(')'), comment];
@@ -53,7 +54,7 @@ export function completed(command: string, connection: Connection): readonly Pie
 const added = (text: string): Piece => ({ text, isAdded: true });
 const askingPassword = "printf 'Password: ' >&2; IFS= read -rs ETCDCTL_PASSWORD; export ETCDCTL_PASSWORD";
 
-/** The words of a pasted command without the flags that the page has added, because the console has its own login. */
+/** Strips the connection flags from a pasted command, because the console uses the dashboard's login. */
 export function withoutConnection(words: readonly string[], connection: Connection): readonly string[] {
   const own = new Set(Object.entries(connection).map(([name, value]) => `--${name}=${value}`));
   const first = words.findIndex((word) => !own.has(word));

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 
-/** A window above the page. `Esc` closes it, and the focus returns to where it was. */
+/** A modal dialog. `Esc` closes it, and the focus returns to where it was. */
 export function Dialog({
   name,
   kind = '',

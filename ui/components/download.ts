@@ -1,4 +1,4 @@
-/** Hands a file to the browser, which saves it. */
+/** Saves a file as a browser download. */
 export function download(parts: readonly Blob[], name: string): void {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(new Blob([...parts], { type: 'application/octet-stream' }));

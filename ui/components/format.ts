@@ -16,7 +16,7 @@ export function rate(value: number | null): string {
   return `${value < 9.95 && value > 0 ? value.toFixed(1) : short(value)}/s`;
 }
 
-/** Milliseconds without their unit. */
+/** Formats milliseconds without the unit. */
 export function ms(value: number | null): string {
   if (value === null) return none;
   return value >= 100 ? whole(value) : value < 0.995 ? value.toFixed(2) : value.toFixed(1);

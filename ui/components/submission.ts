@@ -2,13 +2,13 @@
 import { useState } from 'preact/hooks';
 import { errorMessage } from '../api/errors';
 
-/** `send` throws if it was refused. */
+/** Returns a submit handler and its state. `send` reports failure by throwing. */
 export function useSubmission(send: (form: FormData) => Promise<unknown>) {
   const [refusal, setRefusal] = useState('');
   const [isSending, setIsSending] = useState(false);
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    // Its button is not disabled meanwhile, because it would lose the focus.
+    // Ignore repeated submits here, because disabling the button would make it lose the focus.
     if (isSending) return;
     setIsSending(true);
     setRefusal('');

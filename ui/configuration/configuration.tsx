@@ -1,4 +1,4 @@
-/** The options that the members run with, side by side, and what set each of them. */
+/** The configuration page: the members' options side by side, each with its source. */
 import { useState } from 'preact/hooks';
 import type { MemberReports, Setting } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
@@ -6,7 +6,7 @@ import { nameOf } from '../api/membership';
 import { t } from '../app/texts';
 import { Refusal } from '../slow/slow';
 
-/** These differ from member to member. */
+/** Options that are expected to differ between members. */
 const own = /^(name|data-dir|wal-dir|.*-urls|.*(cert|key|ca)-file|initial-cluster-state)$/;
 
 export function Configuration() {
@@ -78,7 +78,7 @@ export function Configuration() {
   );
 }
 
-/** The value as in a flag, not as in a file. */
+/** Strips the quotes that a value has in a configuration file. */
 const plain = (value: string): string => value.replace(/^"(.*)"$/, '$1') || '–';
 
 function rowsOf(members: MemberReports<Setting>['members']) {

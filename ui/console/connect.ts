@@ -1,6 +1,6 @@
 /**
- * Takes the place of `src/cli/ctl/connect.ts`: the commands call this member through its JSON gateway, as the user who is
- * logged in.
+ * The browser's replacement for `src/cli/ctl/connect.ts`: the commands call this member through its JSON gateway, as
+ * the user who is logged in.
  */
 import type { FieldKind, Init, Method, Table } from '../../src/base/message-table';
 import { badArguments } from '../../src/cli/ctl/failure';
@@ -16,7 +16,7 @@ import { errorMessage } from '../api/errors';
 import { running } from './node-shims';
 
 const prefix = '/etcdserverpb.';
-/** Where the gateway has the methods that the commands use, and whether they change anything. */
+/** The gateway path of each method, and whether the method writes. */
 const paths: Readonly<Record<string, readonly [path: string, changes?: 'changes']>> = {
   'KV/Range': ['kv/range'],
   'KV/Put': ['kv/put', 'changes'],
@@ -50,7 +50,7 @@ const paths: Readonly<Record<string, readonly [path: string, changes?: 'changes'
   'Auth/RoleRevokePermission': ['auth/role/revoke', 'changes'],
 };
 
-/** The page reaches no other member. */
+/** The console can reach only the member that serves the dashboard. */
 export const ownEndpoint = location.host;
 
 class GatewayCaller implements Caller {
@@ -83,7 +83,7 @@ class GatewayCaller implements Caller {
 
 const identityFlags = ['user', 'password', 'auth-jwt-token', 'cert', 'key'];
 
-/** A command that was written for another cluster or another user must not run here. */
+/** Opens the channel. Rejects a command whose flags name another cluster or user. */
 export async function openChannel(session: Session): Promise<Caller> {
   const isOwn = session.text('endpoints').replace(/^https?:\/\/|\/$/g, '') === ownEndpoint;
   if (!isOwn || session.isOn('cluster') || session.isGiven('discovery-srv'))
@@ -94,15 +94,15 @@ export async function openChannel(session: Session): Promise<Caller> {
   return new GatewayCaller();
 }
 
-/** The page has a token, and never a password. */
+/** Returns no credentials, because the dashboard keeps only a token. */
 export const identityOf = () => Promise.resolve({});
 
 type Json = { readonly [name: string]: unknown };
 
-/** Alarms are read and ended by the same method. */
+/** Whether an alarm request only reads. The same method also disarms alarms. */
 const isQuestion = (request: Json): boolean => request.action === AlarmRequestAlarmAction.GET;
 
-/** The gateway takes the names of the tables as they are. */
+/** Converts a request to JSON. The gateway accepts the codec tables' field names unchanged. */
 function jsonOf<T>(table: Table<T>, message: Init<T>): Json {
   const values = message as Json;
   const own = (value: unknown, of: Table<unknown> | undefined): unknown => {
@@ -114,7 +114,7 @@ function jsonOf<T>(table: Table<T>, message: Init<T>): Json {
   return Object.fromEntries(table.fields().map(([name, , , , of]) => [name, own(values[name], of)]));
 }
 
-/** In its answers, names are in snake case, and what is zero is missing. */
+/** Decodes a gateway response, which uses snake_case names and omits zero values. */
 function messageIn<T>(table: Table<T>, json: Json): T {
   const values = new Map(Object.entries(json).map(([name, value]) => [camelCase(name), value]));
   const fields = table.fields().map(([name, , kind, label, of]) => {
@@ -129,7 +129,7 @@ function messageIn<T>(table: Table<T>, json: Json): T {
 
 const camelCase = (name: string): string => name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
 
-/** The gateway writes these as words. */
+/** Enum values, which the gateway sends by name. */
 const enums: Readonly<Record<string, number>> = { WRITE: 1, READWRITE: 2, DELETE: 1, NOSPACE: 1, CORRUPT: 2 };
 
 function valueIn(kind: FieldKind, value: unknown): unknown {

@@ -7,11 +7,11 @@ import { takeFocus } from '../app/focus';
 import { t } from '../app/texts';
 import { withoutConnection } from '../components/connection';
 
-/** Long answers would make the page slow. */
+/** The transcript is truncated to this length, to keep the page responsive. */
 const lettersMax = 200_000;
 const rowsMax = 8;
 
-/** What was typed and answered. It stays while other pages are open. */
+/** The console's input and output. It survives navigation. */
 const transcript = signal('');
 const typedLines: string[] = [];
 
@@ -19,7 +19,7 @@ const print = (text: string): void => {
   transcript.value = (transcript.value + text).slice(-lettersMax);
 };
 
-/** Of the commands that are running. */
+/** Aborts the running commands. */
 const stopping = signal<AbortController | undefined>(undefined);
 const program = /^(?:ETCDCTL_API=3\s+)?(?:quorate|etcd)ctl(?:\s+|$)/;
 
@@ -27,9 +27,9 @@ function echo(text: string): void {
   print(`${transcript.value === '' ? '' : '\n'}$ quoratectl ${text.replace(program, '')}\n`);
 }
 
-/** Runs one command after the other, up to one that fails. */
+/** Runs the commands in order, and stops at the first failure. */
 async function runAll(typed: string, stopped: AbortSignal): Promise<void> {
-  // Most people never open this page, so it is loaded then.
+  // Load the commands lazily, because most users never open the console.
   const { run, readScript } = await import('./commands');
   const script = readScript(typed);
   if (!script.ok) {
@@ -79,7 +79,7 @@ export function Console() {
   };
   const onKeyDown = (event: KeyboardEvent) => {
     const { key, ctrlKey, shiftKey, isComposing } = event;
-    // In several lines that somebody is writing, arrows move the cursor.
+    // In multi-line input, the arrow keys move the cursor instead of browsing the history.
     const isBrowsing = !line.includes('\n') || (at > 0 && line === typedLines.at(-at));
     if (isComposing) return;
     if (key === 'Enter' && !shiftKey) submit();

@@ -3,7 +3,7 @@ import { bytesOf, toBase64 } from '../api/bytes';
 
 const missing = (text: string) => Object.assign(new Error(text), { code: 'ENOTSUP' });
 
-/** The few things for which the commands use Node's `Buffer`. */
+/** The subset of Node's `Buffer` that the commands use. */
 const Buffer = {
   alloc: (length: number) => new Uint8Array(length),
   from: (content: string | ArrayBuffer, offset = 0, length = 0) =>
@@ -33,21 +33,21 @@ Object.assign(globalThis, {
   },
 });
 
-// `vite.config.js` puts this file in the place of Node's modules.
+// `vite.config.js` aliases Node's modules to this file.
 export function readFileSync(): never {
   throw missing('files are not available in the browser');
 }
-/** What `Ctrl C` is in a terminal. One command runs at a time. */
+/** The abort signal of the running command, which acts like `Ctrl C` in a terminal. */
 export const running = { stopped: new AbortController().signal };
-/** Of `node:timers/promises`. */
+/** Shim for `node:timers/promises`. */
 export const setTimeout = (ms: number): Promise<void> =>
   new Promise((resolve, reject) => {
     globalThis.setTimeout(resolve, ms);
     running.stopped.addEventListener('abort', reject);
   });
-/** Of `node:perf_hooks`. */
+/** Shim for `node:perf_hooks`. */
 export const { performance } = globalThis;
-/** Of `node:events`. The commands offered here wait for nothing. */
+/** Shim for `node:events`. The console's commands never wait for events. */
 export class EventEmitter {
   on(): void {}
   setMaxListeners(): this {
@@ -56,9 +56,9 @@ export class EventEmitter {
 }
 export const once = readFileSync;
 export const setMaxListeners = (): void => {};
-/** Of `node:util`. The client shows an invalid option with it. */
+/** Shim for `node:util`. The client uses it to print invalid options. */
 export const inspect = (value: unknown): string => (typeof value === 'string' ? `'${value}'` : String(value));
-/** Of `node:diagnostics_channel`. Nobody subscribes here. */
+/** Shim for `node:diagnostics_channel`, which has no subscribers in the browser. */
 export function tracingChannel() {
   const unheard = { hasSubscribers: false };
   return { start: unheard, end: unheard, asyncStart: unheard, asyncEnd: unheard, error: unheard };

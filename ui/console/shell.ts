@@ -1,11 +1,12 @@
 /**
- * Splits what was typed into commands and words, as a shell would. People paste lines that were written for one, and a word
- * that is split differently deletes other keys. So what only a shell can do, such as a pipe or a variable, is refused.
+ * Splits console input into commands and words, as a shell would. Users paste shell commands, and splitting one
+ * differently could delete the wrong keys. Syntax that needs a real shell, such as pipes and variables, is therefore
+ * rejected.
  */
 import { unquote } from '../../src/cli/ctl/kv/words';
 
 export interface ShellCommand {
-  /** As it was typed. */
+  /** The command as it was typed. */
   readonly text: string;
   readonly words: readonly string[];
 }
@@ -15,7 +16,9 @@ export type Script =
   /** `sign` is a quote that is not closed, or a character that needs a shell. */
   | { readonly ok: false; readonly sign: string };
 
-/** A word is a row of these: `'single'`, `"double"`, `$'with escapes'`, an escaped character, or plain characters. */
+/**
+ * A word is a sequence of these: `'single'`, `"double"`, `$'with escapes'`, an escaped character, or plain characters.
+ */
 const piece = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\$'((?:[^'\\]|\\.)*)'|\\(.)|([^ \t\n'"\\$`|&;<>()]+)/sy;
 /** Between words: spaces, line ends that are escaped, and a comment. */
 const gap = /(?:[ \t]|\\\n)*(?:#[^\n]*)?/y;
@@ -40,7 +43,7 @@ export function readScript(typed: string): Script {
   return { ok: true, commands };
 }
 
-/** Undefined if a shell would put something into it. */
+/** Parses one word. Returns undefined if a shell would expand part of it. */
 function wordAt(typed: string, start: number): { readonly text: string; readonly end: number } | undefined {
   const word = { text: '', end: start };
   for (let found = matchAt(piece, typed, start); found !== null; found = matchAt(piece, typed, word.end)) {

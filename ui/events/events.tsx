@@ -1,4 +1,4 @@
-/** What has happened to the cluster, as this member saw it. */
+/** The events page: the cluster events that this member has seen. */
 import type { ClusterEvent } from '../../src/http/ui-api/views';
 import { fetchJson } from '../api/api';
 import { usePolled } from '../api/polled';

@@ -1,4 +1,4 @@
-/** What differs between two versions of a value: for JSON by field, for other text by line. */
+/** Diffs two versions of a value: JSON by field, and other text by line. */
 import { equalBytes } from '../../src/base/bytes';
 import type { FieldChange } from '../../src/kubernetes/stored';
 import { shownKey, textOf } from '../api/bytes';
@@ -7,7 +7,7 @@ import { isJson, linesOf } from './json';
 import { labelOf, objectChanges, objectFields, recognized } from './kubernetes';
 import { isDeletion, type Version } from './store';
 
-/** Fields with their values as text. Lines of plain text are their own names. */
+/** Splits a value into named fields. For plain text, the line itself is the name. */
 function fieldsOf(key: string, value: Uint8Array): ReadonlyMap<string, string> {
   const found = recognized(key, value);
   if (found?.state === 'object') return objectFields(key, found);
@@ -24,7 +24,7 @@ function fieldsOf(key: string, value: Uint8Array): ReadonlyMap<string, string> {
   return fields;
 }
 
-/** `name: value` and `name = value` are fields in most formats. */
+/** Parses a line of the form `name: value` or `name = value`, as most configuration formats use. */
 export function plainField(line: string): readonly [name: string, value: string] {
   const [, name, value] = /^(\s*[\w.-]+)\s*[:=]\s*(.+)$/.exec(line) ?? [];
   return name === undefined || value === undefined ? [line, ''] : [name, value];
@@ -48,12 +48,12 @@ const partsShown = 3;
 const lettersMax = 60;
 const brief = (text: string): string => (text.length > lettersMax ? `${text.slice(0, lettersMax)}…` : text);
 
-/** `daily: 5000 → 8000` */
+/** Summarizes a change, such as `daily: 5000 → 8000`. */
 export function summary(now: Version, old: Version | undefined): string {
   if (isDeletion(now)) return t('deleted');
   if (now.version === 1) return t('created');
   if (old === undefined) return t('oldest retained value');
-  // What somebody asked for says more than the counters that Kubernetes raises with it.
+  // List metadata last, because the user's change matters more than the counters that Kubernetes updates.
   const rank = ({ path }: FieldChange) => Number(path.startsWith('metadata.'));
   const parts = changesOf(shownKey(now.key), old.value, now.value)
     .toSorted((a, b) => rank(a) - rank(b))

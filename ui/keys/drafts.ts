@@ -9,7 +9,7 @@ export interface Draft {
   readonly version: Version | undefined;
 }
 
-/** By key. A new key has none yet. */
+/** Drafts by key. The draft of a new key is stored under `newKeyDraft`. */
 export const drafts = new Map<string, Draft>();
 export const ofNewKey = '';
 

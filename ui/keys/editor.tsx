@@ -24,13 +24,13 @@ import { ValueText } from './value-text';
 export interface EditorProps {
   /** Undefined for a new key. */
   readonly version: Version | undefined;
-  /** The beginning of a new key. */
+  /** The initial prefix of a new key. */
   readonly folder?: string;
   readonly onSaved: (key: Uint8Array) => void | Promise<void>;
   readonly onClose: () => void;
 }
 
-/** The text to begin with: JSON is laid out, and lines end as in every text field. */
+/** The editor's initial text, with JSON pretty-printed and line endings normalized as in a text area. */
 const editable = (value: Uint8Array): string => {
   const text = textOf(value) ?? '';
   return isJson(text) ? laidOut(text) : text.replace(/\r\n?/g, '\n');
@@ -50,12 +50,12 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
     drafts.delete(id);
     onClose();
   };
-  /** What somebody else saved meanwhile. The next attempt goes over that. */
+  /** The version that someone else saved meanwhile. The next save overwrites it. */
   const [theirs, setTheirs] = useState<Version | undefined>(undefined);
   const [isGone, setIsGone] = useState(false);
-  /** Both changes, until somebody types again. */
+  /** The merge of both changes. It is discarded when the user types again. */
   const [merge, setMerge] = useState<(Merge & { readonly typed: string }) | undefined>(undefined);
-  /** What was typed before somebody went on from the other value. */
+  /** The user's text from before they switched to the other version. */
   const [earlier, setEarlier] = useState<string | undefined>(undefined);
   const wasJson = version !== undefined && isJson(textOf(version.value) ?? '');
   const fault = wasJson || /^\s*[{[]/.test(text) ? faultOf(text) : undefined;
@@ -75,7 +75,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
     setIsGone(done.theirs === undefined);
     const found = version && done.theirs && mergeOf(version, text, done.theirs);
     if (found === undefined) return setMerge(undefined);
-    // From now on, the text is made from their value.
+    // The text is now based on their version.
     setVersion(done.theirs);
     setMerge({ ...found, typed: text });
     write(found.text(new Set()), done.theirs);
@@ -94,7 +94,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
             spellcheck={false}
             onInput={(event) => {
               setName(event.currentTarget.value);
-              // What was found belongs to the key of the other name.
+              // The conflict applied to the previous key name.
               setTheirs(undefined);
               setIsGone(false);
             }}
@@ -193,7 +193,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
   );
 }
 
-/** Undefined if the two changes cannot be joined. */
+/** Merges both changes. Returns undefined if they cannot be merged. */
 function mergeOf(base: Version, mine: string, theirs: Version): Merge | undefined {
   if (textOf(theirs.value) === undefined) return undefined;
   const before = editable(base.value);
@@ -207,7 +207,7 @@ function hasMixedLineEnds(version: Version | undefined): boolean {
   return text.includes('\r') && /[\r\n]/.test(text.replaceAll('\r\n', ''));
 }
 
-/** A value that was in one line goes back into one line, and lines end as they did. */
+/** Restores the value's original formatting: single-line JSON and line endings. */
 function asBefore(text: string, version: Version | undefined): string {
   const before = storedText(version);
   if (isJson(before) && isJson(text) && compact(before) === before) return compact(text);

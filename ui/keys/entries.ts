@@ -24,7 +24,7 @@ const open = signal<ReadonlyMap<string, Uint8Array>>(new Map());
 export const refusal = signal('');
 let loading = new Set<string>();
 
-// What was read for another question does not answer this one.
+// Discard the loaded folders when the filter changes.
 effect(() => {
   keyFilter.value;
   folders.value = new Map();
@@ -71,12 +71,12 @@ export function toggle({ key, bytes }: Pick<Entry, 'key' | 'bytes'>, isOpen = !o
   open.value = changed;
 }
 
-/** Opens the folders above a key. */
+/** Expands the folders that contain a key. */
 export function reveal(bytes: Uint8Array): void {
   for (const folder of foldersAbove(bytes)) toggle({ key: shownKey(folder), bytes: folder }, true);
 }
 
-/** Reads again what is shown. Long folders, searches and what was long ago stay as they are. */
+/** Reloads the visible folders, except for long folders, search results and past revisions. */
 export async function refresh(): Promise<void> {
   const about = keyFilter.value;
   if (isSearch(about) || about.revision !== 0) return;
@@ -84,7 +84,7 @@ export async function refresh(): Promise<void> {
     if (entries.length > entriesMax || loading.has(name) || (name !== top && !open.value.has(name))) continue;
     try {
       const fresh = await read(about, name, undefined, Math.max(pageEntries, entries.length));
-      // A further page may have come meanwhile, or another question.
+      // Another page may have loaded meanwhile, or the filter may have changed.
       if (folders.value.get(name)?.entries === entries) folders.value = new Map(folders.value).set(name, fresh);
     } catch {
       return;
@@ -92,8 +92,8 @@ export async function refresh(): Promise<void> {
   }
 }
 
-/** Scrolling draws the tree for each frame, so this must not be worked out each time. */
+/** The tree's rows. They are memoized, because scrolling renders the tree on every frame. */
 export const rows = computed(() => rowsOf(folders.value, open.value));
 
-/** What is shown, with how many keys there are. */
+/** The top-level listing, with its key count. */
 export const shown = (): Folder | undefined => folders.value.get(top);

@@ -1,10 +1,10 @@
-/** What a change did to each field of a value. */
+/** Shows a change field by field. */
 import type { FieldChange } from '../../src/kubernetes/stored';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
 import { fieldText } from './changes';
 
-/** More would make the page slow. */
+/** Rendering more fields would make the page slow. */
 const fieldsMax = 1000;
 
 export function FieldChanges({ changes }: { changes: readonly FieldChange[] }) {

@@ -2,13 +2,13 @@
 import { signal } from '@preact/signals';
 import { percentEncoded, typedKey } from '../api/bytes';
 
-/** What the typed text is: the beginning of a key, a part of it, or a regular expression. */
+/** How the search text is matched: as a substring, a prefix or a regular expression. */
 export type Mode = 'contains' | 'begins' | 'matches';
 
 export interface KeyFilter {
   readonly mode: Mode;
   readonly text: string;
-  /** 0 for the keys as they are. */
+  /** The revision to read at, or 0 for the latest. */
   readonly revision: number;
 }
 
@@ -21,7 +21,7 @@ export function updateFilter(updateFilter: Partial<KeyFilter>): void {
 /** A search returns keys, and no folders. */
 export const isSearch = ({ mode, text }: KeyFilter): boolean => mode !== 'begins' && text !== '';
 
-/** The part of the query that selects the keys. `folder` is open in the tree; undefined for the top. */
+/** Builds the query parameters that select the keys. `folder` is the expanded folder, or undefined for the root. */
 export function queryFor({ mode, text, revision }: KeyFilter, folder: Uint8Array | undefined): string {
   const at = revision === 0 ? '' : `&revision=${revision}`;
   if (folder !== undefined) return `under=${percentEncoded(folder)}${at}`;

@@ -3,9 +3,9 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { t } from '../app/texts';
 import { size } from '../components/format';
 
-/** More would make the page slow. */
+/** Rendering more bytes would make the page slow. */
 const bytesMax = 32 << 10;
-/** For sixteen bytes, with the offset and a scroll bar. */
+/** The width needed for sixteen bytes per line, including the offset and a scroll bar. */
 const widePx = 570;
 
 export function Hex({ value }: { value: Uint8Array }) {

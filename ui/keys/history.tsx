@@ -10,7 +10,7 @@ export function History({ opened: { versions, end, refusal } }: { opened: OpenKe
   const [now] = versions;
   const chosen = shownRevision.value ?? now?.revision;
   const oldest = versions.at(-1);
-  // The oldest version read is only described once it is known that none is older.
+  // A summary needs the previous version, so hold back the oldest one while more may be loaded.
   const described = end === 'more' || end === 'reading' ? versions.slice(0, -1) : versions;
   return (
     <section class="history" aria-label={t('History')}>

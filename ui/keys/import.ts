@@ -11,7 +11,7 @@ const attemptsMax = 10;
 const retryMs = 1000;
 const transient = /timed out|no leader|leader changed|too many requests|proposal dropped/;
 const mayHaveApplied = /timed out|deadline exceeded|leader changed|server stopped/;
-/** Refusals that concern one pair, and not the cluster. */
+/** Errors that a single pair can cause. */
 const aboutOneKey = /permission denied|too large|larger than max|too many operations/;
 
 /** Sends one transaction. Returns how many pairs were put; the others existed already. */
@@ -58,7 +58,7 @@ export class Import {
       this.#uncertain = 0;
     } catch (cause) {
       if (batch.length > 1 && aboutOneKey.test(errorMessage(cause))) {
-        // Halving finds the pair that is refused.
+        // Bisect the batch to find the rejected pair.
         await this.#send(batch.slice(0, batch.length >> 1));
         return this.#send(batch.slice(batch.length >> 1));
       }

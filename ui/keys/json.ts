@@ -1,6 +1,6 @@
 /**
- * JSON as tokens, with their own text: numbers of any length stay exact, and the order of fields stays as it was. So a
- * value can be laid out to be read, changed, and saved in its old layout.
+ * Tokenizes JSON while preserving each token's text, so large numbers stay exact and fields keep their order. A value
+ * can then be pretty-printed, edited, and saved in its original layout.
  */
 export interface Token {
   readonly kind: 'name' | 'string' | 'literal' | 'sign';
@@ -10,11 +10,11 @@ export interface Token {
 export interface LineOfJson {
   readonly indent: number;
   readonly tokens: readonly Token[];
-  /** Where it is: `review.above`. Lines that only close something have none. */
+  /** The field's path, such as `review.above`. Undefined for a line with only a closing bracket. */
   readonly path: string | undefined;
 }
 
-/** What is wrong with a text that is not JSON, and where. Undefined if it is. */
+/** Returns the syntax error and its position, or undefined if the text is valid JSON. */
 export function faultOf(text: string): string | undefined {
   try {
     JSON.parse(text);
@@ -24,10 +24,10 @@ export function faultOf(text: string): string | undefined {
   }
 }
 
-/** The layout of a value grows with the square of its depth, and merging recurses on it. */
+/** Nesting is limited, because pretty-printed size grows quadratically with depth, and merging is recursive. */
 const depthMax = 100;
 
-/** Only objects and arrays are worth a layout, and only if they are not too deep. */
+/** Whether the text is a JSON object or array that is shallow enough to pretty-print. */
 export const isJson = (text: string): boolean =>
   /^\s*[{[]/.test(text) && faultOf(text) === undefined && !isTooDeep(text);
 
@@ -56,7 +56,7 @@ interface Level {
   count: number;
 }
 
-/** The text must be JSON. */
+/** Splits valid JSON into pretty-printed lines. */
 export function linesOf(text: string): readonly LineOfJson[] {
   const all = tokensOf(text);
   const lines: LineOfJson[] = [];

@@ -1,4 +1,4 @@
-/** The file of an export or import: a line of JSON for each key, as `quoratectl export` writes it. */
+/** The export and import format: one line of JSON per key, as `quoratectl export` writes it. */
 
 import { savedText } from '../../src/base/saved-text';
 import { visibleJson } from '../../src/base/visible-text';
@@ -13,13 +13,13 @@ export function pairLine({ key, value, lease }: Version): string {
   return `${visibleJson(JSON.stringify(pair))}\n`;
 }
 
-/** What is no text is in base64, under another name. */
+/** Encodes a field as text, or as base64 under `key64` or `value64` if it is binary. */
 function named(name: string, bytes: Uint8Array): object {
   const text = textOf(bytes);
   return text === undefined ? { [`${name}64`]: toBase64(bytes) } : { [name]: text };
 }
 
-/** All lines are read before anything is put. */
+/** Parses the whole file, so that a syntax error is found before any key is written. */
 export function pairsIn(file: Uint8Array): readonly ReadPair[] {
   const text = savedText(file);
   if (!text.ok) throw new Error(`${t('The file is not UTF-8. Nothing was imported.')} (${text.why})`);

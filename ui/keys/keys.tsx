@@ -1,4 +1,4 @@
-/** All keys: the tree, the key that is open, and its history. */
+/** The keys page: the tree, the open key and its history. */
 import { useEffect, useState } from 'preact/hooks';
 import { shownKey, typedKey } from '../api/bytes';
 import { canChange } from '../api/can-change';
@@ -19,7 +19,7 @@ import { Search } from './search';
 import { Tree } from './tree';
 import { Value } from './value';
 
-/** The tree is read again as often as this, but never under somebody's pointer. */
+/** The tree's refresh interval. It does not refresh while the pointer is over it. */
 const refreshMs = 4000;
 
 export function Keys() {

@@ -1,3 +1,3 @@
-/** What is loaded for the objects of Kubernetes. Most of it is the table of their fields. */
+/** The lazily loaded decoder for Kubernetes objects. Most of its size is the field table. */
 export { changedFields, readStored, shownFields } from '../../src/kubernetes/stored';
 export { jsonOf, leavesOf } from '../../src/kubernetes/tree';

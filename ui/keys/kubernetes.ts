@@ -1,4 +1,4 @@
-/** The objects of Kubernetes among the values. Their decoder is loaded when the first one is seen. */
+/** Recognizes values that are Kubernetes objects. The decoder is loaded on first use. */
 import { signal } from '@preact/signals';
 import { encodingOf, isSecretKey } from '../../src/kubernetes/encoding';
 import type { FieldChange, Stored, StoredObject } from '../../src/kubernetes/stored';
@@ -20,12 +20,15 @@ function load(): void {
   );
 }
 
-/** Until it is known what a value is, it may be a Secret. */
+/** A value is treated as a Secret until the decoder has loaded. */
 export type Recognized = Stored | { readonly state: 'loading'; readonly isSecret: true };
 const loading: Recognized = { state: 'loading', isSecret: true };
 const known = new WeakMap<Uint8Array, Stored | undefined>();
 
-/** Undefined if the value is not one of Kubernetes. A component that calls this is drawn again when the decoder is there. */
+/**
+ * Decodes a Kubernetes value, or returns undefined for any other value. A calling component re-renders once the decoder
+ * has loaded.
+ */
 export function recognized(key: string, value: Uint8Array): Recognized | undefined {
   if (known.has(value)) return known.get(value);
   const isCandidate = value.length > 0 && (isSecretKey(key) || encodingOf(value) !== undefined);
@@ -37,7 +40,7 @@ export function recognized(key: string, value: Uint8Array): Recognized | undefin
   return known.get(value);
 }
 
-/** The key whose Secret somebody has asked to see. It is hidden again when they move on. */
+/** The key whose Secret the user has revealed. It is hidden again on navigation. */
 export const revealedKey = signal<string | undefined>(undefined);
 addEventListener('hashchange', () => {
   revealedKey.value = undefined;
@@ -58,7 +61,7 @@ export const objectChanges = (key: string, old: StoredObject, fresh: StoredObjec
 export const objectFields = (key: string, object: StoredObject): ReadonlyMap<string, string> =>
   decoder.value?.leavesOf(decoder.value.shownFields(object, showing(key))) ?? new Map();
 
-/** `Pod default/web`. It tells nothing that is secret. */
+/** A label such as `Pod default/web`. It never contains secret data. */
 export function labelOf(found: Recognized): string {
   switch (found.state) {
     case 'object':

@@ -1,17 +1,20 @@
 /** A line-based three-way merge, for text that is not JSON. */
 import type { Conflict, Merge } from './merge';
 
-/** Comparing takes time and memory for each pair of lines. */
+/** The line limit, because diffing takes quadratic time and memory. */
 const linesMax = 2000;
 
-/** Undefined if the texts are too long, or a field would be there twice. The name of a conflict is its line in `base`. */
+/**
+ * Merges by line, and names each conflict after its line in `base`. Returns undefined if the texts are too long, or if
+ * a field would be duplicated.
+ */
 export function mergedLines(base: string, mine: string, theirs: string): Merge | undefined {
   const [old, own, other] = [base.split('\n'), mine.split('\n'), theirs.split('\n')];
   if (Math.max(old.length, own.length, other.length) > linesMax) return undefined;
   const [inOwn, inOther] = [positionsIn(own, old), positionsIn(other, old)];
   const parts: (string | Conflict | undefined)[] = [];
   let [oldStart, ownStart, otherStart] = [0, 0, 0];
-  // Lines that both have kept divide the text into parts, which are joined each by itself.
+  // Lines that both sides kept divide the text into hunks, which are merged separately.
   for (const [at, ownAt] of inOwn) {
     const otherAt = inOther.get(at);
     if (otherAt === undefined) continue;
@@ -29,7 +32,7 @@ export function mergedLines(base: string, mine: string, theirs: string): Merge |
   return repeatsIn(merge.text(new Set())) > Math.max(repeatsIn(mine), repeatsIn(theirs)) ? undefined : merge;
 }
 
-/** Counts the lines `name: value` and `name = value` at the top level whose name was there before. */
+/** Counts duplicate names among the top-level `name: value` and `name = value` lines. */
 function repeatsIn(text: string): number {
   const names = text.match(/^[\w.-]+(?= *[:=])/gm) ?? [];
   return names.length - new Set(names).size;
@@ -42,7 +45,9 @@ function joined(was: string | undefined, conflict: Conflict): string | Conflict 
   return conflict.theirs === was || conflict.theirs === conflict.mine ? conflict.mine : conflict;
 }
 
-/** Where the kept lines of `old`, and its end, are in `now`: their longest common subsequence. */
+/**
+ * Maps the unchanged lines of `old`, and its end, to their positions in `now`, using the longest common subsequence.
+ */
 function positionsIn(now: readonly string[], old: readonly string[]): ReadonlyMap<number, number> {
   const width = now.length + 1;
   const table = new Uint16Array((old.length + 1) * width);

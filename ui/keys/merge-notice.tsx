@@ -6,7 +6,7 @@ import type { Conflict, Merge } from './merge';
 
 export interface MergeNoticeProps {
   readonly merge: Merge;
-  /** Of their value. */
+  /** The revision of the other writer's value. */
   readonly revision: number;
   readonly onText: (text: string) => void;
   readonly onUndo: () => void;

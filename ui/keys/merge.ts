@@ -2,18 +2,18 @@
  * A field-based three-way merge of JSON values. `base` is the common ancestor.
  *
  *     base    { "daily": 5000, "paused": false }
- *     mine    { "daily": 5000, "paused": true }      joined: { "daily": 8000, "paused": true }
+ *     mine    { "daily": 5000, "paused": true }      merged: { "daily": 8000, "paused": true }
  *     theirs  { "daily": 8000, "paused": false }
  *
- * Where both have changed one field, somebody must choose. A list is one field: its items have no names.
+ * If both sides changed a field, the user must choose. An array counts as one field, because its items have no names.
  */
 import { isJson, laidOut, tokensOf } from './json';
 
-/** An object, or anything else as its own text. */
+/** An object's fields, or the source text of any other value. */
 type Node = string | ReadonlyMap<string, Node>;
 
 export interface Conflict {
-  /** `review.above` */
+  /** The field's path, such as `review.above`. */
   readonly name: string;
   /** Undefined if the field was removed. */
   readonly mine: string | undefined;
@@ -22,11 +22,11 @@ export interface Conflict {
 
 export interface Merge {
   readonly conflicts: readonly Conflict[];
-  /** The joined text. `fromThem` names the conflicts in which their value is taken. */
+  /** Returns the merged text. `fromThem` lists the conflicts that are resolved with their value. */
   text(fromThem: ReadonlySet<string>): string;
 }
 
-/** Undefined if these are not objects, or if one of them names a field twice. */
+/** Merges JSON objects. Returns undefined if an input is not an object, or has a duplicate field. */
 export function merged(base: string, mine: string, theirs: string): Merge | undefined {
   const [old, own, other] = [base, mine, theirs].map(objectIn);
   if (old === undefined || own === undefined || other === undefined) return undefined;
@@ -44,7 +44,7 @@ export function merged(base: string, mine: string, theirs: string): Merge | unde
 type Fields = ReadonlyMap<string, Node>;
 type Sides = { readonly old: Fields; readonly own: Fields; readonly other: Fields };
 
-/** `takesTheirs` decides each conflict. */
+/** Merges one node recursively. `takesTheirs` resolves each conflict. */
 function joined({ old, own, other }: Sides, path: string, takesTheirs: (conflict: Conflict) => boolean): Fields {
   const fields = new Map<string, Node>();
   for (const name of new Set([...other.keys(), ...own.keys()])) {
@@ -62,7 +62,7 @@ function joined({ old, own, other }: Sides, path: string, takesTheirs: (conflict
   return fields;
 }
 
-/** Without its quotes, unless it could then be taken for the path of another field. */
+/** Unquotes a field name, unless that would make its path ambiguous. */
 const shownName = (name: string): string => (/^"[^".\\]+"$/.test(name) ? name.slice(1, -1) : name);
 
 const textOf = (node: Node): string =>
@@ -74,7 +74,7 @@ function objectIn(text: string): Fields | undefined {
   return typeof node === 'object' ? node : undefined;
 }
 
-/** The tokens are those of valid JSON. */
+/** Builds nodes from the tokens of valid JSON. */
 class NodeReader {
   readonly #tokens: readonly string[];
   #at = 0;
@@ -83,7 +83,7 @@ class NodeReader {
     this.#tokens = tokens;
   }
 
-  /** Undefined if a field is there twice. */
+  /** Reads the next value. Returns undefined if it has a duplicate field. */
   node(): Node | undefined {
     const first = this.#next();
     if (first === '[') return this.#list();
@@ -93,7 +93,7 @@ class NodeReader {
       if (token === ',') continue;
       this.#at++;
       const value = this.node();
-      // Other programs may write a name with other escapes.
+      // Normalize the name, because other programs may escape it differently.
       const name = JSON.stringify(JSON.parse(token));
       if (value === undefined || fields.has(name)) return undefined;
       fields.set(name, value);

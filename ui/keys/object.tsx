@@ -1,4 +1,4 @@
-/** A value that kube-apiserver has stored: what it is, its fields, what its last change did, and its bytes. */
+/** Shows a Kubernetes object: its kind, its fields, its last change and its raw bytes. */
 import { useState } from 'preact/hooks';
 import type { StoredObject } from '../../src/kubernetes/stored';
 import { bytesOf, fromBase64, textOf } from '../api/bytes';
@@ -111,7 +111,7 @@ function Content({ name, found, shown, older, view }: ObjectProps & { view: View
   );
 }
 
-/** The fields have the data of a Secret in base64, as kubectl shows it. Most of it is text. */
+/** Shows a Secret's data decoded, since most of it is text. The field view keeps it in base64, like kubectl. */
 function SecretTexts({ object }: { object: StoredObject }) {
   const texts = Object.entries(object.fields.data ?? {}).flatMap(([name, encoded]) => {
     const text = textIn(encoded);

@@ -1,4 +1,4 @@
-/** The key that is open: its versions as far as they were read, and which of them is shown. */
+/** The state of the open key: its loaded versions, and the one being shown. */
 import { signal } from '@preact/signals';
 import { errorMessage } from '../api/errors';
 import { get, type HistoryPage, historyOf, type Version } from './store';
@@ -7,7 +7,7 @@ const readAtOnce = 8;
 
 export interface OpenKey {
   readonly key: Uint8Array;
-  /** 0 for the key as it is, otherwise as it was. */
+  /** The revision to read at, or 0 for the latest. */
   readonly revision: number;
   /** Newest first. Empty if nothing is known of the key. */
   readonly versions: readonly Version[];
@@ -16,7 +16,7 @@ export interface OpenKey {
 }
 
 export const openKey = signal<OpenKey | undefined>(undefined);
-/** The revision of an older version that somebody looks at. */
+/** The revision of the older version that the user has selected. */
 export const shownRevision = signal<number | undefined>(undefined);
 
 export async function openAt(key: Uint8Array, revision = 0): Promise<void> {
@@ -25,7 +25,7 @@ export async function openAt(key: Uint8Array, revision = 0): Promise<void> {
   await reread(key);
 }
 
-/** Shows what was just done to the open key. */
+/** Shows the open key's latest version after a write. */
 export async function showNewest(): Promise<void> {
   shownRevision.value = undefined;
   if (openKey.value !== undefined) await reread(openKey.value.key);
@@ -61,7 +61,7 @@ export async function readOlder(): Promise<void> {
   }
 }
 
-/** What was read before stays, and the rest can be asked for again. */
+/** Records a failed read. The loaded versions are kept, and the user can retry. */
 function recordError(key: Uint8Array, cause: unknown): void {
   const opened = openKey.value;
   // An answer for a key that is no longer open is ignored.

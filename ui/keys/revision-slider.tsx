@@ -7,10 +7,10 @@ import { keyFilter, updateFilter } from './filter';
 import type { Version } from './store';
 import { agoOf } from './value-text';
 
-/** While the hand moves, nothing is read. */
+/** Keys are loaded only after the slider has been still for this long. */
 const debounceMs = 150;
 
-/** `versions` are those of the open key. */
+/** `versions` is the history of the open key. */
 export function RevisionSlider({ versions }: { versions: readonly Version[] }) {
   const view = ownMember.value?.view;
   const newest = view?.revision ?? 1;

@@ -6,7 +6,7 @@ import { whole } from '../components/format';
 import { shown } from './entries';
 import { isSearch, keyFilter, type Mode, updateFilter } from './filter';
 
-/** A search looks at all keys, so it waits until the word is there. */
+/** A search scans all keys, so wait for a pause in typing. */
 const debounceMs = 200;
 
 const modes = (): readonly (readonly [Mode, string])[] => [
@@ -18,7 +18,7 @@ const modes = (): readonly (readonly [Mode, string])[] => [
 export function Search() {
   const { mode, text } = keyFilter.value;
   const [typed, setTyped] = useState(text);
-  // Somebody may have searched elsewhere, with `Ctrl K`.
+  // The command palette can also change the search text.
   useEffect(() => setTyped(text), [text]);
   useEffect(() => {
     if (typed === keyFilter.value.text) return;

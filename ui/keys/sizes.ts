@@ -1,16 +1,16 @@
-/** The sizes of large folders. The member visits all their keys for that, so each is asked for rarely, and one at a time. */
+/** Loads the sizes of large folders. Each request scans the whole folder, so they are sent rarely and one at a time. */
 import { signal } from '@preact/signals';
 import { fetchJson } from '../api/api';
 import { percentEncoded } from '../api/bytes';
 import type { Entry } from './tree-rows';
 
 const freshMs = 300_000;
-/** A folder is measured again sooner if the number of its keys has changed by this share. */
+/** A folder is measured again sooner if the number of its keys has changed by this fraction. */
 const changeMax = 0.1;
 
 interface Measured {
   readonly keys: number;
-  /** Missing if the member did not tell. */
+  /** Undefined if the request failed. */
   readonly storedBytes?: number;
   readonly atMs: number;
 }
@@ -18,11 +18,11 @@ interface Measured {
 const measured = signal<ReadonlyMap<string, Measured>>(new Map());
 let isAsking = false;
 
-/** Large folders of the past are not counted, and have no size either. */
+/** An entry's size. It is unknown for large folders at past revisions. */
 export const sizeOf = ({ key, keys, storedBytes }: Entry): number | undefined =>
   storedBytes ?? (keys == null ? undefined : measured.value.get(key)?.storedBytes);
 
-/** Measures the first of these that needs it. */
+/** Measures the first entry whose size is missing or stale. */
 export async function measure(entries: readonly Entry[]): Promise<void> {
   const folder = entries.find(isDue);
   if (folder === undefined || isAsking) return;

@@ -11,7 +11,7 @@ export interface Version {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly revision: number;
-  /** How often the key was put since it was created; 0 stands for its deletion. */
+  /** The number of puts since the key was created, or 0 for a deletion. */
   readonly version: number;
   readonly lease: string;
 }
@@ -41,17 +41,17 @@ const versionOf = (kv: KeyValue): Version => ({
   lease: kv.lease ?? '0',
 });
 
-/** Without a quorum, this member tells what it has, and the page says that it may be old. */
+/** Without a quorum, reads are serializable, and the dashboard warns that they may be stale. */
 const range = (request: object) => send('v3/kv/range', { ...request, serializable: !hasQuorum.peek() });
 
-/** The key as it was at a revision, or as it is. Undefined if there was none. */
+/** Reads a key at a revision, by default the latest. Returns undefined if it did not exist. */
 export async function get(key: Uint8Array, revision = 0): Promise<Version | undefined> {
   const response = await range({ key: toBase64(key), revision: String(revision) });
   const { kvs }: RangeAnswer = await response.json();
   return kvs?.[0] && versionOf(kvs[0]);
 }
 
-/** All keys that begin with the prefix, in pages, as they were at one revision. 0 is that of the first page. */
+/** Yields all keys with the prefix in pages, at one revision. If `revision` is 0, the first page fixes it. */
 export async function* rangeOf(prefix: Uint8Array, revision: number): AsyncIterable<readonly Version[]> {
   let [key, at]: [Uint8Array, string] = [prefix.length === 0 ? Uint8Array.of(0) : prefix, String(revision)];
   const end = toBase64(rangeEndOfPrefix(prefix));
@@ -106,8 +106,8 @@ async function putInTxn(pairs: readonly Pair[], keepsExisting: boolean): Promise
 export type Written = { readonly ok: true } | { readonly ok: false; readonly theirs: Version | undefined };
 
 /**
- * Changes the key only if it still has the revision that was read: 0 if it did not exist. Otherwise returns what
- * somebody else made of it.
+ * Writes only if the key is still at `revision`, where 0 means that it must not exist. Otherwise returns the
+ * conflicting version.
  */
 async function change(key: Uint8Array, revision: number, request: object): Promise<Written> {
   const name = toBase64(key);
@@ -125,7 +125,7 @@ export const put = (key: Uint8Array, value: Uint8Array, revision: number): Promi
   // A key keeps the lease that it is attached to.
   change(key, revision, { request_put: { key: toBase64(key), value: toBase64(value), ignore_lease: revision !== 0 } });
 
-/** The lease `0` is none. */
+/** Attaches a key to a lease. Lease `0` detaches it. */
 export const attach = (key: Uint8Array, lease: string, revision: number): Promise<Written> =>
   change(key, revision, { request_put: { key: toBase64(key), lease, ignore_value: true } });
 

@@ -1,11 +1,11 @@
-/** The rows of the tree of keys, given the folders that were read and those that are open. */
+/** Flattens the loaded and expanded folders into the rows of the key tree. */
 import { shownKey } from '../api/bytes';
 
 export interface Entry {
   readonly bytes: Uint8Array;
   /** The whole key as text. */
   readonly key: string;
-  /** Missing for a key. Null if there are too many to count them as they were. */
+  /** A folder's key count. Null if the folder is too large to count at a past revision. Undefined for a key. */
   readonly keys?: number | null;
   readonly storedBytes?: number;
   readonly revision?: number;
@@ -28,7 +28,7 @@ export type TreeRow =
     }
   | { readonly kind: 'more'; readonly folder: string; readonly depth: number };
 
-/** The name of what is at the top. No key is shown like this. */
+/** The name of the root folder. It cannot collide with a displayed key. */
 export const top = '\0';
 
 export function rowsOf(folders: ReadonlyMap<string, Folder>, open: ReadonlyMap<string, unknown>): readonly TreeRow[] {
@@ -38,7 +38,7 @@ export function rowsOf(folders: ReadonlyMap<string, Folder>, open: ReadonlyMap<s
     const folder = folders.get(name);
     for (const entry of folder?.entries ?? []) {
       const isOpen = entry.keys !== undefined && open.has(entry.key);
-      // Below the top, a name is what follows its folder. At the top it is whole, also if somebody searched.
+      // Nested names are relative to their folder. Top-level names, including search results, are shown in full.
       found.push({
         kind: 'entry',
         entry,
@@ -55,7 +55,10 @@ export function rowsOf(folders: ReadonlyMap<string, Folder>, open: ReadonlyMap<s
   return found;
 }
 
-/** A key that is no text is shown with escapes throughout, so it may not begin as its folder is shown. */
+/**
+ * An entry's name within its folder. A binary key is escaped throughout, so its display text may not start with the
+ * folder's.
+ */
 const nameIn = (folder: Entry, { key, bytes }: Entry): string =>
   key.startsWith(folder.key) ? key.slice(folder.key.length) : shownKey(bytes.subarray(folder.bytes.length));
 

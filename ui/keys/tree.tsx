@@ -6,7 +6,7 @@ import { loadMore, refusal, rows, toggle } from './entries';
 import { measure, sizeOf } from './sizes';
 import type { Entry, TreeRow } from './tree-rows';
 
-/** As in `keys.css`. */
+/** Must match `keys.css`. */
 const rowHeight = 24;
 /** Rows above and below the visible ones, so that fast scrolling shows no gaps. */
 const overscan = 12;

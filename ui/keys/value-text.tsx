@@ -1,4 +1,4 @@
-/** A value to read: JSON laid out, other text as it is, and bytes in columns. Each line says what it was before. */
+/** Shows a value as pretty-printed JSON, plain text or a hex dump. Changed lines also show their previous value. */
 import { textOf } from '../api/bytes';
 import { t } from '../app/texts';
 import { duration, whole } from '../components/format';
@@ -7,7 +7,7 @@ import { type Change, plainField } from './changes';
 import { Hex } from './hex';
 import { isJson, linesOf, type Token } from './json';
 
-/** More would make the page slow. The rest can be copied. */
+/** Rendering more lines would make the page slow. Copying still gives the whole value. */
 const linesMax = 2000;
 
 interface ShownLine {
@@ -27,7 +27,7 @@ export function ValueText({ value, changes }: { value: Uint8Array; changes: Read
       {lines.slice(0, linesMax).map(({ tokens, indent, name }, at) => {
         const change = name === undefined ? undefined : changes.get(name);
         return (
-          // Lines have no identity but their place.
+          // Lines have no stable ID, so use the index as the key.
           <div key={at} data-line={at + 1}>
             <span>
               {'  '.repeat(indent)}
@@ -55,11 +55,11 @@ export function ValueText({ value, changes }: { value: Uint8Array; changes: Read
   );
 }
 
-/** Times are known for as long as the metrics go back. Before that, there is the revision. */
+/** How long ago a revision was written, or its number if it predates the recorded metrics. */
 export const agoOf = (revision: number): string => timeAgoOf(revision) ?? t('revision {n}', { n: whole(revision) });
 
 export function timeAgoOf(revision: number): string | undefined {
-  // Read first, so that a time that is not known yet is looked for again each second.
+  // Subscribe to the signal first, so that an unknown time is looked up again every second.
   const now = newestSecond.value;
   const second = timeOf(revision);
   if (second === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** The key that is open, and what can be done with it. */
+/** Shows the open key and its actions. */
 import { useEffect, useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/shell-word';
 import { shownKey, textOf } from '../api/bytes';
@@ -21,7 +21,7 @@ import { type OpenKey, reread, showNewest, shownRevision } from './open-key';
 import { isDeletion, type Version } from './store';
 import { timeAgoOf, ValueText } from './value-text';
 
-/** A key that others change is read again as often as this. */
+/** How often the open key is polled for changes. */
 const rereadMs = 2000;
 
 export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void }) {

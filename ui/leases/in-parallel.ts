@@ -1,7 +1,9 @@
-/** A browser has six connections to a server, and the page needs some of them for other things. */
+/** Browsers open at most six connections per server, so leave some for other requests. */
 const atOnce = 4;
 
-/** Reads a few at a time. `progress` gets how many are done. The results keep the order of the items. */
+/**
+ * Reads the items with limited concurrency, and returns the results in order. `progress` receives the number completed.
+ */
 export async function inParallel<Item, Result>(
   items: readonly Item[],
   read: (item: Item) => Promise<Result>,

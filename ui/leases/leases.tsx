@@ -1,4 +1,4 @@
-/** The page of leases, with the holders and waiters of locks. */
+/** The leases page, with the holders and waiters of locks. */
 import { useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/shell-word';
 import { fetchJson } from '../api/api';
@@ -15,10 +15,10 @@ import { agoOf } from '../keys/value-text';
 import { type Contender, readWaitLists, type WaitList } from './locks';
 import { type Lease, type LeaseList, leasesMax, readLeases, secondsLeft } from './store';
 
-/** The other keys of a lease are only counted. */
+/** How many keys are listed per lease. The rest are shown as a count. */
 const keysShown = 3;
 
-/** Asks whether to end a lease. */
+/** Opens the dialog that revokes a lease. */
 type End = (lease: { readonly id: string; readonly name: string; readonly consequence: string }) => void;
 
 export function Leases() {

@@ -11,9 +11,9 @@ import { inParallel } from './in-parallel';
 
 export interface Contender {
   readonly lease: string;
-  /** The value of its key, or else its lease. */
+  /** The contender's name: its key's value, or else its lease ID. */
   readonly who: string;
-  /** The revision at which it came. */
+  /** The revision at which its key was created. */
   readonly since: number;
 }
 
@@ -21,11 +21,11 @@ export interface WaitList {
   readonly name: string;
   /** A lock has one holder. A queue has one for each item that is being worked on. */
   readonly holders: readonly Contender[];
-  /** The first of those who wait for a lock. */
+  /** The first few waiters. */
   readonly waiting: readonly Contender[];
-  /** How many keys are not among these. */
+  /** The number of contenders that are not listed. */
   readonly more: number;
-  /** Of a queue: the items that no worker has taken. */
+  /** For a queue, the number of unclaimed items. */
   readonly items?: number;
 }
 
@@ -56,10 +56,10 @@ async function contendersIn(folder: string) {
   });
   const contenders = kvs.flatMap(({ key, lease, value = '', create_revision: since }): Contender[] => {
     if (lease === undefined) return [];
-    // A lock whose name is below this one stands in its line, too.
+    // The keys of a lock nested under this name also count as contenders for this lock.
     const inner = shownKey(fromBase64(key)).slice(0, -hexOf(lease).length);
     const isInner = !folder.endsWith('/worker/') && inner !== folder && inner.endsWith('/');
-    // An object of Kubernetes is nobody's name, and may be a Secret.
+    // Never show a Kubernetes object as a name, because it may be a Secret.
     const name = encodingOf(fromBase64(value)) === undefined ? shownKey(fromBase64(value)) : '';
     const who = name.slice(0, lettersMax) || hexOf(lease);
     return [{ lease: hexOf(lease), who: isInner ? `${who} (${inner})` : who, since: Number(since) }];

@@ -1,4 +1,4 @@
-/** Leases, with their keys and the time that they have left. */
+/** Loads leases, with their keys and remaining TTLs. */
 import { fetchJson } from '../api/api';
 import { fromBase64 } from '../api/bytes';
 import { hexOf } from '../api/ids';
@@ -8,11 +8,11 @@ import { inParallel } from './in-parallel';
 export interface Lease {
   /** In hex, as etcdctl writes it. */
   readonly id: string;
-  /** What was left at `readMs`; negative if the lease has ended. */
+  /** The seconds remaining at `readMs`. Negative if the lease has expired. */
   readonly ttl: number;
   readonly readMs: number;
   readonly granted: number;
-  /** Undefined if they were not asked for, or may not be read. */
+  /** The attached keys. Undefined if they were not requested, or the user cannot read them. */
   readonly keys: readonly Uint8Array[] | undefined;
 }
 
@@ -21,7 +21,7 @@ export interface LeaseList {
   readonly leases: readonly Lease[];
 }
 
-/** More are counted, but not asked for. */
+/** Details are loaded for at most this many leases. The rest are only counted. */
 export const leasesMax = 50;
 
 interface TimeToLive {
@@ -30,12 +30,12 @@ interface TimeToLive {
   readonly keys?: readonly string[];
 }
 
-/** The leases that have `part` in their ids. `progress` gets how many of those that will be shown are read. */
+/** Loads the leases whose IDs contain `part`. `progress` receives the number loaded so far. */
 export async function readLeases(part: string, progress: (done: number, all: number) => void): Promise<LeaseList> {
   const { leases = [] } = await fetchJson<{ leases?: { ID: string }[] }>('v3/lease/leases', {});
   const wanted = leases.filter(({ ID }) => hexOf(ID).padStart(16, '0').includes(part.trim().toLowerCase()));
   const shown = wanted.slice(0, leasesMax);
-  // Whoever may not read the keys may still know the time that is left.
+  // A user who cannot read the keys can still see the TTL.
   const read = ({ ID }: { ID: string }) => leaseOf(ID, true).catch(() => leaseOf(ID, false));
   progress(0, shown.length);
   const found = await inParallel(shown, read, (done) => progress(done, shown.length));
@@ -57,9 +57,9 @@ export async function leaseOf(ID: string, withKeys: boolean): Promise<Lease> {
   };
 }
 
-/** Counts down between two reads. */
+/** The remaining TTL, counted down locally between polls. */
 export function secondsLeft({ ttl, readMs }: Lease): number {
-  // Reading this draws the caller again each second.
+  // Reading this signal re-renders the caller every second.
   newestSecond.value;
   return Math.max(0, ttl - Math.floor((performance.now() - readMs) / 1000));
 }

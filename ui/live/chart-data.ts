@@ -21,14 +21,14 @@ export const total = (metric: MetricName): Row =>
     return values.length === 0 ? null : values.reduce((sum, value) => sum + value, 0);
   });
 
-/** The slowest member's. 99 of 100 requests are faster than that, whichever member they went to. */
+/** The maximum over all members. For a p99, it is an upper bound on the cluster-wide p99. */
 export const highest = (metric: MetricName): Row =>
   across(rowsOf(metric), (column) => {
     const values = present(column);
     return values.length === 0 ? null : Math.max(...values);
   });
 
-/** The median of the member that answered the median request: half of all requests went to members this fast or faster. */
+/** Approximates the cluster's median latency as the median of the members' medians, weighted by request rate. */
 export function median(times: MetricName, rates: MetricName): Row {
   const [timesOf, ratesOf] = [rowsOf(times), rowsOf(rates)];
   return Array.from({ length: secondsShown }, (_, i) => {
@@ -46,13 +46,13 @@ export function median(times: MetricName, rates: MetricName): Row {
 }
 
 export interface Annotation {
-  /** Place in the rows. */
+  /** The index into the chart's rows. */
   readonly at: number;
   readonly kind: 'compacted' | 'led';
   readonly name: string;
 }
 
-/** What happened, on the same clock as the metrics, so that a spike has a name. */
+/** Places events on the charts' time axis, to help explain spikes. */
 export function annotations(): readonly Annotation[] {
   const { members = [], seenFrom = '' } = cluster.value ?? {};
   const found: Annotation[] = [];
@@ -69,7 +69,9 @@ export function annotations(): readonly Annotation[] {
   return found;
 }
 
-/** A round number above almost all values. A single spike may leave the plot, so that the rest can still be read. */
+/**
+ * Picks a round axis maximum above almost all values. A single spike may be clipped, so that the rest stays readable.
+ */
 export function niceTop(rows: readonly Row[], least: number): number {
   const values = rows.flatMap(present).toSorted((a, b) => a - b);
   const usual = values[Math.floor(values.length * 0.95)] ?? 0;

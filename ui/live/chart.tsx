@@ -18,15 +18,15 @@ export interface Line {
 export interface ChartProps {
   readonly name: string;
   readonly lines: readonly Line[];
-  /** Only room for the lines. */
+  /** Draws a compact chart with only the lines. */
   readonly isSmall?: boolean;
-  /** The rows that set the scale, if others than the drawn ones, so that neighbours can be compared. */
+  /** The rows that determine the scale, so that adjacent charts can share one. Default: the plotted rows. */
   readonly scaledBy?: readonly Row[];
-  /** The scale never ends below this. */
+  /** The lowest allowed axis maximum. */
   readonly least: number;
-  /** Names what happened. Only one strip does. */
+  /** Whether annotations have labels. Only one chart shows them. */
   readonly isNamed?: boolean;
-  /** For the scale: `10 ms`. */
+  /** Formats an axis label, such as `10 ms`. */
   readonly print: (value: number) => string;
 }
 
@@ -39,12 +39,12 @@ export function Chart(props: ChartProps) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const top = niceTop(scaledBy ?? lines.map(({ row }) => row), least);
-  // uPlot calls back long after it was made, and must then find the newest.
+  // uPlot's callbacks outlive this render, so they read the latest props from a ref.
   const latest = useRef({ ...props, top });
   latest.current = { ...props, top };
   const shape = `${isLight.value} ${lines.map(({ tone, isFilled }) => `${tone}${isFilled}`)}`;
 
-  // `shape` says when the lines look different.
+  // Recreate the plot when `shape` changes.
   useLayoutEffect(() => {
     const element = box.current;
     if (element === null) return;
@@ -104,7 +104,7 @@ function optionsOf(element: HTMLElement, latest: () => ChartProps & { readonly t
   };
 }
 
-/** A second between two without any sample has no line, so it needs a point. */
+/** Finds isolated samples. They are drawn as points, because no line reaches them. */
 function alone({ data }: uPlot, line: number): number[] {
   const row = data[line] ?? [];
   return places.filter((at) => row[at] != null && row[at - 1] == null && row[at + 1] == null);

@@ -28,7 +28,7 @@ type Fails = (...kinds: Finding['kind'][]) => boolean;
 const percent = (share: number): string => String(Math.round(share * 100));
 const slowest = (times: readonly (number | null)[]): number | null =>
   times.reduce((most, time) => (time !== null && time > (most ?? -1) ? time : most), null);
-/** One slow moment is not a slow disk, so it is the median of the last minute. */
+/** The median of the last minute, so that one spike does not count as a slow disk. */
 function lately(row: Row): number | null {
   const values = row
     .slice(-60)
@@ -146,7 +146,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
   ];
 }
 
-/** Each shows the member that is worst off. One that no member has a metric for is left out. */
+/** Each check shows the worst member. A check is omitted if no member reports its metric. */
 function resourceChecks({ members, now }: ClusterState, fails: Fails): readonly Check[] {
   const all = members.flatMap(({ vitals }) => vitals ?? []);
   const oldRevisions = members.flatMap((member) => oldRevisionsOf(member) ?? []);

@@ -1,4 +1,4 @@
-/** The verdict of this second, for all pages. */
+/** The current health verdict, shared by all pages. */
 import { computed } from '@preact/signals';
 import { cluster, leader } from '../api/cluster';
 import { lacksQuorum } from './findings/quorum';

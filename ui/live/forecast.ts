@@ -1,18 +1,18 @@
 /** Estimates when the quota will be reached, by linear regression over the sizes of the last day. */
 import type { Row } from '../../src/http/ui-api/views';
 
-/** A shorter time says nothing: the size also moves with compactions. */
+/** The minimum history for a forecast, because compactions make the size fluctuate. */
 const minutesNeeded = 10;
 
 export interface Forecast {
   readonly bytesPerDay: number;
-  /** How much time this rests on. */
+  /** The length of the history that the forecast is based on. */
   readonly measuredSeconds: number;
-  /** Undefined if it does not grow. */
+  /** Undefined if the database is not growing. */
   readonly fullInSeconds: number | undefined;
 }
 
-/** Undefined while it is too early to say. `minutes` ends now. */
+/** Forecasts from per-minute sizes up to now. Returns undefined if there is too little history. */
 export function forecastOf(minutes: Row, sizeBytes: number, quotaBytes: number | null): Forecast | undefined {
   const known = minutes.flatMap((value, at) => (value === null ? [] : [[at, value] as const]));
   if (known.length < minutesNeeded) return undefined;

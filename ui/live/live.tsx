@@ -59,7 +59,7 @@ function Headline({ severity, title, text, keyMetric: [name, amount, unit, about
   );
 }
 
-/** The layout stands at once, and its metrics follow. */
+/** The skeleton that is shown until the first metrics arrive. */
 function Waiting() {
   return (
     <header class="verdict" data-severity="waiting">
@@ -108,7 +108,7 @@ function Steps({ steps }: { steps: readonly Step[] }) {
   );
 }
 
-/** Their titles change with their metrics, so they are told apart by their place. */
+/** Lists the notes. They are keyed by index, because their titles change with the metrics. */
 function Notes({ notes, isOpen }: { notes: readonly Note[]; isOpen: boolean }) {
   return (
     <>

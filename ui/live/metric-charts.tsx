@@ -10,7 +10,7 @@ import { cursorIndex, highest, median, total } from './chart-data';
 import { drawnEnd, drawnRowOf, loadTimeRange, type Period, period, setPeriod } from './time-range';
 import { secondsShown } from './time-series';
 
-/** How often the last hour or day is read again. */
+/** The reload interval of the hour and day ranges. */
 const reloadMs = 6000;
 
 /** The value at the cursor, or the newest. */

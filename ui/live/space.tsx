@@ -1,4 +1,4 @@
-/** The size of the database against the quota, and when it will be reached. */
+/** Shows the database size against the quota, with a forecast of when it will be full. */
 import { quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import { leader, ownMember } from '../api/cluster';
 import { t } from '../app/texts';

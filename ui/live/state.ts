@@ -1,4 +1,4 @@
-/** Puts what the page knows of the cluster into the form that the rules of `src/diagnosis/` read. */
+/** Converts the dashboard's cluster state into the input of the rules in `src/diagnosis/`. */
 
 import { groupedBy } from '../../src/diagnosis/groups';
 import type { ClusterState, MemberState } from '../../src/diagnosis/state';
@@ -8,7 +8,10 @@ import { nameOf, viewsOf } from '../api/membership';
 import { slowSyncOf } from './syncs';
 import { newestSecond, rowOf } from './time-series';
 
-/** What each member last told. It may have become silent because its certificate has expired. */
+/**
+ * Each member's last reported expiry times. They are kept because an expired certificate may be why it stopped
+ * responding.
+ */
 const certificates = new Map<string, Expirations>();
 
 export function stateOf(cluster: Cluster, leader: Member | undefined): ClusterState {
@@ -64,7 +67,7 @@ function memberState(member: Member, leader: Member | undefined): MemberState {
 
 type Progress = Pick<MemberState, 'behindEntries' | 'receivesSnapshot' | 'followerAnswerMs'>;
 
-/** Only the leader knows how far the others are. */
+/** A member's replication progress, as reported by the leader. */
 export function progressOf(id: string, leader: Member | undefined): Progress {
   const { followers = [], committed = 0 } = leader?.view ?? {};
   const follower = followers.find((each) => each.id === id && each.isActive);

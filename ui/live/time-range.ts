@@ -4,13 +4,13 @@ import type { Cluster, longPeriods, MetricName, Row, Series } from '../../src/ht
 import { fetchJson } from '../api/api';
 import { newestSecond, rowOf, secondsShown } from './time-series';
 
-/** The seconds that a row stands for. */
+/** Seconds per sample. */
 export type Period = 1 | (typeof longPeriods)[number];
 export const period = signal<Period>(1);
 
 const series = signal<ReadonlyMap<string, Series<MetricName>>>(new Map());
 
-/** The second that the drawn rows end with. */
+/** The last second of the selected time range. */
 export function drawnEnd(): number {
   if (period.value === 1) return newestSecond.value;
   return lastOfAll() * period.value;
@@ -18,7 +18,7 @@ export function drawnEnd(): number {
 
 const lastOfAll = (): number => Math.max(0, ...[...series.value.values()].map(({ last }) => last));
 
-/** A member's row, for the time that is drawn. */
+/** A member's samples for the selected time range. */
 export function drawnRowOf(id: string, metric: MetricName): Row {
   if (period.value === 1) return rowOf(id, metric);
   const own = series.value.get(id);

@@ -1,6 +1,6 @@
 /**
- * What each member measured in the last ten minutes, and its size in each minute of the last day. It is kept here, so that
- * each answer only brings what is new.
+ * Caches each member's metrics for the last ten minutes, and its size per minute for the last day, so that polls fetch
+ * only new samples.
  */
 import { signal } from '@preact/signals';
 import type { MetricName, Row, View } from '../../src/http/ui-api/views';
@@ -40,8 +40,8 @@ export function lastOf(id: string, metric: MetricName) {
 export const minutesOf = (id: string): Row => timeSeries.get(id)?.minutes ?? [];
 
 /**
- * When a revision was written, to the second. Only a member that led at that time knows: others may have caught up with
- * it later. For older ones, the minute is known. Undefined if that is longer ago than the metrics go back.
+ * Estimates when a revision was written: to the second if recent, and otherwise to the minute. It uses the samples of
+ * the leader at that time, because followers may have lagged. Returns undefined if the revision predates the metrics.
  */
 export function timeOf(revision: number): number | undefined {
   for (const { rows, last } of timeSeries.values()) {
@@ -54,7 +54,7 @@ export function timeOf(revision: number): number | undefined {
   return minutes.length === 0 ? undefined : Math.min(...minutes) * 60;
 }
 
-/** The minute at whose beginning the member first had the revision. */
+/** The first minute whose sample includes the revision. */
 function minuteOf({ minuteRevisions: revisions, lastMinute }: TimeSeries, revision: number): number | undefined {
   const at = revisions.findIndex((each) => each !== null && each >= revision);
   return at > 0 && revisions[at - 1] !== null ? lastMinute - (revisions.length - 1 - at) : undefined;
@@ -87,7 +87,7 @@ export function record(id: string, view: View): void {
   timeSeries.set(id, series);
 }
 
-/** `before` with the last `added` values of `row`. Those that it does not have are missing. */
+/** Appends the last `added` values of `row` to `before`, leaving a gap if `row` is too short. */
 function joined(before: Row = [], row: Row, added: number, length = secondsShown): Row {
   const count = Math.min(added, length);
   const fresh = Array.from({ length: count }, (_, i) => row[row.length - count + i] ?? null);

@@ -1,6 +1,6 @@
 /**
- * What an operator must know first: one sentence, one number, what to do. The rules of `src/diagnosis/` find what is wrong.
- * The finding that costs clients most is the verdict, and the others are noted below it.
+ * Summarizes cluster health as one sentence, one number and a remedy. The rules in `src/diagnosis/` produce the
+ * findings. The one that affects clients most becomes the verdict, and the rest are listed below it.
  */
 
 import { diagnose } from '../../src/diagnosis/diagnose';
@@ -17,7 +17,7 @@ import { filling, nearlyFull, noSpace } from './findings/space';
 import { lagging, slowDisk } from './findings/speed';
 import { stateOf } from './state';
 
-/** All others come after these. */
+/** Finding kinds by impact, worst first. Unlisted kinds rank last. */
 const byCost: readonly Finding['kind'][] = [
   ...(['corrupt', 'splitData', 'otherData', 'noQuorum', 'noLeader', 'diskFull', 'diskWasFull', 'noSpace'] as const),
   ...(['diskStalled', 'stateFull', 'stateRefuses', 'diskRefuses'] as const),
@@ -86,7 +86,7 @@ function presentFinding(finding: Detailed, facts: Facts): Verdict | undefined {
       return filling(finding, facts);
     // The verdict on a silent member says how many more may fail.
     case 'noSpare':
-    // Only a client that asks each member by itself finds these.
+    // Only a client that connects to each member directly can detect these.
     case 'splitClusters':
     case 'otherCluster':
     case 'notServing':

@@ -8,14 +8,14 @@ import { t } from '../app/texts';
 import { duration, ms } from '../components/format';
 import { type Lane, type Timeline, timelineOf } from './write-timeline';
 
-/** These two are also in `base.css`, because the charts have the same columns. */
+/** These two widths must match `base.css`, so that the diagram lines up with the charts. */
 const namesWidth = 144;
 const readoutWidth = 152;
 const pitch = 70;
 const firstLane = 58;
 const barHeight = 22;
 const letterWidth = 6.6;
-/** Room for the sentence beside the upright line. */
+/** The width of the caption beside the commit line. */
 const captionWidth = 320;
 
 export function WriteDiagram() {
@@ -26,7 +26,7 @@ export function WriteDiagram() {
     if (box.current !== null) watcher.observe(box.current);
     return () => watcher.disconnect();
   }, []);
-  // While a write crosses the picture, the picture stays as it is. The metrics beside it change each second.
+  // The diagram is frozen during the animation. The metrics beside it still update every second.
   const [isExplained, setIsExplained] = useState(false);
   const now = cluster.value === undefined ? undefined : timelineOf(cluster.value, leader.value);
   const [drawn, setDrawn] = useState<Timeline | undefined>(undefined);

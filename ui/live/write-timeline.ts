@@ -27,7 +27,7 @@ export interface Lane {
   readonly name: string;
   readonly role: string;
   readonly as: 'leader' | 'follower' | 'slow' | 'gone';
-  /** At the right: how this member is, and a detail. */
+  /** The member's status and a detail, shown to the right of its lane. */
   readonly readout: readonly [string, string];
   readonly bar: Bar | undefined;
   /** When the answer reached the leader. */
@@ -42,7 +42,7 @@ export interface Timeline {
   readonly committedMs: number | undefined;
   readonly quorum: number;
   readonly voters: number;
-  /** The end of the time axis, and the distance of its marks. */
+  /** The end of the time axis, and the interval between its ticks. */
   readonly endMs: number;
   readonly stepMs: number;
   /** Seconds since this was measured. */
@@ -105,7 +105,7 @@ function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): 
 function roundTripOf(progress: Follower | undefined, disk: number | undefined): Pick<Lane, 'bar' | 'answeredMs'> {
   const answer = progress?.answerP50;
   if (answer == null) return { bar: undefined, answeredMs: undefined };
-  // The two medians come from different moments, so the disk may seem to have taken longer than the whole answer.
+  // Clamp the sync time: the medians come from different samples, so it can exceed the response time.
   const onDiskMs = Math.min(disk ?? answer * 0.8, answer * 0.96);
   const fromMs = (answer - onDiskMs) / 2;
   return { bar: { fromMs, toMs: fromMs + onDiskMs, text: disk === undefined ? '' : onDisk(disk) }, answeredMs: answer };
@@ -118,11 +118,11 @@ function positionText(progress: Follower | undefined, leader: Member | undefined
   if (progress.state === 'snapshot') return t('Receiving a snapshot');
   if (progress.match === null) return '';
   const behind = leader.view.committed - progress.match;
-  // Writes are always under way. Only what lasts is worth showing.
+  // Ignore a small lag, because some writes are always in flight.
   return behind <= 200 ? t('Up to date') : t('{n} behind', { n: whole(behind) });
 }
 
-/** As far as the metrics go back. */
+/** Describes how long the member has been the leader, within the recorded history. */
 function leadsSince(id: string): string {
   const row = rowOf(id, 'leads');
   const at = row.lastIndexOf(0);

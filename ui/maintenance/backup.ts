@@ -6,7 +6,7 @@ import type { Confirmation, Operation } from '../components/confirmation';
 import { download } from '../components/download';
 import { size } from '../components/format';
 
-/** The database has whole pages, and its SHA-256 follows in the last message. */
+/** A database is a multiple of this size. Its SHA-256 follows in the last message. */
 const sectorBytes = 512;
 const hashBytes = 32;
 

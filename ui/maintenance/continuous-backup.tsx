@@ -1,4 +1,4 @@
-/** What the continuous backup covers, and what last went wrong with it. */
+/** Shows the continuous backup's coverage and its last error. */
 import type { BackupReport } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
 import { nameOf } from '../api/membership';
@@ -9,7 +9,7 @@ import { whole } from '../components/format';
 type Report = BackupReport & { readonly name: string };
 type Row = readonly [label: string, lines: readonly string[], isBad?: boolean];
 
-/** In the form that `--time` takes. */
+/** Formats a time as `--time` accepts it. */
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
 const periodText = (fromMs: number, toMs: number): string => `${timeText(fromMs)} – ${timeText(toMs)}`;
 

@@ -19,9 +19,9 @@ interface Action {
   readonly label: string;
   readonly about: string;
   readonly command: string;
-  /** Missing if this member's page cannot do it. */
+  /** Undefined if the action is unavailable from this member's dashboard. */
   readonly confirmation?: Confirmation | undefined;
-  /** It changes nothing, so a page that may only show offers it, too. */
+  /** True if the action changes nothing, so a read-only dashboard offers it too. */
   readonly onlyReads?: boolean;
 }
 

@@ -133,7 +133,7 @@ export function Members() {
 function actionsFor(member: Member): readonly Confirmation[] {
   const [name, { id, isLearner }] = [nameOf(member), member];
   const leads = id === leader.value?.id;
-  // Only the leader itself can hand over.
+  // Only the leader can transfer leadership.
   const isFromLeader = leader.value !== undefined && leader.value.id === cluster.value?.seenFrom;
   const found: Confirmation[] = [];
   if (isLearner)
@@ -163,7 +163,7 @@ function actionsFor(member: Member): readonly Confirmation[] {
   return found;
 }
 
-/** How many may fail afterwards, worked out from the members that answer now. */
+/** Describes the fault tolerance after removing a member, based on the members that are responding now. */
 function afterRemoval({ id, isLearner }: Member): string {
   if (isLearner) return t('It is a learner, so fault tolerance is not affected.');
   const rest = votersAmong(cluster.value?.members ?? []).filter((each) => each.id !== id);

@@ -1,4 +1,4 @@
-/** The last requests that took long, on all members, and what they waited for. */
+/** The slow requests page: recent slow requests on all members, and where they spent their time. */
 import { visibleText } from '../../src/base/visible-text';
 import type { SlowRequest } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
@@ -63,13 +63,13 @@ export const Refusal = ({ reason }: { reason: string }) => (
   </div>
 );
 
-/** The keys first, then how much there was. */
+/** Describes a request: its keys, then its counts and sizes. */
 const aboutOf = ({ details }: SlowRequest): string => {
   const [first = '', ...rest] = details.filter(([, value]) => value !== '');
   return [first[1], ...rest.map(([name, value]) => `${name.replaceAll('_', ' ')} ${value}`)].join(', ');
 };
 
-/** etcd's names for the parts of a request. */
+/** Readable labels for etcd's trace steps. */
 const reasons = (): Readonly<Record<string, string>> => ({
   'process raft request': t('replication'),
   'apply the request': t('the store'),

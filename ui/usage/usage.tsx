@@ -1,4 +1,4 @@
-/** Who causes the load, and what fills the database. */
+/** The usage page: load by client, and database size by prefix. */
 
 import { visibleText } from '../../src/base/visible-text';
 import { clusterUsageOf, type Rates, type UsageReport } from '../../src/diagnosis/usage';

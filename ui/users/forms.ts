@@ -9,7 +9,7 @@ import { type Confirmation, textIn } from '../components/confirmation';
 import { type Accounts, type Permission, shownRange, typedRange, wireRange } from './store';
 
 export interface Form extends Confirmation {
-  /** What opens it. */
+  /** The label of the button that opens the form. */
   readonly button: string;
 }
 
@@ -49,7 +49,7 @@ export const userForms = {
       {
         name: 'role',
         label: t('Role'),
-        // Choosing a role that the user has takes it away.
+        // Choosing a role that the user already has revokes it.
         options: [...new Set([...roles.map(({ name }) => name), 'root'])].map((name) => [
           name,
           granted.includes(name) ? t('revoke {name}', { name }) : t('grant {name}', { name }),

@@ -60,7 +60,7 @@ const permissionOf = ({ permType = 'READ', key = '', range_end: end = '' }: Perm
   end: fromBase64(end),
 });
 
-/** `app/…` for all keys with a beginning, `a to b` for any other range. */
+/** Formats a range: `app/…` for a prefix, and `a to b` otherwise. */
 export function shownRange({ key, end }: Permission): string {
   const from = shownKey(key);
   if (end.length === 0) return from;
@@ -69,11 +69,11 @@ export function shownRange({ key, end }: Permission): string {
   return `${from} – ${shownKey(end)}`;
 }
 
-/** Reads `app/…` as a beginning, and anything else as a single key. */
+/** Parses `app/…` as a prefix, and anything else as a single key. */
 export function typedRange(text: string): Pick<Permission, 'key' | 'end'> {
   const isPrefix = /(…|\*|\.\.\.)$/.test(text);
   const key = typedKey(text.replace(/(…|\*|\.\.\.)$/, ''));
-  // An empty key cannot be granted. All keys begin after the zero byte.
+  // An empty key cannot be granted, so the range of all keys starts at the zero byte.
   if (isPrefix && key.length === 0) return { key: new Uint8Array(1), end: new Uint8Array(1) };
   return { key, end: isPrefix ? rangeEndOfPrefix(key) : new Uint8Array(0) };
 }
@@ -83,7 +83,7 @@ export const wireRange = ({ key, end }: Pick<Permission, 'key' | 'end'>) => ({
   range_end: toBase64(end),
 });
 
-/** The role by which a user may do something with a key. Undefined if there is none. */
+/** Finds a role that gives the user this access to the key. Returns undefined if there is none. */
 export function roleThatAllows(
   { users, roles }: Accounts,
   user: string,

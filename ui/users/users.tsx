@@ -1,4 +1,4 @@
-/** The page of users and roles, with an access check. */
+/** The users and roles page, with an access check. */
 
 import { useEffect, useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/shell-word';
@@ -179,7 +179,7 @@ function open(form: Form): void {
   });
 }
 
-/** `about` tells the buttons of different rows apart, for those who hear the page. */
+/** A row's action buttons. `about` distinguishes the rows for screen readers. */
 function ActionButtons({ forms, about = '' }: { forms: readonly Form[]; about?: string }) {
   return (
     <div class="acts">

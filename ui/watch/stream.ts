@@ -13,7 +13,7 @@ export interface Change {
   readonly before: Uint8Array | undefined;
   readonly revision: number;
   readonly seenMs: number;
-  /** Unique among all that were seen. */
+  /** A unique sequence number. */
   readonly number: number;
 }
 
@@ -32,20 +32,20 @@ interface Result {
 
 const keptMax = 500;
 const retryMs = 1000;
-/** The page draws this often at most, however much changes. */
+/** The minimum interval between renders. */
 const drawMs = 250;
 
 /** Newest first. */
 export const changes = signal<readonly Change[]>([]);
 export const refusal = signal('');
-/** All changes since the page was opened. */
+/** The number of changes since the page was opened. */
 export const seen = signal(0);
 
 let pending: Change[] = [];
 
 function add(found: readonly Change[]): void {
   if (pending.length === 0) setTimeout(draw, drawMs);
-  // One deletion may have a million events, which are too many for the arguments of a call.
+  // Avoid spreading: one deletion can produce a million events, which would overflow the stack.
   for (const change of found) pending.push(change);
 }
 
@@ -55,7 +55,7 @@ function draw(): void {
   pending = [];
 }
 
-/** Watches all keys that begin with `prefix`, from a revision on or, with 0, from now. Returns what ends it. */
+/** Watches `prefix` from `revision`, or from now if that is 0. Returns a function that cancels the watch. */
 export function watch(prefix: Uint8Array, revision: number): () => void {
   const abort = new AbortController();
   pending = [];

@@ -14,7 +14,7 @@ import { labelOf, recognized } from '../keys/kubernetes';
 import { RevealButton } from '../keys/object';
 import { type Change, changes, refusal, seen, watch } from './stream';
 
-/** What was there when somebody pressed Pause. */
+/** The list as it was when the user pressed Pause. */
 const paused = signal<{ readonly shown: readonly Change[]; readonly seen: number } | undefined>(undefined);
 
 function toggle(): void {
@@ -117,7 +117,7 @@ function briefOf({ key, value }: Change): string {
   return textOf(value)?.slice(0, 200) ?? t('{n} bytes', { n: value.length });
 }
 
-/** A compaction has removed the revision that somebody asked for. */
+/** Shows a watch error. If the start revision was compacted, it offers to watch from a later one. */
 function Refusal({ text, onFrom }: { text: string; onFrom: (revision: string) => void }) {
   const [, oldest] = /^compacted (\d+)/.exec(text) ?? [];
   if (oldest === undefined)
@@ -142,7 +142,7 @@ const foldersMax = 6;
 /** The folders with the most changes in the last ten seconds. */
 function Busiest({ found }: { found: readonly Change[] }) {
   const now = Date.now();
-  // Less, if the page has not been open for that long or there is too much to keep.
+  // The window is shorter if the page was just opened, or if older changes were dropped.
   const spanMs = Math.min(busyMs, now - (found.at(-1)?.seenMs ?? now));
   const counts = new Map<string, number>();
   for (const { key, seenMs } of found) {

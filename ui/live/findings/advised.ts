@@ -1,4 +1,4 @@
-/** The findings whose words the page shares with `quoratectl`. */
+/** Findings whose wording is shared with `quoratectl`. */
 import {
   type Advice,
   type AdviceKind,
@@ -32,7 +32,7 @@ export function noteOf(finding: Advised): Note {
 interface Headline {
   readonly short: Text;
   readonly todo: Text;
-  /** The name of the one number, the value that it is, and what it is measured against. */
+  /** The headline metric: its label, the name of its value, and what it is compared with. */
   readonly keyMetric: readonly [name: Text, value: string, about?: Text];
 }
 
@@ -44,7 +44,7 @@ const memory = { short: 'low memory', todo: 'Give {name} more memory' } as const
 const failingBackup = { short: 'backup failing', todo: 'Find out why backups are failing' } as const;
 const repair = { short: '{name}: repairing', todo: 'Wait for {name} to finish its repair' } as const;
 
-/** Those that are urgent enough to be the verdict. */
+/** Headlines for the findings that are urgent enough to become the verdict. */
 const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
   diskFull: { short: 'disk full', ...freeDisk },
   diskWasFull: { short: 'disk full', todo: freeDisk.todo, keyMetric: ['Database', 'dataBytes'] },

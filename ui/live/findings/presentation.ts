@@ -10,7 +10,7 @@ import { t } from '../../app/texts';
 export interface Step {
   readonly text: string;
   readonly command?: string;
-  /** The pages of these members. */
+  /** Members whose dashboards this step links to. */
   readonly pagesOf?: readonly Member[];
 }
 
@@ -18,17 +18,17 @@ export interface Remedy {
   readonly title: string;
   readonly steps: readonly Step[];
   readonly after?: string;
-  /** The page where it can be done as well. */
+  /** The dashboard page that offers the same action. */
   readonly page?: 'maintenance' | 'members';
 }
 
 export interface Verdict {
   readonly severity: 'ok' | 'warn' | 'bad';
-  /** Two words beside the name of the page. */
+  /** A short status label, such as "disk full". */
   readonly short: string;
   readonly title: string;
   readonly text: string;
-  /** Name, amount, unit, and what it is measured against. */
+  /** The headline metric: its label, amount, unit, and what it is compared with. */
   readonly keyMetric: readonly [name: string, amount: string, unit: string, about: string];
   readonly remedy?: Remedy;
 }
@@ -37,20 +37,20 @@ export interface Verdict {
 export interface Facts {
   readonly cluster: Cluster;
   readonly leader: Member | undefined;
-  /** Of the last second in which something was written, and how long ago that was. */
+  /** The write latency in the most recent second with writes, and the age of that sample. */
   readonly latency: { readonly p50: number; readonly p99: number; readonly ageSeconds: number } | undefined;
   /** Seconds since a leader was last seen. */
   readonly leaderlessSeconds: number;
 }
 
-/** A finding that is not the verdict. */
+/** A secondary finding, listed below the verdict. */
 export interface Note {
   readonly title: string;
   readonly text: string;
   readonly steps: readonly Step[];
 }
 
-/** Undefined if another finding says it better. */
+/** Presents one kind of finding. Returns undefined if another finding already covers it. */
 export type FindingPresenter<Kind extends keyof Details> = (
   finding: Detailed<Kind>,
   facts: Facts,

@@ -1,4 +1,4 @@
-/** Members that do not answer, and what that means for the others. */
+/** Findings about unresponsive members and the quorum. */
 
 import { shellCommand } from '../../../src/base/shell-word';
 import { namesOf } from '../../../src/diagnosis/state';
@@ -16,7 +16,10 @@ import {
   type Verdict,
 } from './presentation';
 
-/** The page of a member that was cut off sees the same as one whose members are all down, so it says both. */
+/**
+ * The verdict when no peer responds. A member cannot tell whether it is partitioned or its peers are down, so both are
+ * mentioned.
+ */
 function cutOff({ members, seenFrom }: Cluster): Verdict | undefined {
   const own = members.find(({ id }) => id === seenFrom);
   const others = members.filter((each) => each !== own);
@@ -44,7 +47,10 @@ function cutOff({ members, seenFrom }: Cluster): Verdict | undefined {
 
 type Seen = Pick<Facts, 'cluster' | 'leader'>;
 
-/** Who hears a leader is in its quorum, however busy the others are. A leader itself takes seconds to step down. */
+/**
+ * A follower that hears from a leader has a quorum, even if its peers are too busy to respond. A leader cannot assume
+ * that, because it takes seconds to step down.
+ */
 const hearsLeader = ({ cluster, leader }: Seen): boolean => leader !== undefined && leader.id !== cluster.seenFrom;
 
 export function lacksQuorum(facts: Seen): boolean {
@@ -115,7 +121,7 @@ export const noLeader: FindingPresenter<'noLeader'> = ({ members }, facts) => {
   };
 };
 
-/** One verdict names all of them. */
+/** Reports all unresponsive members in one verdict. */
 export const silentMember: FindingPresenter<'silent' | 'neverStarted'> = (_, facts) => {
   const { cluster } = facts;
   const silent = cluster.members.filter((member) => isSilent(member) && member.repair === undefined);

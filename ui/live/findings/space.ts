@@ -1,4 +1,4 @@
-/** The quota is reached, or will be soon. */
+/** Findings about a database that has reached its quota, or soon will. */
 
 import { shellCommand } from '../../../src/base/shell-word';
 import { summaries } from '../../../src/diagnosis/summaries';

@@ -1,6 +1,6 @@
 /**
- * CRC-32C by the faster of two implementations. A native call costs 0.2 us and then runs at 6 GB/s. The one in `base/`
- * runs at 1.4 GB/s without that overhead, and is also the fallback if the native binary is missing.
+ * Computes CRC-32C with the faster of two implementations. A native call costs 0.2 us and then runs at 6 GB/s. The one
+ * in `base/` runs at 1.4 GB/s without that overhead, and is also the fallback if the native binary is missing.
  */
 import { createRequire } from 'node:module';
 import { crc32c } from '../base/crc32c.js';

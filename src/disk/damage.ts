@@ -1,4 +1,4 @@
-/** The error for a damaged file in a data directory. It always names the file and the way out. */
+/** The error for a damaged file in a data directory. It always names the file and how to recover. */
 import { damageAdvice } from '../wire/wal/open.js';
 
 export class DamagedFile extends Error {
@@ -17,6 +17,6 @@ export class DamagedFile extends Error {
 export const damagedBytes = (path: string, offset: number, end: number): DamagedFile =>
   new DamagedFile(path, `bytes ${offset} to ${end} are damaged`);
 
-/** For an `ENOENT` in a folder that a running member uses. */
+/** Reports an `ENOENT` in a running member's folder as damage. */
 export const missingFrom = (folder: string, cause: Error): DamagedFile =>
   new DamagedFile(folder, `the folder or a file in it is missing (${cause.message})`, { cause });

@@ -5,7 +5,7 @@
  * Other programs take other locks, so these are checked too:
  *
  * - Builds of formats 1 and 2 bind an abstract socket on Linux, and `flock` the file `member/lock`. The socket is also
- *   what is left on a system that cannot load the library for locks. It is only visible within a network namespace.
+ *   the fallback if the file lock library cannot be loaded. It is only visible within a network namespace.
  * - A Go etcd locks the segments of its log.
  */
 import { spawnSync } from 'node:child_process';
@@ -54,7 +54,7 @@ export async function lockDataDir(dataDir: string): Promise<DataDirLock | string
   }
 }
 
-/** Returns the owner if there is one. Adds to `undo` what releases the locks. */
+/** Takes the locks, or returns the name of their current holder. Adds a release function to `undo` for each lock. */
 async function lockAgainstOthers(
   dataDir: string,
   identity: string,
@@ -77,14 +77,14 @@ async function lockAgainstOthers(
   try {
     writeSync(file, `${process.pid} ${hostname()}\n`);
   } catch {
-    // The name only helps operators, and a full disk must not keep them from making room.
+    // The holder's name is only informational, and a full disk must not prevent operators from freeing space.
   }
   return undefined;
 }
 
 /**
  * Returns the name of the process that uses the directory, or undefined if there is none. Unlike `lockDataDir`, it
- * changes nothing, so that it also works on a file system that is mounted for reading only.
+ * changes nothing, so that it also works on a read-only file system.
  */
 export async function userOfDataDir(dataDir: string): Promise<string | undefined> {
   const identity = identityOf(dataDir);
@@ -105,7 +105,7 @@ function holderOfFiles(dataDir: string): string | undefined {
   return isOfGo ? 'a Go etcd' : undefined;
 }
 
-/** False if there is no such file, or if its locks cannot be seen. */
+/** Tests whether a file is locked. Returns false if it is missing, or its locks are not visible. */
 function probe(path: string, isLocked: (file: number) => boolean): boolean {
   let file: number | undefined;
   try {
@@ -119,7 +119,10 @@ function probe(path: string, isLocked: (file: number) => boolean): boolean {
   }
 }
 
-/** On Linux, `flock` and our locks do not see each other. The older builds only took it if this program is there. */
+/**
+ * Tests for an older release's `flock`, which is independent of our locks on Linux. Those releases took it only if the
+ * `flock` program was installed.
+ */
 function isFlocked(file: number): boolean {
   return spawnSync('flock', ['-n', '-s', '3'], { stdio: ['ignore', 'ignore', 'ignore', file] }).status === 1;
 }
@@ -138,7 +141,7 @@ function isDatabaseFlocked(dataDir: string): boolean {
   }
 }
 
-/** A process id means little in another container, so the host is named if it is not this one. */
+/** Describes the lock holder. It names the host if that differs, because a PID means little in another container. */
 function ownerOf(dataDir: string): string {
   for (const path of [oldLockOf(dataDir), pidFileOf(dataDir)]) {
     try {

@@ -46,7 +46,7 @@ export async function takeDataDir(path: string, log: Logger, waitMs = waitMsMax)
   }
 }
 
-/** The previous owner may have been a newer build. */
+/** Checks the format again after locking, because the previous holder may have been a newer release. */
 function withKnownFormat(dir: string, lock: DataDirLock): DataDirLock {
   try {
     checkFormat(dir);
@@ -57,13 +57,13 @@ function withKnownFormat(dir: string, lock: DataDirLock): DataDirLock {
   }
 }
 
-/** Undoes what `takeDataDir` has created for a member. Throws if there is data, which must stay. */
+/** Removes the empty folders that `takeDataDir` created. Throws if they contain data. */
 export function forgetMember(dir: string): void {
   rmSync(pidFileOf(dir), { force: true });
   removeFolders(join(dir, 'member'));
 }
 
-/** Fails at the first file. */
+/** Removes a tree of empty folders. Throws if it finds a file. */
 function removeFolders(dir: string): void {
   for (const name of readdirSync(dir)) removeFolders(join(dir, name));
   rmdirSync(dir);
@@ -83,7 +83,7 @@ function checkWritable(probe: string): void {
   try {
     writeFileSync(probe, '', { mode: 0o600 });
   } catch (cause) {
-    // A member starts on a full disk, with its reserve.
+    // A member can start on a full disk by using its reserve.
     if (!isDiskFull(cause)) throw cause;
   }
   rmSync(probe, { force: true });

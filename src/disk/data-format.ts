@@ -31,7 +31,7 @@ export function checkFormat(dataDir: string): number | undefined {
   try {
     content = readFileSync(path, 'utf8').trim();
   } catch (cause) {
-    // Whoever opens the directory next reports what is wrong with it.
+    // Leave other problems to the code that opens the directory.
     if (!existsSync(path)) return undefined;
     throw cause;
   }
@@ -49,7 +49,7 @@ export function checkFormat(dataDir: string): number | undefined {
   );
 }
 
-/** Marks the directory as one of this build. It must be locked. Returns true if it was not marked before. */
+/** Records this release's format in a locked directory. Returns true if it was not recorded yet. */
 export function recordFormat(dataDir: string): boolean {
   const isRecorded = checkFormat(dataDir) === dataFormat;
   if (!isRecorded) writeFormat(dataDir, dataFormat);

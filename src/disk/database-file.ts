@@ -28,7 +28,7 @@ export class DatabaseFile implements DatabaseSource {
     closeSync(this.#file);
   }
 
-  /** Reads ahead if the read continues at the window. Other reads get only what they need. */
+  /** Fills the buffer, reading ahead only if the access is sequential. */
   #fill(offset: number, length: number): void {
     const inARow = offset >= this.#from && offset <= this.#to;
     const wanted = Math.min(Math.max(length, inARow ? aheadBytes : 0), this.sizeBytes - offset);

@@ -1,4 +1,4 @@
-/** Defragments the value store on request, and at a start if that frees enough space. */
+/** Defragments the value store on request, and at startup if that frees enough space. */
 import { printBytes, printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import { sizeFields } from '../mvcc/size-fields.js';

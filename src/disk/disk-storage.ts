@@ -1,4 +1,4 @@
-/** Log and values of a member in its data directory, each opened or made. */
+/** Opens or creates a member's log and values in its data directory. */
 
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -53,7 +53,7 @@ import { logExists } from './wal.js';
 
 export interface DiskStorageOptions extends V2Options {
   readonly dir: string;
-  /** Empty: inside the data directory. */
+  /** Empty if the log is inside the data directory. */
   readonly walDir: string;
   readonly unsafeNoFsync: boolean;
   /** The size of the cache for values. */
@@ -66,12 +66,12 @@ export interface DiskStorageOptions extends V2Options {
   /** See `VolumeOptions`. The default is 0. */
   readonly reserveBytes?: number;
   readonly log: Logger;
-  /** Where each write of the log that reached the disk is measured. */
+  /** Receives the duration of each log write. */
   readonly counters: DiskCounters;
 }
 
 /**
- * The directory must be taken (`takeDataDir`): what is in it is this process's alone.
+ * Opens the storage. The directory must be locked with `takeDataDir`.
  *
  * Rule: the values and the format are changed only after the catalog and the log have passed their checks.
  */
@@ -97,7 +97,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const snaps = new SnapDirectory(new ReservedDisk(space.data), folders.snap, checksum, log);
   const from = snaps.newest()?.metadata;
   const faults = new StorageFaults(dir, log);
-  // The log may be in the middle of an append.
+  // Defer the report, because the log may be in the middle of an append.
   const missing = (cause: Error) =>
     queueMicrotask(() => faults.failed({ message: 'the disk failed; stopping', path: directory, cause }));
   const logOptions = { directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters, space, missing };
@@ -133,7 +133,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     if (await values.catchUp(memberLog.startIndex)) {
       log.info('restored values from a received snapshot', { 'snapshot-index': memberLog.startIndex });
     }
-    // Of databases that raft never heard of, or whose snapshot was overtaken, nobody will ask again.
+    // Delete received databases that never reached Raft, or whose snapshot was superseded.
     await new Promise<void>((resolve) => snaps.releaseDatabases(Number.POSITIVE_INFINITY, () => resolve()));
     log.info('opened backend db', { path: values.path, took: millisecondsText(performance.now() - beganMs) });
     const { store, path } = values;
@@ -162,14 +162,17 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   }
 }
 
-/** A new log would found another cluster on the old data, or let the member vote twice in a term. */
+/**
+ * The error for values without a log. A new log would start a different cluster on the old data, or let the member vote
+ * twice in a term.
+ */
 const withoutLog = (directory: string): Unservable =>
   new Unservable(
     `the data directory has data, but there is no log in ${directory}`,
     'start with the --wal-dir that the member had; if its log is lost, a member of a cluster repairs itself when it is started without --auto-repair=false; see docs/how-to/recovery.md',
   );
 
-/** The values must reach the snapshot at which the log starts, unless its database still waits to be taken in. */
+/** The values must reach the snapshot at which the log starts, unless its database has yet to be installed. */
 function refuseGap(folders: DataDirectory, applied: number, start: number): void {
   if (applied >= start || existsSync(join(folders.snap, snapDbName(start)))) return;
   throw new DamagedFile(
@@ -179,7 +182,7 @@ function refuseGap(folders: DataDirectory, applied: number, start: number): void
   );
 }
 
-/** Once the format is raised, the older version does not start either. */
+/** Checks for space before migrating, because the older release cannot start once the format is raised. */
 function refuseMigrationWithoutRoom(folder: string, spareBytes: number): void {
   const old = lmdbCatalogIn(folder);
   if (catalogIn(folder) !== old || statSync(old).size <= spareBytes) return;
@@ -337,7 +340,7 @@ class DiskStorage implements Storage {
   }
 }
 
-/** As Go prints a duration of less than a second. */
+/** Formats a sub-second duration as Go does. */
 function millisecondsText(ms: number): string {
   return ms >= 1000 ? `${ms / 1000}s` : `${Math.round(ms * 1000) / 1000}ms`;
 }

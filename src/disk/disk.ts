@@ -48,7 +48,7 @@ export interface DiskOptions {
   readonly mayBlock?: (() => boolean) | undefined;
 }
 
-/** How long the event loop has waited for events so far. Other runtimes than Node may not tell. */
+/** How long the event loop has waited for events so far. Runtimes other than Node may not report it. */
 const idleMs = (): number => performance.nodeTiming?.idleTime ?? 0;
 
 export class NodeDisk implements Disk {
@@ -254,7 +254,7 @@ class NodeFile implements DiskFile {
   }
 }
 
-/** Returns how many bytes the file had for `into`. */
+/** Reads into `into` until it is full or the file ends. Returns the number of bytes read. */
 function fill(descriptor: number, into: Uint8Array, offset: number): number {
   let length = 0;
   while (length < into.length) {

@@ -1,8 +1,7 @@
 /**
- * Decides what follows when a running member cannot write its files: a repair if they are damaged or missing, and the
- * end of the process if the disk has failed.
+ * Handles a running member's write errors. Damaged or missing files start a repair, and a failed disk ends the process.
  *
- * Rule: only an error that no failed write or sync can cause begins a repair.
+ * Rule: an error starts a repair only if it cannot have come from a failed write or sync.
  */
 import { existsSync } from 'node:fs';
 import type { Logger } from '../base/logger.js';
@@ -13,26 +12,26 @@ import { formatFileOf } from './data-format.js';
 import { codeOf } from './platform.js';
 import { diskFailedExitCode } from './wal.js';
 
-/** As for damage that is refused at the start. */
+/** The same exit code as for damage found at startup. */
 const damagedExitCode = 1;
 const failedAdvice = 'check the disk, then start this member again; see docs/how-to/recovery.md';
 const deletedAdvice =
   'the data directory was deleted or moved; put it back, or replace this member: see docs/how-to/recovery.md';
 
 export interface DamageHandler {
-  /** Begins a repair, which closes the storage. Returns false if there is none. */
+  /** Begins a repair, which closes the storage. Returns false if no repair is possible. */
   repairs(damage: DamagedFile): boolean;
   /** What the operator should do if the process ends instead. */
   advice(): string;
 }
 
 export interface Fault {
-  /** The line for the log if the disk has failed. */
+  /** The log message for a disk failure. */
   readonly message: string;
   /** The folder that was written to. */
   readonly path: string;
   readonly cause: unknown;
-  /** False if the files cannot be closed any more. By default, they can. */
+  /** False if the files can no longer be closed. Default: true. */
   readonly canClose?: boolean;
 }
 
@@ -48,13 +47,13 @@ export class StorageFaults {
     this.#exit = exit;
   }
 
-  /** For work that may fail. Returns true if the cause is damage, and a repair has begun. */
+  /** Handles an error in optional work. Returns true if the cause is damage, and a repair has begun. */
   repairs(path: string, cause: unknown): boolean {
     const damage = this.#damageOf(path, cause);
     return damage !== undefined && !this.#isDeleted && this.handler?.repairs(damage) === true;
   }
 
-  /** For work that must not fail. Begins a repair, or ends the process. */
+  /** Handles an error in essential work. Begins a repair, or ends the process. */
   failed({ message, path, cause, canClose = true }: Fault): void {
     if (canClose && this.repairs(path, cause)) return;
     const damage = this.#damageOf(path, cause);
@@ -70,7 +69,7 @@ export class StorageFaults {
     this.#exit(canClose ? damagedExitCode : diskFailedExitCode);
   }
 
-  /** The lock and the record of the vote went with the directory, so this process must not go on. */
+  /** Whether the directory was deleted. The process must then exit, because its lock and its recorded vote are gone. */
   get #isDeleted(): boolean {
     return !existsSync(formatFileOf(this.#dataDir));
   }

@@ -21,7 +21,7 @@ const firstWords = 'This is not a database';
 const notice = `${firstWords}: Quorate has converted this data directory, and etcd cannot use it.
 For a backup, run "etcdctl snapshot save". To go back to etcd, run "quorateutl export".
 `;
-/** Less than the smallest database. */
+/** The size limit of the placeholder text. Every database is larger. */
 const noticeBytesMax = 1000;
 
 /** The file with a Go etcd's state. */
@@ -39,7 +39,7 @@ export const hasGoDatabase = (dir: string): boolean => existsSync(databaseIn(dir
 export const isGoDataDir = (dir: string): boolean =>
   hasGoDatabase(dir) && !existsSync(catalogIn(folderInUse(valuesFolderOf(dir))));
 
-/** Replaces the database, if there is one, in a single step. */
+/** Atomically replaces etcd's database, if there is one, with a placeholder that keeps etcd from starting. */
 export function keepGoOut(dir: string): void {
   if (replaceByLink(databaseIn(dir))) return;
   const file = new UnfinishedFile(databaseIn(dir), '.tmp');

@@ -7,8 +7,8 @@ export const privateMode = 0o700;
 /**
  * Creates a directory and its missing parents. Returns the topmost one that it has created.
  *
- * Node's own recursive `mkdir` never returns where a file system denies that the parent exists, as `/proc` and mounts on
- * demand do.
+ * Node's own recursive `mkdir` never returns where a file system denies that the parent exists, as `/proc` and
+ * automounts do.
  */
 export function makeFolders(path: string): string | undefined {
   // As in Go, `a/../b` means `b`, whether or not there is an `a`.
@@ -28,7 +28,9 @@ export function makeFolders(path: string): string | undefined {
   }
 }
 
-/** The same, and syncs the parents of all new directories. Otherwise a power failure could remove them. */
+/**
+ * Like `makeFolders`, but also syncs the parents of all new directories. Otherwise a power failure could remove them.
+ */
 export function makeDurableFolders(dir: string): void {
   const made = makeFolders(dir);
   if (made === undefined) return;

@@ -1,4 +1,4 @@
-/** Where the parts of a member are in its data directory. `makeDataDirectory` creates the same folders. */
+/** The layout of a data directory. `makeDataDirectory` creates the same folders. */
 import { join } from 'node:path';
 
 export const snapFolderOf = (dataDir: string): string => join(dataDir, 'member', 'snap');

@@ -1,5 +1,5 @@
 /**
- * A member's log on disk: what it held at the start, what is added to it, and who is told that this is durable.
+ * A member's log on disk: recovers it at startup, appends to it, and reports when batches are durable.
  *
  * Rule: the process ends if the disk fails (`startWal`), so only a missing folder is reported.
  */
@@ -21,12 +21,12 @@ import type { MemberSpace } from './space/member-space.js';
 import { purge, startWal, type WalOptions } from './wal.js';
 
 export type MemberLogOptions = Omit<WalOptions, 'persisted' | 'observe' | 'mayBlock' | 'fatal'> & {
-  /** Where each write that reached the disk is measured. */
+  /** Receives the duration of each log write. */
   readonly counters: DiskCounters;
   readonly space?: MemberSpace;
 };
 
-/** Throws if the log does not say whose it is. */
+/** Returns the member and cluster IDs in the log. Throws if they are missing. */
 export function identityOf({ tail }: OpenWal): WalMetadata {
   const identity = decodeMetadata(tail.metadata);
   if (identity === undefined) throw new DamagedFile(tail.directory, 'the log does not say whose it is');
@@ -91,11 +91,11 @@ export class MemberLog {
     this.writer = writer;
     this.trimmer = new LogTrimmer(writer, { ...options, keepsAll: options.walsMax === 0 });
     this.release = (index) => {
-      // Raft has copied them long ago, but the host still refers to what it started from.
+      // Free the recovered entries. Raft has its own copy, but the host still references this array.
       wal.entries.length = 0;
       writer.release(index);
       this.trimmer.released();
-      // A bulk load writes gigabytes between two periodic purges. Only a backup has a use for them.
+      // Purge now unless the uploader needs the segments, because a bulk load writes gigabytes between periodic purges.
       if (this.trimmer.hold === undefined) purge(writer, options);
     };
     this.#directory = options.directory;
@@ -103,7 +103,7 @@ export class MemberLog {
     this.#recovered = recoveredOf(wal);
   }
 
-  /** Hands over what the log held at the start, once. It takes much memory, which is the caller's to free. */
+  /** Returns the recovered log, once. It can be large, so the caller takes ownership and frees it. */
   takeRecovered(): RecoveredLog {
     const recovered = this.#recovered;
     this.#recovered = emptyLog;
@@ -123,10 +123,7 @@ export class MemberLog {
     this.#persisted = listener;
   }
 
-  /**
-   * Writes what is left, and a last commit index if there is one. The member has stopped, so it is told of nothing
-   * more.
-   */
+  /** Flushes the log with the final commit index, if any, and closes it. The stopped member gets no more callbacks. */
   close(hardState: HardState | undefined): Promise<void> {
     this.#persisted = () => {};
     if (hardState !== undefined) this.append({ entries: [], hardState, snapshot: undefined, mustSync: false });
@@ -139,12 +136,12 @@ const uncheckedBytesMax = 2 << 20;
 async function readPart(path: string, offset: number, length: number): Promise<Uint8Array> {
   const file = await open(path, 'r');
   try {
-    // A damaged length must not decide how much is allocated.
+    // Cap the length, so that a corrupt one cannot cause a huge allocation.
     const leftBytes = length <= uncheckedBytesMax ? length : Math.max(0, (await file.stat()).size - offset);
     const bytes = new Uint8Array(Math.min(length, leftBytes));
     return bytes.subarray(0, (await file.read(bytes, 0, bytes.length, offset)).bytesRead);
   } finally {
-    // Nothing was written, and waiting would cost the follower another turn.
+    // Do not wait for the close: nothing was written, and it would delay the follower by a turn.
     file.close().catch(() => {});
   }
 }

@@ -1,8 +1,8 @@
 /**
  * A member's values on disk, and the databases that the leader sends to replace them.
  *
- * Rule: values are never behind the snapshot that the log starts from. A crash between the two leaves them so; then the
- * received database, which is kept until it is in the values, is taken in at the next start.
+ * Rule: values are never behind the snapshot that the log starts from. If a crash interrupts an installation, the next
+ * start repeats it. The received database is kept until then.
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -33,7 +33,7 @@ export class MemberValues {
   }
 
   /**
-   * Takes in the received database of the snapshot at `index` if the values are behind it. Returns false if they are
+   * Installs the received database of the snapshot at `index` if the values are behind it. Returns false if they are
    * not.
    */
   async catchUp(index: number): Promise<boolean> {
@@ -55,7 +55,7 @@ export class MemberValues {
     return this.#restoring;
   }
 
-  /** Whether `close` would end, when a commit has failed. A restore waits for its commits. */
+  /** Whether `close` can finish after a failed commit. It cannot during a restore, which waits for its commits. */
   get canClose(): boolean {
     return !this.#isRestoring;
   }
@@ -71,7 +71,7 @@ export class MemberValues {
   }
 
   async close(): Promise<void> {
-    // Whoever began the restore has been told of its failure.
+    // The restore's caller has already received this error.
     await this.#restoring.catch(() => {});
     await this.store.close();
   }

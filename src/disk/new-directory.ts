@@ -1,10 +1,10 @@
 /**
- * Makes a data directory, completely or not at all.
+ * Creates a data directory atomically.
  *
  *     DIR/unfinished/member    while it is being made; no member starts on such a directory
  *     DIR/member               complete and durable
  *
- * The unfinished part is inside of the directory, which may be a mount point and then has a disk of its own.
+ * The unfinished part is inside the directory, because that may be a mount point.
  */
 import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -16,11 +16,11 @@ import { renameNow, syncFolderNow } from './platform.js';
 
 const name = 'unfinished';
 
-/** What file systems, storage servers and desktops put into a directory that is empty for its user. */
+/** Entries that file systems, storage servers and desktops create. A directory with only these counts as empty. */
 const systemNames = ['lost+found', 'System Volume Information', '$RECYCLE.BIN'];
 
 /**
- * Whether `makeDirectory` can use it: it does not exist, is empty, or has only what an interrupted attempt has left.
+ * Whether `makeDirectory` can use `dir`: it does not exist, is empty, or has only what an interrupted attempt has left.
  * `allowed` is the name of another entry that may be there.
  */
 export function isVacant(dir: string, allowed?: string): boolean {
@@ -29,16 +29,16 @@ export function isVacant(dir: string, allowed?: string): boolean {
   return !existsSync(dir) || readdirSync(dir).every(isHarmless);
 }
 
-/** A folder of that name that holds anything else is not ours, and must not be deleted. */
+/** Whether `unfinished` holds only our own files. Otherwise it must not be deleted. */
 function isUnfinished(dir: string): boolean {
   const path = join(dir, name);
   return existsSync(path) && statSync(path).isDirectory() && readdirSync(path).every((entry) => entry === 'member');
 }
 
 /**
- * `fill` writes the data directory to the given path, completely. Rejects if it fails, and then leaves nothing behind.
+ * Creates a data directory, whose content `fill` writes to the given path. On failure, it cleans up and rejects.
  *
- * `original` is the directory that it is made from, if there is one: its owner can open the result, too.
+ * `original` is the source directory, if any. Its owner also gets access to the result.
  */
 export async function makeDirectory<T>(dir: string, fill: (path: string) => Promise<T>, original?: string): Promise<T> {
   const unfinished = resolve(dir, name);
@@ -46,10 +46,10 @@ export async function makeDirectory<T>(dir: string, fill: (path: string) => Prom
   try {
     if (existsSync(unfinished)) rmSync(unfinished, { recursive: true, force: true });
     topmost = resolve(makeFolders(unfinished) ?? unfinished);
-    // From now on, no member starts here, whatever happens.
+    // Once this is durable, no member can start on the incomplete directory, even after a crash.
     for (const folder of [dir, dirname(resolve(dir))]) syncFolderNow(folder);
     const result = await untilFailure(() => fill(unfinished));
-    // An empty directory of root is given away like a new one. It can be from an interrupted attempt.
+    // An empty root-owned directory may be left from an interrupted attempt, so change its owner as if it were new.
     const belongsToRoot = topmost === unfinished && statSync(dir).uid === 0;
     handOver(unfinished, belongsToRoot ? resolve(dir) : topmost, original);
     renameNow(join(unfinished, 'member'), join(dir, 'member'));

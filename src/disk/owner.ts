@@ -1,6 +1,6 @@
 /**
- * Lets tools that run as root leave files that the service can open: they belong to the owner of the directory that they
- * are in. On Windows, files inherit who may use them.
+ * Sets file ownership for tools that run as root, so that the service can open their output. New files get the owner of
+ * their directory. On Windows, files inherit their permissions instead.
  */
 import { lchownSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -26,8 +26,8 @@ export async function asOwnerOf<T>(dir: string, act: () => Promise<T>): Promise<
 }
 
 /**
- * Returns false, and stays root, if the owner cannot get to `dir`, and where root may not become somebody else, as in some
- * containers.
+ * Switches to the owner's user and group. Returns false and stays root if the owner cannot access `dir`, or if
+ * switching is forbidden, as in some containers.
  */
 function become(owner: Owner, dir: string): boolean {
   try {
@@ -48,10 +48,10 @@ function becomeRoot(): void {
 }
 
 /**
- * Gives `path` and everything in it to the owner of the directory that it is in. If this process has made that directory
- * too, `topmost` is the first one that it has made, and all from there on are given away.
+ * Recursively gives `path` the owner of its parent directory. If this process also created parents, `topmost` is the
+ * highest, and they change owner too.
  *
- * Directories such as `/var/lib` are root's and tell nothing. The owner of `original` then gets what was made from it.
+ * If the parent belongs to root, like `/var/lib`, the owner of `original` is used instead.
  */
 export function handOver(path: string, topmost = path, original?: string): void {
   const around = statSync(dirname(resolve(topmost)));
@@ -66,7 +66,10 @@ export function handOver(path: string, topmost = path, original?: string): void 
   });
 }
 
-/** Some containers and network disks do not let root give files away. The files are complete all the same. */
+/**
+ * Ignores a denied `chown`, which some containers and network file systems forbid even to root. The files are still
+ * complete.
+ */
 function giveIfAllowed(act: () => void): void {
   try {
     act();
@@ -75,7 +78,9 @@ function giveIfAllowed(act: () => void): void {
   }
 }
 
-/** A directory comes last. Until then, nobody else can put anything into it. */
+/**
+ * Changes the owner recursively. Each directory comes after its contents, so that nobody else can add files meanwhile.
+ */
 function give(path: string, owner: Owner): void {
   if (lstatSync(path).isDirectory()) for (const name of readdirSync(path)) give(join(path, name), owner);
   lchownSync(path, owner.uid, owner.gid);

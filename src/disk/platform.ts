@@ -103,7 +103,7 @@ export async function rename(from: string, to: string): Promise<void> {
 /** Whether a folder can be renamed while files in it are open. */
 export const canMoveOpenFiles = (): boolean => process.platform !== 'win32';
 
-/** An id that changes with each boot, where LMDB reads it too. Empty if the system has none. */
+/** An ID that changes with each boot, from the same source that LMDB uses. Empty if the system has none. */
 export function bootId(): string {
   if (process.platform === 'darwin')
     return spawnSync('/usr/sbin/sysctl', ['-n', 'kern.bootsessionuuid'], { encoding: 'utf8' }).stdout?.trim() ?? '';
@@ -150,7 +150,7 @@ export function tryLock(descriptor: number, kind: 'exclusive' | 'shared'): boole
   lockLibrary ??= loadLockLibrary();
   if (typeof lockLibrary === 'string') return true;
   const shared = kind === 'shared';
-  // A shared lock only looks for others, so it covers the first byte too, which Go etcd locks.
+  // A shared lock only probes for other holders, so it also covers the first byte, which Go etcd locks.
   const [offset, length] = process.platform === 'win32' && !shared ? [lockedByteOnWindows, 1] : [0, 0];
   try {
     return lockLibrary.tryLock(descriptor, offset, length, { shared });

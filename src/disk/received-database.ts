@@ -2,7 +2,7 @@
  * Stores a database that is received with a snapshot.
  *
  * It is written next to the snapshots under a temporary name, which the next start would remove. It is renamed once it
- * is durable and has been read through. So a file with the final name is always complete and can be imported.
+ * is durable and has been fully validated. So a file with the final name is always complete and can be imported.
  */
 
 import { existsSync } from 'node:fs';
@@ -42,7 +42,7 @@ const checkBytes = 1 << 20;
 let databaseCount = 0;
 
 export class ReceivedDatabase implements DatabaseIntake {
-  /** For a member that has halted, and so uses no snapshot. */
+  /** Whether to replace an existing snapshot with the same index. This is safe only while the member is halted. */
   displacesEarlier = false;
   readonly #directory: string;
   readonly #path: string;
@@ -59,7 +59,7 @@ export class ReceivedDatabase implements DatabaseIntake {
 
   readonly #transfer: string | undefined;
 
-  /** `transfer` is the token under which its revisions have come as files. */
+  /** `transfer` is the token of the file transfer that delivered the revisions, if there was one. */
   constructor(directory: string, index: number, counters: DiskCounters, room?: Room, transfer?: string) {
     this.#transfer = transfer;
     this.#room = room;
@@ -73,7 +73,7 @@ export class ReceivedDatabase implements DatabaseIntake {
 
   write(piece: Bytes, written: Callback): void {
     this.#step(async () => {
-      // Files of a broken transfer would take the space that a whole database needs.
+      // Remove the files of an interrupted transfer, to free space for the full database.
       if (this.#sizeBytes === 0 && this.#transfer === undefined) await IncomingFiles.in(this.#directory).remove();
       this.#file ??= await open(this.#unfinished, 'w', 0o600);
       await this.#append(this.#file.fd, piece);
@@ -92,7 +92,10 @@ export class ReceivedDatabase implements DatabaseIntake {
     this.#sizeBytes += piece.length;
   }
 
-  /** The import needs as much space again, and cannot be given up once the log begins at the snapshot. */
+  /**
+   * Checks for twice the database's size. The import needs its own copy, and cannot be abandoned once the log starts at
+   * the snapshot.
+   */
   #checkRoom(): void {
     this.#checkedBytes = this.#sizeBytes;
     if (this.#room === undefined || this.#room.spareBytes() >= this.#sizeBytes) return;
@@ -123,12 +126,15 @@ export class ReceivedDatabase implements DatabaseIntake {
     await this.#name(folder);
   }
 
-  /** A folder cannot replace or be replaced in one step. The earlier snapshot has the same state, and may be in use. */
+  /**
+   * Gives the snapshot its final name. Replacing a folder is not atomic, so an earlier snapshot is normally kept: it
+   * has the same state, and may be in use.
+   */
   async #name(path: string): Promise<void> {
     const isTaken = existsSync(this.#path) && [path, this.#path].some(isReceivedFolder);
     if (isTaken && !this.displacesEarlier) return rm(path, { recursive: true });
     if (!isTaken) return rename(path, this.#path);
-    // In one turn, so that a repair never finds neither. It quarantines the earlier one.
+    // Rename both in one turn, so that a repair always finds one of them. The repair quarantines the earlier one.
     renameNow(this.#path, `${this.#path}.${Date.now()}`);
     renameNow(path, this.#path);
   }

@@ -8,7 +8,7 @@ if (!workerData.isUrgent && process.platform === 'linux') {
   try {
     setPriority(Math.min(19, getPriority() + 10));
   } catch {
-    // A sandbox may forbid it.
+    // A sandbox may forbid changing the priority.
   }
 }
 

@@ -16,19 +16,19 @@ import { codeOf } from './platform.js';
 
 export interface RepairPlace {
   readonly dir: string;
-  /** Empty: inside the data directory. */
+  /** Empty if the log is inside the data directory. */
   readonly walDir: string;
   readonly unsafeNoFsync: boolean;
   readonly isEnabled: boolean;
   readonly log: Logger;
 }
 
-/** The directory must be taken (`takeDataDir`). */
+/** The directory must be locked with `takeDataDir`. */
 export function repairDirectory({ dir, walDir, unsafeNoFsync, isEnabled, log }: RepairPlace): RepairDirectory {
   const disk = new NodeDisk({ unsafeNoFsync });
   const memberFolder = resolve(dir, 'member');
   const wasEtcd = isGoDataDir(dir);
-  // etcd has run here since, and has not kept the file up to date.
+  // The identity file is stale, because etcd has run on this directory since it was written.
   if (existsSync(identityFileIn(memberFolder)) && wasEtcd) removeIdentity(disk, memberFolder);
   return new RepairDirectory({
     disk,
@@ -61,7 +61,7 @@ export function damageIn(cause: unknown, { options }: RepairDirectory): Damage |
   return isBadRead ? found(values, cause.message, true) : undefined;
 }
 
-/** For the tools that work on a stopped member. Throws `Unservable` if a repair has left the directory incomplete. */
+/** Used by offline tools. Throws `Unservable` if a repair has left the directory incomplete. */
 export function refuseUnrepaired(dataDir: string): void {
   if (existsSync(join(dataDir, 'member'))) refuseIncomplete(new NodeDisk(), join(dataDir, 'member'));
 }

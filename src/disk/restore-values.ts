@@ -74,7 +74,7 @@ export async function restoreValues({ values, folder, options, path, index }: Re
     await importDatabase(databaseOfReceived(path), next);
     const recorded = readRecordedNumber(next, appliedKey);
     check(recorded <= index, 'the database of a snapshot holds nothing that comes after it');
-    // A leader of etcd sends its database with whatever is stale in it.
+    // An etcd leader's database may contain stale membership records.
     trustMembers(next, history);
     // The snapshot may include later entries that change no values. The next start must not wait for them.
     next.setRecord(buckets.meta, appliedKey, uint64Bytes(index));

@@ -1,6 +1,6 @@
 /**
- * Recognizes the log of a member that was restored from a snapshot file. Like every log, it begins at the first entry. But
- * the member had data before, which no entry has.
+ * Recognizes the log of a member that was restored from a snapshot file. Like every log, it begins at the first entry.
+ * But its entries do not contain the restored data.
  *
  *     new member         entries with the first members, then requests
  *     restored member    entries with the first members, then a snapshot at the last of them, then requests

@@ -1,7 +1,7 @@
 /**
  * Keeps a checkpoint of the key index beside the values, so that a start reads only the values that came after it.
  *
- * The file is only a copy. Saving it may fail, and in doubt the index is rebuilt from the values.
+ * The file is only a cache. Saving it may fail, and the index can always be rebuilt from the values.
  */
 import { closeSync, fstatSync, openSync, readSync, rmSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
@@ -30,9 +30,9 @@ import type { StoredValues } from './values/stored-values.js';
 /** With fewer revisions, a start is fast without a saved index. */
 const revisionsMin = 10_000;
 const unusedBytesMax = 8 << 20;
-/** A start takes as long for a revision as for this many bytes of values. */
+/** At startup, one revision costs as much time as this many bytes of values. */
 const revisionBytes = 1024;
-/** Reading this much takes a start about a quarter of a second. */
+/** Replaying this much at startup takes about a quarter of a second. */
 const replayBytesMin = 96 << 20;
 /** Kubernetes compacts to the revision of five minutes ago, which outdates an older checkpoint. */
 const ageMsMax = 4 * 60_000;
@@ -40,7 +40,7 @@ const ageMsMax = 4 * 60_000;
 const timeShareMax = 0.125;
 const failedRestMs = 30_000;
 const tickMs = 500;
-/** The new file is useless until the values are committed up to it. */
+/** How long to wait for a commit. A checkpoint is usable only once the values are committed up to its revision. */
 const commitMs = 200;
 const syncBytes = 8 << 20;
 
@@ -65,7 +65,7 @@ export class IndexSaver {
     this.#parts = parts;
   }
 
-  /** Undefined unless there is a file that fits the values. */
+  /** Loads the checkpoint. Returns undefined if it is missing or does not match the values. */
   load(): SavedIndex | undefined {
     const { folder, values } = this.#parts;
     const loaded = readIndex(savedIndexIn(folder), values);
@@ -93,14 +93,14 @@ export class IndexSaver {
     this.#saved = undefined;
   }
 
-  /** Saves a last time if there is a store, whose values must be committed. */
+  /** Stops background saving. If `store` is given, saves a final checkpoint; its values must be committed. */
   async stop(store?: Store): Promise<void> {
     clearInterval(this.#timer);
     await this.#running;
     if (store !== undefined) await this.#save(store, 0);
   }
 
-  /** What it would cost to read all that was appended since the start. */
+  /** The cost of replaying everything appended since startup. */
   get #cost(): number {
     const { appendedBytes, appendedRows } = this.#parts.values;
     return appendedBytes + appendedRows * revisionBytes;
@@ -140,7 +140,7 @@ export class IndexSaver {
     }
   }
 
-  /** Nothing is awaited before the first step, which fixes the content. */
+  /** Writes a checkpoint. Its content is captured before the first `await`. */
   async #write(path: string, saved: SavedIndex): Promise<void> {
     if (this.#parts.freeBytes() < 2 * saved.index.sizeBytes) throw noSpaceError(`${path} would not fit`);
     const opened = open(path, 'w', 0o600);
@@ -166,7 +166,10 @@ export class IndexSaver {
   }
 }
 
-/** Only a rebuilt index gives back the memory of keys that are gone. That is not worth reading gigabytes. */
+/**
+ * Whether to rebuild the index instead of loading it. Rebuilding frees the memory of deleted keys, but is not worth
+ * reading gigabytes.
+ */
 function isBetterRebuilt({ index }: SavedIndex, values: ValueStore): boolean {
   const isSparse = index.sizeBytes > 2 * index.usedBytes + unusedBytesMax;
   if (isSparse) return values.sizeInUseBytes() < 10 * replayBytesMin;

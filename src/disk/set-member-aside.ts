@@ -1,6 +1,6 @@
 /**
- * Moves a member's log and values to `member/replaced`, so that its next start finds no data. Only the latest such
- * folder is kept.
+ * Quarantines a member's log and values in `member/replaced`, so that its next start finds no data. Only the latest
+ * such folder is kept.
  *
  * The folder is filled under the name `member/replacing`. A start that finds that name finishes the move first, so a
  * kill never leaves half of the data in use.
@@ -13,11 +13,14 @@ import { codeOf, renameNow, syncFolderNow } from './platform.js';
 
 export interface MemberFolders {
   readonly dataDir: string;
-  /** Empty: inside the data directory. */
+  /** Empty if the log is inside the data directory. */
   readonly walDir: string;
 }
 
-/** What belongs to the directory and not to the member. `wal` and `snap` may be mount points, so they are only emptied. */
+/**
+ * Entries that stay in place, because they hold no member data. `wal` and `snap` may be mount points, so they are only
+ * emptied.
+ */
 const staying = new Set([
   'pid',
   'lock',
@@ -32,12 +35,12 @@ const staying = new Set([
   'lost+found',
 ]);
 
-/** The directory must be locked, and its storage closed. Returns where the data is now. */
+/** Quarantines the data and returns its new path. The directory must be locked, and its storage closed. */
 export function setMemberAside(folders: MemberFolders): string {
   const member = join(folders.dataDir, 'member');
   const [unfinished, finished] = [join(member, 'replacing'), join(member, 'replaced')];
   makeDurableFolders(unfinished);
-  // The log goes first, and from its start, because a server refuses what is left after each of these steps.
+  // Move the log first, oldest segment first, so that a server refuses to start on any intermediate state.
   move(logFolderOf(folders), join(unfinished, 'wal'), (name) => name.endsWith('.wal'));
   move(snapFolderOf(folders.dataDir), join(unfinished, 'snap'), (name) => name !== 'lost+found' && name !== 'damaged');
   move(member, unfinished, (name) => !staying.has(name));

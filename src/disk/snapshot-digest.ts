@@ -10,7 +10,7 @@ const readBytes = 256 << 10;
 
 export interface SnapshotDigest {
   readonly computed: Bytes;
-  /** Undefined if the file has none. */
+  /** The digest at the end of the file, if it has one. */
   readonly recorded: Bytes | undefined;
 }
 

@@ -16,7 +16,7 @@ export interface SavedSnapshot {
 const planBytes = 8 << 20;
 const pieceBytes = 1 << 20;
 
-/** Closes the dump. */
+/** Writes the snapshot file, and closes the dump. */
 export async function saveSnapshotFile(dump: DatabaseDump, path: string, progress: Progress): Promise<SavedSnapshot> {
   const sum = sha256();
   try {

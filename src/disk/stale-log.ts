@@ -15,7 +15,10 @@ import { folderInUse } from './values/replacement.js';
 import { checkCatalog } from './values/stopped-catalog.js';
 import { logExists } from './wal.js';
 
-/** A copy of the restored log in `walDir` is accepted, and so is the original beside a member that has run since. */
+/**
+ * Throws if `walDir` holds a log from before the restore. It accepts a copy of the restored log, and a member that has
+ * run since the restore.
+ */
 export function refuseStaleLog(dataDir: string, walDir: string): void {
   const inside = logFolderOf({ dataDir, walDir: '' });
   if (!logExists(inside) || !logExists(walDir)) return;
@@ -31,7 +34,10 @@ export function refuseStaleLog(dataDir: string, walDir: string): void {
   );
 }
 
-/** Undefined unless a restore has made the log, and no member has run on it. */
+/**
+ * The snapshot index of a freshly restored log. Undefined for any other log, including one that a member has since
+ * used.
+ */
 function restoredIndexOf(directory: string): number | undefined {
   const log = openStoppedLog(directory, undefined, false, withoutPayloads);
   return typeof log !== 'string' && isFromBackup(recoveredOf(log)) ? log.snapshot.index : undefined;

@@ -37,7 +37,7 @@ export interface Storage {
   /** The member that the log belongs to. */
   readonly identity: Identity;
   readonly values: ValueStore;
-  /** Number of open files of the kind that grows with the data. */
+  /** The number of open data files, which grows with the database. */
   readonly openFiles: number;
   /**
    * Returns the content of the log at start. It can be called only once: the member then owns the entries and decides
@@ -48,7 +48,7 @@ export interface Storage {
   loadIndex(): SavedIndex | undefined;
   /** Saves the key index for the next start. The values are committed, and the store must not change any more. */
   saveIndex(store: Store): Promise<void>;
-  /** Saves it in the background, whenever `usableStore` returns a store and a start would gain from it. */
+  /** Saves the index in the background, whenever `usableStore` returns a store and that would speed up startup. */
   keepSavingIndex?(usableStore: () => Store | undefined): void;
   /** Appends a batch to the log. The callback of `onPersisted` is told when batches are durable, in order. */
   readonly append: (batch: WalBatch) => void;
@@ -60,11 +60,11 @@ export interface Storage {
   /** Receives the database of the snapshot at `index`, which `restore` uses later. */
   receiveDatabase(index: number, transfer?: string): DatabaseIntake;
   receiveFiles?(): FileIntake;
-  /** The values as they are now, if they are worth sending as files. `failed` is told of damage. */
+  /** Exports the current value files, if they are large enough to send as files. Damage is reported to `failed`. */
   exportFiles?(failed: (cause: unknown) => void): ExportedFiles | undefined;
   /** Records that the cluster was founded without a quota, if `isWanted`. Returns whether that is recorded. */
   markNoQuota?(isWanted: boolean): boolean;
-  /** Forgets the quota that it was opened with. */
+  /** Removes the quota that the storage was opened with. */
   liftQuota?(): void;
   /** See `World.sampleReceived`. */
   sampleReceived?(index: number, revision: number): SnapshotSample | undefined;
@@ -72,14 +72,11 @@ export interface Storage {
   restore(index: number, done: () => void): void;
   /** Segments of the log that end at or before `index` are no longer needed. */
   release(index: number): void;
-  /**
-   * Rewrites the value files without dropped data, while reads continue. `failed` is the reason of a failure, in one
-   * line.
-   */
+  /** Rewrites the value files without dropped data, while reads continue. `failed` is a one-line error message. */
   defragment(done: (failed: string | undefined) => void): void;
-  /** Segments that have to go early, for lack of space or because of damage, wait a moment while `hold` says so. */
+  /** Lets `hold` briefly delay the early removal of segments, which happens on low space or damage. */
   holdLog?(hold: LogHold): void;
-  /** Names who is told of damage that a write finds. Without one, the process ends then. */
+  /** Sets the handler for damage that a write finds. Without a handler, such damage ends the process. */
   onDamage?(handler: DamageHandler): void;
   /** Checks the files in the background, until `close`. */
   scrub?(settings: ScrubSettings): void;
@@ -95,7 +92,7 @@ class PromptValues extends MemoryValues {
   }
 }
 
-/** Members in memory cannot receive a database. One that is too far behind to catch up from the log stays behind. */
+/** In-memory members cannot receive a database. One that is too far behind to catch up from the log stays behind. */
 function memoryIntake(): DatabaseIntake {
   const failed = 'a member in memory takes in no database';
   return {

@@ -1,4 +1,4 @@
-/** A file that gets its name once it is complete and durable. Until then, its name has another end. */
+/** A file that has a temporary suffix until it is complete and durable. */
 import { closeSync, constants, copyFileSync, openSync, rmSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Bytes } from '../base/bytes.js';

@@ -44,9 +44,12 @@ export interface WalOptions {
   readonly observe?: (tookMs: number, bytes: number) => void;
   /** See `DiskOptions`. */
   readonly mayBlock?: () => boolean;
-  /** Without it, a full disk is a failure like any other. */
+  /** The volume with the disk reserve. Without one, a full disk is fatal. */
   readonly volume?: Volume | undefined;
-  /** Called if the log's folder, or a file in it, is gone. Nothing more is written. Without it, that is a failure. */
+  /**
+   * Called if the log's folder, or a file in it, is gone. Nothing more is written. Without this callback, that is
+   * fatal.
+   */
   readonly missing?: (failure: DiskFailure) => void;
   /** Called instead of ending the process. */
   readonly fatal?: (failure: DiskFailure) => void;

@@ -13,11 +13,11 @@ const blockingBytesMax = 256 << 10;
 const quickMs = 1;
 /** The main thread never waits this long on purpose. */
 const blockingMsMax = 10;
-/** After a slow blocking write, the next ones go to the pool. Their number doubles each time, up to this. */
+/** After a slow blocking write, a number of writes go to the pool. That number doubles each time, up to this limit. */
 const pooledMax = 256;
 /** A short write soon after a long one does not block, because many other clients are being served. */
 const pooledAfterLong = 3;
-/** On a busy machine, every so many writes go to the pool, to see whether it still is. */
+/** On a busy machine, one in this many writes goes to the pool, to check whether it is still busy. */
 const sampleEvery = 16;
 const newestShare = 1 / 8;
 
@@ -25,12 +25,12 @@ export class WritePlacement {
   /** Moving averages: how long the main thread is idle during a write in the pool, and how long a blocking one takes. */
   #idleMs = 0;
   #blockedMs = 0;
-  /** How many writes go to the pool before the next blocking one, and that number after the last blocking write. */
+  /** The pooled writes left before the next blocking write, and the value that this countdown started from. */
   #pooled = 1;
   #pooledLast = 1;
   #sinceSample = 0;
 
-  /** The machine is busy, or the disk is slow. Only a blocking write can tell which. */
+  /** Whether pooled writes are slow, due to a busy machine or a slow disk. Only a blocking write can tell which. */
   get #waitsLong(): boolean {
     return this.#idleMs > quickMs && this.#idleMs < 2 * blockingMsMax;
   }

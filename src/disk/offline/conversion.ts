@@ -7,7 +7,7 @@
  *     4. member/snap/db            replaced, so that a Go etcd does not start any more
  *
  * Rule: until step 4, etcd's own files are unchanged and no client was served. Either program can start after a kill at
- * any point. Ours then begins again, because etcd may have run in between.
+ * any point. Quorate then restarts the conversion, because etcd may have run in between.
  */
 
 import { existsSync, linkSync, readdirSync, rmSync, statSync } from 'node:fs';
@@ -58,17 +58,17 @@ interface Conversion extends V2Options {
   readonly budget: MemoryBudget;
 }
 
-/** Operators delete this folder when they no longer need it. */
+/** The folder that keeps etcd's original files, until an operator deletes it. */
 export const originalOf = (dataDir: string): string => join(dataDir, 'member', 'etcd-original');
 
 const progressEveryMs = 2000;
-/** The member needs room for its first writes, too. */
+/** Extra space for the member's first writes. */
 const spareBytes = 8 << 20;
 
-/** Call this if the locked directory has etcd's database. If it rejects, etcd can use the directory as before. */
+/** Converts a locked directory that contains etcd's database. If this fails, etcd can still use the directory. */
 export async function leaveEtcd(conversion: Conversion): Promise<void> {
   const { dataDir, walDir } = conversion;
-  // Builds of formats 1 and 2 served a young directory of etcd from its log, and left its database behind.
+  // Releases with formats 1 and 2 served a new etcd directory by replaying its log, and left etcd's database in place.
   const applied = checkCatalog(folderInUse(valuesFolderOf(dataDir)));
   const ofEtcd = appliedInDatabase(dataDir);
   if (applied > ofEtcd && ofEtcd > 0) keepOlderDatabase(conversion);
@@ -77,7 +77,10 @@ export async function leaveEtcd(conversion: Conversion): Promise<void> {
   else await convertInPlace(conversion);
 }
 
-/** Some runbooks restore etcd by putting a backup in place of its database. It may be the only copy. */
+/**
+ * Preserves an outdated etcd database. Some runbooks restore by copying a backup over the database, so it may be the
+ * only copy.
+ */
 function keepOlderDatabase({ dataDir, log }: Conversion): void {
   const path = databaseIn(dataDir);
   const remedy = 'to restore a backup, use quorateutl snapshot restore';
@@ -106,7 +109,7 @@ async function convertInPlace(conversion: Conversion): Promise<void> {
   const beganMs = performance.now();
   reportProgress();
   const wal = openLog(conversion);
-  // A Go etcd with this log may run in another container. It also cannot start while this is open.
+  // Lock the log, to detect a Go etcd that is running in another container and to keep one from starting.
   const lock = new NodeDisk({ locksFiles: true }).open(join(walDir, lastSegmentOf(wal)));
   const [values, original] = [valuesFolderOf(dataDir), originalOf(dataDir)];
   const [newValues, newOriginal] = [`${values}.new`, `${original}.new`];
@@ -156,13 +159,16 @@ function openLog({ dataDir, walDir, budget }: Conversion): OpenWal {
 
 const lastSegmentOf = ({ tail }: OpenWal): string => tail.segments.at(-1)?.name ?? '';
 
-/** The values take about as much as the entries of the database. Of the original, only what changes has to be copied. */
+/**
+ * Checks for enough free space. The values need about as much as the database's entries. Only the original files that
+ * will change are copied.
+ */
 function checkRoom({ dataDir, walDir }: Conversion, wal: OpenWal): void {
   const isOnOtherDisk = statSync(walDir).dev !== statSync(dataDir).dev;
   const copied = isOnOtherDisk ? wal.tail.segments.map(({ name }) => name) : [lastSegmentOf(wal)];
   const logBytes = copied.reduce((bytes, name) => bytes + statSync(join(walDir, name)).size, 0);
   const free = freeBytesOf(dataDir);
-  // Most databases fit with their free pages, and need not be read for this.
+  // Avoid reading the database if there is space for the whole file, including its free pages.
   if (free >= statSync(databaseIn(dataDir)).size + logBytes + spareBytes) return;
   const needed = contentBytesOf(databaseIn(dataDir)) + logBytes + spareBytes;
   if (free >= needed) return;
@@ -229,7 +235,7 @@ function refuseTooLarge(values: StoredValues, { dataDir, budget }: Conversion): 
   );
 }
 
-/** Members of etcd 3.4 stop for good at the first entry that a later version proposes. */
+/** Refuses a 3.4 cluster, whose members would stop permanently at the first entry that a later version proposes. */
 function refuseTooOld(values: StoredValues, dataDir: string, { entries }: OpenWal): void {
   const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(values, members);
@@ -245,7 +251,7 @@ function refuseTooOld(values: StoredValues, dataDir: string, { entries }: OpenWa
   );
 }
 
-/** Files that neither program changes again are linked, so they take no more space. */
+/** Copies etcd's files. Immutable files are hard-linked, so they take no extra space. */
 function copyOriginal(to: string, { dataDir, walDir }: Conversion, wal: OpenWal): void {
   const snap = snapFolderOf(dataDir);
   const files = {

@@ -64,5 +64,5 @@ export function hashOf(values: ValueStore, revision: number): KvHash | ErrorName
   return job.result ?? 'compacted';
 }
 
-/** `mvcc: required revision has been compacted` */
+/** The error text without its `etcdserver:` prefix, such as `mvcc: required revision has been compacted`. */
 export const hashErrorText = (error: ErrorName): string => errors[error].text.replace(/^etcdserver: /, '');

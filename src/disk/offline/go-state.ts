@@ -27,7 +27,10 @@ export interface V2Options {
   readonly forceNewCluster?: boolean | undefined;
 }
 
-/** Returns whether there are v2 keys or users to carry over. Throws if they are not wanted, rather than drop them. */
+/**
+ * Returns whether there are v2 keys or users to carry over. Throws if there are some but v2 is disabled, rather than
+ * dropping them.
+ */
 export function checkV2Data(dataDir: string, log: RecoveredLog, { servesV2 }: V2Options): boolean {
   if (!hasOldClientData(historyOf(dataDir, log))) return false;
   if (servesV2 === true) return true;
@@ -74,7 +77,7 @@ export async function importGoState(
   // A member that has applied nothing yet gets its members from the log.
   if (applied > 0) trustMembers(values, historyOf(dataDir, { ...log, entries }));
   values.setRecord(buckets.meta, appliedKey, uint64Bytes(applied));
-  // etcd 3.4 does not record the term, and a restore leaves that of the backup.
+  // etcd 3.4 does not record the term, and a restore leaves the backup's term.
   values.setRecord(buckets.meta, termKey, uint64Bytes(entries.at(-1)?.term ?? log.snapshot.term));
   await committed(values);
 }

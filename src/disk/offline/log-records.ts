@@ -1,4 +1,4 @@
-/** Reads all records of a stopped member's log, one after the other, and says how each of its files ends. */
+/** Reads all records of a stopped member's log in order, and reports how each segment ends. */
 import { join } from 'node:path';
 import { listSegments } from '../../wire/wal/directory.js';
 import { type SegmentEnd, SegmentReader } from '../../wire/wal/segment-reader.js';
@@ -7,12 +7,12 @@ import { UnchangedDisk } from './unchanged-disk.js';
 
 export interface LogVisitor {
   file(path: string): void;
-  /** The record that `reader` has just read. It began at `offset`. Returns false to read no more. */
+  /** Called for the record that `reader` has just read, which starts at `offset`. Return false to stop. */
   record(reader: SegmentReader, offset: number): boolean;
   end(end: SegmentEnd): void;
 }
 
-/** What follows damage in a file is passed over. */
+/** Visits every record. After damage, the rest of that segment is skipped. */
 export function readLogRecords(directory: string, visitor: LogVisitor): void {
   const disk = new UnchangedDisk();
   const { segments } = listSegments(disk.list(directory) ?? []);

@@ -1,6 +1,6 @@
 /**
- * Makes a data directory for Quorate from that of a Go etcd, and the other way round. The member stays who it is: its log
- * is copied as it is, because both programs use the same, and its state is converted.
+ * Converts a data directory from Go etcd to Quorate, or back. The member keeps its identity. Its state is converted,
+ * and its log is copied unchanged, because both programs use the same log format.
  *
  *     adopt    member/snap/db      ->  member/snap/values
  *     export   member/snap/values  ->  member/snap/db
@@ -41,12 +41,12 @@ import type { Progress } from './verify/findings.js';
 
 export interface MoveOptions {
   readonly from: string;
-  /** The log of `from`. Empty: inside of it. */
+  /** The WAL directory of `from`. Empty if it is inside the data directory. */
   readonly walDir: string;
-  /** Must not exist, or be empty. */
+  /** The target directory, which must be missing or empty. */
   readonly to: string;
   readonly progress: Progress;
-  /** `adopt` keeps the keys and users of the v2 API. Without it, it refuses a directory that has some. */
+  /** If true, `adopt` keeps v2 keys and users. Otherwise it refuses a directory that has any. */
   readonly servesV2?: boolean;
 }
 
@@ -61,7 +61,7 @@ export interface Moved {
   readonly sizeBytes: number;
 }
 
-/** Rejects with a reason in one line, and then leaves nothing behind. */
+/** Converts an etcd directory for Quorate. On failure, it cleans up and rejects with a one-line reason. */
 export async function adopt(options: MoveOptions): Promise<Moved> {
   if (!isGoDataDir(options.from)) throw new Error(`${options.from} is not the data directory of a Go etcd`);
   return move(options, async (log, folders, dataDir) => {
@@ -80,13 +80,13 @@ export async function adopt(options: MoveOptions): Promise<Moved> {
   });
 }
 
-/** The same from Quorate to a Go etcd. */
+/** Like `adopt`, but from Quorate to Go etcd. */
 export async function exportDirectory(options: MoveOptions): Promise<Moved> {
   if (isGoDataDir(options.from)) throw new Error(`${options.from} is the data directory of a Go etcd already`);
   return move(options, async (log, folders) => {
     const values = await copyValues({ dataDir: options.from, scratch: folders.values }, recoveredOf(log));
     try {
-      // The entries beyond the values are in the log, which the Go etcd applies itself.
+      // Later entries stay in the log, and etcd applies them itself.
       const state = new Replay({ identity: identityOf(log), values, recovered: recoveredOf(log), log: silentLogger });
       const dump = state.dump();
       await writeDump(dump, join(folders.snap, 'db'), { progress: options.progress });
@@ -101,7 +101,7 @@ export async function exportDirectory(options: MoveOptions): Promise<Moved> {
 }
 
 type State = Pick<Moved, 'applied' | 'clusterVersion' | 'hasV2Store' | 'sizeBytes'> & {
-  /** The log of the result begins there. */
+  /** The snapshot at which the new directory's log starts. */
   readonly snapshot?: Snapshot;
 };
 
@@ -117,7 +117,7 @@ function stateOf(values: ValueStore): State {
 
 type Convert = (log: OpenWal, folders: DataDirectory, dataDir: string) => Promise<State>;
 
-/** `convert` writes the state, and describes it. */
+/** Creates the target directory. `convert` writes the state and returns a summary of it. */
 async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promise<Moved> {
   if (!isVacant(to)) throw new Error(`${to} is not empty`);
   const directory = logFolderOf({ dataDir: from, walDir });
@@ -140,14 +140,14 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
     syncFolderNow(dirname(folders.wal));
     return state;
   };
-  // The member wrote its files as the owner of this folder. Others may own the one around it.
+  // Take the ownership from `member/`, because its parent may belong to another user.
   const state = await makeDirectory(to, fill, join(from, 'member'));
   return { identity: identityOf(log), ...state, last: lastOf(log) };
 }
 
 /**
- * An older etcd applies its log again from the last snapshot. It would panic at an entry that has set a later version,
- * even if the cluster was downgraded since.
+ * Makes the log start at `snapshot`, because an older etcd replays its log from the last snapshot. It would panic at an
+ * entry that has set a later version, even if the cluster was downgraded since.
  */
 async function beginLogAt(snapshot: Snapshot, folders: DataDirectory): Promise<void> {
   const disk = new NodeDisk();

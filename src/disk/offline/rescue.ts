@@ -1,11 +1,11 @@
 /**
  * Saves the state of a stopped member as a snapshot file, from its files alone. It is the state that the member would
- * reach if it could start: its values, and what its log has beyond them.
+ * reach if it could start: its values, plus the unapplied entries of its log.
  *
  *     values -> working copy -> log applied to it -> snapshot file
  *
- * Rule: nothing is left out silently. Without `despiteDamage`, a part that cannot be read is an error. With it, each such
- * part is reported.
+ * Rule: nothing is left out silently. Without `despiteDamage`, a part that cannot be read is an error. With it, each
+ * such part is reported.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -34,7 +34,7 @@ import type { Progress } from './verify/findings.js';
 
 export interface RescueOptions {
   readonly dataDir: string;
-  /** Empty: inside the data directory. */
+  /** Empty if the log is inside the data directory. */
   readonly walDir: string;
   /** The snapshot file to write. */
   readonly file: string;
@@ -43,13 +43,13 @@ export interface RescueOptions {
 }
 
 export interface Rescued extends SavedSnapshot {
-  /** What could not be read, in one line each. */
+  /** One line for each part that could not be read. */
   readonly lost: readonly string[];
   /** Entries at the end of the log that the member did not know to be committed. */
   readonly uncommitted: number;
 }
 
-/** A snapshot does not say whose it is, so any member will do if the log is lost. */
+/** A placeholder identity for when the log is lost. A snapshot file does not record its member. */
 const anybody: WalMetadata = { memberId: 1n as MemberId, clusterId: 1n as ClusterId };
 
 /** Rejects if a part cannot be read and `despiteDamage` is not set. */
@@ -68,7 +68,7 @@ interface Source {
   readonly recovered: RecoveredLog;
 }
 
-/** The hash of a stopped member's history, with what its log has beyond its values. */
+/** Hashes a stopped member's history, including the unapplied entries of its log. */
 export async function stoppedHash(dataDir: string, revision: number): Promise<KvHash | ErrorName> {
   const scratch = mkdtempSync(join(tmpdir(), 'quorateutl-'));
   const nothing = { walDir: '', file: '', despiteDamage: false, progress() {} };
@@ -142,7 +142,7 @@ class Rescue {
     let values: StoredValues | undefined;
     try {
       values = await copyValues({ dataDir: this.#options.dataDir, scratch: this.#scratch }, log);
-      // Damage is otherwise found when it is too late to read around it.
+      // Scan everything now, while it is still possible to work around damage.
       if (this.#options.despiteDamage) values.scan(0, 0, Number.POSITIVE_INFINITY, () => true);
       return { values, recovered: this.#beyond(values, log) };
     } catch (cause) {
@@ -153,7 +153,7 @@ class Rescue {
     }
   }
 
-  /** What the log has beyond the values. It has nothing if its end is missing. */
+  /** Returns the part of the log that follows the values. It is empty if the log ends before them. */
   #beyond(values: StoredValues, log: RecoveredLog): RecoveredLog {
     const applied = readRecordedNumber(values, appliedKey);
     const last = log.entries.at(-1)?.index ?? log.snapshot.index;
@@ -165,7 +165,10 @@ class Rescue {
     return { snapshot, hardState: { term, vote: noMember, commit: applied }, entries: [] };
   }
 
-  /** Without the damaged values, a log that was never shortened has everything. Otherwise, the other values have to do. */
+  /**
+   * Works around damaged values: replays the whole log if it was never truncated, and otherwise uses the readable
+   * values.
+   */
   async #readAround(log: RecoveredLog, cause: unknown): Promise<Source> {
     const whole = openStoppedLog(this.#directory, { index: 0, term: 0 }, true);
     const hasAll = typeof whole !== 'string' && whole.entries[0]?.index === 1 && !isOfRestored(this.#directory);
@@ -180,7 +183,7 @@ class Rescue {
     };
   }
 
-  /** Rejects if it is not even known which values there are. */
+  /** Copies the readable values. Rejects if the catalog cannot be read. */
   async #readableValues(log: RecoveredLog): Promise<Source> {
     const place = { dataDir: this.#options.dataDir, scratch: this.#scratch };
     const values = await copyReadableValues(place, (path, from, to) => this.#lose(`bytes ${from} to ${to} of ${path}`));

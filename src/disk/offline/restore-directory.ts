@@ -50,7 +50,7 @@ export interface RestoreOptions {
   readonly own: Member;
   readonly founders: readonly Member[];
   readonly skipHashCheck: boolean;
-  /** Lets everybody in again. Users and roles are kept. */
+  /** Disables authentication. Users and roles are kept. */
   readonly withoutAuth: boolean;
   /**
    * How far to raise the revision above the newest one in the file. Everything before the new revision is then
@@ -64,12 +64,12 @@ const term = 1;
 const firstSegment = segmentName(0, 0);
 
 /**
- * Returns the reason if there is something in the way, or undefined if the directory was created. Rejects if the disk
- * fails or the file is damaged.
+ * Creates the directory, or returns an error message if existing files prevent that. Rejects if the disk fails or the
+ * file is damaged.
  */
 export async function restoreDirectory(options: RestoreOptions): Promise<string | undefined> {
   const { file, dataDir, walDir, log } = options;
-  // The way from the data directory to the log. A log in `member` is made with it; any other is made in its place.
+  // A log inside `member/` is created along with that folder. Any other log is created directly at its final path.
   const way = relative(dataDir, walDir);
   const [top] = isAbsolute(way) ? [] : way.split(sep);
   const isInside = top === 'member';
@@ -87,7 +87,7 @@ export async function restoreDirectory(options: RestoreOptions): Promise<string 
   return undefined;
 }
 
-/** Runs `write`, which makes a log in `walDir`. If it fails, only what was made here is removed. */
+/** Runs `write`, which creates a log in `walDir`. On failure, removes only the files that it created. */
 async function inLogFolder(walDir: string, write: () => Promise<void>): Promise<void> {
   const made = makeFolders(walDir);
   try {
@@ -110,8 +110,8 @@ function isReadableAndVacant(path: string, allowed?: string): boolean {
 }
 
 /**
- * Whether the log is that of an earlier attempt, which was interrupted. A member that had used it would have added
- * entries, or at least voted in a later term.
+ * Whether the log was left by an interrupted restore. A member that had used it would have added entries, or at least
+ * voted in a later term.
  */
 function isLeftover(options: RestoreOptions): boolean {
   if (!statSync(options.walDir).isDirectory()) return false;
@@ -122,7 +122,7 @@ function isLeftover(options: RestoreOptions): boolean {
   return found.memberId === wanted.memberId && found.clusterId === wanted.clusterId;
 }
 
-/** The id of the cluster that a restore with these options creates. This reads the whole file. */
+/** The ID of the cluster that a restore with these options creates. This reads the whole file. */
 export const restoredClusterId = (options: RestoreOptions): ClusterId => identityFor(options).clusterId;
 
 function identityFor(options: RestoreOptions): WalMetadata {
@@ -131,9 +131,9 @@ function identityFor(options: RestoreOptions): WalMetadata {
 }
 
 /**
- * Describes everything that decides which data the members begin with. It becomes part of the cluster's id. So members
- * refuse to work together if some of them have other data: those of the old cluster that kept running, or those that were
- * restored from another file. etcd's own tool does not notice that, and such members answer differently for good.
+ * Encodes every input that determines the restored data. The result goes into the cluster ID, so restored members
+ * reject peers from the old cluster or from a different snapshot. etcd's tool does not detect this, and its members
+ * then diverge permanently.
  */
 function originOf(options: RestoreOptions): Bytes {
   const digest = digestOf(options.file);
@@ -165,7 +165,7 @@ async function make(options: RestoreOptions, identity: WalMetadata): Promise<voi
     values.setRecord(buckets.meta, confStateKey, encodeConfState(confState));
     await committed(values);
   } finally {
-    // Also after a failure, because Windows cannot delete open files.
+    // Close even after a failure, because Windows cannot delete open files.
     await values.close();
   }
 

@@ -1,6 +1,6 @@
 /**
- * Writes a Go etcd's database again: without its free pages, and with other records in `meta` if wanted. The old file is
- * replaced once the new one is complete and durable.
+ * Rewrites a Go etcd's database without its free pages, optionally changing one record. The old file is replaced once
+ * the new one is complete and durable.
  */
 import { type Bytes, compareBytes, text, utf8 } from '../../base/bytes.js';
 import { buckets } from '../../mvcc/buckets.js';
@@ -70,7 +70,7 @@ function walk(file: BoltFile, change: MetaChange | undefined, sink: Sink): void 
   while (content.next()) {
     const name = content.key().slice();
     sink.begin(name);
-    // The change takes its place among the other keys.
+    // Insert the changed record in key order.
     let left = text(name) === (change?.bucket ?? buckets.meta) ? change : undefined;
     const place = (before?: Bytes) => {
       if (left === undefined || (before !== undefined && compareBytes(before, left.key) < 0)) return false;

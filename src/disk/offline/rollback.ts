@@ -2,8 +2,8 @@
  * Lowers the data format of a stopped member, so that an older release starts on it. It decompresses the value files
  * one by one, and then writes the catalog with LMDB.
  *
- * Rule: the data changes first and the marks last, so the older release sees only a finished directory. After a kill at
- * any step, this release still starts on it, and the rollback can be repeated.
+ * Rule: the data changes first and the format markers last, so the older release sees only a finished directory. After
+ * a kill at any step, this release still starts on it, and the rollback can be repeated.
  */
 
 import { chmodSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
@@ -30,8 +30,8 @@ import { type VerifyOptions, verify } from './verify/verify.js';
 export type OlderFormat = 2 | 3;
 
 /**
- * The names in `member/` that the previous release uses, or may ignore. An unknown one could be important, like
- * the mark of a repair, which keeps a member from voting.
+ * The names in `member/` that the previous release uses, or may ignore. An unknown one could be important, like the
+ * repair marker, which keeps a member from voting.
  */
 const harmlessNames = [
   'backup-verify',
@@ -46,12 +46,15 @@ const harmlessNames = [
   'snap',
   'wal',
 ];
-/** Format 2's release would let the copy of term and vote go stale, and could not use the reserve of disk space. */
+/**
+ * Files to remove for format 2. That release would let the copy of the term and vote go stale, and cannot use the disk
+ * reserve.
+ */
 const removedNames = ['format.tmp', 'identity', 'identity.tmp', 'repair.tmp', 'reserve'];
 
 /**
- * The directory must be locked. Returns the size of the database, or undefined if the format is low enough already. What
- * can be foreseen is thrown before the first change.
+ * Rolls back a locked directory. Returns the size of the database, or undefined if the format is low enough already.
+ * Predictable errors are thrown before the first change.
  */
 export async function rollBack(options: VerifyOptions, format: OlderFormat): Promise<number | undefined> {
   const { dataDir } = options;
@@ -89,7 +92,7 @@ async function decompress(dataDir: string): Promise<number> {
   }
 }
 
-/** The file does not count while the manifest exists. */
+/** Writes the LMDB catalog, which is ignored as long as the manifest exists. */
 export async function writeOldCatalog(folder: string, format: OlderFormat): Promise<void> {
   const { open }: typeof import('lmdb') = createRequire(import.meta.url)('lmdb');
   const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
@@ -123,7 +126,10 @@ function entriesIn(path: string): number {
   }
 }
 
-/** LMDB crashes on a full disk. Its pages may be mostly empty, and uncompressed files have more blocks to list. */
+/**
+ * Checks for free space first, because LMDB crashes on a full disk. The estimate allows for mostly empty pages, and for
+ * the extra blocks of uncompressed files.
+ */
 function lackOfSpace(folder: string): string | undefined {
   const files = readCatalog(folder).filter(({ index }) => index.dictionaryBytes > 0);
   const growth = files.reduce(
@@ -155,7 +161,7 @@ function obstacleTo(options: VerifyOptions): string | undefined {
   const unknown = names.find((name) => !harmlessNames.includes(name) && !removedNames.includes(name));
   if (unknown !== undefined)
     return `the older version would ignore ${join(member, unknown)}: if the file is yours, move it away`;
-  // The older version finds less damage, and would serve what is left.
+  // Verify first, because the older release detects less damage and would serve incomplete data.
   const damage = verify(options).findings.find(({ severity }) => severity === 'damage');
   if (damage === undefined) return undefined;
   const advice =

@@ -1,8 +1,8 @@
 /**
- * A working copy of a stopped member's values, to which a tool can apply the rest of the log. The member's own files are
- * not changed.
+ * A working copy of a stopped member's values, to which a tool can apply the rest of the log. The member's own files
+ * are not changed.
  *
- * Value files that are full are only read, so the copy links to them. The catalog and the file that grows are copied.
+ * Full value files are immutable, so the copy links to them. The catalog and the active file are copied.
  */
 
 import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
@@ -32,9 +32,10 @@ export interface ValuesPlace {
 }
 
 /**
- * Rejects if the catalog or the database is damaged. Damaged values are found when they are read.
+ * Creates the working copy. Rejects if the catalog or the database is damaged. Damaged values are found only when they
+ * are read.
  *
- * If the member stopped before it had taken in the snapshot with which its log begins, the copy has done so.
+ * If the member stopped before installing a received snapshot, the snapshot is installed in the copy.
  */
 export async function copyValues(place: ValuesPlace, log: RecoveredLog, progress?: Progress): Promise<StoredValues> {
   const values = await copyAsTheyAre(place, log, progress);
@@ -72,10 +73,10 @@ async function copyAsTheyAre(
   return openStoredValues(scratch, { onFatal });
 }
 
-/** Opens the values of a stopped member themselves, to change them. The directory must be locked. */
+/** Opens a stopped member's own values for writing. The directory must be locked. */
 export function openStopped(dataDir: string, compression: Compression = 'copies'): StoredValues {
   const folder = valuesFolderOf(dataDir);
-  // A tool must not create a catalog where it is lost.
+  // Fail if the catalog is missing, because opening the store would create an empty one.
   statSync(catalogIn(folderInUse(folder)));
   checkCatalog(folderInUse(folder));
   recordFormat(dataDir);
@@ -87,7 +88,7 @@ function link(from: string, to: string): void {
   try {
     symlinkSync(resolve(from), to);
   } catch {
-    // Windows allows links only to some users.
+    // On Windows, creating links requires a privilege.
     copyFileSync(from, to);
   }
 }
@@ -131,7 +132,7 @@ export async function copyReadableValues({ dataDir, scratch }: ValuesPlace, lost
   }
 }
 
-/** The files, or their beginnings, that only skipped parts of the catalog have listed. */
+/** Reports the files, or leading parts of files, that were listed only in unreadable parts of the catalog. */
 function reportUnlisted(folder: string, files: readonly ListedFile[], lost: LossVisitor): void {
   for (const name of readdirSync(folder).filter((each) => each.endsWith('.values'))) {
     const index = files.find(({ number }) => valueFileName(number) === name)?.index;

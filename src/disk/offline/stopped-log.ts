@@ -27,6 +27,6 @@ export function openStoppedLog(
   payloads?: PayloadLimits,
 ): OpenWal | string {
   const opening = openWalAt({ disk, directory, checksum, untilDamage, payloads }, newest);
-  // The rest is advice for somebody who has just tried to start the member.
+  // Strip the advice, which applies only to a failed startup.
   return opening.ok ? opening.wal : opening.refusal.text.replace(/; .*/s, '');
 }

@@ -1,5 +1,5 @@
 /**
- * Changes the version of the data of a stopped member, so that an older or a newer server accepts it. All supported
+ * Changes the storage version of a stopped member, so that an older or a newer server accepts it. All supported
  * versions store their data in the same form, so only the record of the version changes.
  *
  *     3.5    no record
@@ -24,7 +24,7 @@ export const oldestStorage: Version = { major: 3, minor: 5, patch: 0 };
 export interface Migration {
   readonly dataDir: string;
   readonly target: Version;
-  /** Records the target even if there is no way to it. */
+  /** Records the target version even if there is no migration path to it. */
   readonly force: boolean;
   readonly log: Logger;
 }
@@ -59,7 +59,7 @@ function refusalOf(found: Version, target: Version, log: Logger): string | undef
     return 'cannot create migration plan: changing major storage version is not supported';
   }
   if (Math.max(found.minor, target.minor) <= newest.minor) return undefined;
-  // The first version on the way that is not known.
+  // The first unsupported version on the migration path.
   const unknown = found.minor > newest.minor ? found : { ...newest, minor: newest.minor + 1 };
   return `cannot create migration plan: version "${versionText(unknown)}" is not supported`;
 }
@@ -92,7 +92,7 @@ function stepsTo(found: Version, target: Version): Version[] {
   }));
 }
 
-/** Undefined if the data are older than 3.5, or too young to tell. */
+/** The recorded storage version. Undefined if the data predates 3.5, or the member has not recorded enough yet. */
 async function recorded(dataDir: string): Promise<Version | undefined> {
   if (isGoDataDir(dataDir)) {
     const path = databaseIn(dataDir);

@@ -1,6 +1,6 @@
 /**
- * What happens when a tool cannot write a value store. A member would stop at once. A tool has to remove what it has
- * written, and to say what is wrong.
+ * Handles write failures in offline tools. A member would exit immediately, but a tool must clean up and report the
+ * error.
  */
 import { faultText } from '../../base/fault.js';
 
@@ -8,10 +8,10 @@ let abandon: (cause: unknown) => void = (cause) => {
   throw cause;
 };
 
-/** For the options of a value store. */
+/** The `onFatal` option for a tool's value store. */
 export const onFatal = (cause: unknown): void => abandon(cause);
 
-/** Does the tool's work, and rejects as soon as a write fails: the work itself would wait for it for ever. */
+/** Runs `work`, and rejects as soon as a write fails. `work` itself would wait for that write forever. */
 export function untilFailure<T>(work: () => Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     abandon = reject;
@@ -19,7 +19,9 @@ export function untilFailure<T>(work: () => Promise<T>): Promise<T> {
   });
 }
 
-/** What to report if the disk is full or fails: the system's error names no file, or one that was only read. */
+/**
+ * Builds an error that names `path` for a full or failing disk. The system's error names no file, or the source file.
+ */
 export function writeFailure(path: string, cause: unknown): Error | undefined {
   const code = cause instanceof Error && (cause as NodeJS.ErrnoException).code;
   if (typeof code !== 'string' || !['ENOSPC', 'EDQUOT', 'EFBIG'].includes(code)) return undefined;

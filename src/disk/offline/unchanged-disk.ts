@@ -1,6 +1,6 @@
 /**
- * A disk that is read but never written, for tools that look at a stopped member's files. A log can be opened on it as
- * at a start: a torn end is reported as cut off, but stays in the file.
+ * A read-only disk for tools that inspect a stopped member. A log opens as it does at startup, but a torn tail is only
+ * reported, not truncated.
  */
 import { statSync } from 'node:fs';
 import type { DiskFile, Done } from '../../wire/wal/disk.js';

@@ -1,4 +1,6 @@
-/** Makes a damaged block of a value file again, from a peer's revisions. The catalog says what must fit into it. */
+/**
+ * Rebuilds a damaged block of a value file from a peer's revisions. The result must match the block's catalog entry.
+ */
 
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
 import type { Candidate } from '../../member/repair/examination.js';
@@ -16,15 +18,15 @@ import { BlockWriter, blockHeaderBytes, packBlock, rowHeaderBytes } from '../val
 const checksumBytes = 4;
 
 export interface BlockShape {
-  /** From its first revision to that of the next block. */
+  /** From the block's first revision up to the next block's. */
   readonly range: RevisionRange;
   readonly sizeBytes: number;
   readonly isDense: boolean;
-  /** For a block of a compressed file. */
+  /** Set if the file is compressed. */
   readonly compressor?: Compressor | undefined;
   /** For each row, whether a compaction has dropped it. */
   readonly dropped: readonly boolean[];
-  /** What the file has in its place. Empty if that cannot be read. */
+  /** The block's damaged bytes. Empty if they cannot be read. */
   readonly remains: Bytes;
 }
 
@@ -46,7 +48,7 @@ export function candidateFor(shape: BlockShape, revisions: Revisions): Candidate
     return exact && rows.slice(0, dropped.length).every(follows) ? { bytes: exact, isProven: false } : undefined;
   }
   if (exact !== undefined && rows.length === dropped.length) return { bytes: exact, isProven: false };
-  // All members drop the same rows in the same order, so equally many live rows are the same rows.
+  // All members drop the same rows in the same order, so equal counts of live rows imply equal rows.
   const live = rows.filter(({ isDropped }) => !isDropped);
   const hasRange = isComplete && (revisions.revision === 0 || revisions.revision >= range.to.main);
   const fits = hasRange && live.length === dropped.filter((isDropped) => !isDropped).length;
@@ -54,7 +56,7 @@ export function candidateFor(shape: BlockShape, revisions: Revisions): Candidate
   return padded && { bytes: padded, isProven: false };
 }
 
-/** Dropped rows are never read, but they keep the others in their places. */
+/** Fills in placeholders for dropped rows. They are never read, but keep the live rows at their positions. */
 function withPadding({ range, sizeBytes, isDense, dropped, compressor }: BlockShape, live: readonly Row[]): Row[] {
   const rows: Row[] = [];
   const left = [...live];

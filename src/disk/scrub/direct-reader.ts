@@ -1,9 +1,9 @@
 /**
- * Reads files from the disk itself. The page cache would go on showing a good copy of a block that the disk has lost,
- * and a scrub would push out of it what requests need.
+ * Reads files without the page cache. The cache could hide damage on disk behind a good copy, and a scrub would evict
+ * data that requests need.
  *
- * That takes `O_DIRECT`. Where the platform or the file system lacks it, reads go through the cache. A file is open only
- * during one read, so it can be renamed or removed at any time.
+ * This requires `O_DIRECT`. Where the platform or the file system lacks it, reads go through the cache. A file is open
+ * only during one read, so it can be renamed or removed at any time.
  */
 import { closeSync, constants, openSync, read, readSync, statSync } from 'node:fs';
 import { promisify } from 'node:util';
@@ -20,7 +20,7 @@ export class DirectReader {
   /** False once a file system has refused direct reads. */
   isDirect = 'O_DIRECT' in constants;
   #memory = new Uint8Array(0);
-  /** The first aligned byte of `#memory`. JavaScript cannot see addresses, so it is found by trying. */
+  /** The first aligned byte of `#memory`. JavaScript cannot see addresses, so it is found by trial reads. */
   #skew: number | undefined;
 
   /** The result is shorter if the file ends. It is valid until the next read. */
@@ -70,7 +70,10 @@ export class DirectReader {
     }
   }
 
-  /** The C library puts a large buffer one step behind the start of a page, so that is tried first. */
+  /**
+   * Finds the aligned offset. malloc usually puts a large buffer `addressStep` bytes after a page boundary, so that is
+   * tried first.
+   */
   #findSkew(file: number): number {
     for (let skew = alignment - addressStep; ; skew -= addressStep) {
       try {
@@ -89,7 +92,7 @@ export class UncachedFile {
   readonly #reader = new DirectReader();
   #window: Bytes = new Uint8Array(0);
   #from = 0;
-  /** A window up to here had a bad sector, so only what is asked for is read. */
+  /** The end of a window with a bad sector. Read-ahead is disabled up to this offset. */
   #failsUntil = 0;
 
   constructor(

@@ -1,4 +1,4 @@
-/** What the scrub needs to know to check one file of a running member. */
+/** The interface through which the scrub checks one file of a running member. */
 import type { Bytes } from '../../base/bytes.js';
 
 /** Reads from the file, at the scrub's pace. The result is shorter if the file ends, and valid until the next read. */
@@ -9,13 +9,16 @@ export const sliceBytes = 128 << 10;
 
 export interface FileCheck {
   readonly path: string;
-  /** False once the member has removed or replaced the file. What was found then means nothing. */
+  /** False once the member has removed or replaced the file. Its findings are then discarded. */
   isInUse(): boolean;
-  /** Resolves to what is wrong and where, or to undefined. It may be run more than once. */
+  /** Checks the file, and resolves to a description of any damage. It may be called more than once. */
   run(read: ReadFile): Promise<string | undefined>;
   /** Begins to repair the file. Returns false if that is not possible. */
   repair?(error: string): boolean;
 }
 
-/** Errors that say that the file is lost or cannot be read. Others, such as a lack of descriptors, say nothing about it. */
+/**
+ * Error codes that indicate a missing or unreadable file. Other errors, such as running out of descriptors, do not
+ * imply damage.
+ */
 export const damageCodes: readonly string[] = ['EIO', 'ENOENT', 'EBADMSG', 'EUCLEAN', 'ENODATA'];

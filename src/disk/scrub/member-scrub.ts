@@ -13,9 +13,9 @@ import { Scrub, type ScrubOptions } from './scrub.js';
 import { valueChecks } from './value-checks.js';
 
 export interface ScrubSettings extends Pick<ScrubOptions, 'intervalMs' | 'autoRepair' | 'pace'> {
-  /** Has the values rebuilt from another member. Returns false if that is not possible. */
+  /** Starts rebuilding the values from a peer. Returns false if that is not possible. */
   rebuild(path: string, error: string): boolean;
-  /** Files that the storage does not know. */
+  /** Checks for files that the storage does not manage. */
   readonly otherFiles: readonly FileCheck[];
 }
 
@@ -58,7 +58,10 @@ function rewriteCatalog({ values, log }: ScrubbedFiles, settings: ScrubSettings,
   return true;
 }
 
-/** A running member has in memory whatever its values lack, so it can do without its old log, even if it is alone. */
+/**
+ * Repairs the log by dropping its old segments. This works even without peers, because all data not yet in the value
+ * files is in memory.
+ */
 function dropFromLog({ trimmer, log }: ScrubbedFiles, path: string): true {
   log.warn('replacing the damaged log by a snapshot', { path });
   if (path.endsWith('.snap')) renameNow(path, `${path}.broken`);

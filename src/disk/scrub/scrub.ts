@@ -1,9 +1,9 @@
 /**
- * Reads all files of a running member, slowly and again and again, to find damage while other members still have a
- * good copy.
+ * Periodically reads all files of a running member at a low rate, to find damage while other members still have a good
+ * copy.
  *
- * Rule: a file counts as damaged only if three checks in a row say so, and the member still uses it after them. So a file
- * that is replaced, purged or written during a check is never reported.
+ * Rule: a file counts as damaged only if three checks in a row say so, and the member still uses it after them. So a
+ * file that is replaced, purged or written during a check is never reported.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isBug } from '../../base/check.js';
@@ -15,22 +15,22 @@ import { codeOf } from '../platform.js';
 import { DirectReader } from './direct-reader.js';
 import { damageCodes, type FileCheck } from './file-check.js';
 
-/** A member that is restarted more often than the interval is scrubbed too. */
+/** The first pass starts within this time, so that a frequently restarted member is still scrubbed. */
 const firstRestMsMax = 60_000;
-/** The longest time that a timer takes. */
+/** The longest delay that `setTimeout` supports. */
 const restMsMax = 2 ** 31 - 1;
 const defaultPace = { bytesPerSecond: 8 << 20, recheckMs: 1000 };
 
 export interface ScrubOptions {
-  /** The rest between two passes. */
+  /** The pause between passes. */
   readonly intervalMs: number;
   readonly log: Logger;
   readonly counters: DiskCounters;
-  /** The files as they are when each is asked for. */
+  /** Yields the checks lazily, so that each reflects its file's current state. */
   checks(): Iterable<FileCheck>;
   /** `--auto-repair`. Without it, damage is only reported. */
   readonly autoRepair: boolean;
-  /** Tests are faster. */
+  /** Overrides the pace, for tests. */
   readonly pace?: typeof defaultPace;
 }
 
@@ -42,7 +42,7 @@ export class Scrub {
   readonly #options: ScrubOptions;
   readonly #pace: typeof defaultPace;
   readonly #stopping = new AbortController();
-  /** A file that stays damaged is counted once. */
+  /** Files already reported as damaged, so that each is counted once. */
   #known = new Set<string>();
   #running: Promise<void> | undefined;
 

@@ -1,4 +1,4 @@
-/** The files of a halted member on this machine. */
+/** Gives a repair access to a halted member's files. */
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
@@ -28,9 +28,9 @@ class UncachedDisk extends UnchangedDisk {
   }
 }
 
-/** `failed` gets errors that say nothing about the files, such as a lack of descriptors. */
+/** `failed` receives errors that do not imply damage, such as running out of descriptors. */
 export function stoppedFiles({ memberFolder, logFolder }: MemberFiles, failed: (cause: unknown) => void): StoppedFiles {
-  /** While the same report is being proven, files that were intact once are not read again. */
+  /** The files found intact for each damage report, so that confirming the report does not read them again. */
   const intactFiles = new WeakMap<Damage, Set<string>>();
   return {
     uncachedDisk: new UncachedDisk(),

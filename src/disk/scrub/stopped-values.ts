@@ -1,4 +1,4 @@
-/** The value files of a halted member, read past the cache. */
+/** Reads and repairs the value files of a halted member, bypassing the page cache. */
 
 import { closeSync, constants, openSync, readdirSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -30,7 +30,7 @@ import { candidateFor } from './damaged-block.js';
 import { UncachedFile } from './direct-reader.js';
 import { damageCodes } from './file-check.js';
 
-/** This many take some ten megabytes of memory, and minutes to rewrite. */
+/** The limit on damaged blocks. This many take about 10 MB to track, and minutes to rewrite. */
 const damagedBlocksMax = 32_768;
 const windowBytes = 1 << 20;
 /** No request is that large, so a longer block has a damaged header. */
@@ -53,12 +53,12 @@ export class StoppedValues implements ExaminedValues {
   newest: Row | undefined;
   readonly #folder: string;
   readonly #copiesFolder: string;
-  /** In the order of their revisions. Undefined without a catalog. */
+  /** The value files in revision order. Undefined if there is no readable catalog. */
   #files: readonly ListedFile[] | undefined;
   readonly #block = new Block();
   #open: UncachedFile | undefined;
   #dictionary: { readonly file: ListedFile; readonly found: Viewed | undefined } | undefined;
-  /** No block of such a file can be made again. */
+  /** True if a file has lost its compression dictionary, without which its blocks cannot be rebuilt. */
   #isDictionaryLost = false;
 
   /** Blocks are copied to `copiesFolder` before they are overwritten. */
@@ -67,7 +67,7 @@ export class StoppedValues implements ExaminedValues {
     this.#copiesFolder = copiesFolder;
   }
 
-  /** Reads everything but the files in `intact`, and adds those that are. */
+  /** Checks all files that are not in `intact`, and adds the undamaged ones to it. */
   async examine(reported: Damage, intact: Set<string>): Promise<void> {
     this.#readCatalog(reported);
     for (const file of this.#files ?? []) {
@@ -125,7 +125,10 @@ export class StoppedValues implements ExaminedValues {
     for (const place of this.#places(from)) yield* this.#rowsAt(place)?.filter(({ isDropped }) => !isDropped) ?? [];
   }
 
-  /** Each block says how long it is, so a file can be followed up to its first damaged header. */
+  /**
+   * Reads rows without the catalog. Each block header has the block's length, so a file is readable up to its first
+   * damaged header.
+   */
   *#unlistedRows(): Generator<Row> {
     for (const name of attempt(() => readdirSync(this.#folder)) ?? []) {
       const path = join(this.#folder, name);
@@ -198,7 +201,10 @@ export class StoppedValues implements ExaminedValues {
     }
   }
 
-  /** Of the file's dictionary. Each is read by itself, because the other may be on a bad sector. */
+  /**
+   * Returns an intact copy of the file's dictionary. The two copies are read separately, because one may be on a bad
+   * sector.
+   */
   #intactCopy(file: ListedFile): Bytes | undefined {
     const copies = file.index.dictionaryCopies.map((copy) =>
       attempt(() => this.#read({ ...copy, path: this.#pathOf(file) })),
@@ -257,7 +263,7 @@ export class StoppedValues implements ExaminedValues {
     };
   }
 
-  /** The blocks from the one that may have `from`. */
+  /** Yields the blocks, starting with the one that may contain `from`. */
   *#places(from: Position): Generator<Place> {
     const files = this.#files ?? [];
     const first = files.findLastIndex((file) => compareRevisions(firstOf(file, 0), from) <= 0);
@@ -295,7 +301,7 @@ const firstOf = ({ index }: ListedFile, number: number): Position => ({
   sub: index.subOf(number),
 });
 
-/** For each file that was asked about, 1 for each dropped row. */
+/** A cache of per-row flags for each file, where 1 marks a dropped row. */
 const droppedRows = new WeakMap<ListedFile, Uint8Array>();
 
 function droppedIn({ file, number }: Place): boolean[] {

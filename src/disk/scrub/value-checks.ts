@@ -5,7 +5,10 @@ import type { StoredValues } from '../values/stored-values.js';
 import type { ValueFile } from '../values/value-file.js';
 import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
 
-/** Ends with the file that was the last one at first, because a busy member may write faster than the scrub reads. */
+/**
+ * Yields a check for each value file. Files created later are skipped, because a busy member may write faster than the
+ * scrub reads.
+ */
 export function* valueChecks(values: StoredValues): Generator<FileCheck> {
   const { files } = values;
   const checked = new Set<ValueFile>();

@@ -1,5 +1,5 @@
 /**
- * Gets rid of all segments that the log has so far, because the disk is nearly full or one of them is damaged.
+ * Removes all existing log segments when the disk is nearly full or one of them is damaged.
  *
  *     start a new segment -> the member takes snapshots -> the old segments are released -> they are removed
  *
@@ -10,13 +10,13 @@ import type { Logger } from '../../base/logger.js';
 import { segmentBytes } from '../../wire/wal/format.js';
 import type { WalWriter } from '../../wire/wal/writer.js';
 
-/** A shorter log is not worth the snapshots. */
+/** Trimming a smaller log is not worth the cost of the snapshots. */
 const trimBytesMin = 256 << 10;
-/** After a segment could not be removed, lack of space starts no other attempt for this long. */
+/** After a failed removal, low space does not trigger another attempt for this long. */
 const pauseMs = 30_000;
 const holdMsMax = 3000;
 
-/** Whether a backup is about to read entries up to this index. */
+/** Whether the uploader still needs to read entries up to this index. */
 export type LogHold = (index: number) => boolean;
 
 export type SegmentedLog = Pick<WalWriter, 'segments' | 'neededSequence' | 'writtenTo' | 'startSegment' | 'purge'>;
@@ -26,7 +26,7 @@ export interface LogTrimmerOptions {
   /** `--max-wals=0`: no segment is ever removed. */
   readonly keepsAll: boolean;
   readonly log: Pick<Logger, 'info' | 'warn'>;
-  /** Tests replace it. */
+  /** The clock, which tests replace. */
   readonly nowMs?: () => number;
 }
 
@@ -35,7 +35,7 @@ export class LogTrimmer {
   readonly #writer: SegmentedLog;
   readonly #options: LogTrimmerOptions;
   readonly #nowMs: () => number;
-  /** The segments before the one with this sequence number have to go. */
+  /** Segments with a lower sequence number are to be removed. */
   #until = 0;
   #pausedUntilMs = 0;
   #headroomBytes = Number.POSITIVE_INFINITY;
@@ -56,7 +56,7 @@ export class LogTrimmer {
     this.#until = this.#writer.startSegment();
   }
 
-  /** On a disk with little room, the log may take half as much as is left. */
+  /** Trims the log if it is larger than half of the headroom. */
   fitInto(headroomBytes: number): void {
     this.#headroomBytes = headroomBytes;
     if (this.#options.keepsAll || this.#nowMs() < this.#pausedUntilMs) return;
@@ -73,7 +73,10 @@ export class LogTrimmer {
     if ((this.#writer.segments[0]?.sequence ?? 0) < this.#until && !this.#options.keepsAll) this.#purge();
   }
 
-  /** A store that hangs must not fill the disk, so the wait also ends when it has cost half of the headroom. */
+  /**
+   * Whether removal should wait for the uploader. The wait ends once it has used half of the headroom, so that a hung
+   * backup location cannot fill the disk.
+   */
   #isHeld(): boolean {
     const { segments, neededSequence } = this.#writer;
     const kept = segments.find(({ sequence }) => sequence >= neededSequence);

@@ -1,6 +1,6 @@
 /**
- * Watches the free space of a member's volumes, keeps their reserves filled, and says when the member must take no more
- * data. The log has a volume of its own if `--wal-dir` is on another file system.
+ * Watches the free space of a member's volumes, keeps their reserves filled, and reports when the member must stop
+ * accepting data. The log has a volume of its own if `--wal-dir` is on another file system.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { asideFolderIn } from '../../member/repair/replacement.js';
 import type { LogTrimmer } from './log-trimmer.js';
 import { mebibyte, reserveBytesMin, Volume, type VolumeOptions } from './volume.js';
 
-/** The reserve in a `--wal-dir`. A Go etcd ignores names with this end. */
+/** The name of the reserve in a `--wal-dir`. Go etcd ignores names that end in `.tmp`. */
 export const logReserveName = 'quorate-reserve.tmp';
 export const reserveFolderOf = (dataDir: string): string => join(dataDir, 'member', 'reserve');
 
@@ -30,13 +30,13 @@ const valueFileBytesMax = 64 * mebibyte;
 
 export interface MemberSpaceOptions extends Pick<VolumeOptions, 'reserveBytes' | 'statfs'> {
   readonly dataDir: string;
-  /** An existing folder, or empty. */
+  /** The WAL directory, which must exist. Empty if it is inside the data directory. */
   readonly walDir: string;
   readonly log: Logger;
   readonly counters: DiskCounters;
 }
 
-/** Those who use the space. */
+/** The components that consume disk space. */
 export interface SpaceUsers {
   readonly values: { sizeBytes(): number; readonly appendedBytes: number; readonly unwrittenBytes: number };
   readonly writer: { readonly unwrittenBytes: number };
@@ -48,7 +48,7 @@ export class MemberSpace implements DiskSpace {
   readonly log: Volume;
   mayFill = false;
   #shortage: Fields | undefined;
-  /** Whether the free space was measured in the call that is still running. */
+  /** Whether free space has already been measured during the current call. */
   #isMeasured = false;
   readonly #volumes: readonly Volume[];
   readonly #options: MemberSpaceOptions;
@@ -61,16 +61,18 @@ export class MemberSpace implements DiskSpace {
   #headroomBytes = Number.POSITIVE_INFINITY;
   /** The last part of the headroom, which only updates may use. */
   #updateBytes = updateBytesMax;
-  /** Of admitted requests: what has not reached the values yet. It takes its size in the log and in the values. */
+  /**
+   * The size of admitted requests that have not reached the values yet. They need space in both the log and the values.
+   */
   #inFlightBytes = 0;
-  /** What was admitted since `#windowStartMs`, and what the log has written since the last measurement. */
+  /** Bytes admitted since `#windowStartMs`, and bytes logged since the last measurement. */
   #admittedBytes = 0;
   #writtenBytes = 0;
   #appendedBytes = 0;
-  /** Only a repair adds to it, and that starts the member again. */
+  /** The size of the quarantined files. Only a repair increases it, and a repair restarts the member. */
   #setAsideBytes = 0;
 
-  /** Writes nothing before `start`, but what is left of the reserves can be used. */
+  /** Nothing is written before `start`, but existing reserves can already be used. */
   constructor(options: MemberSpaceOptions) {
     const { dataDir, walDir } = options;
     this.#options = options;
@@ -107,7 +109,10 @@ export class MemberSpace implements DiskSpace {
     this.#users = undefined;
   }
 
-  /** A shortage raises an alarm, so it is confirmed first: an operator may have made room since the last measurement. */
+  /**
+   * Describes a space shortage, if there is one. It measures again before raising an alarm, because an operator may
+   * have freed space.
+   */
   get shortage(): Fields | undefined {
     if (this.mayFill) return undefined;
     if (this.#shortage !== undefined && !this.#isMeasured) this.#measure(0);
@@ -116,7 +121,7 @@ export class MemberSpace implements DiskSpace {
 
   get headroom(): number {
     const leftBytes = () => this.#headroomBytes - 2 * this.#inFlightBytes;
-    // Room may have been made a moment ago.
+    // Space may have been freed since the last measurement.
     if (leftBytes() < 2 * this.#updateBytes && !this.#isMeasured) this.#measure(0);
     return leftBytes() / this.#updateBytes;
   }
@@ -135,7 +140,7 @@ export class MemberSpace implements DiskSpace {
 
   admits(bytes: number): boolean {
     if (!this.mayFill && !this.#fits(bytes)) {
-      // Room may have been made a moment ago.
+      // Space may have been freed since the last measurement.
       this.#measure(bytes);
       if (this.#shortage !== undefined) return false;
     }
@@ -166,7 +171,7 @@ export class MemberSpace implements DiskSpace {
       this.#windowStartMs = nowMs;
       this.#inFlightBytes = Math.min(this.#inFlightBytes, this.#admittedBytes);
       this.#admittedBytes = 0;
-      // An operator who makes room wants to see the effect.
+      // Measure the quarantine again, so that an operator who deletes it sees the effect.
       if (this.#setAsideBytes > 0 && this.data.availableBytes < roomyBytes)
         this.#setAsideBytes = setAsideBytesIn(this.data.path);
     }
@@ -175,7 +180,7 @@ export class MemberSpace implements DiskSpace {
       const isRoomy = volume.availableBytes >= roomyBytes;
       if (isRoomy && nowMs - this.#startedMs < graceMs) continue;
       const stepBytes = isRoomy ? mebibyte : reserveBytesMin;
-      // Only the start may wait for the disk.
+      // Blocking on the disk is allowed only during startup.
       if (this.#timer === undefined ? volume.refill(stepBytes) : volume.refillUnlessStalled(stepBytes)) isBusy = true;
     }
     this.#update();
@@ -193,7 +198,7 @@ export class MemberSpace implements DiskSpace {
     this.#writtenBytes = 0;
     this.#update(wantedBytes);
     this.#isMeasured = true;
-    // The log may be in the middle of a write.
+    // Defer this, because the log may be in the middle of a write.
     queueMicrotask(this.#afterMeasuring);
   }
 
@@ -225,7 +230,9 @@ const shortageOf = ({ path, availableBytes, reservedBytes, lacksInodes }: Volume
   ...(lacksInodes && { 'out-of-inodes': true }),
 });
 
-/** The blocks of the files that a repair has set aside. Segments of the log are sparse. 0 if they cannot be read. */
+/**
+ * The disk usage of quarantined files, or 0 if they cannot be read. It counts blocks, because log segments are sparse.
+ */
 function setAsideBytesIn(memberFolder: string): number {
   const folder = asideFolderIn(memberFolder);
   try {

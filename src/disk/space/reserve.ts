@@ -1,10 +1,10 @@
 /**
- * Disk space that a member holds for the time when its disk is full. It is a folder:
+ * The reserve: disk space that a member preallocates for when its disk is full. It is a folder:
  *
- *     space             its blocks are given back by shortening it
+ *     space             truncated to release blocks
  *     inode-0 ... 15    empty files, for a file system that has no inode left
  *
- * The content means nothing, and any of it may be missing. It stays when the member stops, because the next start needs
+ * The content is irrelevant, and any of it may be missing. It stays when the member stops, because the next start needs
  * it if the disk has filled meanwhile.
  */
 import { randomFillSync } from 'node:crypto';
@@ -31,7 +31,7 @@ const spareNames = Array.from({ length: spareFilesMax }, (_, i) => `inode-${i}`)
 const probeFiles = 4;
 
 let filling: Uint8Array | undefined;
-/** Random bytes, because a file system that compresses gives zeroes no space. */
+/** Writes random bytes, because a compressing file system allocates no space for zeroes. */
 function fill(file: number, from: number, to: number): void {
   filling ??= randomFillSync(new Uint8Array(128 << 10));
   for (let at = from; at < to; at += filling.length) writeFullyNow(file, filling.subarray(0, to - at), at);
@@ -43,7 +43,7 @@ export class Reserve {
   bytes = 0;
   #spares: string[] = [];
 
-  /** Takes over what an earlier run has left, and writes nothing. */
+  /** Reuses the reserve of an earlier run, without writing anything. */
   constructor(folder: string) {
     this.#folder = folder;
     this.#path = join(folder, 'space');
@@ -54,7 +54,10 @@ export class Reserve {
     return this.#spares.length;
   }
 
-  /** An operator may have deleted the files, and a copy of the directory may be sparse. */
+  /**
+   * Measures the reserve's real size. An operator may have deleted the files, and a copy of the directory may be
+   * sparse.
+   */
   inspect(): void {
     this.#spares = [];
     try {
@@ -66,7 +69,7 @@ export class Reserve {
     }
   }
 
-  /** Throws if the disk is full, and keeps what it has got until then. */
+  /** Grows the reserve. If the disk fills up, it keeps the space allocated so far and throws. */
   growTo(bytes: number): void {
     this.#makeFolder();
     const file = this.#open();
@@ -75,7 +78,7 @@ export class Reserve {
       fill(file, this.bytes, bytes);
     } finally {
       this.bytes = fstatSync(file).size;
-      // Otherwise the kernel writes it all at once later, and syncs of the log wait for that.
+      // Sync now. Otherwise the kernel flushes everything at once later, which delays log syncs.
       syncFileThen(file, () => closeSync(file));
     }
     for (const name of spareNames.filter((each) => !this.#spares.includes(each))) {
@@ -84,7 +87,7 @@ export class Reserve {
     }
   }
 
-  /** Returns false if there was nothing left to give back. */
+  /** Releases space to the file system. Returns false if the reserve was empty. */
   release(bytes: number): boolean {
     if (this.bytes === 0) return false;
     this.bytes = Math.max(0, this.bytes - bytes);
@@ -96,21 +99,24 @@ export class Reserve {
         closeSync(file);
       }
     } catch {
-      // With copy on write, even shortening a file may need space.
+      // On a copy-on-write file system, even truncation may need space.
       this.bytes = 0;
       rmSync(this.#path, { force: true });
     }
     return true;
   }
 
-  /** Gives one inode back. Returns false if there is none. */
+  /** Releases one inode. Returns false if none is left. */
   releaseFile(): boolean {
     const name = this.#spares.pop();
     if (name !== undefined) rmSync(join(this.#folder, name), { force: true });
     return name !== undefined;
   }
 
-  /** Throws unless a few files with `bytes` in all can be written. Only this shows the limit of a user's quota. */
+  /**
+   * Writes a few test files totalling `bytes`, and throws if that fails. This is the only way to detect a user's disk
+   * quota.
+   */
   probe(bytes: number): void {
     this.#makeFolder();
     const paths = Array.from({ length: probeFiles }, (_, i) => join(this.#folder, `probe-${i}`));
@@ -128,7 +134,7 @@ export class Reserve {
     }
   }
 
-  /** Its parent is not created: if that is gone, somebody is deleting the data directory. */
+  /** Creates the folder but not its parent. A missing parent means that the data directory is being deleted. */
   #makeFolder(): void {
     if (!existsSync(this.#folder)) mkdirSync(this.#folder, 0o700);
   }

@@ -77,7 +77,10 @@ class ReservedFile implements DiskFile {
     this.#file.truncate(sizeBytes, done);
   }
 
-  /** Only a start writes like this, and nothing that an existing member needs. */
+  /**
+   * Writes synchronously, without the reserve. It is used only at startup, and never for data that an existing member
+   * needs.
+   */
   writeNow(bytes: Bytes, length: number, offset: number): void {
     this.#file.writeNow(bytes, length, offset);
   }

@@ -1,28 +1,29 @@
-/** How those who write files get space on a full disk. `Volume` provides it from its reserve. */
+/** The interface through which writers get space on a full disk. `Volume` implements it with its reserve. */
 import { writeSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Bytes } from '../../base/bytes.js';
 import { codeOf } from '../platform.js';
 
 export interface Room {
-  /** Runs `create`, which adds a name to a folder, and repeats it with space from the reserve. */
+  /** Runs `create`, which adds a directory entry. On a full disk, retries it with space from the reserve. */
   creating<T>(create: () => T): T;
   /**
-   * Repeats a write of `bytes` that has failed with `cause`, with space from the reserve. When that is used up, it waits
-   * for space. Any other cause is thrown. `write` must block, so that other programs have no time to take the space.
+   * Retries a write of `bytes` that has failed with `cause`, with space from the reserve. When that is used up, it
+   * waits for space. Any other cause is thrown. `write` must block, so that other programs have no time to take the
+   * space.
    */
   repeat(cause: unknown, bytes: number, write: () => void): Promise<void>;
   /** Like `repeat`, for work that may fail. It leaves a part of the reserve to the log, and throws instead of waiting. */
   repeatOptional(cause: unknown, bytes: number, write: () => void): void;
-  /** What optional work may use: the free space and most of the reserve. */
+  /** The space available to optional work: the free space and most of the reserve. */
   spareBytes(): number;
   /** Resolves when a few small files can be created. */
   secure(): Promise<void>;
 }
 
 /**
- * Whether a call failed for lack of blocks, inodes or quota. A sync that fails is never taken for that, because it may
- * have lost earlier writes.
+ * Whether a call failed for lack of blocks, inodes or quota. A failed sync never counts, because it may have lost
+ * earlier writes.
  */
 export function isDiskFull(cause: unknown): boolean {
   if (!(cause instanceof Error) || /, f(data)?sync$/.test(cause.message)) return false;

@@ -1,10 +1,10 @@
 /**
- * One file system under a member, with its reserve.
+ * One file system that a member uses, with its reserve.
  *
  *     | used | headroom | margin | reserve |
  *
- * The volume is low when the headroom is gone. The margin takes the writes that are under way until the alarm stops
- * them. The reserve is a file, so other programs cannot take it: a write that fails gets a piece of it and is repeated.
+ * The volume is low when the headroom is gone. The margin absorbs the writes in flight until the alarm stops them. The
+ * reserve is a file, so other programs cannot take it: a write that fails gets a piece of it and is retried.
  */
 import { statfsSync, utimes } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -20,7 +20,7 @@ const reserveBytesMax = 128 * mebibyte;
 const marginBytesMax = 64 * mebibyte;
 /** A write may need this much more than its length, for partial blocks and metadata. */
 const overheadBytes = 8 << 10;
-/** The reserve does not take the last of the free space, which the next writes would have to get back. */
+/** The reserve leaves this much space free, because the next writes would immediately need it back. */
 const untakenBytes = mebibyte;
 const probeBytes = 256 << 10;
 const freeFilesMin = 8;
@@ -39,21 +39,21 @@ export interface VolumeOptions {
   readonly log: Logger;
   /** Called when the system has refused a write. */
   readonly refused: () => void;
-  /** Tests replace it. */
+  /** Replaces `statfs` in tests. */
   readonly statfs?: ((path: string) => VolumeStats) | undefined;
 }
 
 export class Volume implements Room {
   readonly path: string;
-  /** Both are `Infinity` if the file system does not say. */
+  /** Both are `Infinity` if the file system does not report them. */
   sizeBytes = Number.POSITIVE_INFINITY;
   availableBytes = Number.POSITIVE_INFINITY;
   readonly #options: VolumeOptions;
   readonly #reserve: Reserve;
   #freeFiles = Number.POSITIVE_INFINITY;
   /**
-   * After a refused write, the size that the reserve had. The volume is low until it has it again, whatever the file
-   * system reports, because it does not report the quota of a user.
+   * The reserve's size when a write was last refused. The volume counts as low until the reserve regains this size,
+   * because the reported free space ignores user quotas.
    */
   #reserveAtRefusal: number | undefined;
   #waiting = 0;
@@ -87,7 +87,10 @@ export class Volume implements Room {
     return this.#reserve.bytes;
   }
 
-  /** Deleting keys writes up to their size again, and a defragmentation copies one value file at a time. */
+  /**
+   * The target size of the reserve. Deleting keys writes up to their size again, and a defragmentation copies one value
+   * file at a time.
+   */
   get targetBytes(): number {
     const { reserveBytes, dataBytes } = this.#options;
     if (reserveBytes !== 0) return Math.max(reserveBytes, 0);
@@ -95,7 +98,7 @@ export class Volume implements Room {
     return Math.floor(Math.min(wanted, reserveBytesMax, this.sizeBytes / 8));
   }
 
-  /** What may still be written before the volume is low. */
+  /** The bytes that can be written before the volume counts as low. */
   get headroomBytes(): number {
     return this.#reserveAtRefusal === undefined ? this.#reportedHeadroom : 0;
   }
@@ -141,8 +144,8 @@ export class Volume implements Room {
   }
 
   /**
-   * Like `refill`, but only after the thread pool has changed the folder's time. On a stalled disk, `refill` would block
-   * the main thread and stop the heartbeats. Returns true if the next call should come soon.
+   * Like `refill`, but first probes the disk by touching the folder from the thread pool. On a stalled disk, `refill`
+   * would block the main thread and stop the heartbeats. Returns true if the next call should come soon.
    */
   refillUnlessStalled(stepBytes: number): boolean {
     if (this.#isReserveWhole && this.#reserve.bytes === this.targetBytes) return false;
@@ -153,7 +156,7 @@ export class Volume implements Room {
         this.#wantsMore = this.#mayWait && this.refill(stepBytes);
       });
     }
-    // The part that follows the data grows while clients write, and would compete with them for the disk.
+    // Beyond its minimum size, the reserve grows slowly, so that it does not compete with client writes.
     return this.#wantsMore && this.#reserve.bytes < (this.#options.reserveBytes || reserveBytesMin);
   }
 
@@ -195,7 +198,7 @@ export class Volume implements Room {
     }
   }
 
-  /** The error is the same whether an inode or a block of the folder is missing. */
+  /** Releases both an inode and blocks, because the error does not say which one ran out. */
   #releaseForFile(bytes: number): boolean {
     const hasFile = this.#reserve.releaseFile();
     return (this.#freeFiles > 0 && this.#reserve.release(bytes)) || hasFile;
@@ -214,7 +217,10 @@ export class Volume implements Room {
     }
   }
 
-  /** Nothing is awaited between a release and the write that it is for. */
+  /**
+   * Retries a write until it succeeds. Each release is followed synchronously by the write, so that nothing else takes
+   * the space.
+   */
   async #persist(first: unknown, release: () => boolean, write: () => void): Promise<void> {
     const { log } = this.#options;
     let hasWaited = false;

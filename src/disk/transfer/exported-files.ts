@@ -1,6 +1,6 @@
 /**
- * The value files of one moment, in chunks, for a member that catches up. With them go the saved index, and a catalog
- * that lists the files and has no records. Every block is checked as it is read, so damage does not spread.
+ * Exports a point-in-time view of the value files in chunks, for a member that is catching up. It includes the saved
+ * index, and a catalog that lists only the files. Every block is checked as it is read, so damage does not spread.
  */
 import { closeSync, fstatSync, openSync, read } from 'node:fs';
 import { basename } from 'node:path';
@@ -30,7 +30,7 @@ export interface Chunk {
 }
 
 export class ExportedFiles {
-  /** By name. The catalog counts as empty, because it is made as it is sent. */
+  /** File lengths by name. The catalog's is 0, because it is generated while it is sent. */
   readonly lengths: Record<string, number> = { catalog: 0 };
   readonly #view: StoredView;
   readonly #marks: readonly ValueFileMark[];
@@ -57,7 +57,7 @@ export class ExportedFiles {
       this.#index = openSync(indexPath, 'r');
       this.lengths.index = fstatSync(this.#index).size;
     } catch {
-      // The receiver builds its own.
+      // Without a saved index, the receiver builds its own.
     }
   }
 
@@ -74,7 +74,7 @@ export class ExportedFiles {
     for (let offset = 0; offset < length; offset += chunkBytes) {
       const bytes = new Uint8Array(Math.min(chunkBytes, length - offset));
       this.#checkOpen();
-      // The receiver checks it, and can do without.
+      // Ignore read errors, because the receiver validates the index and can rebuild it.
       await readAt(this.#index ?? -1, bytes, 0, bytes.length, offset).catch(() => {});
       this.#checkOpen();
       yield { name: 'index', offset, bytes };
@@ -104,7 +104,7 @@ export class ExportedFiles {
     }
   }
 
-  /** With room for a frame's header. */
+  /** Encodes a file's catalog entries, leaving room for a frame header. */
   #entriesOf(mark: ValueFileMark): Bytes {
     const bits = this.#view.droppedIn(mark.valueFile);
     const dropped: number[] = [];
@@ -117,7 +117,7 @@ export class ExportedFiles {
     return !this.#isClosed && this.#view.markRead();
   }
 
-  /** The descriptor of a closed file may belong to another one by now. */
+  /** Throws if the view is closed, because its descriptors may have been reused. */
   #checkOpen(): void {
     if (!this.#isOpen) throw new Error('the snapshot was given up for the disk space that it held back');
   }

@@ -1,8 +1,8 @@
 /**
- * Collects the files of a snapshot in `snap/incoming`. The folder outlasts a broken transfer and a restart, and the next
- * transfer keeps each chunk whose content has the right hash.
+ * Collects the files of a snapshot in `snap/incoming`. The folder survives an interrupted transfer and a restart, and
+ * the next transfer keeps each chunk whose content has the right hash.
  *
- * Rule: only the transfer that began last may write or take the files. Its token is forgotten with the process.
+ * Rule: only the transfer that began last may write or take the files. Its token does not survive a restart.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { constants } from 'node:fs';
@@ -17,7 +17,7 @@ import { freeBytesOf } from '../values/held-files.js';
 import { writeFully } from '../values/write-blocks.js';
 
 const validName = /^(catalog|index|[\da-f]{16}\.values)$/;
-/** For the catalog, the records and the log. */
+/** Extra space for the catalog, the records and the log. */
 const marginBytes = 16 << 20;
 const chunkBytesMax = 64 << 20;
 const syncBytes = 8 << 20;
@@ -34,7 +34,7 @@ export interface ChunkPlace {
   readonly offset: number;
 }
 
-/** Each method rejects with the reason for the sender. */
+/** Receives a snapshot's files. Error messages are passed on to the sender. */
 export interface FileIntake {
   /** Resolves to how much of each file is left from earlier transfers. */
   begin(lengths: FileLengths): Promise<{ token: string; present: FileLengths }>;
@@ -42,7 +42,7 @@ export interface FileIntake {
   has(place: ChunkPlace, length: number, hash: string): Promise<boolean>;
 }
 
-/** One for each folder, because a repair opens the same one again while an operation may still be running. */
+/** One instance per folder, because a repair reopens the folder while an operation may still be running. */
 const byFolder = new Map<string, IncomingFiles>();
 
 export class IncomingFiles implements FileIntake {
@@ -73,7 +73,7 @@ export class IncomingFiles implements FileIntake {
         throw new Error('invalid list of files');
       this.#transfer = undefined;
       const present = await this.#keepOnly(lengths);
-      // The last file is copied when the files are put in use, and all are if they cannot be linked.
+      // Installing the snapshot copies the last value file, or all of them if hard links are unsupported.
       const copied = (await this.#canLink()) ? entries.filter(([name]) => name.endsWith('.values')).slice(-1) : entries;
       const copyBytes = copied.reduce((sum, [, length]) => sum + length, 0);
       const needed = entries.reduce(
@@ -82,7 +82,8 @@ export class IncomingFiles implements FileIntake {
       );
       if (freeBytesOf(this.folder) < needed)
         throw noSpaceError(`the snapshot needs ${printBytes(Math.ceil(needed))} more in ${this.folder}`);
-      // A write creates no file, so none can lack its beginning because the folder was removed meanwhile.
+      // Create all files now. If writes created them, removing the folder mid-transfer could leave a file without its
+      // first chunks.
       for (const [name] of entries) await (await open(join(this.folder, name), 'a', 0o600)).close();
       this.#transfer = { token: randomUUID(), lengths };
       return { token: this.#transfer.token, present };
@@ -164,7 +165,9 @@ export class IncomingFiles implements FileIntake {
     });
   }
 
-  /** For a member that is applying entries, and so needs no snapshot. */
+  /**
+   * Removes the files of an abandoned transfer. Called while the member is applying entries, and so needs no snapshot.
+   */
   removeIfAbandoned(): void {
     if (performance.now() - this.#usedMs >= abandonedMs) void this.remove();
   }

@@ -38,7 +38,7 @@ export class BlockCache {
   /** Position of the last miss. */
   #missValueFile = empty;
   #missOffset = 0;
-  /** The last miss as its file has it, and as it was opened if it is too large for a slot. */
+  /** Buffers for the last miss: its stored bytes, and its decoded bytes if they are too large for a slot. */
   #stored = viewed(noBytes);
   #large: (Viewed & { readonly end: number }) | undefined;
 

@@ -25,7 +25,7 @@ export class BlockIndex {
     this.#dense[at] = dense ? 1 : 0;
   }
 
-  /** What precedes the first block. 0 unless the file is compressed. */
+  /** The size of the dictionary before the first block. 0 unless the file is compressed. */
   get dictionaryBytes(): number {
     return this.count === 0 || this.rowsBefore(0) > 0 ? 0 : this.offsetOf(0);
   }
@@ -97,7 +97,7 @@ export class BlockIndex {
     }
   }
 
-  /** Gives up the room for further blocks. */
+  /** Frees the unused capacity. */
   trim(): void {
     this.#resize(this.count);
   }

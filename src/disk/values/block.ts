@@ -51,13 +51,13 @@ export const isIntact = ({ bytes, view }: Viewed, start: number, end: number): b
   storedBytesAt(view, start) === end - start &&
   checksum(bytes, start + 4, end, 0) === view.getUint32(start, true);
 
-/** -1 if the block is not compressed. */
+/** The block's uncompressed size, or -1 if it is not compressed. */
 const unpackedBytesAt = ({ view }: Viewed, start: number): number =>
   view.getUint32(start + 4, true) < packedBit ? -1 : view.getUint32(start + 8, true);
 
 let packBuffer = nothing;
 
-/** The result is valid until the next call. */
+/** Wraps compressed data in a packed block. The result is valid until the next call. */
 function pack(data: Bytes, unpackedBytes: number, lengthMin = 0): Bytes {
   const length = Math.max(lengthMin, packedHeaderBytes + data.length);
   if (packBuffer.bytes.length < length) packBuffer = viewed(new Uint8Array(2 * length));
@@ -71,7 +71,7 @@ function pack(data: Bytes, unpackedBytes: number, lengthMin = 0): Bytes {
 
 const packedRows = new Writer(blockBytesMax);
 
-/** The result is valid until the next call. */
+/** Compresses each row's value separately. The result is valid until the next call. */
 function compressEachRow(rows: Bytes, compressor: Compressor): Bytes {
   const { view } = viewed(rows);
   packedRows.reset();
@@ -93,7 +93,7 @@ export function packBlock(plain: Bytes, compressor: Compressor, lengthMin = 0): 
   return packed.length < plain.length || packed.length === lengthMin ? packed : plain;
 }
 
-/** No sector has parts of both copies. */
+/** Encodes two copies of the dictionary, padded so that they share no sector. */
 export function encodeDictionary(dictionary: Bytes): Bytes {
   const data = new Compressor(noBytes).compress(dictionary);
   const copy = pack(data, dictionary.length, sectorBytes * Math.ceil((packedHeaderBytes + data.length) / sectorBytes));
@@ -161,8 +161,8 @@ export class Block {
   }
 
   /**
-   * Opens a block that has lost no row and changed none since it was last open. If it still is, the cursor stays where
-   * it is, because values that were written one after the other are often read like that.
+   * Reopens a block whose existing rows are unchanged. If it is still open, the cursor is kept, because values are
+   * often read in the order they were written.
    */
   reopen(bytes: Bytes, view: DataView, start: number, end: number): void {
     if (this.bytes === bytes && this.start === start) this.end = end;
@@ -195,13 +195,13 @@ export class Block {
     return this.placeholder();
   }
 
-  /** Bytes as long as the value, with any content. */
+  /** Arbitrary bytes with the length of the current value. */
   placeholder(): Bytes {
     const from = this.row + rowHeaderBytes;
     return this.bytes.subarray(from, from + this.valueLength);
   }
 
-  /** With its header. */
+  /** The current row, including its header. */
   rowBytes(): Bytes {
     return this.bytes.subarray(this.row, this.row + rowHeaderBytes + this.value().length);
   }
@@ -233,8 +233,9 @@ export class Block {
   }
 
   /**
-   * Opens a block as a file has it. Returns false if it is damaged, or needs a dictionary that is missing. With `damage`,
-   * large values are unpacked when they are read, so `stored` must not change. An invalid one then throws that error.
+   * Opens a block in its stored form. Returns false if it is damaged, or needs a dictionary that is missing. With
+   * `damage`, large values are unpacked when they are read, so `stored` must not change. An invalid one then throws
+   * that error.
    */
   openStored(
     stored: Viewed,
@@ -281,7 +282,7 @@ export class Block {
     return true;
   }
 
-  /** Unpacks the current row's value if that is still to do. Returns false if it is invalid. */
+  /** Unpacks the current row's value if necessary. Returns false if it is invalid. */
   #unpackValue(): boolean {
     if (this.#packed === undefined || this.bytes !== this.#unpacked.bytes) return true;
     const { stored, dictionary, starts } = this.#packed;
@@ -345,14 +346,14 @@ export class BlockWriter {
     if (this.fits(valueLength)) return;
     const sizeBytes = Math.max(this.#slabBytes, blockHeaderBytes + rowHeaderBytes + valueLength);
     const spare = sizeBytes === this.#slabBytes ? this.#spare.pop() : undefined;
-    // Spare memory gets a new array, because `Block.reopen` recognizes a block by its array.
+    // Wrap reused memory in a new array, because `Block.reopen` identifies a block by its array.
     this.slab = new Uint8Array(spare ?? new ArrayBuffer(sizeBytes));
     this.view = new DataView(this.slab.buffer);
     this.start = 0;
     this.end = blockHeaderBytes;
   }
 
-  /** Offers slabs whose blocks are all in their files. Most of those that were offered before are given up. */
+  /** Recycles slabs whose blocks have all been written. Most previously recycled slabs are released. */
   reuse(slabs: readonly Bytes[]): void {
     const usable = slabs.filter((slab) => slab !== this.slab && slab.length === this.#slabBytes);
     this.#spare = [...this.#spare.slice(this.#spare.length >> 1), ...usable.map(({ buffer }) => buffer)];
@@ -378,7 +379,7 @@ export class BlockWriter {
     this.rows++;
   }
 
-  /** Adds the checksum to the current block and starts the next one directly behind it. */
+  /** Adds the checksum to the current block and starts the next one directly after it. */
   finish(): void {
     this.view.setUint32(this.start + 4, this.length - blockHeaderBytes, true);
     this.view.setUint32(this.start, checksum(this.slab, this.start + 4, this.end, 0), true);

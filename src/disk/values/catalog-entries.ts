@@ -1,5 +1,5 @@
 /**
- * The place of the catalog, and its entries. Numbers in names are big-endian.
+ * The catalog's path, and the encoding of its entries. Numbers in names are big-endian.
  *
  *     bucket, 0, key                  -> the record's value
  *     0, 'S', number 8                -> length 8 | dropped bytes 8 | rows 4 | drop lists 4 | uncompressed length 8
@@ -12,14 +12,17 @@ import type { Bytes } from '../../base/bytes.js';
 import { viewed } from '../../wire/lz.js';
 
 export const manifestIn = (folder: string): string => join(folder, 'catalog');
-/** Up to format 3. */
+/** The catalog's path in formats 1 to 3. */
 export const lmdbCatalogIn = (folder: string): string => join(folder, 'book.lmdb');
 
-/** The catalog's file in a folder of values. A migration or a rollback has both for a moment, and then the new one counts. */
+/**
+ * The catalog's path in a values folder. If both formats exist, as during a migration or a rollback, the newer one
+ * wins.
+ */
 export const catalogIn = (folder: string): string =>
   !existsSync(manifestIn(folder)) && existsSync(lmdbCatalogIn(folder)) ? lmdbCatalogIn(folder) : manifestIn(folder);
 
-/** The names of buckets are ASCII. */
+/** Encodes a record's entry name. Bucket names are ASCII. */
 export function recordName(bucket: string, key: Bytes): Bytes {
   const name = new Uint8Array(bucket.length + 1 + key.length);
   for (let i = 0; i < bucket.length; i++) name[i] = bucket.charCodeAt(i);
@@ -37,7 +40,7 @@ export function fileEntryName(kind: 'S' | 'I' | 'D', number: number, part?: numb
 
 export const fileNumberIn = (name: Bytes): number => Number(viewed(name).view.getBigUint64(2));
 
-/** Undefined for any other kind of entry. */
+/** The chunk number of a block index entry, or undefined for any other entry. */
 export const indexChunkIn = (name: Bytes): number | undefined =>
   name[0] === 0 && name[1] === 0x49 ? viewed(name).view.getUint32(10) : undefined;
 
@@ -64,7 +67,7 @@ export function storedFileBytes({
   view.setUint32(16, rows, true);
   view.setUint32(20, dropLists, true);
   view.setFloat64(24, plainBytes, true);
-  // As in the formats without compression.
+  // Uncompressed files keep the shorter encoding of earlier formats.
   return plainBytes === length ? bytes.subarray(0, 24) : bytes;
 }
 

@@ -36,10 +36,13 @@ import { StoppedCatalog } from './stopped-catalog.js';
 import type { ValueFile } from './value-file.js';
 
 const blocksPerChunk = 256;
-/** Fewer outdated bytes are not worth a checkpoint. After a failed one, as many more must be appended. */
+/**
+ * The outdated bytes that justify a checkpoint. After a failed checkpoint, this many more must be appended before a
+ * retry.
+ */
 const outdatedBytesMin = 512 << 10;
 
-/** The records of one commit: what has changed, and all of them. */
+/** The records of one commit: its changes, and the full set. */
 export interface SealedRecords {
   readonly changes: readonly Page[];
   readonly all: readonly Page[];
@@ -53,7 +56,7 @@ export interface RecordsView {
 export interface CatalogParts {
   readonly room?: Room | undefined;
   readonly valueFile: (number: number) => ValueFile | undefined;
-  /** Asks for a call of `maintain`. */
+  /** Requests a call to `maintain`. */
   readonly wake: () => void;
   /** Called when a checkpoint has failed. */
   readonly failed: (why: string) => void;
@@ -70,7 +73,7 @@ export class Catalog {
   readonly #folder: string;
   readonly #parts: CatalogParts;
   readonly #records: EntryTable;
-  /** It changes only right before a commit. */
+  /** The value files' entries. They change only immediately before a commit. */
   readonly #files: EntryTable;
   #committedRecords: readonly Page[];
   #views = 0;
@@ -86,7 +89,7 @@ export class Catalog {
     this.#parts = parts;
     const path = manifestIn(folder);
     if (!existsSync(path)) Manifest.createNow(path, parts.room, (add) => copyOldEntries(folder, add));
-    // The last process may have ended right after it had renamed the file.
+    // The previous process may have died between renaming the file and syncing the folder.
     else syncFolderNow(folder);
     const source = new DatabaseFile(path);
     try {
@@ -101,7 +104,7 @@ export class Catalog {
     this.#committedRecords = this.#records.snapshot();
   }
 
-  /** Without what is outdated. */
+  /** The catalog's size, excluding outdated entries. */
   get sizeBytes(): number {
     return headerBytes + this.memoryBytes + this.#records.largeBytes + this.#files.largeBytes;
   }
@@ -110,7 +113,7 @@ export class Catalog {
     return this.#records.smallBytes + this.#files.smallBytes;
   }
 
-  /** While true, the manifest's path may name its successor. */
+  /** True while a checkpoint is replacing the manifest, so that its path may already refer to the new file. */
   get isSwitching(): boolean {
     return this.#checkpoint?.isWritten === true;
   }
@@ -131,7 +134,10 @@ export class Catalog {
     );
   }
 
-  /** All records as they are now. No checkpoint begins while it is open, because that would lack its large values. */
+  /**
+   * Opens a point-in-time view of the records. No checkpoint starts while it is open, because the new file would lack
+   * the view's large values.
+   */
   view(): RecordsView {
     const pages = this.#records.snapshot();
     this.#views++;
@@ -256,7 +262,7 @@ export class Catalog {
     this.#checkpoint = undefined;
   }
 
-  /** Gives up a checkpoint. After this, the catalog is only read. */
+  /** Abandons any checkpoint in progress. The catalog is read-only afterwards. */
   async stop(): Promise<void> {
     await this.#writing;
     this.#dropCheckpoint();

@@ -87,15 +87,15 @@ export class Changes {
   }
 
   /**
-   * Writes all blocks now, without a sync. One entry can change any amount of data, and no commit may begin in the middle
-   * of it. After a crash, a start cuts these bytes off.
+   * Writes all blocks now, without a sync. One entry can change any amount of data, and no commit may begin in the
+   * middle of it. After a crash, startup truncates these bytes.
    */
   spill(): void {
     if (this.#hasSpillFailed) return;
     try {
       writeBlocksNow(this.#blocks);
     } catch {
-      // The commit writes the same blocks, and knows what to do about a failure.
+      // The next commit writes the same blocks again, and handles the error.
       this.#hasSpillFailed = true;
       return;
     }
@@ -104,7 +104,7 @@ export class Changes {
       if (this.#spilled.at(-1)?.valueFile === valueFile) continue;
       this.#spilled.push({ valueFile, offset, slab: noBytes, view: new DataView(noBytes.buffer), start: 0, end: 0 });
     }
-    // A running commit still reads its blocks, and their last slab may be that of the first block after them.
+    // A running commit may still be reading the slab that it shares with the first unsealed blocks.
     const shared = unsealed.filter(({ slab }) => slab === unsealed[0]?.slab).length;
     this.#release(this.#blocks.length, this.#sealedBlocks + shared);
     this.#sealedBlocks = 0;

@@ -11,7 +11,7 @@ import type { Piece } from './recode.js';
 import type { ValueFile } from './value-file.js';
 import { type Repeat, writeWithRoom } from './write-blocks.js';
 
-/** A larger sync would hold up those of the log. */
+/** Sync after this many bytes, because a larger sync would delay log syncs. */
 const syncBytes = 1 << 20;
 
 /** A value file that is being copied, and the rows to leave out. */
@@ -64,7 +64,10 @@ function isWorthwhile(run: readonly ValueFile[], { eager, liveBytesOf }: RunRule
   return run.some((file) => (eager ? file.droppedRows > 0 : liveBytesOf(file) < file.plainBytes / 2));
 }
 
-/** `goOn` is called after each piece, and throws to end the copy. Resolves to false if there was no piece. */
+/**
+ * Copies the live rows into a new file. `goOn` is called after each piece, and throws to end the copy. Resolves to
+ * false if there was no piece.
+ */
 export async function collect(
   folder: string,
   pieces: AsyncIterable<Piece>,

@@ -1,6 +1,6 @@
 /**
- * Reclaims the space of dropped rows by copying neighbouring value files into one without them. A copy is compressed,
- * so when nothing else is to do, full files are copied for that alone.
+ * Reclaims the space of dropped rows by copying neighbouring value files into one without them. Copies are compressed,
+ * so an idle collector also copies full files just to compress them.
  *
  *     begin: chooses the files and starts to copy them in the background
  *     place: replaces them with the copy, in one transaction of the catalog
@@ -40,31 +40,34 @@ export interface CollectorParts {
   readonly nowMs: () => number;
   readonly compression: Compression;
   readonly mayUseThread: boolean;
-  /** False near a full disk. */
+  /** False if the disk is nearly full. */
   readonly isRoomy: () => boolean;
-  /** Whether files are worth copying before half of them is dropped. */
+  /** Whether to copy files even if less than half of their data is dropped. */
   readonly isCrowded: () => boolean;
-  /** Called when a copy has ended, ready to be placed or not. */
+  /** Called when a copy finishes, successfully or not. */
   readonly copied: () => void;
-  /** Called when a copy has failed that nobody has asked for. */
+  /** Called when a background copy fails. */
   readonly failed: (why: string) => void;
 }
 
 /** `all` compresses every full file, `copies` only those that are copied anyway. With `undo`, `collectAll` decompresses. */
 export type Compression = 'all' | 'copies' | 'undo';
 
-/** Gets the reason of a failure, in one line. */
+/** Called on completion, with a one-line error message if it failed. */
 export type Collected = (failed: string | undefined) => void;
 
-/** A copy leaves this much of the disk to the log and the commits, or its own size if that is less. A `Room` keeps its own. */
+/**
+ * A copy leaves this much of the disk to the log and the commits, or its own size if that is less. A `DiskReserve`
+ * applies its own margin instead.
+ */
 const reserveBytes = 16 << 20;
-/** After a failure, only a request starts a copy for this long. */
+/** Background copies pause for this long after a failure. */
 const pauseMs = 30_000;
 
 interface Copy {
   readonly sources: readonly Source[];
   readonly into: ValueFile;
-  /** Of the sources, when the copy began. */
+  /** The live size of the source files when the copy began. */
   readonly liveBytes: number;
   isWhole: boolean;
 }
@@ -85,7 +88,7 @@ export class Collector {
   #isStopped = false;
   /** Callbacks of `collectAll` calls that have not finished. */
   #asked: Collected[] = [];
-  /** Files with this number or a higher one are newer than the last of these calls. */
+  /** Files from this number up were created after the last `collectAll` call. */
   #askedUntil = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -160,7 +163,7 @@ export class Collector {
     };
     const run = this.#runToReclaim(rules);
     if (run.length === 0) this.finish();
-    // Whoever was just told may have stopped the collector, or asked for a commit.
+    // The callbacks may have stopped the collector, or requested a commit.
     if (run.length === 0 && eager) return this.#parts.copied();
     const plain = run.length === 0 ? this.#fileToCompress(rules) : undefined;
     try {
@@ -179,7 +182,10 @@ export class Collector {
     return run.length === 0 && !rules.eager && isCrowded() ? pickSparsest(valueFiles.all, rules) : run;
   }
 
-  /** Recent values stay as they are, because watchers read them. A view would keep the old file beside the new one. */
+  /**
+   * Picks a file to compress. It skips recent values, which watchers read, and files that a view would keep on disk
+   * beside the copy.
+   */
   #fileToCompress({ takes, fileBytes }: RunRules): ValueFile | undefined {
     const { valueFiles, compression, held, isRoomy } = this.#parts;
     if (compression !== 'all' || held.anyView) return undefined;
@@ -227,7 +233,7 @@ export class Collector {
 
   #giveUp(cause: unknown, onlyCompresses: boolean): void {
     if (isBug(cause)) throw cause;
-    // Damage would only be found again.
+    // Retry only transient errors. A damaged file would fail again.
     if (onlyCompresses && (isDiskFull(cause) || codeOf(cause) === 'EMFILE'))
       for (const { valueFile } of this.#copy?.sources ?? []) valueFile.isRecoded = false;
     this.#discard();

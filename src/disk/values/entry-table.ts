@@ -11,7 +11,7 @@ export const entryHeaderBytes = 8;
 export const smallValueBytesMax = 1024;
 const pageBytes = 2048;
 
-/** It has its `bytes` until the manifest has them at `offset`. */
+/** A large value. It keeps its `bytes` in memory until they are written to the manifest at `offset`. */
 export interface LargeValue {
   bytes: Bytes | undefined;
   offset: number;
@@ -24,7 +24,7 @@ export interface Page {
   readonly bytes: Bytes;
   end: number;
   readonly large: LargeValue | undefined;
-  /** A page from before the last snapshot is copied when it changes. */
+  /** Used for copy-on-write: a page older than the last snapshot is copied before it changes. */
   readonly epoch: number;
 }
 
@@ -111,14 +111,17 @@ export function scanPages(
 }
 
 export class EntryTable {
-  /** Of the pages, and of the large values. */
+  /** The total sizes of the pages and of the large values. */
   smallBytes = 0;
   largeBytes = 0;
-  /** None is empty. */
+  /** No page is empty. */
   readonly #pages: Page[] = [];
   #epoch = 0;
   readonly #changes: Page[] = [];
-  /** They follow the other changes. One that is replaced before its commit is never written. */
+  /**
+   * Pending large values, which are written after the other changes. A value that is replaced before its commit is
+   * never written.
+   */
   readonly #largeChanges = new Map<LargeValue, Page>();
 
   get(name: Bytes): Value | undefined {
@@ -138,7 +141,7 @@ export class EntryTable {
     return changes;
   }
 
-  /** Without a value, the entry is removed. */
+  /** Sets an entry, or removes it if `value` is undefined. */
   change(name: Bytes, value: Value | undefined): void {
     this.apply(name, value);
     const last = this.#changes.at(-1);
@@ -151,7 +154,7 @@ export class EntryTable {
     }
   }
 
-  /** Like `change`, for one that is in the manifest already. */
+  /** Like `change`, for a change that is in the manifest already. */
   apply(name: Bytes, value: Value | undefined): void {
     const number = pageFor(this.#pages, name);
     const page = this.#pages[number];
@@ -176,7 +179,7 @@ export class EntryTable {
     const fits = page !== undefined && !page.large && !isLarge(value) && page.end + size <= pageBytes;
     if (!fits && page !== undefined && at > 0) {
       if (at < page.end) this.#pages.splice(number, 1, partOf(page, 0, at), partOf(page, at, page.end));
-      // The smaller part gets the entry.
+      // Insert the entry into the smaller half of the split page.
       return 2 * at < page.end ? this.#insert(number, at, name, value) : this.#insert(number + 1, 0, name, value);
     }
     this.smallBytes += size;

@@ -15,7 +15,7 @@ const unreadMsMax = 10 * 60_000;
 
 interface Held {
   readonly valueFile: ValueFile;
-  /** Closes the file, and removes it if it still has its name. */
+  /** Closes the file, and deletes it unless it is already unlinked. */
   readonly end: () => void;
 }
 
@@ -26,7 +26,7 @@ export class HeldFiles {
   /** Oldest first, each with the callback to call when the view is closed early. */
   readonly #views = new Map<StoredView, () => void>();
   #held: readonly Held[] = [];
-  /** Without compression. Kept up to date because every put checks the quota. */
+  /** The uncompressed size of the held files. Kept up to date because every put checks the quota. */
   bytes = 0;
 
   constructor(freeBytes: () => number, nowMs: () => number, counters: DiskCounters) {
@@ -59,7 +59,7 @@ export class HeldFiles {
     this.#settle([...this.#held, ...valueFiles.map((valueFile) => ({ valueFile, end: () => end(valueFile) }))]);
   }
 
-  /** Called before the folder is removed. The files have no names after that, so they only need to be closed. */
+  /** Called before the folder is removed. The files are unlinked after that, so they only need to be closed. */
   unnamed(): void {
     this.#held = this.#held.map(({ valueFile }) => ({ valueFile, end: () => valueFile.close() }));
   }
@@ -72,7 +72,7 @@ export class HeldFiles {
     while (this.#counters.heldBytes > this.#freeBytes() && this.giveUpOldest());
   }
 
-  /** Returns false when no view holds any space. */
+  /** Closes the oldest view that holds disk space. Returns false if there is none. */
   giveUpOldest(): boolean {
     const oldest = [...this.#views.keys()].find((view) => this.#holdsAny(view));
     if (oldest !== undefined) this.#giveUp(oldest);

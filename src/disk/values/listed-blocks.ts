@@ -1,4 +1,4 @@
-/** Reads the blocks of one value file of a stopped member, whole ones and damaged ones. */
+/** Reads the blocks of one value file of a stopped member, including damaged ones. */
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { Bytes } from '../../base/bytes.js';
@@ -6,7 +6,7 @@ import { viewed } from '../../wire/lz.js';
 import { Block, dictionaryIn, isIntact, readHead } from './block.js';
 import type { ListedFile } from './stopped-catalog.js';
 
-/** Reads at least this much at once. */
+/** The minimum size of a read. */
 const readBytes = 1 << 20;
 
 export interface ListedBlock {
@@ -15,11 +15,14 @@ export interface ListedBlock {
   readonly end: number;
   /** The number of revisions in all blocks before this one. */
   readonly rowsBefore: number;
-  /** At its first row. Undefined if the block is damaged or missing. */
+  /** A cursor at the block's first row. Undefined if the block is damaged or missing. */
   readonly block: Block | undefined;
 }
 
-/** `badCopy` is told of a damaged copy of the dictionary. No row is lost while there is another. */
+/**
+ * Yields the file's blocks. `badCopy` is called for a damaged copy of the dictionary, which loses no rows if the other
+ * copy is intact.
+ */
 export function* listedBlocks(
   path: string,
   { index, length }: ListedFile,

@@ -62,7 +62,10 @@ class Summary {
   }
 }
 
-/** Visits all entries, under today's names. Throws unless they are exactly what the last commit has left. A salvage checks only each entry. */
+/**
+ * Visits all entries, with names in the current format. Throws unless they match the last commit exactly. A salvage
+ * checks only individual entries.
+ */
 export function readLmdbCatalog(path: string, source: DatabaseSource, visit: EntryVisitor, isSalvage = false): void {
   const damaged = (what: string) => new DamagedFile(path, what);
   const damagedEntry = (name: Bytes) =>
@@ -125,7 +128,7 @@ export function writeLmdbCatalog(
   put('segments', summaryKey, format === 3 ? summary.encode() : Buffer.alloc(0));
 }
 
-/** The number by which LMDB recognizes a restart of the system: the beginning of the boot's id. 0 if there is none. */
+/** The boot ID prefix by which LMDB detects a reboot, or 0 if there is none. */
 function currentBoot(): bigint {
   const [digits = '0'] = /^[\da-f]+/i.exec(bootId()) ?? [];
   return BigInt(`0x${digits}`);

@@ -4,7 +4,8 @@
  *     header 4096   checksum 4 | magic 4 | salt 4 | synced length 8 | zeroes
  *     frame         checksum 4 | length 31 bits, and the top bit if a commit ends here | entries
  *
- * Numbers are little-endian. A frame's checksum begins with the salt and the frame's offset, so it is valid nowhere else.
+ * Numbers are little-endian. A frame's checksum is seeded with the salt and the frame's offset, so it is valid nowhere
+ * else.
  *
  * Rule: the header's length is raised only after a sync. Anything wrong before it is damage. After it, whole commits
  * count, and the rest is a torn write.
@@ -76,7 +77,7 @@ export function entryValueOf(bytes: Bytes, offset?: number): Value {
   return { bytes: offset === undefined ? new Uint8Array(bytes) : undefined, offset: offset ?? 0, length, sum };
 }
 
-/** Returns bytes that belong to the caller. */
+/** Returns a value's bytes. The caller owns the result. */
 export function bytesOf(value: Value, path: string, read: (large: LargeValue) => Bytes): Bytes {
   if (!isLarge(value)) return value;
   if (value.bytes !== undefined) return value.bytes.slice();
@@ -93,10 +94,13 @@ export interface ManifestContent extends Header {
   readonly files: EntryTable;
 }
 
-/** Told of bytes that a salvage skips. */
+/** Called for each byte range that a salvage skips. */
 export type Skipped = (from: number, to: number) => void;
 
-/** Throws `DamagedFile`. With `skipped`, it reads on after a damaged frame, which later ones have usually outdated. */
+/**
+ * Reads the manifest, and throws `DamagedFile` if it is damaged. With `skipped`, it continues past damaged frames,
+ * which later frames have usually superseded.
+ */
 export function readManifest(path: string, source: DatabaseSource, skipped?: Skipped): ManifestContent {
   const { sizeBytes } = source;
   const head = sizeBytes < headerBytes ? noBytes : source.read(0, headerBytes);
@@ -131,7 +135,7 @@ export function readManifest(path: string, source: DatabaseSource, skipped?: Ski
   return content;
 }
 
-/** Looks at the name of the first entry, which is much cheaper than a checksum. */
+/** Tests whether a frame could start here by its first entry's name, which is much cheaper than a checksum. */
 function mayBeginFrame(source: DatabaseSource, offset: number): boolean {
   const nameAt = frameHeaderBytes + entryHeaderBytes;
   if (offset + nameAt + 2 > source.sizeBytes) return false;

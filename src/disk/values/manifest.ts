@@ -33,11 +33,11 @@ function createUnfinished(path: string, room: Room | undefined): number {
 export type ReadLarge = (large: LargeValue, name: Bytes) => Bytes;
 
 export class Manifest {
-  /** The end of what was appended, and of what was synced. */
+  /** The appended length and the synced length. */
   length: number;
   syncedBytes: number;
   #file: number | undefined;
-  /** Large values that were appended, with their offsets here. */
+  /** Large values that were appended, with their offsets in this file. */
   readonly #placed: [LargeValue, number][] = [];
 
   private constructor(
@@ -50,14 +50,14 @@ export class Manifest {
     this.length = this.syncedBytes = length;
   }
 
-  /** Cuts off a torn write. */
+  /** Opens an existing manifest, and truncates any torn write. */
   static open(path: string, { salt, syncedBytes, length }: ManifestContent, room?: Room): Manifest {
     rmSync(unfinishedOf(path), { force: true });
     const file = openForUse(path);
     const manifest = new Manifest(path, file, salt, length);
     try {
       if (fstatSync(file).size === syncedBytes) return manifest;
-      // After a failed sync, the cache has bytes that it will never write by itself.
+      // Rewrite the unsynced tail, because after a failed sync the page cache holds bytes that it will never flush.
       manifest.#writeNow(manifest.#read({ offset: syncedBytes, length: length - syncedBytes }), syncedBytes, room);
       ftruncateSync(file, length);
       syncFileNow(file);
@@ -68,7 +68,7 @@ export class Manifest {
     }
   }
 
-  /** Creates the file, whole or not at all. `fill` passes it its entries. */
+  /** Creates the file atomically. `fill` supplies its entries. */
   static createNow(path: string, room: Room | undefined, fill: (add: (page: Page) => void) => void): void {
     const manifest = new Manifest(path, createUnfinished(path, room));
     const pages: Page[] = [];
@@ -93,13 +93,13 @@ export class Manifest {
     }
   }
 
-  /** Begins the file that is to `replace` this one. */
+  /** Creates the file that will `replace` this one. */
   async beginNext(room: Room | undefined): Promise<Manifest> {
     const opening = promisify(open)(unfinishedOf(this.path), 'w+', 0o600);
     return new Manifest(this.path, await opening.catch(() => createUnfinished(this.path, room)));
   }
 
-  /** If this fails, `old` is still in use. Otherwise the caller must sync the folder. */
+  /** Renames this file over `old`. If this fails, `old` is still in use. Otherwise the caller must sync the folder. */
   async replace(old: Manifest, repeat: Repeat | undefined, replaced: () => void): Promise<void> {
     await writeWithRoom(this.#descriptor, this.#header, 0, repeat);
     await this.sync();
@@ -167,7 +167,7 @@ export class Manifest {
     this.syncedBytes = this.length;
   }
 
-  /** Each frame must be written at `length` before the next one is taken. */
+  /** Yields the frames. The caller must write each one at `length` before requesting the next. */
   *#framesOf(pages: readonly Page[], read: ReadLarge = (large) => this.bytesOf(large)): Generator<Bytes> {
     const parts: Bytes[] = [];
     let size = frameHeaderBytes;
@@ -198,7 +198,7 @@ export class Manifest {
     }
   }
 
-  /** Closes a file that was being created, and deletes it unless it has got its name. */
+  /** Closes a file that was being created, and deletes it unless it has its final name. */
   discard(): void {
     this.close();
     try {

@@ -1,6 +1,6 @@
 /**
- * Makes the content of a new value file from the remaining rows of others, and compresses it if that is worth it. The
- * dictionary is an even sample of the rows. It only reads, and usually runs in a thread: see `recoder.ts`.
+ * Produces the content of a new value file from the remaining rows of others, and compresses it if that is worth it.
+ * The dictionary is an even sample of the rows. It only reads, and usually runs in a thread: see `recoder.ts`.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
@@ -11,14 +11,14 @@ import { BlockIndex, hasBit } from './block-index.js';
 
 const dictionaryBytesMax = 64 << 10;
 const sampleBytesMax = 16 << 10;
-/** Less data is not compressed, and neither is data that keeps more than this share of its size. */
+/** Data is left uncompressed if it is smaller than this, or if compression does not shrink it below this ratio. */
 const compressedBytesMin = 64 << 10;
 const keptShareMax = 0.75;
 const readBytes = 128 << 10;
 
 export interface RecodeSource {
   readonly path: string;
-  /** Packed. */
+  /** The file's packed block index. */
   readonly index: Bytes;
   readonly length: number;
   readonly rows: number;
@@ -28,9 +28,9 @@ export interface RecodeSource {
 export interface RecodeTask {
   readonly sources: readonly RecodeSource[];
   readonly liveBytes: number;
-  /** With `required`, rows that do not compress give no piece at all. */
+  /** With `required`, incompressible rows produce no output. */
   readonly compression: 'none' | 'optional' | 'required';
-  /** A piece ends after this many bytes of rows were looked at. */
+  /** A piece ends after this many bytes of rows were scanned. */
   readonly pieceBytes: number;
 }
 
@@ -38,7 +38,7 @@ export interface RecodeTask {
 export interface Piece {
   readonly bytes: Bytes;
   readonly index: Bytes;
-  /** Of the file so far. */
+  /** Running totals for the new file. */
   readonly rows: number;
   readonly plainBytes: number;
 }
@@ -86,7 +86,7 @@ function dictionaryFor(readers: readonly SourceReader[], liveBytes: number): Byt
 }
 
 class SourceReader {
-  /** Those with a row that is not left out. */
+  /** The blocks that have at least one live row. */
   readonly liveBlocks: number[] = [];
   readonly #source: RecodeSource;
   readonly #index = new BlockIndex();
@@ -108,7 +108,7 @@ class SourceReader {
     }
   }
 
-  /** Returns the size of the block. */
+  /** Visits a block's rows, and returns its size. */
   eachRow(number: number, aheadBytes: number, visit: (block: Block) => void): number {
     const [index, block, { path, length, leftOut }] = [this.#index, this.#block, this.#source];
     if (index.dictionaryBytes > 0) this.#dictionary ??= dictionaryIn(this.#read(0, index.dictionaryBytes));
@@ -138,7 +138,7 @@ class SourceReader {
 class Output {
   readonly #compressor: Compressor | undefined;
   readonly #writer: BlockWriter;
-  /** As a reader of the file gets it. */
+  /** The dictionary, decoded as a reader of the file would decode it. */
   readonly #dictionary: Viewed | undefined;
   readonly #readBack = new Block();
   #index = new BlockIndex();
@@ -183,7 +183,7 @@ class Output {
     this.#length += stored.length;
   }
 
-  /** The original is about to be deleted. */
+  /** Checks that a block decompresses correctly, because the original is about to be deleted. */
   #verify(stored: Bytes, plain: Bytes): void {
     const block = this.#readBack;
     const isRead = block.openStored(viewed(stored), 0, stored.length, this.#dictionary);

@@ -1,4 +1,4 @@
-/** Runs `recode` in a thread, which ends soon after its last task. Small tasks run here, in slices. */
+/** Runs `recode` in a thread, which ends soon after its last task. Small tasks run on the calling thread, in slices. */
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
@@ -12,7 +12,7 @@ export class Recoder {
   #thread: { readonly worker: Worker; readonly isUrgent: boolean } | undefined;
   #idle: NodeJS.Timeout | undefined;
 
-  /** A thread takes some 30 MB. */
+  /** The thread is optional, because it uses about 30 MB. */
   constructor(readonly mayUseThread: boolean) {}
 
   /** One task runs at a time. Unless it is urgent, it leaves the CPU to requests. */
@@ -28,7 +28,7 @@ export class Recoder {
     const ask = (message?: RecodeTask) => {
       worker.postMessage(message);
       const answer = once(worker, 'message').then(([piece]): Piece | undefined => piece);
-      // It is awaited only after the previous piece is written.
+      // Avoid an unhandled rejection: this is awaited only after the previous piece is written.
       answer.catch(() => {});
       return answer;
     };

@@ -1,5 +1,5 @@
 /**
- * Replaces a member's value store with another one, completely or not at all.
+ * Replaces a member's value store atomically.
  *
  *     values                          the store in use
  *     values, values.next             the new store is being filled; a start after a crash deletes it

@@ -66,7 +66,7 @@ export class ScanReader {
     if (this.hasBlock) this.block.seek(main, sub);
   }
 
-  /** The memory for reads. Before its first read, a reader can take over that of a finished one. */
+  /** The read buffer. A new reader can reuse the buffer of a finished one. */
   get buffer(): Bytes {
     return this.#buffer.bytes;
   }

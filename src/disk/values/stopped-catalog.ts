@@ -1,4 +1,4 @@
-/** The catalog of a stopped member, in any format. Nothing is changed. */
+/** Reads a stopped member's catalog, in any format, without changing it. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Bytes, equalBytes, noBytes, text, uint64Of } from '../../base/bytes.js';
@@ -22,12 +22,12 @@ export interface ListedFile extends StoredFile {
 }
 
 /**
- * Proves that the catalog in a folder of values is complete, and that no value file is shorter than it says. Returns the
- * applied index, which is 0 if there is no catalog yet. Throws `DamagedFile`, or the error of the system.
+ * Checks that the catalog in a folder of values is complete, and that no value file is shorter than it says. Returns
+ * the applied index, which is 0 if there is no catalog yet. Throws `DamagedFile`, or a system error.
  */
 export function checkCatalog(folder: string): number {
   const path = catalogIn(folder);
-  // LMDB created its file before it wrote to it.
+  // An LMDB file can be empty, because LMDB creates it before writing to it.
   if (isLmdb(path) ? sizeOf(path) === 0 : !existsSync(path)) return 0;
   let catalog: StoppedCatalog | undefined;
   let applied = 0;
@@ -79,7 +79,7 @@ export class StoppedCatalog {
     this.#source.close();
   }
 
-  /** Throws unless the entries are exactly what the last commit has left. */
+  /** Visits all entries. Throws unless they match the last commit exactly. */
   eachEntry(visit: EntryVisitor, skipped?: Skipped): void {
     const [path, source] = [this.#path, this.#source];
     if (isLmdb(path)) return readLmdbCatalog(path, source, visit, skipped !== undefined);
@@ -103,7 +103,7 @@ export class StoppedCatalog {
       if (kind === 'record') return visit(text(name.slice(0, bucketEnd)), name.slice(bucketEnd + 1), value);
       const file = parts.get(fileNumberIn(name)) ?? { index: new BlockIndex(), dropped: [], dropListsFound: 0 };
       parts.set(fileNumberIn(name), file);
-      // The entries are in order, so the others of this file came before.
+      // Entries are sorted, so this file's other entries have already been read.
       if (kind === 'S') files.push({ ...readStoredFile(name, value), ...file });
       else if (kind === 'I') file.index.unpack(value);
       else {

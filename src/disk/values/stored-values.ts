@@ -42,12 +42,12 @@ export interface StoredValuesOptions {
   readonly fileBytes?: number;
   /** Near this size, space is reclaimed sooner. */
   readonly quotaBytes?: number | undefined;
-  /** More than this is written to the files without waiting for a commit. */
+  /** Above this many buffered bytes, blocks are written without waiting for a commit. */
   readonly unwrittenBytesMax?: number;
   /** By default, `copies`. */
   readonly compression?: Compression;
   readonly cacheBytes?: number | undefined;
-  /** Without it, a full disk is a failure like any other. */
+  /** The disk reserve. Without one, a full disk is fatal. */
   readonly room?: Room;
   readonly space?: DiskSpace;
   /** Free disk space and the clock. Tests replace both. */
@@ -107,7 +107,7 @@ export class StoredValues implements ValueStore {
   readonly #block = new Block();
   /** Number of rows in the value file before `#block`. */
   #rowsBefore = 0;
-  /** Close what a replaced store leaves behind, once no view is open. */
+  /** Callbacks that close a replaced store's resources once no view is open. */
   #afterViews: (() => void)[] = [];
 
   constructor(folder: string, options: StoredValuesOptions) {
@@ -131,7 +131,7 @@ export class StoredValues implements ValueStore {
     try {
       this.#resume();
     } catch (cause) {
-      // The last block is damaged. A repair sets the files aside, and the process goes on.
+      // The last block is damaged. Close the files, because the process keeps running while a repair quarantines them.
       this.#content.catalog.close();
       this.#content.valueFiles.close();
       throw cause;
@@ -155,7 +155,7 @@ export class StoredValues implements ValueStore {
       await collector.place();
       if (!collector.isStopped) await catalog.maintain();
       held.review();
-      // A commit requested meanwhile has sealed its changes without writing them. The collector would take them for
+      // A commit requested meanwhile has sealed its changes without writing them. The collector would mistake them for
       // committed.
       if (!committer.isAsked) collector.begin();
     };
@@ -170,7 +170,7 @@ export class StoredValues implements ValueStore {
       counters,
       room,
       compression: this.#compression,
-      // The cache follows the memory limit, and has this size at 1 GiB.
+      // The cache size scales with the memory limit, and reaches this value at 1 GiB.
       mayUseThread: this.#cacheBytes >= defaultCacheBytes / 2,
       isRoomy: () => (this.space?.headroom ?? Infinity) > 2,
       isCrowded: () => this.#isCrowded(),
@@ -183,8 +183,8 @@ export class StoredValues implements ValueStore {
   }
 
   /**
-   * Monitoring that was set up for etcd compares the size on disk with the quota. Less than a tenth of it is not worth
-   * the copying, and nothing is gained while a view keeps the old files.
+   * Whether to reclaim space early, because monitoring for etcd compares the disk size with the quota. Reclaiming less
+   * than a tenth is not worth the copying, and gains nothing while a view holds the old files.
    */
   #isCrowded(): boolean {
     const size = this.sizeBytes();
@@ -289,13 +289,13 @@ export class StoredValues implements ValueStore {
     committer.commit({ ...changes.seal(), records: catalog.seal(), done });
   }
 
-  /** Undefined once the store is closing or being replaced. Another object after a replacement. */
+  /** The value files, or undefined while the store is closing or being replaced. A replacement creates a new object. */
   get files(): ValueFiles | undefined {
     const { collector, valueFiles } = this.#content;
     return collector.isStopped ? undefined : valueFiles;
   }
 
-  /** Like `files`, and undefined while a checkpoint replaces it. */
+  /** The manifest. Undefined when `files` is, and while a checkpoint replaces it. */
   get manifest(): Manifest | undefined {
     const { catalog } = this.#content;
     return this.files === undefined || catalog.isSwitching ? undefined : catalog.manifest;
@@ -316,7 +316,7 @@ export class StoredValues implements ValueStore {
     return catalog.sizeBytes + valueFiles.bytes + this.#held.bytes;
   }
 
-  /** Finished blocks that are still in memory. */
+  /** The size of finished blocks that are not written yet. */
   get unwrittenBytes(): number {
     return this.#content.changes.bytes;
   }
@@ -327,7 +327,7 @@ export class StoredValues implements ValueStore {
   }
 
   sizeInUseBytes(): number {
-    // Not from `sizeBytes`, which still counts files that a copy is replacing.
+    // Do not derive this from `sizeBytes`, which still counts files that a copy is replacing.
     let total = this.#content.catalog.sizeBytes;
     for (const valueFile of this.#content.valueFiles.all) total += valueFile.plainBytes - valueFile.droppedBytes;
     return Math.round(total);
@@ -456,7 +456,10 @@ export class StoredValues implements ValueStore {
   }
 }
 
-/** Closes the catalog if a file is damaged, because Windows cannot set a folder aside while it is open. */
+/**
+ * Opens the value files. If one is damaged, it closes the catalog, because Windows cannot quarantine a folder with open
+ * files.
+ */
 function valueFilesOf(folder: string, catalog: Catalog, room: StoredValuesOptions['room']): ValueFiles {
   try {
     return new ValueFiles(folder, catalog, room);

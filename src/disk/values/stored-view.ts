@@ -51,7 +51,7 @@ export class StoredView implements ValuesView {
     return this.#dropped.get(valueFile) as Uint32Array;
   }
 
-  /** For one who reads its files directly. Returns false if it is closed. */
+  /** Records activity for a caller that reads the files directly. Returns false if the view is closed. */
   markRead(): boolean {
     this.readMs = this.#parts.nowMs();
     return !this.#closed;

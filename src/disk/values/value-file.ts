@@ -45,7 +45,7 @@ export class ValueFile {
     return this.index.dictionaryBytes > 0;
   }
 
-  /** It is read when it is first needed. */
+  /** The compression dictionary, loaded on first use. */
   get dictionary(): Viewed | undefined {
     if (this.#dictionary !== undefined || !this.isCompressed) return this.#dictionary;
     const head = readHead(this.file, this.index.dictionaryBytes);
@@ -136,7 +136,7 @@ export class ValueFile {
     return bits;
   }
 
-  /** Called at start: cuts off what no commit covers, and throws if bytes are missing. */
+  /** Called at startup. Truncates uncommitted bytes, and throws if committed bytes are missing. */
   settle(): void {
     const { size } = fstatSync(this.file);
     if (size < this.length) throw new DamagedFile(this.path, `bytes ${size} to ${this.length} are missing`);
@@ -160,8 +160,8 @@ export class ValueFile {
 }
 
 /**
- * A tool that rescues a member's data links to its full files, which may be on a disk that can only be read. Nothing is
- * written to them, except that a start shortens a file that was not committed to its end. That then fails.
+ * Opens a value file, read-only if necessary, because rescue tools link to files that may be on a read-only disk. Full
+ * files are never written, except to truncate an uncommitted tail, which then fails.
  */
 function openForUse(path: string): number {
   try {

@@ -19,7 +19,7 @@ export interface UnwrittenBlock {
 
 const writeAt = promisify(write);
 
-/** Handles a failed write: see `Room`. */
+/** Retries a failed write. See `DiskReserve`. */
 export type Repeat = (...args: Parameters<Room['repeat']>) => Promise<void> | void;
 
 /** Blocks that are adjacent in both the slab and the file are written together. */
@@ -36,7 +36,7 @@ function* writesOf(blocks: readonly UnwrittenBlock[]): Generator<{ file: number;
   }
 }
 
-/** Does not sync. */
+/** Writes the blocks synchronously, without an fsync. */
 export function writeBlocksNow(blocks: readonly UnwrittenBlock[]): void {
   for (const { file, bytes, offset } of writesOf(blocks)) writeFullyNow(file, bytes, offset);
 }

@@ -1,8 +1,8 @@
-/** What a check of a stopped member's files has found, and how far it is. */
+/** The findings and the progress of verifying a stopped member's files. */
 
 /**
- * `damage` keeps a member from starting, or would make it lose data. `harmless` is what the next start repairs by
- * itself without a loss: the member could have made it anew, or nobody was ever told that it was written.
+ * `damage` prevents startup or loses data. A `harmless` finding is repaired at the next start without loss, because the
+ * data can be rebuilt or was never acknowledged.
  */
 export type Severity = 'damage' | 'harmless';
 
@@ -17,7 +17,7 @@ export interface Finding {
   readonly what: string;
 }
 
-/** Called while long work proceeds, with the bytes that are done and those that there are. */
+/** Reports progress, in bytes. */
 export type Progress = (done: number, total: number) => void;
 
 export class Findings {

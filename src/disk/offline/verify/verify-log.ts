@@ -1,6 +1,6 @@
 /**
- * Checks the log of a stopped member. Each segment is read by itself, so that damage in one does not hide that of the
- * next. Then the log is opened as at a start, without changing it.
+ * Checks the log of a stopped member. Each segment is read separately, so that damage in one does not hide damage in
+ * the next. Then the log is opened as at startup, without changing it.
  */
 
 import { join } from 'node:path';
@@ -29,11 +29,11 @@ export interface LogPlace {
   readonly directory: string;
   /** The newest snapshot that has a file. */
   readonly newest: Snapshot | undefined;
-  /** The least length of a log file. */
+  /** The minimum size of a segment. */
   readonly segmentBytes: number | undefined;
 }
 
-/** Returns the log as a start would read it, or undefined if it cannot start from it. */
+/** Verifies the log. Returns it as startup would read it, or undefined if the member cannot start from it. */
 export function verifyLog(
   { directory, newest, segmentBytes = defaultSegmentBytes }: LogPlace,
   findings: Findings,
@@ -47,7 +47,7 @@ export function verifyLog(
   verifySegments({ directory, segmentBytes }, segments, findings);
   const log = openStoppedLog(directory, newest?.metadata, false, withoutPayloads);
   if (typeof log !== 'string') return log;
-  // What was found in a single segment says more than why the whole cannot be opened.
+  // Prefer the findings for individual segments, which are more specific.
   if (findings.all.slice(before).every(({ severity }) => severity === 'harmless'))
     findings.damage('log', directory, log);
   return undefined;
@@ -59,7 +59,7 @@ function verifySegments(
   findings: Findings,
 ): void {
   const reader = new SegmentReader(checksum);
-  /** The checksum at the end of the segment before, if that could be read to its end. */
+  /** The final checksum of the previous segment, if it was fully readable. */
   let sum: number | undefined;
   const sequence = new Sequence();
   for (const [i, segment] of segments.entries()) {
@@ -80,7 +80,10 @@ function verifySegments(
   }
 }
 
-/** Whether entries follow each other. A record's checksum does not cover its type, so one may pass for another. */
+/**
+ * Checks that entry indexes are consecutive. A record's checksum does not cover its type, so a corrupt type could
+ * otherwise go unnoticed.
+ */
 export class Sequence {
   /** Undefined before the first entry, and after a part of the log that could not be read. */
   last: number | undefined;
@@ -116,7 +119,7 @@ export class Sequence {
   }
 }
 
-/** What is wrong with the record that was just read, although it has the right checksum. */
+/** Checks the current record for damage that its checksum cannot detect. */
 export function recordFault(reader: SegmentReader, sequence: Sequence): string | undefined {
   const { bytes, type, dataStart, dataEnd, offset } = reader;
   if (type === recordType.metadata && decodeMetadata(bytes.slice(dataStart, dataEnd)) === undefined) {
@@ -168,7 +171,7 @@ class SegmentCheck {
     }
     const fault = reader.last ? this.#sequence.endFault() : undefined;
     if (fault !== undefined) return this.#damaged(reader.offset, fault);
-    // Log files are made at their full length.
+    // Segments are preallocated to their full size.
     if (reader.last && reader.length + frameHeaderBytes < this.#segmentBytes) {
       return this.#damaged(
         reader.length,
@@ -184,7 +187,7 @@ class SegmentCheck {
   }
 }
 
-/** `8e9e05c52164694d of cluster cdf818194e3a8c32` */
+/** Describes the log's owner, such as `8e9e05c52164694d of cluster cdf818194e3a8c32`. */
 export function ownerOf({ tail }: OpenWal): string {
   const identity = decodeMetadata(tail.metadata);
   return identity === undefined ? 'unknown' : `${idToHex(identity.memberId)} of cluster ${idToHex(identity.clusterId)}`;

@@ -1,4 +1,4 @@
-/** Checks the `.snap` files of a stopped member, and the databases that it has received and not yet taken in. */
+/** Checks the `.snap` files of a stopped member, and the databases that it has received and not yet installed. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ export function verifySnapshots(folder: string, findings: Findings): Snapshot | 
     findings.read(length);
     const read = decodeSnapFile(bytes, length, checksum);
     const fault = read.ok ? nameFault(read.snapshot, name) : read.text;
-    // The log says the same, so a start does without the file.
+    // The log has the same information, so the member can start without this file.
     if (fault !== undefined)
       findings.harmless('snapshots', path, `${fault}; the next start renames it to ${name}.broken`);
     else if (read.ok) newest = read.snapshot;
@@ -44,7 +44,10 @@ function nameFault({ metadata }: Snapshot, name: string): string | undefined {
   return name === right ? undefined : `it is the snapshot ${right}`;
 }
 
-/** The log records a snapshot once its file is there. Old files are removed, but a newer one is then left. */
+/**
+ * Checks that the snapshot recorded in the log has a file. The file is written before the record, and is purged only
+ * when a newer one exists.
+ */
 export function verifyRecorded(
   folder: string,
   recorded: number,

@@ -22,11 +22,14 @@ export interface ValuesFacts {
   readonly revision: number;
 }
 
-/** Reads at least this much at once. */
+/** The minimum size of a read. */
 const readBytes = 1 << 20;
 const anyIndex = Number.MAX_SAFE_INTEGER;
 
-/** Returns undefined if the catalog cannot be read. Nothing else can be understood without it. */
+/**
+ * Verifies the value store. Returns undefined if the catalog is unreadable, because the value files cannot be checked
+ * without it.
+ */
 export function verifyValues(folder: string, findings: Findings): ValuesFacts | undefined {
   const path = catalogIn(folder);
   if (!existsSync(path)) {
@@ -84,7 +87,7 @@ class ValueFileCheck {
   rows = 0;
   lastMain = 0;
   #lastSub = -1;
-  /** Damaged blocks that follow each other. They are reported together. */
+  /** The current run of adjacent damaged blocks, which is reported as one finding. */
   #damaged: { readonly from: number; readonly to: number } | undefined;
 
   constructor(folder: string, file: ListedFile, findings: Findings) {

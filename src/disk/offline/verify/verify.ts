@@ -1,5 +1,6 @@
 /**
- * Checks all files of a stopped member, of ours or of a Go etcd, and changes none. See `findings.ts` for what is damage.
+ * Verifies all files of a stopped Quorate or etcd member, without changing them. `findings.ts` defines what counts as
+ * damage.
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +15,7 @@ import { type ValuesFacts, verifyValues } from './verify-values.js';
 
 export interface VerifyOptions {
   readonly dataDir: string;
-  /** Empty: inside the data directory. */
+  /** Empty if the log is inside the data directory. */
   readonly walDir: string;
   readonly progress: Progress;
   /** Tests use smaller segments. */
@@ -57,11 +58,11 @@ interface Positions {
   /** The log has the entries after `first`, up to `last`. */
   readonly first: number;
   readonly last: number;
-  /** The values have those up to this one. */
+  /** The last entry applied to the values. */
   readonly applied: number;
 }
 
-/** Log and values must meet. */
+/** Checks that there is no gap between the values and the log. */
 function comparePositions(
   { first, last, applied }: Positions,
   { snap, wal }: { readonly snap: string; readonly wal: string },
@@ -69,7 +70,7 @@ function comparePositions(
 ): void {
   if (applied > last)
     findings.damage('log', wal, `its end is missing: it stops at entry ${last}, but the values have entry ${applied}`);
-  // A received database that was not taken in yet has the entries between.
+  // A received database that is not installed yet covers the gap.
   if (applied < first && !existsSync(join(snap, snapDbName(first))))
     findings.damage(
       'values',

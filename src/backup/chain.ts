@@ -10,23 +10,26 @@ import { Damage, onlyDamage } from './errors.js';
 import type { Mark, StoredChanges, StoredFile } from './format/names.js';
 import type { ForeignListener, NamedChain, Repository } from './repository.js';
 
-/** What the end of a chain tells. There may be a million change files before its newest snapshot, which are not listed. */
+/**
+ * A summary of a chain, read from its end. Change files before the newest snapshot are not listed, because there may be
+ * a million.
+ */
 export interface Chain extends NamedChain {
   /** Oldest first. */
   readonly snapshots: readonly StoredFile[];
-  /** The change file that reaches furthest. */
+  /** The change file with the highest end index. */
   readonly head: StoredChanges | undefined;
-  /** From the newest snapshot on. */
+  /** The newest snapshot and the changes that follow it. */
   readonly tail: Run | undefined;
-  /** Undefined in format 1, which does not record it. */
+  /** The times that the chain can restore. Undefined in format 1, which does not record them. */
   readonly coverage: readonly Span[] | undefined;
   /** None of the newest files could be read, so `coverage` is empty for now. */
   readonly isCoverageUnread?: boolean;
-  /** Why the chain's folders cannot be listed, if that is so. */
+  /** The error, if the chain's folders cannot be listed. */
   readonly unreadable?: string;
 }
 
-/** Log entries that no file has, although later ones are there. */
+/** Log entries that are missing from the middle of a chain. */
 export interface Gap {
   readonly first: number;
   readonly last: number;
@@ -38,7 +41,7 @@ export interface Gap {
 export class Run {
   end: Mark;
   gap: Gap | undefined;
-  /** Of all files that were added. */
+  /** Totals over all added files. */
   files = 0;
   sizeBytes = 0;
 
@@ -47,8 +50,8 @@ export class Run {
   }
 
   /**
-   * Takes files in the order of their ends, and returns whether this one has entries that the run needs. Two members may
-   * have written files that overlap, so a later file can close a gap.
+   * Adds a file, in order of end index, and returns whether the run needs its entries. Two members may have written
+   * files that overlap, so a later file can close a gap.
    */
   add(file: StoredChanges): boolean {
     const { end } = this;
@@ -73,12 +76,14 @@ export class Run {
   }
 }
 
-/** The size limit of a change file keeps it below this. */
+/** An upper bound on the entries in a change file, implied by its size limit. */
 const fileEntriesMax = 50_000;
-/** If the newest file is damaged, one of those before it has nearly the same coverage. */
+/**
+ * How many recent files to keep as fallbacks. If the newest is damaged, an earlier one has nearly the same coverage.
+ */
 const headsKept = 8;
 
-/** Reads all chains of a place, oldest first. */
+/** Reads all chains of a location, oldest first. */
 export async function readChains(repository: Repository, foreign?: ForeignListener): Promise<Chain[]> {
   const chains: Chain[] = [];
   for (const name of await repository.chainNames(foreign)) {
@@ -140,7 +145,7 @@ export async function coverageIn(repository: Repository, heads: readonly StoredC
 export const newestRevisionOf = ({ snapshots, head }: Pick<Chain, 'snapshots' | 'head'>): number =>
   Math.max(snapshots.at(-1)?.revision ?? 0, head?.revision ?? 0);
 
-/** Part of the stored reason for a new chain, if a verification of the previous one gave other data. */
+/** Appears in a new chain's stored reason if verification found that the previous chain had different data. */
 export const differsText = 'it differs from this member';
 
 export const gapText = ({ first, last, before }: Gap): string =>

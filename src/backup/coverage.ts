@@ -1,24 +1,24 @@
 /**
  * Coverage: the times for which a chain knows the cluster's state.
  *
- * The evidence is a timed mark, which says that the state at one log entry is the right answer for a period. Change files
- * store the marks. Each file also ends with a summary of the whole chain, as a list of spans. The summary tells where to
- * look, but a restore always needs the mark itself.
+ * The evidence is a timed mark, which says that the state at one log entry was current during a period. Change files
+ * store the marks. Each file also ends with a summary of the whole chain, as a list of spans. The summary tells where
+ * to look, but a restore always needs the mark itself.
  */
 import type { Mark } from './format/names.js';
 
 /** A member records times only while it is known to be at most this far behind the cluster. */
 export const lagMsMax = 1000;
-/** It also needs a clock that is this close to most other members' clocks, */
+/** To record times, a member's clock must also be within this distance of most other members' clocks. */
 export const clockDifferenceMsMax = 1000;
-/** as measured by a request that took at most this long. */
+/** A clock comparison counts only if its round trip took at most this long. */
 export const roundTripMsMax = 500;
 /** A larger step of the clock is a jump. */
 export const clockStepMsMax = 250;
 /** A restore to time T has every write acknowledged before T - skew, and none begun after T + skew. */
 export const skewMs = lagMsMax + clockDifferenceMsMax + roundTripMsMax / 2 + clockStepMsMax;
 
-/** The state at `index` stands for the times from `timeMs` to `untilMs`. If `untilMs` is lower, it stands for none. */
+/** The state at `index` covers the times from `timeMs` to `untilMs`. If `untilMs` is lower, it covers none. */
 export interface TimedMark extends Mark {
   readonly untilMs: number;
 }
@@ -26,7 +26,7 @@ export interface TimedMark extends Mark {
 export interface Span {
   readonly from: Mark;
   readonly to: Mark;
-  /** Gaps inside this span that the summary has no room for. */
+  /** The number of gaps in this span that were omitted to keep the summary small. */
   readonly shortGaps: number;
 }
 
@@ -73,7 +73,10 @@ function addMark(spans: Span[], { index, revision, timeMs, untilMs }: TimedMark,
   return true;
 }
 
-/** Unites the summaries of two members that wrote one chain at once. A record of a clock that was set back is never united away. */
+/**
+ * Merges the summaries of two members that wrote to one chain concurrently. It preserves any evidence that a clock was
+ * set back.
+ */
 export function mergeCoverage(own: readonly Span[], other: readonly Span[]): readonly Span[] {
   const [ownJump, otherJump] = [lastJumpBack(own), lastJumpBack(other)];
   const [ownIndex, otherIndex] = [own[ownJump]?.from.index ?? 0, other[otherJump]?.from.index ?? 0];

@@ -1,4 +1,4 @@
-/** The modules that are loaded by their path. The paths also hold for bundles, which lie in a folder next to this one. */
+/** Modules that are loaded by path. The paths also work from a bundle, which is in a sibling folder. */
 
 export const workerUrl = (): URL => new URL('../backup/worker.js', import.meta.url);
 export const verifierUrl = (): URL => new URL('../backup/verifier.js', import.meta.url);

@@ -1,10 +1,10 @@
-/** Failures of backups. Their messages are written for operators. */
+/** A backup failure, with a message for operators. */
 
 export class BackupError extends Error {
   override readonly name: string = 'BackupError';
 }
 
-/** A file in the store is not what was written. Trying again does not help. */
+/** A stored file is corrupt. Retrying does not help. */
 export class Damage extends BackupError {
   override readonly name: string = 'Damage';
 
@@ -33,7 +33,7 @@ export class Unreadable extends Damage {
   }
 }
 
-/** For `catch`: returns damage, and throws anything else. */
+/** A `catch` handler that returns a `Damage`, and rethrows any other error. */
 export function onlyDamage(cause: unknown): Damage {
   if (cause instanceof Damage) return cause;
   throw cause;

@@ -44,7 +44,7 @@ export async function fingerprintOf(
   return { revision, compactedRevision, hash: job.result.ofNothing ? 0 : job.result.hash, ...counts };
 }
 
-/** Undefined if both are equal. */
+/** Describes how the fingerprints differ, or returns undefined if they are equal. */
 export function differenceOf(live: Fingerprint, restored: Fingerprint): string | undefined {
   const names = (Object.keys(live) as (keyof Fingerprint)[]).filter((name) => live[name] !== restored[name]);
   return names.map((name) => `${name} is ${restored[name]} instead of ${live[name]}`).join(', ') || undefined;

@@ -1,4 +1,4 @@
-/** What a chain can restore and what it cannot, for `backup list` and for the error of a restore that refuses. */
+/** Lists what a chain can and cannot restore, for `backup list` and for restore errors. */
 import { countText } from '../base/count-text.js';
 import { type Chain, gapText, historiesOf, Run } from './chain.js';
 import { type Period, repeatedTimes, type Span, spansWithin } from './coverage.js';
@@ -8,7 +8,7 @@ import type { ForeignListener, Repository } from './repository.js';
 export type Range = Pick<Run, 'snapshot' | 'end' | 'gap'>;
 
 export interface Inventory {
-  /** Oldest first. There is more than one only if files are missing. */
+  /** The restorable ranges, oldest first. There is more than one only if files are missing. */
   readonly ranges: readonly Range[];
   readonly files: number;
   readonly sizeBytes: number;
@@ -17,7 +17,10 @@ export interface Inventory {
 }
 
 export interface InventoryOptions {
-  /** The listing begins with the oldest files, where lifecycle rules delete, and skips to the newest snapshot after so many. */
+  /**
+   * After this many files, the listing skips to the newest snapshot. It starts with the oldest files, because lifecycle
+   * rules delete those.
+   */
   readonly filesMax?: number | undefined;
   readonly foreign?: ForeignListener;
   readonly visit?: (file: StoredChanges) => Promise<void>;
@@ -70,7 +73,7 @@ export interface TimeGap extends Period {
   readonly reason: string;
 }
 
-/** The times that a chain restores, and the gaps in and before them. `all` has the chains of the place. */
+/** The times that a chain restores, and the gaps in and before them. `all` has the chains of the location. */
 export function timesOf(chain: Chain, ranges: readonly Range[], all: readonly Chain[]) {
   const history = historiesOf(all).find((each) => each.includes(chain)) ?? [chain];
   const spans = ranges.flatMap(({ snapshot, end }) => spansWithin(chain.coverage ?? [], snapshot, end));

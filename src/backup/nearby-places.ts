@@ -1,4 +1,4 @@
-/** Finds the place that was probably meant, if the given one has no backup: one above it, or some below. */
+/** Suggests a parent or child location when the given one contains no backup. */
 import { shellWord } from '../base/shell-word.js';
 import { type Chain, readChains } from './chain.js';
 import { BackupError } from './errors.js';
@@ -6,12 +6,12 @@ import { clusterOf } from './format/names.js';
 import type { ForeignListener, Repository } from './repository.js';
 import type { ObjectStore } from './store/object-store.js';
 
-/** The place may be the root of a disk or of a large bucket. */
+/** Limits the search, because the location may be the root of a disk or of a large bucket. */
 const foldersMax = 50;
 const namesMax = 1000;
 const placesMax = 5;
 
-/** Reads the chains of a place that must have some. */
+/** Reads a location's chains. Throws if there are none. */
 export async function requireChains(repository: Repository, foreign?: ForeignListener): Promise<Chain[]> {
   const chains = await readChains(repository, foreign);
   if (chains.length > 0) return chains;
@@ -20,7 +20,7 @@ export async function requireChains(repository: Repository, foreign?: ForeignLis
   throw new BackupError(`there is no backup in ${store.name}${advice && `. ${advice}`}`);
 }
 
-/** A sentence, or empty if no backup is near. */
+/** Returns a suggestion, or an empty string if there is no backup nearby. */
 export async function placeAdvice(store: ObjectStore): Promise<string> {
   const [, parent, name = ''] = /^(.+)[/\\]([^/\\]+)$/.exec(store.name.replace(/[/\\](snapshots|changes)$/, '')) ?? [];
   if (parent !== undefined && clusterOf(name) !== undefined)
@@ -33,7 +33,7 @@ async function placesBelow(store: ObjectStore): Promise<string[]> {
   const folders = [''];
   const places: string[] = [];
   for (const folder of folders) {
-    // A folder that cannot be read, such as lost+found, is no reason to fail.
+    // Skip unreadable folders, such as lost+found.
     const names = await foldersIn(store, folder).catch(() => []);
     if (names.every((name) => clusterOf(name) === undefined))
       folders.push(...names.slice(0, foldersMax - folders.length).map((name) => `${folder}${name}/`));

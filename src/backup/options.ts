@@ -1,4 +1,6 @@
-/** The options of backups, and their validation. A member without backups loads only this file and the checks of a place. */
+/**
+ * The options of backups, and their validation. A member without backups loads only this file and the location checks.
+ */
 import { printDuration, quote } from '../base/go-text.js';
 import { endpointFault, parsePlace } from './store/place.js';
 
@@ -14,7 +16,7 @@ export interface S3Options {
   readonly region?: string | undefined;
   /** Whether the bucket is in the path or in the host name. `auto` uses the host name only for AWS. */
   readonly addressingStyle?: (typeof addressingStyles)[number] | undefined;
-  /** The authorities that sign the store's certificate. */
+  /** The CA bundle for verifying the store's certificate. */
   readonly caFile?: string | undefined;
   /** A file in the format of `~/.aws/credentials`. It is read for each request. */
   readonly credentialsFile?: string | undefined;

@@ -1,4 +1,4 @@
-/** The backups in one place: reads and writes the files of chains, with or without encryption. */
+/** The backups in one location: reads and writes the files of chains, with or without encryption. */
 
 import { createHash } from 'node:crypto';
 import { basename, resolve } from 'node:path';
@@ -42,7 +42,7 @@ import { S3Store } from './store/s3-store.js';
 export interface Access {
   readonly place: string;
   readonly s3: S3Options;
-  /** From `readKeyFile`. */
+  /** The encryption secret, as `readKeyFile` returns it. */
   readonly secret: string | undefined;
 }
 
@@ -53,7 +53,7 @@ export interface ChainInfo {
   readonly format: number;
   /** Empty if the chain is not encrypted. */
   readonly keyId: string;
-  /** An earlier chain that is known to be of the same cluster, or empty. */
+  /** An earlier chain of the same cluster, or an empty string. */
   readonly follows: string;
   /** Why no earlier chain was continued. Empty if there was none. */
   readonly reason: string;
@@ -65,7 +65,7 @@ export interface NamedChain {
   readonly info: ChainInfo | undefined;
 }
 
-/** Receives the path of each file that no backup has written. */
+/** Receives the path of each file that is not part of a backup. */
 export type ForeignListener = (path: string) => void;
 
 const smallFileBytesMax = 64 << 10;
@@ -104,7 +104,7 @@ export class Repository {
     await this.store.makeFolder(changesFolder(chain));
     const info = { format: backupFormat, keyId: this.key?.id ?? '', ...origin };
     await this.putInfo(chain, info);
-    // If nothing can be read back, each new chain would count as broken and be followed by another.
+    // Read the file back. On a write-only store, every new chain would look broken and trigger yet another.
     await wholeOf(this.store.get(infoPath(chain)));
     return info;
   }
@@ -151,7 +151,7 @@ export class Repository {
     return files;
   }
 
-  /** Yields the change files that end at `fromIndex` or later, in the order of their ends. */
+  /** Yields the change files that end at `fromIndex` or later, ordered by end index. */
   async *changes(
     { name: chain, info }: NamedChain,
     fromIndex = 0,
@@ -172,11 +172,11 @@ export class Repository {
         yield Object.assign(span, { path, sizeBytes });
       }
     }
-    // Without a later file, no gap would show that the chain goes on.
+    // Fail, because no later file would reveal the gap, and the chain would seem to end here.
     if (closed !== undefined) throw new Unreadable(closed, 'the folder cannot be listed');
   }
 
-  /** `coverage` is that of the whole chain, including this file. */
+  /** Stores a change file. `coverage` describes the whole chain, including this file. */
   async putChanges(chain: string, span: ChangeSpan, changes: Changes, coverage: readonly Span[]): Promise<void> {
     const folder = changesFolder(chain) + subfolderOf(span.index);
     if (folder !== changesFolder(chain)) await this.store.makeFolder(folder);
@@ -187,7 +187,7 @@ export class Repository {
     await this.store.put(path, [body, coverageTrailer(coverage)], body.length);
   }
 
-  /** Needs no key. Undefined for a file of format 1. */
+  /** Reads the coverage trailer, which needs no key. Returns undefined for format 1. */
   async readCoverage({ path }: StoredChanges): Promise<readonly Span[] | undefined> {
     return splitTrailer(path, await wholeOf(this.store.get(path))).coverage;
   }
@@ -220,7 +220,8 @@ export class Repository {
     const path = this.#storedPath(snapshotsFolder(chain) + snapshotName(mark, compresses ? sizeBytes : undefined));
     const content = compresses ? gzip(withDigest()) : withDigest();
     await this.store.put(path, this.key?.encrypt(path, content) ?? content, sizeBytes);
-    // The digest inside does not tell this file from another valid snapshot. Encryption does.
+    // The embedded digest cannot detect a swap with another valid snapshot, so store a separate checksum. Encryption
+    // already detects that.
     if (this.key === undefined)
       await this.#putText(checksumPath(path), `${sum.digest('hex')}  ${basename(path, '.gz')}\n`);
     return path;
@@ -287,7 +288,7 @@ export class Repository {
     }
   }
 
-  /** Empty if the file is missing or is no JSON object. */
+  /** Reads a JSON object. Returns an empty object if the file is missing or invalid. */
   async #json(path: string): Promise<Readonly<Record<string, unknown>>> {
     const text = await this.#text(path);
     try {
@@ -303,6 +304,6 @@ function listingStart(info: ChainInfo | undefined, index: number): string {
   if (index === 0) return '';
   if (info?.format === 1) return padded(index);
   const path = subfolderOf(index) + padded(index);
-  // The first part alone is early enough for both formats.
+  // If the format is unknown, use only the first path segment, which sorts early enough for both.
   return info === undefined ? path.replace(/\/.*/, '') : path;
 }

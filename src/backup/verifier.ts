@@ -33,7 +33,8 @@ function begin(request: VerifyRequest): void {
   } catch {
     // A sandbox may forbid it.
   }
-  // A release ignores NODE_OPTIONS, and its own flags would override `resourceLimits`. These apply to the new thread.
+  // Set the new thread's heap limit through V8 flags. The release executable ignores NODE_OPTIONS, and its own flags
+  // would override `resourceLimits`.
   setFlagsFromString(`--max-old-space-size=${Math.min(1024, Math.ceil(memoryBytesMax / 2 ** 21))}`);
   setFlagsFromString('--max-semi-space-size=8');
   const answer = (result: VerifyResult) => process.send?.(result, end);
@@ -43,7 +44,7 @@ function begin(request: VerifyRequest): void {
   setInterval(() => process.memoryUsage.rss() > memoryBytesMax && answer(lackOfMemory(memoryBytesMax)), checkEveryMs);
 }
 
-/** `process.exit` would wait for the thread. */
+/** Kills the process, because `process.exit` would wait for the thread. */
 function end(): void {
   process.kill(process.pid, 'SIGKILL');
 }

@@ -1,4 +1,4 @@
-/** The thread that makes a member's backups. `workerData` has its settings. */
+/** The uploader thread. Its settings are in `workerData`. */
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -41,7 +41,7 @@ const member: MemberSource = {
 };
 
 lowerThreadPriority();
-// A member that was killed during a verification has left this behind.
+// Remove scratch files left by a member that was killed during a verification.
 rmSync(settings.scratch, { recursive: true, force: true });
 const repository = openRepository(settings.access, settings.compressAboveBytes);
 const stopping = new AbortController();

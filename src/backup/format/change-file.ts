@@ -28,17 +28,20 @@ export interface ApplySettings {
 export interface Changes {
   readonly settings: ApplySettings;
   readonly entries: readonly Entry[];
-  /** In order. An entry was applied by the time of the first mark that is not before it. Marks may precede the entries. */
+  /**
+   * Marks in log order. Each entry was applied by the time of the first mark at or after it. Marks may precede the
+   * file's entries.
+   */
   readonly marks: readonly TimedMark[];
 }
 
 interface Header {
-  /** The file's own path in the place, without `.enc`. */
+  /** The file's own path in the location, without `.enc`. */
   readonly path: string;
   readonly settings: ApplySettings;
   /** Index, revision and time of each mark, as differences from the mark before it. */
   readonly marks: readonly number[];
-  /** How many milliseconds each mark stands for. Format 1 lacks this. */
+  /** How many milliseconds each mark covers. Format 1 lacks this. */
   readonly durations?: readonly number[];
 }
 
@@ -46,7 +49,7 @@ const version = 2;
 const magic = Buffer.from(`quorate-changes ${version}\n`);
 const digestBytes = 32;
 const entryTag = 0x0a;
-/** More than any entry that members can send to each other. */
+/** The size limit of a decompressed file. It exceeds the largest entry that members can replicate. */
 const bodyBytesMax = 1 << 30;
 /** The fastest level that still finds repeated values. */
 const quality = 1;

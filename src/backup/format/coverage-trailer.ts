@@ -13,7 +13,7 @@ const magic = Buffer.from('quorate-coverage 2\n');
 const digestBytes = 32;
 const lengthBytes = 4;
 
-/** Index, revision and time of a span's start, the same of its end, and its short gaps. */
+/** An encoded span: the index, revision and time of its start and of its end, then its number of short gaps. */
 type Row = readonly [number, number, number, number, number, number, number];
 
 export function coverageTrailer(spans: readonly Span[]): Buffer {

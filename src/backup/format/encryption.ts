@@ -19,7 +19,7 @@ const chunkBytes = 64 << 10;
 const tagBytes = 16;
 
 export class EncryptionKey {
-  /** Names the key in hex, without revealing it. */
+  /** A hex identifier that does not reveal the key. */
   readonly id: string;
   readonly #secret: Buffer;
 
@@ -66,7 +66,7 @@ export class EncryptionKey {
 export function requireKey(chain: string, keyId: string, key: EncryptionKey | undefined): void {
   if (keyId === (key?.id ?? '')) return;
   if (key === undefined) throw new BackupError(`chain ${chain} is encrypted: name its key with --encryption-key-file`);
-  // Whoever can write to the store could otherwise pass off any data as the backup.
+  // Otherwise anyone with write access to the location could substitute a forged plaintext backup.
   if (keyId === '') throw new BackupError(`chain ${chain} is not encrypted: if you expect that, give no key`);
   throw new BackupError(
     `wrong key: chain ${chain} is encrypted with the key of id ${keyId}, but this one has ${key.id}`,

@@ -6,7 +6,7 @@ import { Damage } from '../errors.js';
 import type { Pieces } from '../store/object-store.js';
 
 const chunkSize = 256 << 10;
-/** After a piece that did not shrink, this many are stored as they are, because such data is the slowest to compress. */
+/** After an incompressible piece, this many are stored uncompressed, because such data is the slowest to compress. */
 const storedPieces = 15;
 
 /** Runs on the calling thread, because the thread pool writes the WAL. */

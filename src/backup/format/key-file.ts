@@ -6,7 +6,7 @@ import { BackupError } from '../errors.js';
 
 const secretBytesMin = 32;
 
-/** Returns the secret in hex. A text counts without the white space around it, however an editor has saved it. */
+/** Returns the secret in hex. A text file is decoded and trimmed, so its encoding and line ending do not matter. */
 export function readKeyFile(path: string): string {
   let bytes: Buffer;
   try {

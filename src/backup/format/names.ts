@@ -1,5 +1,5 @@
 /**
- * The names of the files in a place. They say what a file covers, so listing, retention and takeover need no key and
+ * The names of the files in a location. They say what a file covers, so listing, retention and takeover need no key and
  * read no data. docs/internals/decisions/backups.md describes the format.
  *
  *     20261226T130012.345Z-cdf818194e3a8c32-9f3a/             a chain: when it began, cluster id, random digits
@@ -21,19 +21,19 @@ export interface Mark {
 }
 
 /**
- * The newest request up to some entry. Its id contains the time at which the member that proposed it had started. So it
- * tells apart histories that have the same cluster id.
+ * Identifies a history by its newest request up to some entry. A request ID includes the proposing member's start time,
+ * so it distinguishes histories with the same cluster ID.
  */
 export interface Anchor {
   readonly index: number;
-  /** In hex. */
+  /** The request ID in hex. */
   readonly id: string;
 }
 
 export const noAnchor: Anchor = { index: 0, id: '0' };
 
 export interface StoredFile extends Mark {
-  /** From the place. */
+  /** Relative to the backup location. */
   readonly path: string;
   readonly sizeBytes: number;
 }
@@ -45,7 +45,10 @@ export interface StoredFile extends Mark {
 export interface ChangeSpan extends Mark {
   readonly first: number;
   readonly anchor: Anchor;
-  /** Orders the files that end at the same entry. 0 if the file has no timed mark; otherwise none ends after `timeMs`. */
+  /**
+   * Orders files that end at the same entry. It is 0 if the file has no timed marks. Otherwise all its marks end by
+   * `timeMs`.
+   */
   readonly sequence: number;
 }
 
@@ -68,12 +71,12 @@ const changesPattern = new RegExp(
 export const chainName = (timeMs: number, clusterId: string, random: string): string =>
   `${stamp(timeMs)}-${clusterId}-${random}`;
 
-/** The cluster id in hex, or undefined if this is not the name of a chain. */
+/** The cluster ID in hex, or undefined if this is not the name of a chain. */
 export const clusterOf = (chain: string): string | undefined => chainPattern.exec(chain)?.[2];
 
 export const beganMsOf = (chain: string): number => timeOf(chainPattern.exec(chain)?.[1] ?? '');
 
-/** With `unpackedBytes`, it is the name of a compressed snapshot. */
+/** A snapshot's file name. Pass `unpackedBytes` if it is compressed. */
 export const snapshotName = ({ index, revision, timeMs }: Mark, unpackedBytes?: number): string =>
   `${padded(index)}-r${revision}-${stamp(timeMs)}${unpackedBytes === undefined ? '.db' : `-${unpackedBytes}.db.gz`}`;
 
@@ -118,7 +121,7 @@ export function parseChangesName(name: string): ChangeSpan | undefined {
   };
 }
 
-/** Files that end at this index or later have names that sort after the result. */
+/** Zero-pads an index. The names of files that end at or after it sort after the result. */
 export const padded = (index: number): string => String(index).padStart(16, '0');
 
 export const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
@@ -128,10 +131,10 @@ export const isTime = (timeMs: number): boolean => Math.abs(timeMs) <= 8e15;
 
 export const markText = ({ revision, timeMs }: Mark): string => `revision ${revision} (${timeText(timeMs)})`;
 
-/** Windows allows no colon in a name. */
+/** Formats a time without colons, which Windows forbids in file names. */
 const stamp = (timeMs: number): string => timeText(timeMs).replace(/[-:]/g, '');
 
 const timeOf = (text: string): number => Date.parse(text.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
 
-/** Beside the chains. It has the records of `quorateutl backup restore-once`. */
+/** The folder, next to the chains, that holds the records of `quorateutl backup restore-once`. */
 export const restoresFolder = 'restores';

@@ -1,4 +1,4 @@
-/** Answers the worker from the running member. This is all that backups do on the thread that serves clients. */
+/** Serves the uploader thread's calls from the running member. This is the only backup work on the main thread. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
@@ -15,15 +15,18 @@ import type { Demands, MemberSource, PeerStatus, Position, Survey } from './sour
 import { Timeline } from './timeline.js';
 
 const peerTimeoutMs = 1000;
-/** The worker asks more often, unless it waits for the store or has a long interval. */
+/**
+ * The longest time between peer surveys. The uploader usually triggers them sooner, unless it is blocked or has a long
+ * interval.
+ */
 const surveyEveryMs = 2500;
-/** Each is less than a millisecond of work. */
+/** Slice sizes, each less than a millisecond of work. */
 const planBytes = 1 << 20;
 const pieceBytes = 256 << 10;
 
 export class LiveSource implements MemberSource {
   readonly timeline = new Timeline();
-  /** As of the last survey. */
+  /** The peers' status at the last survey. */
   peers: readonly PeerStatus[] = [];
   readonly #clocks = new PeerClocks();
   readonly #assembled: Assembled;
@@ -49,7 +52,7 @@ export class LiveSource implements MemberSource {
     this.timeline.applied(member.applied, member.revision, readClocks());
   };
 
-  /** Keeps the timeline confirmed. The worker cannot do that, because it may hang with the store. */
+  /** Keeps the timeline confirmed. The uploader thread cannot do that, because a hung store may block it. */
   tick(): void {
     if (this.#unsound !== undefined) return;
     if (performance.now() - this.#surveyedMs >= surveyEveryMs) void this.survey();
@@ -69,7 +72,7 @@ export class LiveSource implements MemberSource {
     return members.list().every(({ id, isLearner }) => isLearner || id === member.memberId);
   }
 
-  /** The newest entry for which any member was asked for a snapshot, once this member has applied it. */
+  /** The highest index at which a snapshot was requested from any member, once this member has applied it. */
   get wantedIndex(): number {
     const index = this.#assembled.counters.backup.wantedIndex;
     return index <= this.#marked ? index : 0;
@@ -173,7 +176,7 @@ export class LiveSource implements MemberSource {
     });
   }
 
-  /** The store is about to be closed. From now on, only the position and the peers can be asked for. */
+  /** Called before the store closes. Afterwards, only the position and the peers can be queried. */
   stop(): void {
     this.#isStopping = true;
     this.#closeDump();

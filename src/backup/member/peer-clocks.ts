@@ -1,11 +1,11 @@
-/** Compares this member's clock with those of the others. etcd and older releases do not tell theirs. */
+/** Compares this member's clock with those of the others. etcd and older releases do not report their time. */
 import { clockDifferenceMsMax, clockStepMsMax, roundTripMsMax } from '../coverage.js';
 import type { Now } from './source.js';
 
 export interface ClockVerdict {
   /** More than half of the known clocks, including this one, are close to this one. */
   readonly isTrusted: boolean;
-  /** What time it may be. With a trusted clock, both are its time. */
+  /** Bounds on the true time. If the local clock is trusted, both equal its reading. */
   readonly earliestMs: number;
   readonly latestMs: number;
 }
@@ -27,7 +27,7 @@ export class PeerClocks {
     for (const id of this.#clocks.keys()) if (!ids.includes(id)) this.#clocks.delete(id);
   }
 
-  /** A member has answered a request. The first two times are monotonic. */
+  /** Records a peer's clock reading. `askedMs` and `heardMs` are monotonic. */
   heard(id: string, askedMs: number, heardMs: number, wallMs: number | undefined): void {
     for (const [other, clock] of this.#clocks) if (heardMs - clock.askedMs > rememberMs) this.#clocks.delete(other);
     if (wallMs === undefined) this.#clocks.delete(id);
@@ -41,7 +41,7 @@ export class PeerClocks {
     this.#isInformed = true;
   }
 
-  /** The only voter need not hear from anybody. */
+  /** Decides whether the local clock can be trusted. A sole voter needs no peer readings. */
   verdict({ wallMs, monotonicMs }: Now, isOnlyVoter: boolean): ClockVerdict {
     if (!this.#isInformed && !isOnlyVoter) return { isTrusted: false, earliestMs: 0, latestMs: wallMs };
     const times = [wallMs, ...[...this.#clocks.values()].map(({ offsetMs }) => Math.round(monotonicMs + offsetMs))];

@@ -1,4 +1,4 @@
-/** What members tell each other at `/quorate/backup`. Release 0.2.0 sends only some of the fields. */
+/** The status that members exchange at `/quorate/backup`. Release 0.2.0 sends only some of the fields. */
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
@@ -22,7 +22,7 @@ export function basicsIn(answer: PeerAnswer | undefined) {
   };
 }
 
-/** Undefined for members without backups, and for etcd. */
+/** Parses a peer's status. Returns undefined for etcd, and for members without backups. */
 export function statusIn(id: MemberId, answer: PeerAnswer | undefined): PeerStatus | undefined {
   const fields = fieldsOf(answer);
   const { isWorking, isActive = isWorking, chain, savedIndex, savedMs, verifiedMs, suspectIndex, settings } = fields;
@@ -59,7 +59,10 @@ function isSettings(value: unknown): value is SharedSettings {
   return typeof keyId === 'string' && isCount(retentionMs);
 }
 
-/** Members on one chain share their place, even if they have mounted it at different paths. */
+/**
+ * Lists the backup flags that differ between members. Members on the same chain share a location, even if their mount
+ * paths differ.
+ */
 export function differingFlags(own: SharedSettings, chain: string, peers: readonly PeerStatus[]): string[] {
   const differs = (name: string, peer: PeerStatus) =>
     peer.settings !== undefined &&

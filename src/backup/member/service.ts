@@ -1,6 +1,6 @@
 /**
- * Backups in a member: runs the worker thread, answers its calls, and shows its state in the metrics and to other
- * members. Nothing here waits for the store, so a slow store delays no request.
+ * Runs a member's uploader thread, serves its calls, and reports its state in the metrics and to other members. Nothing
+ * here waits for the store, so a slow store delays no request.
  */
 import { createHash } from 'node:crypto';
 import { join, resolve } from 'node:path';
@@ -35,11 +35,11 @@ export interface MemberBackup extends BackupOptions {
   readonly dataDir: string;
   /** Empty if the log is in the data directory. */
   readonly walDir: string;
-  /** What the member and a verification may use together. */
+  /** The combined memory limit of the member and a verification. */
   readonly memoryLimitBytes: number;
 }
 
-/** How long a member that stops waits for its last changes to be saved. */
+/** How long a stopping member waits for its last changes to be saved. */
 const finishMs = 3000;
 const restartMs = 10_000;
 
@@ -94,7 +94,7 @@ export class BackupService {
   readonly #log: Logger;
   readonly #turn: Turn;
   #report: Report;
-  /** Monotonic. */
+  /** When this member's claim to be the uploader expires, on the monotonic clock. */
   #claimedUntilMs = 0;
   #hurriedFor = 0;
   #snapshotRequest = '';
@@ -115,13 +115,14 @@ export class BackupService {
     this.#counters.place = settings.place;
     this.#counters.peerStatus = () => this.#peerStatus();
     this.#counters.verifyIntervalSeconds = settings.schedule.verifyIntervalMs / 1000;
-    // The counters outlive a repair. The new log may lack the entry that proves whose the chain is.
+    // Take the chain from the counters, which survive a repair. The repaired log may lack the anchor that proves the
+    // chain is ours.
     this.#report = { ...idleReport, chain: this.#counters.chain };
     this.#turn = turn;
     turn.onEnd(this.#source.mark);
   }
 
-  /** Call this when the member serves. */
+  /** Starts the uploader thread. Call this once the member is serving. */
   start(): void {
     const { member, repair } = this.#assembled;
     if (repair.status?.cause === 'hash') this.#counters.suspectIndex = member.applied;
@@ -165,7 +166,7 @@ export class BackupService {
     };
   }
 
-  /** Whether the worker is about to read the log up to `index`. If so, it is told to do that at once. */
+  /** Whether the uploader is about to read the log up to `index`. If so, it is told to do that at once. */
   readonly holdsLog = (index: number): boolean => {
     const { isActive, savedIndex } = this.#report;
     if (!isActive || savedIndex >= index || !this.#isWorking) return false;
@@ -187,7 +188,10 @@ export class BackupService {
     this.#worker = worker;
   }
 
-  /** Call this when the member applies no more entries, while it can still reach the others. Before a repair, nothing more is saved. */
+  /**
+   * Saves the last changes and stops. Call this after the member stops applying entries, while it can still reach its
+   * peers. If a repair follows, nothing is saved.
+   */
   async stop(): Promise<void> {
     this.#isStopping = true;
     clearInterval(this.#ticks);
@@ -205,7 +209,7 @@ export class BackupService {
       worker.postMessage({ kind: 'finish' } satisfies ToWorker);
     });
     this.#worker = undefined;
-    // A thread that waits for a mount cannot be ended, so this is not awaited.
+    // A thread blocked on a hung mount cannot be terminated, so do not wait for it.
     void worker.terminate();
     this.#counters.active = 0;
   }

@@ -1,4 +1,4 @@
-/** The interface between the member's thread and the worker thread that makes its backups. */
+/** The interface between the member's main thread and its uploader thread. */
 import type { BackupContents } from '../../base/backup-counters.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { ApplySettings } from '../format/change-file.js';
@@ -14,20 +14,23 @@ export interface Now {
   readonly monotonicMs: number;
 }
 
-/** IDs are in hex. */
+/** The uploader's settings. IDs are in hex. */
 export interface UploaderSettings {
   readonly memberId: string;
-  /** For messages. */
+  /** The backup location, as shown in messages. */
   readonly place: string;
   readonly schedule: Schedule;
   /** Empty without encryption. */
   readonly keyId: string;
   readonly allowUnencrypted: boolean;
-  /** The cluster's chain, if the process knows it from before a repair or a crash of the worker. Otherwise empty. */
+  /**
+   * The cluster's chain, if the process knows it from before a repair or a crash of the uploader thread. Otherwise
+   * empty.
+   */
   readonly chain: string;
 }
 
-/** What the worker gets at its start. */
+/** The settings passed to the uploader thread. */
 export interface WorkerSettings extends UploaderSettings {
   readonly access: Access;
   readonly compressAboveBytes: number | undefined;
@@ -36,11 +39,11 @@ export interface WorkerSettings extends UploaderSettings {
   readonly scratch: string;
   readonly memoryLimitBytes: number;
   readonly apply: ApplySettings;
-  /** Entries that the member has left out, as `--skip-entries` names them. */
+  /** Entries that the member has skipped, in the format of `--skip-entries`. */
   readonly skipped: readonly string[];
 }
 
-/** The settings that all members should have in common. The texts are digests. */
+/** The settings that all members should have in common. String values are digests. */
 export type SharedSettings = Schedule & {
   readonly keyId: string;
   readonly place: string;
@@ -50,13 +53,13 @@ export type SharedSettings = Schedule & {
 /** How far the member has applied its log. */
 export interface Position extends Mark {
   readonly term: number;
-  /** The member's timeline. The last one is this position. */
+  /** The member's timeline. Its last mark is this position. */
   readonly marks: Float64Array;
   /** All writes that any member acknowledged before this time are applied. 0 if no leader has just confirmed that. */
   readonly confirmedMs: number;
 }
 
-/** What members tell each other. Times are 0 for never. */
+/** The backup progress that members exchange. A time of 0 means never. */
 export interface Progress {
   /** The chain that this member writes, or last knew to be the cluster's. Empty if there is none. */
   readonly chain: string;
@@ -71,7 +74,7 @@ export interface Progress {
 
 export interface PeerStatus extends Progress {
   readonly id: string;
-  /** The member does the work, or is about to, and has made progress lately. */
+  /** True if the member is the uploader, or is about to be, and has made progress recently. */
   readonly isWorking: boolean;
   readonly recordsTimes: boolean;
   readonly suspectIndex: number;
@@ -80,7 +83,7 @@ export interface PeerStatus extends Progress {
 }
 
 export interface Report extends Progress {
-  /** What fails now; empty if nothing does. */
+  /** The current error, or an empty string. */
   readonly error: string;
   readonly uploadFailures: number;
   readonly contents: BackupContents | undefined;
@@ -100,17 +103,17 @@ export const idleReport: Report = {
 };
 
 export interface Survey {
-  /** Without the members that do not answer or make no backups. */
+  /** The peers that responded and have backups enabled. */
   readonly peers: readonly PeerStatus[];
-  /** Whether this member does. */
+  /** Whether this member is recording times. */
   readonly recordsTimes: boolean;
 }
 
-/** What decides on snapshots and retention, apart from the files. */
+/** The member's inputs to snapshot and retention decisions. */
 export interface Demands {
-  /** Snapshots before this index may be those of a member whose data was wrong. */
+  /** Snapshots before this index may have come from a member with corrupt data. */
   readonly suspectIndex: number;
-  /** An operator waits for a snapshot that includes this entry, which this member has applied. */
+  /** An operator has requested a snapshot that includes this applied entry. */
   readonly wantedIndex: number;
   readonly clock: ClockVerdict;
 }
@@ -121,7 +124,7 @@ export interface MemberSource {
   survey(): Promise<Survey>;
   /** One snapshot is open at a time. */
   openSnapshot(): Promise<Mark & { readonly sizeBytes: number }>;
-  /** Undefined at the end. */
+  /** Returns the next piece of the snapshot, or undefined at its end. */
   readSnapshot(): Promise<Uint8Array | undefined>;
   closeSnapshot(): Promise<void>;
   fingerprint(): Promise<Mark & { readonly fingerprint: Fingerprint }>;

@@ -1,16 +1,16 @@
 /**
- * What this member knows about the times of the entries that are not in the backup yet. Log entries carry no time.
+ * Records the times of entries that are not backed up yet, because log entries have no timestamps.
  *
- * A state that the member had at some time contains no later write. That it lacks no earlier one takes a linearizable
- * read: once a read that began at time A is confirmed, this state and later ones stand for times up to A + `lagMsMax`. A
- * member that has just started, lags or is cut off gets no confirmation, so its marks stand for no time.
+ * The member's state at a given time contains no later write. Proving that it lacks no earlier write requires a
+ * linearizable read. Once a read that began at time A is confirmed, this state and later ones cover times up to A +
+ * `lagMsMax`. A member that is starting, lagging or partitioned gets no confirmation, so its marks cover no time.
  *
- * Each mark is true by itself. Dropping one may cause a gap, but never a wrong answer.
+ * Each mark is valid on its own. Dropping one may cause a gap, but never a wrong restore.
  */
 import { clockStepMsMax, lagMsMax, skewMs, type TimedMark } from '../coverage.js';
 import type { Now, Progress } from './source.js';
 
-/** How often a member reads, so that one slow read leaves no gap. */
+/** The interval between confirming reads. It is short enough that one slow read leaves no gap. */
 export const confirmEveryMs = lagMsMax / 4;
 
 const [indexAt, revisionAt, timeAt, untilAt, width] = [0, 1, 2, 3, 4];
@@ -21,7 +21,7 @@ export class Timeline {
   #end = 0;
   #validUntilMs = never;
   #now: Now | undefined;
-  /** Monotonic. Reads that began before the last jump of the clock confirm nothing. */
+  /** The monotonic time of the last clock jump. Reads that began earlier confirm nothing. */
   #steadySinceMs = never;
   #wasTrusted = false;
   #checkedIndex = 0;
@@ -32,13 +32,16 @@ export class Timeline {
 
   applied(index: number, revision: number, now: Now): void {
     this.#observe(now);
-    // Times stay in order across a small step back.
+    // Keep times in order even if the clock steps back slightly.
     const newestMs = this.#end === 0 ? never : this.#newest(timeAt);
     if (now.wallMs <= newestMs) this.#end -= width;
     this.#push(index, revision, Math.max(now.wallMs, newestMs));
   }
 
-  /** A read that began at the monotonic time `askedMs` is confirmed, and `applied` was called for all it has waited for. */
+  /**
+   * Records a confirmed read that began at the monotonic time `askedMs`. `applied` must have been called for all
+   * entries up to its read index.
+   */
   confirmed(askedMs: number, now: Now, isClockTrusted: boolean): void {
     this.#observe(now);
     if (askedMs < this.#steadySinceMs || this.#end === 0) return;
@@ -73,7 +76,7 @@ export class Timeline {
     return now.wallMs <= this.#validUntilMs;
   }
 
-  /** Copies the marks for `marksIn`. None stands for a time after `now`. */
+  /** Copies the marks for `marksIn`. No mark covers a time after `now`. */
   copy(now: Now): Float64Array {
     this.#observe(now);
     const numbers = this.#numbers.slice(0, this.#end);
@@ -123,7 +126,7 @@ export class Timeline {
     numbers[this.#end++] = this.#validUntilMs;
   }
 
-  /** Drops every second mark where the one before it can stand in. If that frees too little, the oldest go. */
+  /** Drops every second mark that its predecessor can replace. If that frees too little, drops the oldest marks. */
   #thin(): void {
     const numbers = this.#numbers;
     let kept = 0;
@@ -152,7 +155,7 @@ export class Timeline {
   }
 }
 
-/** How far the wall clock was set between two readings. */
+/** How far the wall clock was adjusted between two readings. */
 export const clockStepMs = (before: Now, now: Now): number =>
   now.wallMs - before.wallMs - (now.monotonicMs - before.monotonicMs);
 

@@ -1,4 +1,7 @@
-/** Decides whose backup a restore may use. That only one cluster has the wanted point is no reason to take that cluster. */
+/**
+ * Decides which cluster's backup a restore may use. A cluster is never chosen merely because it alone has the requested
+ * point.
+ */
 import { quote } from '../../base/go-text.js';
 import { type Chain, historiesOf, newestRevisionOf } from '../chain.js';
 import { skewMs } from '../coverage.js';
@@ -22,7 +25,7 @@ export type History = readonly Chain[];
 
 export const severalClusters = 'this place has the backups of several clusters: choose one with --chain';
 
-/** Returns the reason for a refusal, or histories. There are several only if each began after the one before had ended. */
+/** Returns the eligible histories, or an error message. It returns several only if they do not overlap in time. */
 export function eligibleHistories(all: readonly Chain[], { chain: part, cluster }: ClusterChoice): History[] | string {
   let histories = historiesOf(all);
   if (part) {
@@ -52,7 +55,10 @@ const idOf = ([first]: History) => clusterOf(first?.name ?? '');
 const beganAfter = ([first]: History, earlier: History): boolean =>
   earlier.every(({ head }) => (head?.timeMs ?? 0) <= beganMsOf(first?.name ?? '') + skewMs);
 
-/** Whether all later clusters are so far ahead, as after a restore, that a revision of `history` can mean none of them. */
+/**
+ * Whether the revisions of `history` are unambiguous, because all later clusters start far above them, as after a
+ * restore.
+ */
 export function ownsItsRevisions(history: History, later: readonly History[]): boolean {
   const newest = Math.max(...history.map(newestRevisionOf));
   return later.every(([first]) => ((first?.snapshots[0] ?? first?.head)?.revision ?? 0) >= newest + bumpStep / 2);

@@ -15,7 +15,7 @@ export interface FileSet {
   readonly changes: readonly StoredChanges[];
 }
 
-/** Negative beyond the target. */
+/** The distance from a mark to the target. Negative if the mark is past it. */
 export const distanceTo = (target: LogTarget, { index, revision }: Mark): number =>
   target.kind === 'index' ? target.index - index : target.revision - revision;
 
@@ -23,11 +23,11 @@ export const distanceTo = (target: LogTarget, { index, revision }: Mark): number
 function snapshotsFor({ snapshots }: Chain, target: LogTarget): StoredFile[] {
   const before = snapshots.filter((snapshot) => distanceTo(target, snapshot) > 0).reverse();
   const at = snapshots.filter((snapshot) => distanceTo(target, snapshot) === 0);
-  // A snapshot of this very revision may have later changes of users, leases and v2 keys.
+  // Prefer an earlier snapshot. One at exactly this revision may include later changes to users, leases and v2 keys.
   return target.kind === 'index' ? [...at, ...before] : [...before, ...at];
 }
 
-/** Undefined if the chain lacks a file on the way, or ends before the target. */
+/** Selects the files to restore. Returns undefined if one is missing, or if the chain ends before the target. */
 export async function bestFileSet(
   repository: Repository,
   chain: Chain,
@@ -66,7 +66,7 @@ export async function withFileSets<T>(
     // An older snapshot needs all the change files that a newer one does.
     hasChanges &&= chain.snapshots.some(({ path }) => path === damaged);
     if (!hasChanges && distanceTo(target, snapshot) > 0) continue;
-    // A lifecycle rule archives all old snapshots, and their changes need not be listed to find that out.
+    // Probe the snapshot before listing its changes, because a lifecycle rule may have archived all old snapshots.
     if ((await repository.probe(snapshot).catch(onlyDamage)) instanceof Damage) continue;
     const others = await fileSetFrom(repository, chain, snapshot, target);
     if (others === undefined) hasChanges = false;

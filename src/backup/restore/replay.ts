@@ -3,8 +3,8 @@
  *
  *     snapshot -> plain file -> value store -> entries of the change files applied, up to the target
  *
- * The result depends only on the files and the target. Each member of a new cluster restores by itself, and the members
- * work together only if their results are equal.
+ * The result depends only on the files and the target. Each member of a new cluster restores independently, and the
+ * members work together only if their results are equal.
  */
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ import { type RestorePoint, requireReadable } from './restore-point.js';
 import { RestoredState } from './restored-state.js';
 
 export interface ReplayOptions {
-  /** It is created, and removed at the end. */
+  /** A scratch folder, which is created and then removed. */
   readonly scratch: string;
   /** Called between steps of a few megabytes. It may throw to end the work. */
   readonly progress?: (doneBytes: number, totalBytes: number) => void;
@@ -31,7 +31,7 @@ export interface ReplayOptions {
 
 const commitBytes = 16 << 20;
 const cacheBytes = 8 << 20;
-/** Change files are small, so a restore from S3 mostly waits for round trips. */
+/** How many files to prefetch. Change files are small, so round trips dominate a restore from S3. */
 const filesAhead = 8;
 
 /** Passes the state at `point` to `use`. */
@@ -82,7 +82,7 @@ class Replay {
   }
 
   async run({ snapshot, changes: files }: FileSet): Promise<RestoredState> {
-    // The snapshot is handled twice.
+    // The snapshot counts twice: it is downloaded, then imported.
     this.#totalBytes = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 2 * databaseBytesOf(snapshot));
     await this.#import(snapshot);
     let state: RestoredState | undefined;
@@ -125,7 +125,7 @@ class Replay {
     throw new Damage(snapshot.path, `does not belong here: it has revision ${state.revision} at entry ${state.index}`);
   }
 
-  /** The next entries are applied while these are written. */
+  /** Commits in the background, while the next entries are applied. */
   async #commitIfDue(state: RestoredState): Promise<void> {
     await nextTurn();
     if (this.#uncommittedBytes < commitBytes) return;
@@ -149,7 +149,7 @@ async function* readAhead(
   for (const [i, file] of files.entries()) {
     for (const ahead of files.slice(i + reading.length, i + filesAhead)) {
       const read = repository.readChanges(ahead);
-      // A failure counts only when its file is due.
+      // A prefetch error is reported only when its file is needed.
       read.catch(() => {});
       reading.push(read);
     }

@@ -30,7 +30,10 @@ export type Step =
   /** Leaves the volume empty, so that the member joins the restored cluster. */
   | 'mark';
 
-/** Undefined if it depends on the records. A member with data must start even while the location is unreachable. */
+/**
+ * Decides from the volume alone, or returns undefined if the records are needed. A member with data must start even
+ * while the location is unreachable.
+ */
 export function verdictOn({ hasData, isMarked }: Volume): 'start' | 'refuse' | undefined {
   if (!hasData) return undefined;
   return isMarked ? 'start' : 'refuse';

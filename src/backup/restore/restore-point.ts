@@ -1,4 +1,4 @@
-/** Turns what a user asks for into one state of one cluster, or refuses. */
+/** Resolves a requested restore target to one state of one cluster, or fails. */
 import { visibleText } from '../../base/visible-text.js';
 import { type Chain, differsText, gapText } from '../chain.js';
 import { covers, repeatedTimes } from '../coverage.js';
@@ -39,7 +39,7 @@ export interface RestorePoint {
 /** The time is after the end of the backup. A running cluster may be about to save it. */
 export class NotSavedYet extends BackupError {}
 
-/** `all` has the chains of the place. The error of a refusal lists what they can restore. */
+/** Chooses the restore point from `all`, the location's chains. On failure, the error lists what they can restore. */
 export async function choosePoint(
   repository: Repository,
   all: readonly Chain[],
@@ -63,7 +63,7 @@ export async function choosePoint(
   const points: RestorePoint[] = [];
   for (const [at, history] of histories.entries()) {
     const later = histories.slice(at + 1);
-    // Around a rotation of the key, two chains have the same points.
+    // Around a key rotation, two chains cover the same points.
     for (const chain of history
       .toReversed()
       .sort((a, b) => Number(hasKey(repository, b)) - Number(hasKey(repository, a)))) {
@@ -96,10 +96,13 @@ export async function choosePoint(
   throw await refusal(`${missing}: it ends before that. For its newest state, leave out --time`, NotSavedYet);
 }
 
-/** Without its `chain.json`, a chain is given the benefit of the doubt. */
+/** Whether we have the chain's key. This is assumed if `chain.json` is missing. */
 const hasKey = ({ key }: Repository, { info }: Chain): boolean => info === undefined || info.keyId === (key?.id ?? '');
 
-/** A snapshot of the very revision may have later changes of users, leases and v2 keys. An older chain may not. */
+/**
+ * Prefers a point reached by replay, even from an older chain. A snapshot at exactly this revision may include later
+ * changes to users, leases and v2 keys.
+ */
 async function replayedIfPossible(
   repository: Repository,
   history: History,
@@ -117,7 +120,7 @@ async function replayedIfPossible(
   return earlier.length > 0 ? { ...point, warning } : point;
 }
 
-/** The chain that follows one says why that one was given up. */
+/** Adds a warning if the chain's successor records that it failed verification. */
 function withVerdict(point: RestorePoint, all: readonly Chain[]): RestorePoint {
   const reason = all.find(({ info }) => info?.follows === point.chain.name && info.reason.includes(differsText))?.info
     ?.reason;
@@ -140,7 +143,7 @@ export async function pointAt(
   return files && { chain, target, files };
 }
 
-/** Refuses if one of `rivals` shows that the cluster has gone further than can be restored. */
+/** Returns the latest restore point. Refuses if one of `rivals` shows that the cluster had newer data. */
 async function latestPoint(
   repository: Repository,
   history: History,
@@ -173,7 +176,10 @@ async function latestPoint(
 const isFollowedBy = (timeMs: number, chain: Chain, all: readonly Chain[]): boolean =>
   all.some(({ name, info }) => info?.follows === chain.name && beganMsOf(name) <= timeMs);
 
-/** `isOpen`: no later chain is known, so one of format 1 may stand for times after its end. */
+/**
+ * Finds the restore point for a time. `isOpen` means that no later chain is known, so a format 1 chain also covers
+ * times after its end.
+ */
 async function pointAtTime(repository: Repository, chain: Chain, timeMs: number, isOpen: boolean) {
   const { name, coverage, snapshots, tail } = chain;
   const span = coverage?.find((each) => covers(each, timeMs));

@@ -124,7 +124,7 @@ export class RestoredState {
     }
   }
 
-  /** Without the empty key of an earlier restore. */
+  /** The number of keys, excluding the empty key left by an earlier restore. */
   get keyCount(): number {
     const { index } = this.parts.store;
     let hasEmptyKey = false;

@@ -1,4 +1,4 @@
-// Proves: a restore gets beyond every chain in the place, and members that restore at different moments never differ.
+// Proves: a restore gets beyond every chain in the location, and members that restore at different moments never differ.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { chainName } from '../format/names.js';

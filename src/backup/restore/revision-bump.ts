@@ -1,8 +1,9 @@
 /**
- * How far a restore raises the revision, so that no revision of any chain in the place is used again.
+ * Computes how far a restore raises the revision, so that no revision of any chain in the location is reused.
  *
- * Each member restores by itself, and all must get the same amount. So it is a whole number of billions, and changes only
- * halfway between two: the chains may grow while the members restore, and those of earlier restores are near a whole one.
+ * Members restore independently and must get the same amount, although the chains may grow meanwhile. So the amount is
+ * a multiple of a billion, and changes only halfway between multiples. The chains of earlier restores lie close to a
+ * multiple, far from that boundary.
  */
 import { newestRevisionOf, type Chain as WholeChain } from '../chain.js';
 import { BackupError } from '../errors.js';
@@ -10,7 +11,7 @@ import { clusterOf } from '../format/names.js';
 
 type Chain = Pick<WholeChain, 'name' | 'snapshots' | 'head'>;
 
-/** What Kubernetes recommends. */
+/** The bump that Kubernetes recommends. */
 export const bumpStep = 1_000_000_000;
 
 /** At least half a step stays free above the newest chain, for writes that were never saved. */
@@ -22,13 +23,13 @@ export function bumpBeyond(chains: readonly Chain[], revision: number): number {
 /** The cluster that a restore creates. */
 export interface NewCluster {
   readonly members: number;
-  /** In hex. It depends on the members, the restored data and the amount. */
+  /** The cluster ID in hex. It depends on the members, the restored data and `bump`. */
   idWith(bump: number): string;
 }
 
 /**
- * Throws if this very restore has been made before, and its cluster has a chain. Nothing in the place tells whether this
- * member is late for that cluster, or whether all members are restored again. `chains` are oldest first.
+ * Returns the default bump for `chains`, which are oldest first. Throws if an identical restore has already produced a
+ * chain, because this member could be either joining that cluster late or starting a new restore.
  */
 export function defaultBump(chains: readonly Chain[], revision: number, cluster: NewCluster): number {
   const bump = bumpBeyond(chains, revision);

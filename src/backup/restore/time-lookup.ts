@@ -4,10 +4,13 @@ import { type Span, skewMs } from '../coverage.js';
 import { Damage, onlyDamage } from '../errors.js';
 import type { Repository } from '../repository.js';
 
-/** The first file that ends after the time has its mark, unless several members were writing. */
+/**
+ * How many files to search. The mark is in the first file that ends after the time, unless several members were
+ * uploading.
+ */
 const readsMax = 16;
 
-/** `span` covers the time. Undefined if no stored mark does. */
+/** Finds the log index for a time within `span`. Returns undefined if no stored mark covers it. */
 export async function indexAt(
   repository: Repository,
   chain: Chain,
@@ -41,8 +44,8 @@ export async function indexAt(
 }
 
 /**
- * Format 1 records only when the uploader applied each entry, which may be long after it was acknowledged. It records no
- * idle time either, so the end of a chain stands for later times if `isOpen`.
+ * Format 1 records only when the uploader applied each entry, which may be long after it was acknowledged. It records
+ * no idle time either, so the end of a chain covers later times if `isOpen`.
  */
 export async function format1IndexAt(
   repository: Repository,

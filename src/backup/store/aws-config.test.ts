@@ -1,4 +1,4 @@
-// Proves: places, endpoints and credentials are found where AWS's tools find them. No request is sent.
+// Proves: locations, endpoints and credentials are found where AWS's tools find them. No request is sent.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
  * Finds the endpoint, the region and the credentials where AWS's tools do: in options, then in variables, then in the
- * shared files. No service is asked: `role-credentials.ts` does that.
+ * shared files. Credentials that need a network request are in `role-credentials.ts`.
  */
 import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -51,7 +51,7 @@ export function awsConfig(options: S3Options, env: Environment): AwsConfig {
 export function bucketUrl(bucket: string, { endpoint, addressingStyle }: AwsConfig, region: string): URL {
   const url = new URL(endpoint ?? `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
   const path = url.pathname.replace(/\/*$/, '/');
-  // The certificate of AWS is not valid for the name of a bucket with dots.
+  // AWS's wildcard certificate does not cover bucket names with dots.
   const isVirtual =
     addressingStyle === 'auto' ? endpoint === undefined && /^[a-z\d-]+$/.test(bucket) : addressingStyle === 'virtual';
   if (isVirtual) url.hostname = `${bucket}.${url.hostname}`;

@@ -1,5 +1,5 @@
 /**
- * Backups in a folder.
+ * Stores backups in a folder.
  *
  * All calls to the file system are synchronous, because this runs in a thread of its own. Asynchronous calls would use
  * Node's thread pool, where a network mount that hangs would block the writes to the member's log.
@@ -30,7 +30,10 @@ import type { Listed, ObjectStore, Pieces } from './object-store.js';
 const readBytes = 256 << 10;
 /** A single sync of a whole snapshot would delay the member's log, if both are on one disk. */
 const syncBytes = 8 << 20;
-/** A folder that has vanished is probably a mount that will return. A new one in its place would begin a new chain. */
+/**
+ * How long to wait before recreating a missing folder. It is probably a mount that will return, and an empty folder
+ * would start a new chain.
+ */
 const recreateAfterMs = 120_000;
 /** A folder of format 1 may have millions of names. It is read once for each batch. */
 const batchNames = 100_000;
@@ -84,7 +87,10 @@ export class FolderStore implements ObjectStore {
     }
   }
 
-  /** An entry that cannot be examined matters only to whoever opens it. Its name tells whether it is one of our folders. */
+  /**
+   * Describes a directory entry. If `stat` fails, its name decides whether it is a folder, and the error is left to the
+   * code that opens it.
+   */
   #entry(folder: string, name: string): Listed | undefined {
     try {
       const found = this.#read(folder + name, (path) => statSync(path));
@@ -168,13 +174,13 @@ export class FolderStore implements ObjectStore {
     } catch (cause) {
       if (path === '' || !['EACCES', 'EPERM', 'EIO', 'EBADMSG', 'EUCLEAN', 'EISDIR', 'ELOOP'].includes(codeOf(cause)))
         throw cause;
-      // If the whole place fails, this file is not to blame.
+      // Check the location first, so that an outage is not reported as one damaged file.
       opendirSync(this.name).closeSync();
       throw new Unreadable(path, faultText(cause));
     }
   }
 
-  /** Undefined if a file is missing although the place is there. */
+  /** Runs `act`. Returns undefined if the file is missing but the location exists. */
   #ifPresent<T>(act: () => T): T | undefined {
     try {
       return act();
@@ -214,7 +220,7 @@ function firstNames(path: string, lowest: string): string[] {
   }
 }
 
-/** Without `place`, each new folder is shared like its parent. */
+/** Creates folders with the group access of `location`, or of their parent if that is not given. */
 function makeSharedFolders(path: string, place?: string): void {
   if (existsSync(path) || path === dirname(path)) return;
   makeSharedFolders(dirname(path), place);

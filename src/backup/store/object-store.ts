@@ -1,7 +1,10 @@
-/** What backups need of a folder or a bucket. Paths are relative to the place, with `/` between their parts. */
+/**
+ * The storage interface for backups, implemented by folders and buckets. Paths are relative to the location, with `/`
+ * between their parts.
+ */
 
 export interface Listed {
-  /** Without the folder that was listed. */
+  /** Relative to the listed folder. */
   readonly name: string;
   readonly isFolder: boolean;
   readonly sizeBytes: number;
@@ -10,7 +13,7 @@ export interface Listed {
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 export interface ObjectStore {
-  /** The place, for messages. */
+  /** The backup location, as shown in messages. */
   readonly name: string;
   /**
    * Called once by a member that will write. A folder that does not exist is created: at once, or after some time if
@@ -19,16 +22,16 @@ export interface ObjectStore {
   prepare(isInUse: boolean): void;
   /**
    * Lists what is directly in a folder, with the files in the order of their names. `folder` is empty or ends with a
-   * slash. A folder that does not exist is empty, but a place that does not exist is an error.
+   * slash. A folder that does not exist is empty, but a location that does not exist is an error.
    */
   list(folder: string): AsyncIterable<Listed>;
   /** Lists the files in a folder and in its subfolders whose paths from there sort after `after`, in that order. An unreadable subfolder is listed itself. */
   walk(folder: string, after: string): AsyncIterable<Listed>;
   /** Throws `Missing` if there is no such file, and `Unreadable` if the store refuses only this one. */
   get(path: string): AsyncIterable<Uint8Array>;
-  /** The file appears completely and durably, or not at all. `sizeBytes` may be a little off. */
+  /** Writes a file atomically and durably. `sizeBytes` may be approximate. */
   put(path: string, pieces: Pieces, sizeBytes: number): Promise<void>;
-  /** It is no error if the file does not exist. */
+  /** Removes a file, if it exists. */
   remove(path: string): Promise<void>;
   /** Must be called before files are put into a folder. */
   makeFolder(folder: string): Promise<void>;

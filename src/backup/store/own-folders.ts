@@ -1,4 +1,7 @@
-/** A backup must not be among the member's own files: it would be lost with them, and is in the way of a restore. */
+/**
+ * Rejects a backup location inside the member's own directories, where it would be lost with them and would block a
+ * restore.
+ */
 import { realpathSync } from 'node:fs';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { parsePlace } from './place.js';
@@ -9,7 +12,7 @@ export interface OwnFolders {
   readonly walDir: string;
 }
 
-/** The place itself is not looked at, because a mount that hangs must not delay the start. */
+/** Compares paths without accessing the location, because a hung mount must not delay startup. */
 export function ownFolderFault(to: string, { dataDir, walDir }: OwnFolders): string | undefined {
   const place = parsePlace(to);
   if (!place.ok || place.value.kind !== 'folder') return undefined;

@@ -1,4 +1,6 @@
-/** Where backups are kept: a folder, or a prefix in a bucket. No error quotes a text that may contain a password. */
+/**
+ * Parses a backup location: a folder, or a prefix in a bucket. Errors never quote text that could contain a password.
+ */
 import { type Parsed, parsed, quote, refused } from '../../base/go-text.js';
 
 export type Place =
@@ -10,9 +12,9 @@ const expected = 'it must be a folder or s3://BUCKET/PREFIX';
 
 export function parsePlace(text: string): Parsed<Place> {
   if (text.trim() === '') return refused(expected);
-  // A shell leaves it alone after "=", and so do files and service managers.
+  // Shells do not expand "~" after "=", and neither do configuration files or service managers.
   if (/^~[\w.-]*([/\\]|$)/.test(text)) return refused('"~" is not expanded here: write the full path of the folder');
-  // A single letter is a drive of Windows.
+  // A one-letter scheme is a Windows drive.
   const [, scheme, rest = ''] = /^\s*([a-z][a-z\d+.-]+):\/(.*)$/is.exec(text) ?? [];
   if (scheme === undefined) return parsed({ kind: 'folder', path: text });
   if (scheme.toLowerCase() !== 's3' || !rest.startsWith('/'))

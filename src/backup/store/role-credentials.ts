@@ -30,14 +30,14 @@ interface ServiceRequest {
 }
 
 const requestMs = 10_000;
-/** For all sources together. The library would wait forever for a `credential_process`. */
+/** The total timeout for all credential sources. The library would wait forever for a `credential_process`. */
 const timeoutMs = 60_000;
 
 export class RoleCredentials {
   readonly #region: string;
   readonly #dialing: SecureDialing;
   #provider: (() => Promise<Credentials>) | undefined;
-  /** Why each source was passed over. The library's final error does not say. */
+  /** Why each source was skipped. The library's final error does not say. */
   readonly #reasons = new Set<string>();
 
   constructor(region: string, dialing: SecureDialing) {
@@ -69,7 +69,7 @@ export class RoleCredentials {
     }
   }
 
-  /** The next call asks the sources again. Returns false if they were not in use. */
+  /** Discards the cached credentials. Returns false if there were none. */
   forget(): boolean {
     const wasUsed = this.#provider !== undefined;
     this.#provider = undefined;
@@ -110,11 +110,11 @@ export class RoleCredentials {
   }
 }
 
-/** An error of STS or SSO has the service's code as its name. */
+/** STS and SSO errors carry the service's error code in `name`. */
 const serviceCodeOf = (cause: unknown): string =>
   cause instanceof Error && '$fault' in cause ? `${cause.name}: ` : '';
 
-/** The library discards the refusals of these two. */
+/** Names the last source tried, the container agent or instance metadata, because the library discards their errors. */
 function lastSource(): string {
   const variable = ['RELATIVE', 'FULL']
     .map((kind) => `AWS_CONTAINER_CREDENTIALS_${kind}_URI`)
@@ -122,7 +122,7 @@ function lastSource(): string {
   return variable === undefined ? 'the instance metadata service' : `the agent at ${variable}`;
 }
 
-/** The command line and the output of a program may contain secrets. */
+/** Redacts a `credential_process` error, because the command line and its output may contain secrets. */
 const withoutCommand = (reason: string): string =>
   reason.replace(/Command failed:.*/s, "the profile's credential_process has failed");
 

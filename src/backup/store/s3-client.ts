@@ -1,4 +1,4 @@
-/** Sends signed requests to one bucket, and repeats those that fail for a passing reason, as AWS's SDKs do. */
+/** Sends signed requests to one bucket, and retries transient failures, as AWS's SDKs do. */
 import { createHash, getFips } from 'node:crypto';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -54,13 +54,13 @@ export interface S3Limits {
 
 export const s3Limits: S3Limits = { attempts: 4, backoffMs: 200, idleMs: 15_000 };
 
-/** S3 accepts 15 minutes, and some other stores 5. */
+/** The tolerated clock skew. S3 allows 15 minutes, and some other stores 5. */
 const clockSkewMsMax = 240_000;
 const transientStatuses = [408, 429, 500, 502, 503, 504];
 const transientCodes = ['InternalError', 'RequestTimeout', 'SlowDown', 'ServiceUnavailable', 'OperationAborted'];
-/** Credentials can end before their time, or before our clock says so. */
+/** Errors that trigger a credential refresh. Credentials can be revoked early, and our clock may be behind. */
 const expiredCodes = ['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired', 'InvalidAccessKeyId'];
-/** A page of a listing has 1,000 keys of at most 1 KiB. */
+/** The response size limit. A page of a listing has 1,000 keys of at most 1 KiB. */
 const answerBytesMax = 8 << 20;
 
 export class S3Client {
@@ -85,7 +85,7 @@ export class S3Client {
     this.#config = awsConfig(options, env);
     this.#region = this.#config.region ?? 'us-east-1';
     this.#dialing = new SecureDialing({ ca: this.#config.caFile }, silentLogger);
-    // A CA that was given for the store alone would not know STS.
+    // Do not use the store's custom CA here, because it cannot verify STS.
     this.#roles = new RoleCredentials(
       this.#region,
       new SecureDialing({ ca: awsConfig({ ...options, caFile: '' }, env).caFile }, silentLogger),
@@ -105,7 +105,7 @@ export class S3Client {
     });
   }
 
-  /** Yields an object. If the connection breaks, it continues where it was. */
+  /** Streams an object, and resumes if the connection breaks. */
   async *download(key: string): AsyncIterable<Uint8Array> {
     let received = 0;
     for (let attempt = 1; ; attempt++) {
@@ -212,7 +212,7 @@ export class S3Client {
     const why = code === '' ? `${statusCode} ${statusMessage}` : `${code}: ${textOf(xml, 'Message')}`;
     const text = `${this.#describe(request)}: ${visibleText(why.slice(0, 300))}`;
     const offsetMs = Date.parse(textOf(xml, 'ServerTime') || (headers.date ?? '')) - Date.now();
-    // Stores differ in the code with which they refuse a wrong time. Other refusals may come from a proxy with a clock of its own.
+    // Stores use different error codes for clock skew. Other errors may come from a proxy, whose clock is irrelevant.
     const isSkewed =
       /Signature|RequestExpired|RequestInTheFuture/.test(code) &&
       Math.abs(offsetMs - this.#clockOffsetMs) > clockSkewMsMax;

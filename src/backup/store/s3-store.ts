@@ -1,4 +1,4 @@
-/** Backups in a bucket of S3, or of a store with the same API. */
+/** Stores backups in S3 or an S3-compatible service. */
 import { BackupError, Missing, Unreadable } from '../errors.js';
 import { defaultPartBytes, type S3Options } from '../options.js';
 import { type Listed, type ObjectStore, type Pieces, wholeOf } from './object-store.js';
@@ -16,7 +16,7 @@ export class S3Store implements ObjectStore {
   readonly #client: S3Client;
   readonly #prefix: string;
   readonly #partBytes: number;
-  /** For the requests that create an object. S3 refuses them on parts and on reads. */
+  /** Server-side encryption headers, sent only when creating an object. S3 rejects them on parts and reads. */
   readonly #encryptionHeaders: Readonly<Record<string, string>>;
 
   constructor(
@@ -78,7 +78,7 @@ export class S3Store implements ObjectStore {
       if (isNoSuchKey(cause)) throw new Missing(path);
       if (!(cause instanceof S3Error) || (cause.isTransient && hasBegun) || !objectRefusal.test(cause.s3Code))
         throw cause;
-      // The object is to blame for an error of the server only if it fails on both sides of a listing that works.
+      // Blame the object for a server error only if it fails both before and after a successful listing.
       if (cause.isTransient && mayRepeat && (await this.#exists(path))) return yield* this.get(path, false);
       // Under a policy that limits listings to a prefix, a missing key is also denied.
       throw (await this.#exists(path)) ? new Unreadable(path, cause.message) : new Missing(path);
@@ -120,7 +120,7 @@ export class S3Store implements ObjectStore {
           await this.#abort(key, textOf(upload, 'UploadId'));
       }
     } catch (cause) {
-      // This needs a permission that backups can do without.
+      // This cleanup needs an optional permission.
       if (!(cause instanceof S3Error && ['AccessDenied', 'NotImplemented'].includes(cause.s3Code))) throw cause;
     }
   }
@@ -160,7 +160,7 @@ export class S3Store implements ObjectStore {
   }
 }
 
-/** The object is denied, archived, lost within the store, or encrypted with a KMS key that is out of use. */
+/** Errors specific to one object: it is denied, archived, lost by the store, or encrypted with a disabled KMS key. */
 const objectRefusal = /^(AccessDenied|InvalidObjectState|InternalError|SlowDownRead|403|500|KMS\..*)$/;
 
 const isNoSuchKey = (cause: unknown): boolean => cause instanceof S3Error && cause.s3Code === 'NoSuchKey';

@@ -17,19 +17,19 @@ import type { EntryReader, UploadParts } from './parts.js';
 const fileBytes = 4 << 20;
 const pacedFileBytes = 512 << 10;
 const sliceBytes = 64 << 10;
-/** Without a quorum, what the member has applied is saved all the same. */
+/** How long to wait for the leader's confirmation. Applied entries are saved even without it. */
 const confirmMs = 500;
 
 export class ChangeWriter {
   readonly chain: string;
-  /** As it was last read. */
+  /** The chain's `chain.json`, as last read. */
   info: ChainInfo | undefined;
   /** The newest file. */
   head: ChangeSpan;
   /** The chain restores nothing before this entry, so older coverage is dropped. */
   oldestIndex = 0;
   #coverage: readonly Span[];
-  /** The position that is being saved, while that takes several files. */
+  /** The target position of a backlog that spans several files. */
   #backlog: { readonly position: Position; readonly marks: readonly TimedMark[] } | undefined;
   readonly #parts: UploadParts;
   readonly #others: OtherWriters;
@@ -90,7 +90,7 @@ export class ChangeWriter {
     return { entries, anchor };
   }
 
-  /** Returns false if the file would say nothing new. */
+  /** Writes a change file. Returns false if it would add nothing. */
   async #write(entries: readonly Entry[], anchor: Anchor, timeline: readonly TimedMark[]): Promise<boolean> {
     const { repository, settings } = this.#parts;
     const { head } = this;
@@ -122,7 +122,7 @@ export class ChangeWriter {
     return true;
   }
 
-  /** A login changes nothing that is stored, and its entry contains a token that is valid in the running cluster. */
+  /** Whether to omit an entry. Logins are omitted, because they change no stored data and contain a live token. */
   #isLeftOut(entry: Entry): boolean {
     if (entry.type !== entryType.normal) return false;
     if (this.#skipped.has(entry.index) && this.#skipped.get(entry.index) === entryMark(entry)) return true;

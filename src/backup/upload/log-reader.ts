@@ -1,6 +1,6 @@
 /**
- * Reads committed entries from the member's log files. The log is the backlog of backups: it is on disk anyway, survives
- * a restart, and `--max-wals` bounds it.
+ * Reads committed entries from the member's log files. The log serves as the uploader's queue: it is on disk anyway,
+ * survives a restart, and `--max-wals` bounds it.
  *
  * The log also has entries that were replaced later. An entry is returned only when it is certain to be committed:
  *
@@ -21,7 +21,7 @@ export interface Applied {
   readonly term: number;
 }
 
-/** Memory of an entry in addition to its data. */
+/** The memory overhead of an entry. */
 const entryBytes = 100;
 
 export class LogReader {
@@ -56,7 +56,7 @@ export class LogReader {
 
   #read(applied: Applied, lastIndex: number, bytesMax: number): Entry[] {
     this.#records ??= new SegmentRecords(this.#folder, this.index + 1);
-    // What was read ahead is valid as far as the log had been applied by then.
+    // Read-ahead data is valid only up to the index that was applied when it was read.
     if (applied.index !== this.#appliedIndex) this.#records.refresh();
     this.#appliedIndex = applied.index;
     let count = 0;
@@ -87,7 +87,8 @@ export class LogReader {
       if (typeof state !== 'number') this.#committed = Math.max(this.#committed, state.commit);
     } else if (type === recordType.snapshot) {
       const { index = 0, term } = decodePosition(bytes, start, end) ?? {};
-      // The member's own snapshots are at entries that it has. This one came from the leader, in place of entries.
+      // A snapshot without a matching entry came from the leader, so the log has a gap. Local snapshots always match an
+      // entry.
       if (index > this.index && this.#pending[index - this.index - 1]?.term !== term)
         throw new LogGap(`this member received a snapshot in place of the entries up to ${index}`);
     }

@@ -25,7 +25,7 @@ const gapsShown = 10;
 export class Operations {
   readonly #parts: UploadParts;
   readonly #retention: Retention;
-  /** Chains of other members that were found in this member's place. */
+  /** Chains of other members that were found in this member's location. */
   readonly #visible = new Set<string>();
   #writer: ChangeWriter | undefined;
   #isPrepared = false;
@@ -35,7 +35,7 @@ export class Operations {
     this.#retention = new Retention(parts.repository);
   }
 
-  /** Resolves to the event that answers the action, also if it fails. */
+  /** Performs an action, and resolves to its result event, even on failure. */
   async run(action: Extract<Action, { kind: 'upload' | 'maintain' }>): Promise<UploaderEvent> {
     const failed = (cause: unknown): Failed => ({ kind: 'failed', error: faultText(cause) });
     if (action.kind === 'upload')
@@ -110,7 +110,7 @@ export class Operations {
       this.#writer.oldestIndex = chain.snapshots[0]?.index ?? 0;
       this.#writer.info = chain.info ?? this.#writer.info;
     }
-    // The chain ends all the same, but the file links it to those before it.
+    // The chain still ends here, but rewriting `chain.json` restores its link to earlier chains.
     if (chain.info === undefined && chain.head !== undefined) await this.#rewriteInfo(name);
     let isSuperseded = false;
     for (const other of await repository.chainNames())
@@ -120,7 +120,7 @@ export class Operations {
     return { chain, isSuperseded, verifiedMs, contents: contentsOf(chain), demands: await member.demands() };
   }
 
-  /** A store may refuse to overwrite a file. */
+  /** Rewrites `chain.json` if possible. Some stores refuse to overwrite files. */
   async #rewriteInfo(chain: string): Promise<void> {
     const { repository } = this.#parts;
     const info = (await repository.info(chain)) ?? (this.#writer?.chain === chain ? this.#writer.info : undefined);
@@ -133,7 +133,7 @@ export class Operations {
       for (let piece = await member.readSnapshot(); piece !== undefined; piece = await member.readSnapshot())
         yield piece;
     }
-    // Otherwise a lifecycle rule of any age would reach this file in the end.
+    // Refresh `chain.json`, or any age-based lifecycle rule would eventually delete it.
     if (this.#writer?.oldestIndex !== 0) await this.#rewriteInfo(chain);
     await removeUnfinished(repository, chain, this.#writer?.head.index ?? 0, nowMs).catch(() => {});
     try {

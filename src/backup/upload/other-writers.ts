@@ -1,6 +1,6 @@
 /**
- * Finds the coverage that other members have stored in a chain. Readers take it from the newest file, so a writer must
- * not hide what another has recorded while this one hung, or before it noticed that both were writing.
+ * Finds the coverage that other members have stored in a chain. Readers take it from the newest file, so an uploader
+ * must not hide what another has recorded while this one hung, or before it noticed that both were writing.
  *
  * That can happen only around a takeover or a gap. At other times nothing is listed.
  */
@@ -9,11 +9,11 @@ import { mergeCoverage, type Span } from '../coverage.js';
 import { type ChangeSpan, changesName } from '../format/names.js';
 import type { NamedChain, Repository } from '../repository.js';
 
-/** For how many of its own files a writer keeps looking, and how far back. */
+/** How many uploads to keep checking for other uploaders, and how far back to look. */
 const watchedFiles = 8;
 
 export class OtherWriters {
-  /** The highest in any file that was found. */
+  /** The highest sequence number seen in any file. */
   sequence = 0;
   readonly #repository: Repository;
   #own: ChangeSpan[];
@@ -31,7 +31,10 @@ export class OtherWriters {
     this.#known = [...this.#known, file].slice(-watchedFiles * watchedFiles);
   }
 
-  /** Adds their coverage to `own`. `hasGap`: this member lacks times for the file that it is about to write. */
+  /**
+   * Merges other uploaders' coverage into `own`. `hasGap` means that this member lacks times for the file it is about
+   * to write.
+   */
   async merge(chain: NamedChain, own: readonly Span[], hasGap: boolean): Promise<readonly Span[]> {
     if (hasGap) this.#looksLeft = watchedFiles;
     if (this.#looksLeft-- <= 0) return own;

@@ -1,22 +1,25 @@
 /**
- * Keeps backups out of the way of requests on a machine without a spare core. While a round has time, it pauses between
- * slices of work and writes smaller files, because each is compressed in one piece. Both end when it falls behind.
+ * Throttles the uploader, so that it does not delay requests on a machine without a spare core. While on schedule, it
+ * pauses between slices and writes smaller files, because each is compressed in one step. Throttling stops when it
+ * falls behind.
  */
 import { getPriority, setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const workMs = 0.4;
 const pauseMs = 2;
-/** Leaves a sixth of a shared core. With less, the backup could fall behind a saturated member for good. */
+/**
+ * This niceness gets a sixth of a contended core. With less, the uploader might never catch up with a saturated member.
+ */
 const niceness = 7;
 
 export function lowerThreadPriority(): void {
-  // Elsewhere, a priority belongs to the whole process.
+  // Only Linux has per-thread priorities.
   if (process.platform !== 'linux') return;
   try {
     setPriority(Math.min(19, getPriority() + niceness));
   } catch {
-    // A sandbox may forbid it.
+    // A sandbox may forbid changing the priority.
   }
 }
 

@@ -5,7 +5,10 @@ import type { VerifyResult } from './verification.js';
 
 export type EntryReader = Pick<LogReader, 'index' | 'read'>;
 
-/** All that the operations of the uploader may use. The worker thread provides the real ones, and the simulation its own. */
+/**
+ * The dependencies of the uploader's operations. The uploader thread provides real ones, and the simulation provides
+ * fakes.
+ */
 export interface UploadParts {
   readonly settings: Pick<WorkerSettings, 'clusterId' | 'apply' | 'skipped'>;
   readonly member: MemberSource;
@@ -13,7 +16,7 @@ export interface UploadParts {
   readLog(afterIndex: number): EntryReader;
   /** Restores a chain up to an entry. */
   verify(chain: string, index: number): Promise<VerifyResult>;
-  /** Whether this round may take longer for the sake of the member's clients. */
+  /** Whether this round has time to slow down in favour of client requests. */
   hasTime(): boolean;
   /** Called between slices of work. */
   pause(): Promise<void>;

@@ -16,17 +16,22 @@ import { backupFormat, type NamedChain, type Repository } from '../repository.js
 import { type RetentionPeriod, retentionBase } from '../uploader/retention-plan.js';
 
 const removalsAtOnce = 8;
-/** After this many failures in a row, the rest of a folder is skipped. After many more, the store refuses all deletions. */
+/**
+ * Limits on consecutive failures. At the first, the rest of the folder is skipped. At the second, the store is assumed
+ * to refuse all deletions.
+ */
 const folderFailuresMax = 16;
 const failuresMax = 4096;
-/** No upload that is still running has begun this long ago. */
+/** An unfinished upload older than this is abandoned. */
 const dayMs = 24 * 3_600_000;
 
 export class Retention {
   readonly #repository: Repository;
-  /** Nothing is left before this entry. A versioned bucket is slow to list where files were deleted. */
+  /**
+   * All files before this index are deleted. Listings skip them, because versioned buckets list deleted ranges slowly.
+   */
   #swept = { chain: '', index: 0 };
-  /** The snapshot that was last read whole, and what was wrong with it. */
+  /** The last snapshot that was fully checked, and any damage found. */
   #checked: { readonly path: string; readonly damage: Damage | undefined } | undefined;
 
   constructor(repository: Repository) {
@@ -55,13 +60,13 @@ export class Retention {
     for (const older of lineage.slice(0, lineage.indexOf(chain)))
       await removal.chain(older).catch((cause: unknown) => removal.failed(cause));
     await removal.snapshots(chain.snapshots.slice(0, chain.snapshots.indexOf(base)));
-    // Each file of an idle cluster repeats what the one before it has recorded.
+    // On an idle cluster, each file supersedes the previous one.
     const isOld = ({ index, timeMs }: StoredChanges) =>
       index < base.index || (index === base.index && timeMs < period.keepFromMs - dayMs);
     const oldestIndex = chain.snapshots[0]?.index ?? 0;
     await removal.changes(allButLast(repository.changes(chain, oldestIndex), isOld));
     const sweptIndex = this.#swept.chain === chain.name ? this.#swept.index : 0;
-    // These are left over from an interruption, so a listing that times out can wait for the next start.
+    // Remove leftovers of an interrupted run. If the listing times out, they can wait until the next start.
     if (sweptIndex < oldestIndex)
       await removal.changes(allButLast(repository.changes(chain, sweptIndex), isOld)).catch(() => {});
     removal.throwFailure();
@@ -85,7 +90,9 @@ export class Retention {
   }
 }
 
-/** The files at the start that are old. The newest file of a chain stays, because it has the anchor and the coverage. */
+/**
+ * Yields the leading files that are old. The newest file of a chain stays, because it has the anchor and the coverage.
+ */
 async function* allButLast(files: AsyncIterable<StoredChanges>, isOld: (file: StoredChanges) => boolean) {
   let previous: StoredChanges | undefined;
   for await (const file of files) {
@@ -117,7 +124,7 @@ export async function lineageOf(repository: Repository, chain: string): Promise<
   return lineage;
 }
 
-/** Deletes files, and goes on past those that the store keeps. */
+/** Deletes files, continuing past those that the store refuses to delete. */
 export class Removal {
   files = 0;
   readonly #repository: Repository;
@@ -135,13 +142,13 @@ export class Removal {
     const { name } = chain;
     const records: string[] = [];
     for await (const entry of store.list(`${name}/`)) records.push(`${name}/${entry.name}`);
-    // The oldest chain keeps naming one that is gone.
+    // The oldest chain still links to a predecessor that was deleted.
     if (records.length === 0) return store.removeFolder(`${name}/`);
     const snapshots = await repository.snapshots(name);
     await this.snapshots(snapshots);
     for (const index of new Set([snapshots[0]?.index ?? 0, 0]))
       await this.changes(repository.changes(chain, index)).catch((cause: unknown) => this.failed(cause));
-    // The links stay, so that the next attempt finds what is left.
+    // Keep the links, so that the next attempt can find the remaining files.
     if (this.#failure !== undefined) return;
     await removeUnfinished(repository, name, 0, Infinity);
     for (const path of [verifiedPath(name), infoPath(name)]) if (records.includes(path)) await this.#remove(path);

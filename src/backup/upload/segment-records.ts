@@ -1,8 +1,9 @@
 /**
- * Reads the records of the member's log while it is being written. `SegmentReader` needs a whole file at rest.
+ * Reads the records of the member's log while it is being written. `SegmentReader` cannot, because it needs a complete
+ * file.
  *
- * Rule: the caller asks only for records that are known to be durable. So a record that cannot be read is not a write in
- * progress, and the end of a segment is final.
+ * Rule: the caller asks only for records that are known to be durable. So a record that cannot be read is not a write
+ * in progress, and the end of a segment is final.
  */
 import { closeSync, fstatSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
@@ -47,7 +48,7 @@ export class SegmentRecords {
     this.#segment = segment;
   }
 
-  /** Forgets what was read ahead, because it may have been read before it was written. */
+  /** Discards read-ahead data, which may predate the latest writes. */
   refresh(): void {
     this.bytes = noBytes;
   }
@@ -63,7 +64,7 @@ export class SegmentRecords {
     }
   }
 
-  /** 0 at the end of the segment. */
+  /** The length of the next frame, or 0 at the end of the segment. */
   #frameLength(): number {
     const at = this.#load(frameHeaderBytes);
     let length = 0;
@@ -101,7 +102,7 @@ export class SegmentRecords {
     // The file is not kept open, because Windows could then not rename or remove its folder.
     const file = this.#open();
     try {
-      // A damaged length must not decide how much is allocated.
+      // Cap the length, so that a corrupt one cannot cause a huge allocation.
       const chunk = new Uint8Array(Math.min(wanted, Math.max(0, fstatSync(file).size - this.#offset)));
       this.bytes = chunk.subarray(0, readSync(file, chunk, 0, chunk.length, this.#offset));
     } finally {

@@ -1,9 +1,10 @@
 /**
  * Finds the chain that this member can continue, or begins one.
  *
- * The cluster id does not prove whose a chain is. It follows from the peer URLs, so a cluster that was set up again has
- * the same one, and so has the survivor of `--force-new-cluster`. A chain is ours if a running member has written it, or
- * if its anchor is in our log. Only then is it continued, or named as the predecessor that retention may delete.
+ * The cluster ID does not prove which cluster a chain belongs to. It is derived from the peer URLs, so a cluster that
+ * was set up again has the same one, and so does the survivor of `--force-new-cluster`. A chain is ours if a running
+ * member has written it, or if its anchor is in our log. Only then is it continued, or named as the predecessor that
+ * retention may delete.
  */
 import { type Chain, historiesOf, readChain } from '../chain.js';
 import { BackupError } from '../errors.js';
@@ -25,7 +26,10 @@ export interface Continuation {
 const confirmMs = 5000;
 const readBytes = 4 << 20;
 
-/** `known` has the chains that members of this cluster are known to have written, this member's first. */
+/**
+ * Finds a chain to continue. `known` lists the chains that this cluster's members have written, starting with this
+ * member's.
+ */
 export async function findChain(
   parts: UploadParts,
   known: readonly string[],
@@ -46,7 +50,7 @@ export async function findChain(
   return { previous: own, isOurs: false, reason: 'its files are gone', lacksLog: false };
 }
 
-/** The last chain of each history with this cluster's id, newest first. */
+/** The last chain of each history with this cluster's ID, newest first. */
 async function newestChains({ repository, settings }: UploadParts, known: readonly string[]) {
   const chains: Pick<Chain, 'name' | 'info'>[] = [];
   for (const name of await repository.chainNames())
@@ -66,7 +70,7 @@ async function tryToContinue(parts: UploadParts, chain: Chain, isKnown: boolean)
   });
   const { head } = chain;
   if (head === undefined) return refusal(chain.unreadable ?? 'it has no change files');
-  // The files were listed before this. So a confirmed position is not behind them, if they are ours.
+  // The files were listed first, so if they are ours, a confirmed position cannot be behind them.
   const position = await parts.member.position(confirmMs);
   if (position.index < head.index && position.confirmedMs === 0) throw noLeader();
   if (position.index < head.index) return refusal(otherHistory, false);
@@ -126,7 +130,7 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
     await repository.putChanges(name, head, { settings: settings.apply, entries: [], marks: [] }, []);
     return { hasSnapshot: false, writer: new ChangeWriter(parts, { name, info }, head, []) };
   } catch (cause) {
-    // On a full disk, each attempt would leave folders behind.
+    // Clean up, or every attempt on a full disk would leave folders behind.
     await new Removal(repository).chain({ name, info: undefined }).catch(() => {});
     throw cause;
   }
@@ -134,7 +138,7 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
 
 /**
  * The ID of the key with which the backup has been encrypted so far, or empty. A cluster without a chain may have been
- * restored from any other in the place.
+ * restored from any other in the location.
  */
 export async function keyIdBefore(
   { repository }: Pick<UploadParts, 'repository'>,
@@ -151,7 +155,7 @@ export async function keyIdBefore(
   return '';
 }
 
-/** Undefined if the chain has no files. */
+/** The ID of a chain's encryption key. Undefined if the chain has no files. */
 async function keyIdOf(repository: Repository, name: string): Promise<string | undefined> {
   const info = await repository.info(name);
   if (info !== undefined) return info.keyId;
@@ -172,7 +176,7 @@ export async function linkChains(repository: Repository, abandoned: string, curr
   await repository.putInfo(current, { ...info, follows: abandoned, reason });
 }
 
-/** A member that has just received a snapshot has few entries to look at, or none. */
+/** Finds an anchor among the recent entries. There may be none if the member has just received a snapshot. */
 function recentAnchor(parts: UploadParts, position: Position): Anchor {
   for (const count of [32, 4, 1]) {
     try {

@@ -1,4 +1,4 @@
-/** Restores a backup in a child process, so that neither its memory nor a crash is the member's. */
+/** Restores a backup in a child process, which isolates the member from its memory use and crashes. */
 import { fork } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -16,7 +16,7 @@ export interface VerifyRequest {
   readonly scratch: string;
 }
 
-/** The first message has the request. Later ones follow the member's own use of memory. */
+/** The first message carries the request. Later ones adjust the memory limit as the member's usage changes. */
 export interface ToVerifier {
   readonly request?: VerifyRequest;
   readonly memoryBytesMax: number;
@@ -24,7 +24,7 @@ export interface ToVerifier {
 
 export type VerifyResult =
   | { readonly kind: 'restored'; readonly fingerprint: Fingerprint; readonly peakBytes: number }
-  /** `failed` says nothing about the backup. */
+  /** `failed` means that verification could not finish, not that the backup is damaged. */
   | { readonly kind: 'damaged' | 'failed'; readonly why: string };
 
 const timeoutMs = 6 * 3_600_000;
@@ -48,7 +48,7 @@ export const verifyInChild = (
     const leftBytes = () => memoryLimitBytes - process.memoryUsage.rss() - spareBytes;
     if (leftBytes() < startBytes) return resolve(lackOfMemory(leftBytes()));
     const child = fork(fileURLToPath(verifierUrl()), {
-      // The executable of a release takes no flags of Node.
+      // The release executable accepts no Node flags.
       execArgv: [],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       killSignal: 'SIGKILL',
@@ -74,6 +74,6 @@ export const verifyInChild = (
       const error = /^.*error.*$/im.exec(output)?.[0] ?? '';
       resolve(result ?? { kind: 'failed', why: `the process that verifies has ended with ${ended ?? code} ${error}` });
     });
-    // The request has the key, so it must not be an argument.
+    // Send the request over IPC, because its key must not appear on a command line.
     tell({ request, memoryBytesMax: leftBytes() });
   }).finally(() => rmSync(request.scratch, { recursive: true, force: true, maxRetries: 3 }));

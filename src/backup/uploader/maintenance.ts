@@ -1,5 +1,5 @@
 /**
- * The part of the uploader that decides on slow work. It runs beside the saving of changes, one step after the other:
+ * The part of the uploader that decides on slow work. Its steps run in sequence, in parallel with change uploads:
  *
  *     check that the chain is complete -> retention -> snapshot, if due -> verification, if due
  *
@@ -25,12 +25,15 @@ import type { Status, Task } from './status.js';
 export interface Session {
   readonly chain: string;
   savedIndex: number;
-  /** Without one, the changes cannot be restored. */
+  /** Whether the chain has a snapshot. Its changes cannot be restored without one. */
   hasSnapshot: boolean;
-  /** After an outage, all members take over at once. Only the one that stays should maintain the chain. */
+  /**
+   * Whether the takeover has settled. After an outage all members take over at once, and only the remaining uploader
+   * should maintain the chain.
+   */
   isSettled: boolean;
   nextRoundMs: number;
-  /** Set if uploads fail, so that only retention runs. Monotonic. */
+  /** The monotonic time since which uploads have failed. While it is set, only retention runs. */
   readonly failingSinceMs?: number;
 }
 
@@ -50,7 +53,7 @@ interface Running {
   readonly beganMs: number;
 }
 
-/** Changes of this size, or of the snapshot's, make the next snapshot due. That bounds the time of a restore. */
+/** A snapshot is due when the changes exceed both this size and the last snapshot's. That bounds the restore time. */
 const replayBytesMin = 256 << 20;
 /** Replaying an entry takes as long as importing this many bytes. */
 const entryBytes = 100;
@@ -66,7 +69,7 @@ export class Maintenance {
   #isHurried = false;
   #makeRoomAtMs = 0;
   #now: Now | undefined;
-  /** How far the clock has jumped ahead, and when it last jumped. Files do not age by that. */
+  /** How far the clock has jumped ahead, and when it last did. Jumps do not count towards the age of files. */
   #jumped = { byMs: 0, atMs: 0 };
 
   constructor(schedule: Schedule, status: Status, peers: Peers) {
@@ -85,7 +88,7 @@ export class Maintenance {
     return this.#running?.step.kind === 'snapshot';
   }
 
-  /** An operator waits for a snapshot. */
+  /** Runs maintenance early, because an operator has requested a snapshot. */
   hurry(): void {
     this.#isHurried = true;
     this.#retries.delete('snapshot');
@@ -102,7 +105,7 @@ export class Maintenance {
     return now.monotonicMs - this.#jumped.atMs < this.#peers.retentionMs ? this.#jumped.byMs : 0;
   }
 
-  /** Starts what has become due. */
+  /** Starts the next task that is due. */
   advance(session: Session | undefined, now: Now): void {
     if (this.#running?.step.kind === 'catchingUp') {
       const { live } = this.#running.step;
@@ -127,7 +130,7 @@ export class Maintenance {
     );
   }
 
-  /** Applies the retention to this cluster's chain, which cannot be written. */
+  /** Applies retention to a chain whose uploads are failing, in case the store is full. */
   makeRoom(chain: string, failingSinceMs: number, now: Now): void {
     if (this.isBusy || now.monotonicMs < this.#makeRoomAtMs) return;
     this.#makeRoomAtMs = now.monotonicMs + this.#everyMs;
@@ -135,7 +138,7 @@ export class Maintenance {
     this.#start(session, { kind: 'inspection', savedIndex: 0 }, { kind: 'inspect', chain }, now);
   }
 
-  /** `current` is the session that may go on. The result of an earlier one is dropped. */
+  /** Handles a task's result. It is ignored unless it belongs to the `current` session. */
   completed(result: MaintenanceResult, current: Session | undefined, now: Now): Ending | undefined {
     const running = this.#running;
     check(running !== undefined, 'each result answers an operation');
@@ -271,7 +274,7 @@ export class Maintenance {
   }
 }
 
-/** What keeps the newest state from being restored, as far as the names of the files tell. */
+/** Explains why the newest state cannot be restored, judging only by file names. */
 function faultIn(
   { info, tail, head, unreadable }: Chain,
   savedIndex: number,
@@ -280,7 +283,7 @@ function faultIn(
   if (unreadable !== undefined) return unreadable;
   if (info === undefined) return 'its chain.json is missing or damaged';
   if (tail === undefined && hadSnapshot) return 'its snapshots are missing';
-  // A listing may skip a file that appears meanwhile, and show the next.
+  // A listing can miss a file that was created meanwhile, so only gaps in saved entries count.
   if (tail?.gap !== undefined && tail.gap.first <= savedIndex) return gapText(tail.gap);
   return (head?.index ?? -1) < savedIndex ? `the change file with entry ${savedIndex} is missing` : undefined;
 }
@@ -300,7 +303,7 @@ function isSnapshotDue(found: Inspection, savedIndex: number, { snapshotInterval
   );
 }
 
-/** A time far in the future comes from a wrong clock, and must not put off the work until then. */
+/** The absolute age of a timestamp, so that a future time from a wrong clock does not postpone the work. */
 const ageOf = (timeMs: number, { demands }: Inspection): number => Math.abs(demands.clock.latestMs - timeMs);
 
 const tookSince = (beganMs: number, now: Now): string => printDuration(Math.round(now.monotonicMs - beganMs));

@@ -1,4 +1,4 @@
-/** What the uploader concludes from the other members' status: who goes first, and which settings are safe to act on. */
+/** Uses the peers' status to decide which member should be the uploader, and which settings are safe to apply. */
 import type { PeerStatus, Survey, UploaderSettings } from '../member/source.js';
 import type { Status } from './status.js';
 
@@ -12,7 +12,7 @@ export class Peers {
   readonly #settings: UploaderSettings;
   readonly #status: Status;
   #recordsTimes = false;
-  /** For each member: how often its chain was looked for in vain. Members may each have a folder of their own. */
+  /** How many times each member's chain was not found in our location. Each member may have its own folder. */
   readonly #misses = new Map<string, number>();
   readonly #known = new Map<
     string,
@@ -42,7 +42,7 @@ export class Peers {
     }
   }
 
-  /** Members that do the work or are about to, unless they are known to use another place. */
+  /** Members that are uploading or are about to, unless they are known to use another location. */
   get working(): PeerStatus[] {
     return this.all.filter(({ id, isWorking }) => isWorking && this.#mayShare(id));
   }
@@ -56,7 +56,10 @@ export class Peers {
     return this.all.filter((peer) => this.precedes(peer)).length;
   }
 
-  /** A member with a key goes first, then one that records times, then the lowest ID. Release 0.2.0 knows only the last rule. */
+  /**
+   * Whether a peer has priority as the uploader. Having a key ranks first, then recording times, then the lowest ID.
+   * Release 0.2.0 uses only the ID.
+   */
   precedes({ id, settings, recordsTimes }: PeerStatus): boolean {
     const { keyId, memberId } = this.#settings;
     if (settings !== undefined && (settings.keyId === '') !== (keyId === '')) return keyId === '';
@@ -64,7 +67,7 @@ export class Peers {
     return compareIds(id, memberId) < 0;
   }
 
-  /** Whether this uploader writes clear text, or leaves gaps, where this member would not. */
+  /** Whether to take over from `peer`, because it writes plaintext or leaves gaps and this member would not. */
   needsRelief(peer: PeerStatus): boolean {
     const leavesGaps = !peer.recordsTimes && this.#recordsTimes && peer.settings?.keyId === this.#settings.keyId;
     return peer.isActive && (leavesGaps || this.lacksKey(peer));
@@ -88,7 +91,7 @@ export class Peers {
     );
   }
 
-  /** The longest of all members, so that one member's mistake deletes nothing. */
+  /** The longest retention of any member, so that one misconfigured member cannot delete backups. */
   get retentionMs(): number {
     const others = [...this.#known].flatMap(([id, known]) => (this.#mayShare(id) ? [known] : []));
     return Math.max(...[this.#settings.schedule, ...others].map(({ retentionMs }) => retentionMs || Infinity));

@@ -26,7 +26,7 @@ export interface NoChain {
 
 export type LiveState = Mark & { readonly fingerprint: Fingerprint };
 
-/** One of these runs at a time. */
+/** Upload operations. Only one runs at a time. */
 export type UploadOperation =
   | { readonly kind: 'survey'; readonly chain: string }
   | { readonly kind: 'link'; readonly abandoned: string; readonly current: string }
@@ -36,13 +36,13 @@ export type UploadOperation =
   | { readonly kind: 'save'; readonly evenIfIdle: boolean };
 
 export type UploadResult =
-  /** `visible` has those chains of working members that are in this member's place. */
+  /** `visible` lists the other uploaders' chains that exist in this member's location. */
   | { readonly kind: 'surveyed'; readonly survey: Survey; readonly visible: readonly string[] }
   | { readonly kind: 'linked' }
   | { readonly kind: 'opened'; readonly chain: string; readonly index: number; readonly hasSnapshot: boolean }
-  /** `keyId` is that of the backup so far, or empty. */
+  /** `keyId` identifies the existing backup's encryption key, or is empty. */
   | { readonly kind: 'noChain'; readonly why: NoChain; readonly keyId: string }
-  /** One file at most. `completeMs`: the chain has all writes up to this time, or 0 if that is not known. */
+  /** At most one file was saved. The chain has all writes up to `completeMs`, which is 0 if unknown. */
   | ({
       readonly kind: 'saved';
       readonly hasMore: boolean;
@@ -51,7 +51,7 @@ export type UploadResult =
     } & Pick<Progress, 'savedIndex' | 'timedIndex' | 'timedMs'>)
   | Failed;
 
-/** One of these runs at a time, beside the upload. */
+/** Maintenance operations. One runs at a time, in parallel with uploads. */
 export type MaintenanceOperation =
   | { readonly kind: 'inspect'; readonly chain: string }
   | ({ readonly kind: 'prune'; readonly chain: string } & RetentionPeriod)
@@ -91,10 +91,10 @@ export type UploaderEvent =
   | { readonly kind: 'snapshotWanted' }
   | { readonly kind: 'finish' };
 
-/** What the member's thread is told. */
+/** Messages for the member's main thread. */
 export type Notice =
   | { readonly kind: 'report'; readonly report: Report }
-  /** Other members leave the work to this one for so long. A worker that hangs thus loses its claim. */
+  /** Claims the uploader role for this long. A hung uploader loses the role when its claim expires. */
   | { readonly kind: 'claim'; readonly forMs: number }
   | { readonly kind: 'log'; readonly level: 'info' | 'warn'; readonly message: string; readonly fields: Fields }
   | { readonly kind: 'failure'; readonly error: string }

@@ -1,5 +1,5 @@
 /**
- * Decides what no restore within the retention needs: everything before the newest snapshot that is older than that.
+ * Decides which files can be deleted: everything before the newest snapshot that predates the retention period.
  *
  *     S-------S-------S-------S-------S--->
  *     deleted | kept    ^ now - retention
@@ -13,7 +13,7 @@ export interface RetentionPeriod {
   /** For how long the member has been trying to upload. That time has no coverage, but has certainly passed. */
   readonly failedMs?: number;
   readonly snapshotIntervalMs: number;
-  /** Of the current chain. */
+  /** The current chain's coverage. */
   readonly coverage: readonly Span[];
 }
 
@@ -24,15 +24,16 @@ export function retentionBase(snapshots: readonly StoredFile[], period: Retentio
   let base: StoredFile | undefined;
   for (const snapshot of snapshots) {
     if (snapshot.timeMs <= keepFromMs) base = snapshot;
-    // A later snapshot that looks older was dated by a wrong clock. So was one from the future, which stops nothing.
+    // Stop at the first snapshot within the period. Later ones that look older have wrong timestamps, as do future
+    // ones, which are skipped.
     else if (snapshot.timeMs <= nowMs + skewMs) break;
   }
   return base;
 }
 
 /**
- * Time without coverage or snapshots does not count. Either the cluster was down, or it has started with a clock that is
- * ahead, and neither should cost it its older backups.
+ * Extends the retention period by any time without coverage or snapshots. Either the cluster was down, or it has
+ * started with a clock that is ahead, and neither should cost it its older backups.
  */
 function extendedStart(
   snapshots: readonly StoredFile[],

@@ -1,4 +1,7 @@
-/** The uploader's report and failures, and the actions of its current step. A failure that lasts is logged once a minute. */
+/**
+ * The uploader's report and failures, and the actions of its current step. A persistent failure is logged once a
+ * minute.
+ */
 import type { Fields } from '../../base/logger.js';
 import { idleReport, type Report } from '../member/source.js';
 import type { Action } from './protocol.js';
@@ -55,7 +58,7 @@ export class Status {
     this.update({});
   }
 
-  /** Another member does the work now, and reports how it goes. */
+  /** Called when another member becomes the uploader, and so takes over reporting. */
   handedOver(): void {
     this.#failing.clear();
   }

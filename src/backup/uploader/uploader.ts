@@ -1,12 +1,12 @@
 /**
- * Decides whether this member makes the backup, and what it does next. It is a pure state machine: `step` takes an event
+ * Decides whether this member is the uploader, and what it does next. It is a pure state machine: `step` takes an event
  * and the time, and returns actions. The worker thread carries them out, and so does the simulation.
  *
  *     standby -> searching -> (claiming -> beginning) -> active
- *        ^-- a failure, or a member that goes first works too --'
+ *        ^-- a failure, or a higher-ranked member is uploading --'
  *
- * Members only ask each other, and write nothing to the cluster. Two of them may be active at once, for example across a
- * partition. That is harmless: both write the same committed entries, into files that are never changed.
+ * Members only ask each other, and write nothing to the cluster. Two of them may be active at once, for example across
+ * a partition. That is harmless: both write the same committed entries, into files that are never changed.
  */
 import { check } from '../../base/check.js';
 import { skewMs } from '../coverage.js';
@@ -21,11 +21,14 @@ type Role =
   /** Recording that the chain of `uploader` replaces the one that this member knew. */
   | { readonly kind: 'linking'; readonly uploader: PeerStatus }
   | { readonly kind: 'searching' }
-  /** Each member claims the work before it asks the others again. So of two that do this together, at least one sees the other. */
+  /**
+   * Each member claims the role before polling its peers again, so if two claim it at once, at least one sees the
+   * other.
+   */
   | { readonly kind: 'claiming' | 'beginning'; readonly why: NoChain }
   | Active;
 
-/** Times are monotonic. */
+/** The state of the active uploader. Times are monotonic. */
 interface Active {
   readonly kind: 'active';
   readonly session: Session;
@@ -42,7 +45,7 @@ type Round =
 
 /** What has happened since the backup last made progress. */
 interface Attempts {
-  /** Polls for which this member has left the work to others. */
+  /** How many polls this member has waited for another to take over. */
   vacantPolls: number;
   failures: number;
   hasDeferred: boolean;
@@ -52,7 +55,7 @@ interface Attempts {
 const backoffMax = 4;
 /** Polls that a member waits for one whose log reaches back further, before it gives up a chain. */
 const deferredPolls = 15;
-/** Polls that a member waits before it relieves an uploader. */
+/** Polls that a member waits before it takes over from a less capable uploader. */
 const reliefPolls = 3;
 /** A member that begins a chain keeps its claim this much longer, so that a slow store does not get two chains. */
 const beginningMs = 30_000;
@@ -159,7 +162,7 @@ export class Uploader {
     }
   }
 
-  /** The store could be read but not written, more than once. It may be full. */
+  /** Runs retention after repeated write failures on a readable store, because it may be full. */
   #makeRoom(role: Role, now: Now): void {
     if (this.#attempts.failures === 0 || this.#isFinishing) return;
     if (role.kind === 'active') this.#maintenance.makeRoom(role.session.chain, this.#failingSinceMs, now);
@@ -201,7 +204,7 @@ export class Uploader {
     const before = this.#status.report.savedMs;
     // A time in the future came from a wrong clock.
     const hasAdvanced = savedMs > before || (before > now.wallMs + skewMs && savedMs > 0);
-    // A member that only tries to take over is no sign that the store works.
+    // Only an active uploader's progress shows that the store works.
     if (hasAdvanced && isActive) {
       this.#status.handedOver();
       this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };

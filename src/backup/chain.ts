@@ -149,7 +149,7 @@ export const newestRevisionOf = ({ snapshots, head }: Pick<Chain, 'snapshots' | 
 export const differsText = 'it differs from this member';
 
 export const gapText = ({ first, last, before }: Gap): string =>
-  `a file is missing before ${before}: none has the log entries ${first} to ${last}`;
+  `a file is missing before ${before}: no file has the log entries ${first} to ${last}`;
 
 /** Groups chains that follow each other. Each group is the history of one cluster, oldest first. */
 export function historiesOf<Linked extends NamedChain>(chains: readonly Linked[]): Linked[][] {

@@ -17,7 +17,7 @@ function storeAt(name: string, ...paths: string[]): MemoryStore {
 test('places below are named', async () => {
   const store = storeAt('s3://bucket', `etcd/${chain}/chain.json`, `more/prod/${chain}/chain.json`, 'photos/a.jpg');
   await rejects(requireChains(new Repository(store, undefined)), {
-    message: 'there is no backup in s3://bucket. Name a place below it: s3://bucket/etcd, s3://bucket/more/prod',
+    message: 'there is no backup in s3://bucket. Try a location inside it: s3://bucket/etcd, s3://bucket/more/prod',
   });
   equal(await placeAdvice(storeAt('/mnt', 'photos/a.jpg')), '');
 });
@@ -26,6 +26,6 @@ test('the folders of a chain lead to its place', async () => {
   for (const inside of ['', '/snapshots'])
     equal(
       await placeAdvice(storeAt(`/mnt/bk/${chain}${inside}`)),
-      `That is a part of one chain. Name the place above it: /mnt/bk --chain ${chain}`,
+      `That folder belongs to a chain. Use the parent location: /mnt/bk --chain ${chain}`,
     );
 });

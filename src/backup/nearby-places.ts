@@ -24,9 +24,9 @@ export async function requireChains(repository: Repository, foreign?: ForeignLis
 export async function placeAdvice(store: ObjectStore): Promise<string> {
   const [, parent, name = ''] = /^(.+)[/\\]([^/\\]+)$/.exec(store.name.replace(/[/\\](snapshots|changes)$/, '')) ?? [];
   if (parent !== undefined && clusterOf(name) !== undefined)
-    return `That is a part of one chain. Name the place above it: ${shellWord(parent)} --chain ${name}`;
+    return `That folder belongs to a chain. Use the parent location: ${shellWord(parent)} --chain ${name}`;
   const places = await placesBelow(store);
-  return places.length === 0 ? '' : `Name a place below it: ${places.map(shellWord).join(', ')}`;
+  return places.length === 0 ? '' : `Try a location inside it: ${places.map(shellWord).join(', ')}`;
 }
 
 async function placesBelow(store: ObjectStore): Promise<string[]> {

@@ -85,9 +85,9 @@ export function* backupFaults(options: BackupOptions): Generator<readonly [Backu
   const fault = endpoint ? endpointFault(endpoint) : undefined;
   if (fault !== undefined) yield ['s3.endpoint', fault];
   if (!addressingStyles.includes(addressingStyle))
-    yield ['s3.addressingStyle', `${quote(addressingStyle)} is none of ${addressingStyles.join(', ')}`];
+    yield ['s3.addressingStyle', `${quote(addressingStyle)} is not one of ${addressingStyles.join(', ')}`];
   if (sse && !sseAlgorithms.some((each) => each === sse))
-    yield ['s3.sse', `${quote(sse)} is none of ${sseAlgorithms.join(', ')}`];
+    yield ['s3.sse', `${quote(sse)} is not one of ${sseAlgorithms.join(', ')}`];
   if (sseKmsKeyId && sse === 'AES256') yield ['s3.sseKmsKeyId', 'AES256 takes no KMS key'];
   if (sseKmsKeyId && !/^[!-~]+$/.test(sseKmsKeyId))
     yield ['s3.sseKmsKeyId', `${quote(sseKmsKeyId)} is not the ID, alias or ARN of a key`];

@@ -72,7 +72,7 @@ const smallFileBytesMax = 64 << 10;
 
 export function openRepository({ place, s3, secret }: Access, compressAboveBytes?: number): Repository {
   const found = parsePlace(place);
-  if (!found.ok) throw new BackupError(`the place of the backup is invalid: ${found.why}`);
+  if (!found.ok) throw new BackupError(`the backup location is invalid: ${found.why}`);
   const { value } = found;
   const store =
     value.kind === 'folder'
@@ -264,7 +264,7 @@ export class Repository {
   #decrypted(path: string, stored: Pieces): Pieces {
     const isEncrypted = path.endsWith(encryptedSuffix);
     if (isEncrypted && this.key === undefined)
-      throw new Damage(path, 'is encrypted: name its key with --encryption-key-file');
+      throw new Damage(path, 'is encrypted: pass its key with --encryption-key-file');
     if (!isEncrypted && this.key !== undefined) throw new Damage(path, 'does not belong here: it is not encrypted');
     return this.key?.decrypt(path, stored) ?? stored;
   }

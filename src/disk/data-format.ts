@@ -37,7 +37,7 @@ export function checkFormat(dataDir: string): number | undefined {
   }
   if (!/^[1-9]\d{0,5}$/.test(content)) {
     throw new Unservable(
-      `${path} is damaged: it does not hold the number of a data format`,
+      `${path} is damaged: it does not contain a data format version`,
       `if no newer version of Quorate has used this directory, write ${dataFormat} into the file`,
     );
   }

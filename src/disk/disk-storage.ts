@@ -87,7 +87,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   if (isNew && applied > 0) throw withoutLog(directory);
   const made = isNew ? metadataBytes(await identity()) : undefined;
   const metadata = () => {
-    check(made !== undefined, 'a log that was there a moment ago has to be made');
+    check(made !== undefined, 'the log disappeared while it was being opened');
     return made;
   };
   const folders = makeDataDirectory(new NodeDisk({ unsafeNoFsync }), dir);

@@ -29,7 +29,7 @@ export type MemberLogOptions = Omit<WalOptions, 'persisted' | 'observe' | 'mayBl
 /** Returns the member and cluster IDs in the log. Throws if they are missing. */
 export function identityOf({ tail }: OpenWal): WalMetadata {
   const identity = decodeMetadata(tail.metadata);
-  if (identity === undefined) throw new DamagedFile(tail.directory, 'the log does not say whose it is');
+  if (identity === undefined) throw new DamagedFile(tail.directory, 'the log has no member ID');
   return identity;
 }
 

@@ -29,7 +29,7 @@ export function refuseStaleLog(dataDir: string, walDir: string): void {
     : checkCatalog(folderInUse(valuesFolderOf(dataDir)));
   if (applied > restoredAt) return;
   throw new Unservable(
-    `${dataDir} was restored with its log in ${inside}, but ${walDir} has the log from before; nothing was changed`,
+    `${dataDir} was restored with its log in ${inside}, but ${walDir} has the log from before the restore; nothing was changed`,
     `move the old log away, and move the files of ${inside} there, or start without --wal-dir`,
   );
 }

@@ -94,7 +94,7 @@ class PromptValues extends MemoryValues {
 
 /** In-memory members cannot receive a database. One that is too far behind to catch up from the log stays behind. */
 function memoryIntake(): DatabaseIntake {
-  const failed = 'a member in memory takes in no database';
+  const failed = 'an in-memory member cannot receive a snapshot';
   return {
     write: (_piece, written) => setImmediate(written, failed),
     finish: (kept) => setImmediate(kept, failed),
@@ -126,7 +126,7 @@ export function memoryStorage(identity: Identity): Storage {
     },
     saveSnapshot: (_snapshot, done) => setImmediate(done),
     receiveDatabase: memoryIntake,
-    restore: () => check(false, 'a member in memory has no received database to restore'),
+    restore: () => check(false, 'an in-memory member has no received database to restore'),
     release() {},
     defragment: (done) => setImmediate(done, undefined),
     close: async () => {},

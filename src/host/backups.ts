@@ -15,7 +15,7 @@ export interface HostBackup extends BackupOptions {
 export async function loadBackups(backup: HostBackup | undefined, dataDir: string): Promise<CreateBackups | undefined> {
   if (backup === undefined) return undefined;
   const inside = ownFolderFault(backup.to, { ...backup, dataDir });
-  if (inside !== undefined) throw new BackupError(`the place of the backup is invalid: ${inside}`);
+  if (inside !== undefined) throw new BackupError(`the backup location is invalid: ${inside}`);
   const { prepareBackups } = await import('../backup/member/service.js');
   return prepareBackups({ ...backup, dataDir, memoryLimitBytes: memoryLimitBytes() });
 }

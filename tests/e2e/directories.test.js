@@ -110,7 +110,7 @@ for (const tool of ['quorateutl', 'etcdutl']) {
     const names = [`--initial-cluster=${member.initialCluster}`, `--initial-advertise-peer-urls=${member.peerUrl}`];
     await outputOf(commandOf(tool, 'snapshot', 'restore', backup, `--data-dir=${member.dataDir}`, ...names));
     equal(await serves(member), false);
-    match(member.process.tail, /has the log from before; nothing was changed/);
+    match(member.process.tail, /has the log from before the restore; nothing was changed/);
     rmSync(wal, { recursive: true });
     cpSync(join(member.dataDir, 'member', 'wal'), wal, { recursive: true });
     for (let start = 0; start < 2; start++) {

@@ -356,7 +356,7 @@ test('v2 keys of a cluster are kept only by a member that goes on alone', async 
   for (const each of members) await each.stop();
   member.program = 'quorate';
   equal(await serves(member), false);
-  match(member.process.tail, /only a member that goes on alone can keep.*--force-new-cluster/);
+  match(member.process.tail, /only a single-member cluster can keep.*--force-new-cluster/);
   member.flags = [...flags, '--force-new-cluster'];
   await member.start().ready();
   deepEqual(await v2Keys(member), keys);

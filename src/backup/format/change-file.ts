@@ -75,7 +75,7 @@ export function encodeChanges(path: string, { settings, entries, marks }: Change
 
 export function decodeChanges(path: string, file: Buffer): Changes {
   const found = /^quorate-changes (\d+)\n/.exec(file.toString('latin1', 0, 32));
-  if (found === null) throw new Damage(path, 'is damaged: it does not begin like a change file');
+  if (found === null) throw new Damage(path, 'is damaged: it has no change file header');
   const summed = file.subarray(0, -digestBytes);
   if (!createHash('sha256').update(summed).digest().equals(file.subarray(-digestBytes)))
     throw new Damage(path, 'is damaged: its checksum is wrong');

@@ -51,7 +51,7 @@ export class EncryptionKey {
 
   #keyOf(path: string, head: Buffer): Buffer {
     if (head.length < headBytes || !head.subarray(0, magic.length).equals(magic))
-      throw new Damage(path, 'is damaged: it does not begin like an encrypted file');
+      throw new Damage(path, 'is damaged: it has no encryption header');
     const id = head.toString('hex', magic.length, magic.length + idBytes);
     if (id !== this.id) throw new Damage(path, `is encrypted with another key: its id is ${id}, not ${this.id}`);
     return this.#derive(head.subarray(-saltBytes), `file ${path}`, 32);
@@ -65,11 +65,11 @@ export class EncryptionKey {
 /** Throws unless `key` is the one that a chain was written with. `keyId` is empty if the chain is not encrypted. */
 export function requireKey(chain: string, keyId: string, key: EncryptionKey | undefined): void {
   if (keyId === (key?.id ?? '')) return;
-  if (key === undefined) throw new BackupError(`chain ${chain} is encrypted: name its key with --encryption-key-file`);
+  if (key === undefined) throw new BackupError(`chain ${chain} is encrypted: pass its key with --encryption-key-file`);
   // Otherwise anyone with write access to the location could substitute a forged plaintext backup.
-  if (keyId === '') throw new BackupError(`chain ${chain} is not encrypted: if you expect that, give no key`);
+  if (keyId === '') throw new BackupError(`chain ${chain} is not encrypted: if that is expected, omit the key`);
   throw new BackupError(
-    `wrong key: chain ${chain} is encrypted with the key of id ${keyId}, but this one has ${key.id}`,
+    `wrong key: chain ${chain} is encrypted with key ID ${keyId}, but the given key has ID ${key.id}`,
   );
 }
 

@@ -231,13 +231,13 @@ export class LiveSource implements MemberSource {
     if (boundary.isHalted) return beingRepaired;
     if (restoring.active) return receiving;
     const isCorrupt = alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === member.memberId);
-    return isCorrupt ? 'this member has the alarm CORRUPT, so its data is not backed up' : undefined;
+    return isCorrupt ? 'this member has a CORRUPT alarm, so its data is not backed up' : undefined;
   }
 
   #openDump(): DatabaseDump {
     if (this.#dump !== undefined) return this.#dump;
     this.#requireRunning();
-    throw new BackupError('the snapshot was given up, because the member needs the disk space that it held back');
+    throw new BackupError('the snapshot was aborted to free disk space');
   }
 
   #closeDump(): void {

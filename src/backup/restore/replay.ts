@@ -99,7 +99,7 @@ class Replay {
     if (distanceTo(this.#target, state) === 0) return state;
     throw new Damage(
       (files.at(-1) ?? snapshot).path,
-      `does not lead to the restore point, but to revision ${state.revision}`,
+      `ends at revision ${state.revision} instead of the restore point`,
     );
   }
 

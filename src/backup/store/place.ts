@@ -21,7 +21,7 @@ export function parsePlace(text: string): Parsed<Place> {
     return refused(`${expected}, not a URL that begins with ${quote(`${scheme}:/`)}`);
   if (/^[^@]*:[^@]*@/.test(rest)) return refused('credentials belong in variables or a file, not in the URL');
   const [bucket = '', ...folders] = rest.slice(1).trimEnd().split('/');
-  if (!/^[a-z\d][\w.-]{1,253}[a-z\d]$/i.test(bucket)) return refused(`${expected}, with a valid name of a bucket`);
+  if (!/^[a-z\d][\w.-]{1,253}[a-z\d]$/i.test(bucket)) return refused(`${expected}, with a valid bucket name`);
   if (folders.some((name) => name === '.' || name === '..' || name.includes('?')))
     return refused('the prefix must not contain ".", ".." or "?"');
   const prefix = folders.map((name) => (name === '' ? '' : `${name}/`)).join('');

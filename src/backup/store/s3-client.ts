@@ -100,7 +100,7 @@ export class S3Client {
       // S3 sends the status of a slow request before it knows the outcome.
       if (/^\s*(<\?xml[^>]*>)?\s*<Error[\s>]/.test(xml)) throw this.#refusal(request, response, xml);
       if (request.expects !== undefined && !xml.includes(`</${request.expects}>`))
-        throw new S3Error(`${this.#describe(request)}: the answer is not that of an S3 store`, '', true);
+        throw new S3Error(`${this.#describe(request)}: the response is not from an S3 store`, '', true);
       return { headers: response.headers, xml };
     });
   }
@@ -259,7 +259,7 @@ async function bodyOf(response: IncomingMessage): Promise<string> {
   for await (const piece of response) {
     pieces.push(piece);
     bytes += piece.length;
-    if (bytes > answerBytesMax) throw new Error('the answer is too long');
+    if (bytes > answerBytesMax) throw new Error('the response is too large');
   }
   return Buffer.concat(pieces).toString();
 }

@@ -62,7 +62,7 @@ export class S3Store implements ObjectStore {
       if (textOf(xml, 'IsTruncated') !== 'true') return;
       const token = textOf(xml, 'NextContinuationToken');
       if (token === '' || token === from['continuation-token'])
-        throw new BackupError(`${this.name} does not continue its listing: the store must support ListObjectsV2`);
+        throw new BackupError(`${this.name} cannot paginate its listing: the store must support ListObjectsV2`);
       from = { 'continuation-token': token };
     }
   }

@@ -94,7 +94,7 @@ async function tryToContinue(parts: UploadParts, chain: Chain, isKnown: boolean)
 }
 
 const otherHistory = 'it belongs to another cluster with the same id, or predates a loss of data in this one';
-const noLeader = () => new BackupError('no leader confirms that this member is up to date');
+const noLeader = () => new BackupError('no leader has confirmed that this member is up to date');
 
 function whyUnfit({ repository }: UploadParts, { info, isCoverageUnread }: Chain): string | undefined {
   if (info === undefined) return 'its chain.json is missing or damaged';

@@ -72,7 +72,7 @@ export const verifyInChild = (
     child.on('close', (code, ended) => {
       clearInterval(updates);
       const error = /^.*error.*$/im.exec(output)?.[0] ?? '';
-      resolve(result ?? { kind: 'failed', why: `the process that verifies has ended with ${ended ?? code} ${error}` });
+      resolve(result ?? { kind: 'failed', why: `the verification process exited with ${ended ?? code} ${error}` });
     });
     // Send the request over IPC, because its key must not appear on a command line.
     tell({ request, memoryBytesMax: leftBytes() });

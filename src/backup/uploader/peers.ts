@@ -36,7 +36,7 @@ export class Peers {
       if (misses === invisiblePollsMax + 1)
         this.#status.log(
           'warn',
-          'another member backs up to a place that this one does not share, so each keeps a backup of its own',
+          'another member backs up to a location that this one does not share, so each keeps its own backup',
           { place: this.#settings.place, 'remote-member-id': id },
         );
     }
@@ -87,7 +87,7 @@ export class Peers {
     const holder = this.all.find(({ id, settings }) => settings?.keyId === previousKeyId && this.#mayShare(id));
     return (
       holder &&
-      `the backup has another key than this member, and keeps it until member ${holder.id} has the same --backup-encryption-key-file`
+      `the backup uses a different key from this member, and keeps using it until member ${holder.id} has the same --backup-encryption-key-file`
     );
   }
 

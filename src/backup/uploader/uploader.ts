@@ -281,7 +281,7 @@ export class Uploader {
     if (saved.hasWritten) role.writtenMs = now.monotonicMs;
     session.savedIndex = savedIndex;
     if (!status.report.isActive)
-      status.log('info', 'this member makes the backup', { place: this.#settings.place, chain: session.chain });
+      status.log('info', 'this member is now the backup uploader', { place: this.#settings.place, chain: session.chain });
     status.succeeded('changes');
     status.update({
       isActive: true,
@@ -305,7 +305,7 @@ export class Uploader {
       session.isSettled ||= rivals.length === 0;
       return this.#endRound(now);
     }
-    this.#status.log('info', 'left the backup to another member', { 'remote-member-id': uploader.id });
+    this.#status.log('info', 'another member is now the backup uploader', { 'remote-member-id': uploader.id });
     this.#attempts.vacantPolls = 0;
     this.#follow(uploader, now);
   }

@@ -129,7 +129,7 @@ describe('a member that crashes at every start', { concurrency: true }, () => {
     deepEqual(await first.stop(), [null, 'SIGTERM']);
     const again = new Program(data, [], module);
     deepEqual(await again.ended, [2, null]);
-    const told = await again.line('panic: the server cannot go on');
+    const told = await again.line('panic: the server cannot continue');
     deepEqual([told.error, told.origin], ['a planted fault', 'start']);
     match(String(told['what-to-do']), /--plain-index.*docs\/how-to\/recovery\.md/);
     const program = new Program(data, ['--plain-index'], module);
@@ -201,7 +201,7 @@ test('--force-new-cluster is refused while another member runs, because that one
   await first.stop();
   const refused = start('--force-new-cluster');
   const { error } = await refused.line('this data must not be served');
-  equal(error, `--force-new-cluster would remove members that still run: other (${others})`);
+  equal(error, `--force-new-cluster would remove members that are still running: other (${others})`);
   await refused.ended;
   await other.close();
   await start('--force-new-cluster').line('serving client traffic');

@@ -161,10 +161,10 @@ test('without the log, the values are saved as they are', async () => {
   const dir = join(home, 'no-log.etcd');
   cpSync(filled, dir, { recursive: true });
   rmSync(join(dir, 'member', 'wal'), { recursive: true });
-  match((await save(dir)).err, /cannot read the log: there is none in/);
+  match((await save(dir)).err, /cannot read the log: there is no log in/);
   const { code, out, err } = await save(dir, '--despite-damage');
   equal(code, 0, err);
-  match(out, /could not be read:\n {2}the log: there is none in .*wal\n$/);
+  match(out, /could not be read:\n {2}the log: there is no log in .*wal\n$/);
   equal((await restored('leased')).count, allKeys);
 });
 

@@ -75,7 +75,7 @@ before(async () => {
 
 test('a member moves to the files of a Go etcd and back', async () => {
   ok(existsSync(join(go, 'member', 'snap', 'db')) && !existsSync(join(go, 'member', 'snap', 'values')));
-  match((await runUtility('export', go, '--data-dir', back)).err, /is the data directory of a Go etcd already/);
+  match((await runUtility('export', go, '--data-dir', back)).err, /is already a Go etcd data directory/);
   match((await runUtility('adopt', ours, '--data-dir', back)).err, /is not the data directory of a Go etcd/);
   match((await runUtility('adopt', go, '--data-dir', ours)).err, /ours.etcd is not empty/);
   await done('adopt', go, '--data-dir', back);

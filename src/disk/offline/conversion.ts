@@ -92,7 +92,7 @@ function keepOlderDatabase({ dataDir, log }: Conversion): void {
     );
   const kept = `${path}.ignored-${Date.now()}`;
   if (!tryLink(path, kept)) copyDurably(path, kept);
-  log.warn('ignored an older database of etcd', { path: kept, remedy });
+  log.warn('ignored an older etcd database', { path: kept, remedy });
 }
 
 export function appliedInDatabase(dataDir: string): number {
@@ -137,7 +137,7 @@ async function convertInPlace(conversion: Conversion): Promise<void> {
 function openLog({ dataDir, walDir, budget }: Conversion): OpenWal {
   if (!logExists(walDir)) {
     throw new Unservable(
-      `the data directory has the database of an etcd, but there is no log in ${walDir}`,
+      `the data directory has an etcd database, but there is no log in ${walDir}`,
       `start with the --wal-dir that etcd had; if there is only the database, run ${shellCommand('quorateutl snapshot restore', databaseIn(dataDir), { 'skip-hash-check': true })}`,
     );
   }
@@ -246,7 +246,7 @@ function refuseTooOld(values: StoredValues, dataDir: string, { entries }: OpenWa
   );
   if (members.list().length <= 1 || !/^3\.[1-4]\./.test(members.version ?? '')) return;
   throw new Unservable(
-    `${dataDir} belongs to a cluster of version ${members.version}, whose other members would crash beside this one; nothing was changed`,
+    `${dataDir} belongs to a cluster of version ${members.version}, whose other members would crash if this one joined; nothing was changed`,
     'upgrade the cluster to etcd 3.5 first, or stop all members and convert each with quorateutl adopt',
   );
 }

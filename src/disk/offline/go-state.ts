@@ -52,7 +52,7 @@ export async function importV2Data(
   const { discarded, batch } = forceSingleMember(log, { index, members }, self);
   if (index < log.snapshot.index || (batch.entries.length > 0 && forceNewCluster !== true)) {
     throw new Unservable(
-      `${dataDir} has keys or users of the v2 API, which only a member that goes on alone can keep; nothing was changed`,
+      `${dataDir} has keys or users of the v2 API, which only a single-member cluster can keep; nothing was changed`,
       'stop all members, start the one with the highest raft index with --force-new-cluster, and add the others again; see docs/reference/v2.md',
     );
   }

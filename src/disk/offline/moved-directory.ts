@@ -82,7 +82,7 @@ export async function adopt(options: MoveOptions): Promise<Moved> {
 
 /** Like `adopt`, but from Quorate to Go etcd. */
 export async function exportDirectory(options: MoveOptions): Promise<Moved> {
-  if (isGoDataDir(options.from)) throw new Error(`${options.from} is the data directory of a Go etcd already`);
+  if (isGoDataDir(options.from)) throw new Error(`${options.from} is already a Go etcd data directory`);
   return move(options, async (log, folders) => {
     const values = await copyValues({ dataDir: options.from, scratch: folders.values }, recoveredOf(log));
     try {
@@ -121,7 +121,7 @@ type Convert = (log: OpenWal, folders: DataDirectory, dataDir: string) => Promis
 async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promise<Moved> {
   if (!isVacant(to)) throw new Error(`${to} is not empty`);
   const directory = logFolderOf({ dataDir: from, walDir });
-  if (!logExists(directory)) throw new Error(`there is no log in ${directory}: name the member's --wal-dir`);
+  if (!logExists(directory)) throw new Error(`there is no log in ${directory}: pass the member's --wal-dir`);
   const payloads = isGoDataDir(from) ? withoutPayloads : undefined;
   const log = openStoppedLog(directory, newestSnapshot(snapFolderOf(from)), false, payloads);
   if (typeof log === 'string') throw new Error(log);
@@ -132,7 +132,7 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
     const last = lastOf(log);
     if (done < log.snapshot.index || done > last)
       throw new Error(
-        `the state has entries up to ${done}, but the log those after ${log.snapshot.index} up to ${last}`,
+        `the state has entries up to ${done}, but the log has those after ${log.snapshot.index} up to ${last}`,
       );
     copyFiles(directory, folders.wal, (name) => parseSegmentName(name) !== undefined);
     copyFiles(snapFolderOf(from), folders.snap, (name) => name.endsWith('.snap'));

@@ -111,7 +111,7 @@ class Rescue {
     try {
       const state = new Replay({ identity, values, recovered, log: silentLogger });
       while (!state.step()) await nextTurn();
-      if (state.fault !== undefined) this.#lose(`the log from there on: ${state.fault}`);
+      if (state.fault !== undefined) this.#lose(`the rest of the log: ${state.fault}`);
       return await use(state, values, recovered.entries.at(-1)?.index ?? 0);
     } finally {
       await values.close();
@@ -119,7 +119,7 @@ class Rescue {
   }
 
   #openLog(): { readonly identity: WalMetadata; readonly log: RecoveredLog } {
-    const wal = logExists(this.#directory) ? this.#openWal() : `there is none in ${this.#directory}`;
+    const wal = logExists(this.#directory) ? this.#openWal() : `there is no log in ${this.#directory}`;
     if (typeof wal === 'string') {
       this.#lose(`the log: ${wal}`);
       return { identity: anybody, log: emptyLog };

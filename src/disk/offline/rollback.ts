@@ -144,7 +144,7 @@ function lackOfSpace(folder: string): string | undefined {
   );
   const free = freeBytesOf(folder);
   return free < needed
-    ? `the older format needs ${printBytes(needed)} more in ${folder}, but ${printBytes(free)} are free`
+    ? `the older format needs ${printBytes(needed)} more in ${folder}, but ${printBytes(free)} is free`
     : undefined;
 }
 

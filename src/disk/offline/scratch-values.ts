@@ -45,7 +45,7 @@ export async function copyValues(place: ValuesPlace, log: RecoveredLog, progress
   if (existsSync(path)) await restoreValues({ values, folder: place.scratch, options: { onFatal }, path, index });
   else {
     await values.close();
-    throw new Error(`the values end before entry ${index}, with which the log begins`);
+    throw new Error(`the values end before entry ${index}, where the log begins`);
   }
   return values;
 }

@@ -119,7 +119,7 @@ export class ExportedFiles {
 
   /** Throws if the view is closed, because its descriptors may have been reused. */
   #checkOpen(): void {
-    if (!this.#isOpen) throw new Error('the snapshot was given up for the disk space that it held back');
+    if (!this.#isOpen) throw new Error('the snapshot was aborted to free disk space');
   }
 
   close(): void {

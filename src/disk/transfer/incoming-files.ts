@@ -152,7 +152,7 @@ export class IncomingFiles implements FileIntake {
   }
 
   #lengthsOf(token: string): FileLengths {
-    if (this.#transfer?.token !== token) throw new Error('this transfer of files has ended');
+    if (this.#transfer?.token !== token) throw new Error('this file transfer has ended');
     return this.#transfer.lengths;
   }
 

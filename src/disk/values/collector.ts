@@ -227,7 +227,7 @@ export class Collector {
   #checkRoom(neededBytes: number): void {
     const free = this.#parts.freeBytes();
     if (free >= neededBytes) return;
-    const sizes = `needs ${printBytes(neededBytes)}, but ${printBytes(free)} are free`;
+    const sizes = `needs ${printBytes(neededBytes)}, but ${printBytes(free)} is free`;
     throw new Error(`no space left on device: copying the values in ${this.#parts.folder} ${sizes}`);
   }
 

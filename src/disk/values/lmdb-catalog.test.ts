@@ -103,9 +103,9 @@ test('an entry that is missing, or that is valid but outdated, is refused', asyn
   await write(folder, 2);
   checkCatalog(folder);
   await edit(folder, (records) => records.putSync(leaseName, old));
-  throws(() => checkCatalog(folder), /not those of its last commit/);
+  throws(() => checkCatalog(folder), /do not match its last commit/);
   await edit(folder, (records) => records.removeSync(leaseName));
-  throws(() => checkCatalog(folder), /the 2 entries of the catalog are not/);
+  throws(() => checkCatalog(folder), /the 2 entries of the catalog do not match/);
 });
 
 test('a catalog of format 1 or 2 is read, and is protected from then on', async (t) => {
@@ -119,6 +119,6 @@ test('a catalog of format 1 or 2 is read, and is protected from then on', async 
     equal(await read(folder), 'value 1,value 2,granted for 2 seconds');
     await write(folder, 3);
     await edit(folder, (records) => records.removeSync(leaseName));
-    throws(() => checkCatalog(folder), /the 2 entries of the catalog are not/);
+    throws(() => checkCatalog(folder), /the 2 entries of the catalog do not match/);
   }
 });

@@ -104,7 +104,7 @@ export function readLmdbCatalog(path: string, source: DatabaseSource, visit: Ent
   if (!allowed.includes(file.treeNames().join())) throw damaged('the catalog does not have its two trees');
   if (summary === undefined && seen.entries > 0) throw damaged('the catalog has entries, but no commit');
   if (summary?.length && !(hasSums && summary.equals(seen.encode())))
-    throw damaged(`the ${seen.entries} entries of the catalog are not those of its last commit`);
+    throw damaged(`the ${seen.entries} entries of the catalog do not match its last commit`);
   file.checkFreePages();
 }
 

@@ -41,7 +41,7 @@ export async function refuseIfOthersRun(storage: Storage, dialing: SecureDialing
   const names = running.map(({ name, peerUrls }) => `${name} (${peerUrls.join(', ')})`);
   if (names.length === 0) return;
   throw new Unservable(
-    `--force-new-cluster would remove members that still run: ${names.join(', ')}`,
+    `--force-new-cluster would remove members that are still running: ${names.join(', ')}`,
     'start without the flag if more than half of the members run; otherwise, stop those first, and never start them on their old data again',
   );
 }

@@ -12,7 +12,7 @@ import type { LineLogger } from '../logging/logger.js';
 /** Exit code of a Go program that panics. */
 const panicExitCode = 2;
 
-const advice = 'if the next start ends so too, start with --plain-index; see docs/how-to/recovery.md';
+const advice = 'if the next start also crashes, start with --plain-index; see docs/how-to/recovery.md';
 
 /** From now on, every uncaught error or unhandled rejection ends the process. */
 export function endOnFault(log: LineLogger): void {
@@ -23,7 +23,7 @@ export function endByFault(log: LineLogger, cause: unknown, origin: string): nev
   try {
     const error = cause instanceof Error ? cause.message : String(cause);
     const stack = cause instanceof Error ? cause.stack : undefined;
-    log.log('fatal', 'panic: the server cannot go on', {
+    log.log('fatal', 'panic: the server cannot continue', {
       error,
       origin,
       ...(stack !== undefined && { stack }),

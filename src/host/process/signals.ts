@@ -28,7 +28,7 @@ export function stopOnSignals(log: Logger, stop: () => Promise<void>): void {
     stop().then(
       () => endBy(signal),
       (cause: unknown) => {
-        log.error('failed to stop in order', { error: cause instanceof Error ? cause.message : String(cause) });
+        log.error('failed to shut down gracefully', { error: cause instanceof Error ? cause.message : String(cause) });
         process.exit(1);
       },
     );

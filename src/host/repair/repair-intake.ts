@@ -82,7 +82,7 @@ function countedIntake(
       if (free >= receivedBytes) return intake.finish(kept);
       intake.abort();
       kept(
-        `no space left on device: the new values need ${printBytes(receivedBytes)}, but ${printBytes(free)} are free`,
+        `no space left on device: the new values need ${printBytes(receivedBytes)}, but ${printBytes(free)} is free`,
       );
     },
     abort: () => intake.abort(),

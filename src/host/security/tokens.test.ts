@@ -34,7 +34,7 @@ const jwt = `jwt,sign-method=RS256,priv-key=${folder}/private.pem,pub-key=${fold
 const { userAdd, userChangePassword, userDelete, userGrantRole, userList, authEnable } = Auth.method;
 const invalidToken = 'etcdserver: invalid auth token';
 
-/** Adds users with the role root, whose passwords are their names. */
+/** Adds users with the root role, whose passwords are their names. */
 async function enableAuth(url: string, ...names: readonly string[]): Promise<void> {
   using setup = await UserClient.dial(url);
   for (const name of names) {

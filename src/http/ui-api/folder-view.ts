@@ -32,7 +32,7 @@ export function folderView(parts: KeyViewParts, asked: Query, answer: (found: Ke
     answer({ json: { ...page, next: next && base64Encode(next) } });
   };
   const compiled = patternIn(asked);
-  const refused = fault() ?? (compiled?.ok === false ? `the pattern is not understood: ${compiled.fault}` : undefined);
+  const refused = fault() ?? (compiled?.ok === false ? `invalid pattern: ${compiled.fault}` : undefined);
   if (refused !== undefined) answer({ fault: refused });
   else if (compiled?.ok)
     taskQueue.wake(

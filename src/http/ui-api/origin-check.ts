@@ -33,7 +33,7 @@ export function originRefusal({ headers, host, secure }: RequestOrigin, { rules,
   return isKnown ? undefined : unknownName(name);
 }
 
-const otherSite = 'this request comes from a page of another site, which --cors does not name';
+const otherSite = 'this request comes from another site, which --cors does not allow';
 
 const unknownName = (name: string): string =>
   `${name} is not a name of this cluster. A web page could use such a name to read it (DNS rebinding).

@@ -141,7 +141,7 @@ class Sending {
   }
 
   begin(http: PeerHttp, address: PeerAddress | undefined): void {
-    this.#dump.whenLost(() => this.end('the snapshot was given up for the disk space that it held back'));
+    this.#dump.whenLost(() => this.end('the snapshot was aborted to free disk space'));
     if (address === undefined) return this.end('no URL of the peer is known');
     const plan = () => {
       if (this.#ended) return;

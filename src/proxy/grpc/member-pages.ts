@@ -44,7 +44,7 @@ export function memberVersion(members: Members): Handler {
   const version = async (): Promise<HttpResponse> => {
     const answer = await bestAnswer(members, '/version');
     if (answer?.status === 200) return jsonResponse(answer.body);
-    return versionByStatus(members.caller).catch(() => errorResponse(503, 'no member tells its version'));
+    return versionByStatus(members.caller).catch(() => errorResponse(503, 'no member reported its version'));
   };
   return onlyGet((_, respond) => void version().then(respond));
 }

@@ -13,7 +13,7 @@ const watchRows: Rows<WatchStats> = [
   ],
   ['etcd_grpc_proxy_events_coalescing_total', 'counter', 'joinedResponses', 'Total number of events coalescing'],
   ['quorate_grpc_proxy_watchers', 'gauge', 'watchers', 'Watches of clients.'],
-  ['quorate_grpc_proxy_upstream_watchers', 'gauge', 'feeds', 'Watches that the cluster sees.'],
+  ['quorate_grpc_proxy_upstream_watchers', 'gauge', 'feeds', 'Number of upstream watches.'],
   ['quorate_grpc_proxy_window_bytes', 'gauge', 'windowBytes', 'Memory for events that clients may still need.'],
 ];
 

@@ -42,7 +42,7 @@ export class Dialer {
     const filter = (addresses: readonly string[]) => this.#withoutOwn(addresses, endpoint);
     if (host === '' || parseIp(host) !== undefined) filter([host]);
     const dialing = new AbortController();
-    const leave = () => dialing.abort(new Error('the client has left'));
+    const leave = () => dialing.abort(new Error('the client disconnected'));
     const late = setTimeout(() => dialing.abort(new Error(`no connection within ${timeoutMs} ms`)), timeoutMs);
     client?.once('close', leave);
     try {

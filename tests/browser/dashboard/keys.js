@@ -62,7 +62,7 @@ export const keys = {
     await page.getByRole('region', { name: 'Value' }).getByText('new').waitFor();
     await page.getByRole('button', { name: 'regex' }).click();
     await search.fill('(un');
-    await page.getByText(/the pattern is not understood/).waitFor();
+    await page.getByText(/invalid pattern/).waitFor();
     await search.fill('^lo.t$');
     await page.getByRole('treeitem', { name: 'lost' }).waitFor();
     await end(opened);

@@ -68,7 +68,7 @@ test('a second restore uses no revision of the first, and chains from before the
   match(keyless.stderr, /was not checked: verify it by itself, with --chain \S+ and that key/);
   match(plain.stderr, /is not encrypted/);
   equal(plain.code, 1);
-  match(parent.stderr, /^Name a place below it: .*backups'?\n$/);
+  match(parent.stderr, /^Try a location inside it: .*backups'?\n$/);
 });
 
 test('a member that restores after the others have started is asked which amount it needs', async (t) => {

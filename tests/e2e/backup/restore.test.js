@@ -165,7 +165,7 @@ test('an encrypted backup in S3 goes over TLS, has parts and pages, and needs it
     );
 
   const refusal = async (...args) => (await place.tool('restore', `--data-dir=${join(dir, 'new')}`, ...args)).stderr;
-  match(await refusal(), /is encrypted: name its key with --encryption-key-file/);
+  match(await refusal(), /is encrypted: pass its key with --encryption-key-file/);
   match(await refusal(`--encryption-key-file=${wrong}`), /wrong key/);
   match(await refusal(`--s3-endpoint=${secure}`), /^Error: GET https.*unknown authority/);
   const restored = await place.restored([`--encryption-key-file=${saved}`]);

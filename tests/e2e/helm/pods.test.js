@@ -289,7 +289,7 @@ test('a release with TLS, users and backups', async (t) => {
     await checkSize(5);
     for (const name of names(5).slice(3)) {
       const pod = node.member(name);
-      match(pod.process?.stderr ?? '', /its data is set aside/);
+      match(pod.process?.stderr ?? '', /its data is quarantined/);
       pod.isHalted = true;
       await pod.process?.stop('SIGKILL');
     }

@@ -40,7 +40,7 @@ export function verifyLog(
 ): OpenWal | undefined {
   const { segments } = listSegments(disk.list(directory) ?? []);
   if (segments.length === 0) {
-    findings.damage('log', directory, 'there is no log (if the member had a --wal-dir, name it here too)');
+    findings.damage('log', directory, 'there is no log (if the member had a --wal-dir, pass it here too)');
     return undefined;
   }
   const before = findings.all.length;
@@ -123,7 +123,7 @@ export class Sequence {
 export function recordFault(reader: SegmentReader, sequence: Sequence): string | undefined {
   const { bytes, type, dataStart, dataEnd, offset } = reader;
   if (type === recordType.metadata && decodeMetadata(bytes.slice(dataStart, dataEnd)) === undefined) {
-    return 'it does not say whose log it is';
+    return 'it has no member ID';
   }
   if (type === 0 || type > recordType.snapshot) return `a record of unknown type ${type}`;
   // The checksum does not cover the padding either.
@@ -166,7 +166,7 @@ class SegmentCheck {
     if (end === undefined) return true;
     if (end.kind === 'damaged') return this.#damaged(end.offset, end.what);
     if (end.kind === 'torn') {
-      const what = `bytes ${end.offset} to ${end.writtenTo}: a write that never ended, and was never acknowledged`;
+      const what = `bytes ${end.offset} to ${end.writtenTo}: an incomplete write that was never acknowledged`;
       this.#findings.harmless('log', this.#path, what);
     }
     const fault = reader.last ? this.#sequence.endFault() : undefined;

@@ -74,7 +74,7 @@ function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings
     findings.harmless(
       'values',
       index,
-      'the saved index is damaged; the next start makes the index anew from the values',
+      'the saved index is damaged; the next start rebuilds it from the values',
     );
   return { applied, revisions, revision };
 }
@@ -99,7 +99,7 @@ class ValueFileCheck {
   run(): void {
     const { index, length, rows, dropLists, dropListsFound, dropped } = this.#file;
     if (!existsSync(this.#path)) return this.#fault(`the file is missing, with ${length} bytes of values`);
-    if (index.count === 0 && length > 0) this.#fault('the catalog does not know its blocks');
+    if (index.count === 0 && length > 0) this.#fault('its blocks are missing from the catalog');
     const badCopy = (from: number, to: number) =>
       this.#fault(`bytes ${from} to ${to}, a copy of its dictionary, are damaged`);
     for (const block of listedBlocks(this.#path, this.#file, badCopy)) this.#check(block);

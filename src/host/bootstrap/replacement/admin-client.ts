@@ -32,8 +32,8 @@ export class NotAuthorized extends Error {
 
   constructor(why: string) {
     super(
-      `this member may not change the members of its cluster (${why}): give it a user with the role root, ` +
-        'by --replace-user and --replace-password-file, or by --replace-cert-file and --replace-key-file',
+      `this member may not change the members of its cluster (${why}): give it a user with the root role, ` +
+        'using --replace-user and --replace-password-file, or --replace-cert-file and --replace-key-file',
     );
   }
 }

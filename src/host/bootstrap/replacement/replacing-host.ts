@@ -88,7 +88,7 @@ class ReplacingHost implements Host {
     await this.#host.left;
     if (this.#stopping.signal.aborted) return;
     const path = setMemberAside(folders);
-    log.warn('this member was removed from its cluster; its data is set aside, and it joins again', { path });
+    log.warn('this member was removed from its cluster; its data is quarantined, and it is rejoining', { path });
     this.#host = await start();
     return this.#whenReady();
   }

@@ -108,14 +108,14 @@ test('a long key is read in several turns, even if it leads to no new state', ()
 
 test('a pattern that is not understood says why', () => {
   const faults: readonly (readonly [string, RegExp])[] = [
-    ['(a', /without its \)/],
-    ['a)', /without its \(/],
+    ['(a', /unmatched \(/],
+    ['a)', /unmatched \)/],
     ['*', /nothing before \*/],
     ['[a', /it ends where \] should follow/],
     ['a\\', /a letter after/],
     ['\\b', /\\b is not understood/],
     ['(a)\\1', /\\1 is not understood/],
-    ['(?=a)', /only understood as \(\?:/],
+    ['(?=a)', /only supported as \(\?:/],
     ['a{3,2}', /ends before it begins/],
     ['[z-a]', /z-a is not a range/],
     ['a**', /nothing before \*/],
@@ -126,7 +126,7 @@ test('a pattern that is not understood says why', () => {
     ['[[:letter:]]', /is not understood/],
     ['a{10000}', /too long/],
     [`a{1,${'9'.repeat(400)}}`, /too long/],
-    ['('.repeat(100_000), /groups inside each other/],
+    ['('.repeat(100_000), /nested groups/],
     ['\\xzz', /not a byte/],
     ['((a{999}){999}){999}', /too long/],
   ];

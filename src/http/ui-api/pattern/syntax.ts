@@ -134,7 +134,7 @@ class PatternReader {
 
   whole(): Node {
     const node = this.#alternatives();
-    if (this.#next() !== undefined) throw new Fault('there is a ) without its (');
+    if (this.#next() !== undefined) throw new Fault('unmatched )');
     return node;
   }
 
@@ -172,7 +172,7 @@ class PatternReader {
     for (let next = this.#next(); next !== undefined && next !== '|' && next !== ')'; next = this.#next()) {
       const start = this.#at;
       if (this.#count() !== undefined)
-        throw new Fault(`there is nothing before ${this.#text.slice(start, this.#at)} that it could repeat`);
+        throw new Fault(`there is nothing before ${this.#text.slice(start, this.#at)} to repeat`);
       const part = this.#one();
       const count = this.#count();
       parts.push(count === undefined ? part : { kind: 'repeat', part, ...count });
@@ -203,10 +203,10 @@ class PatternReader {
   }
 
   #group(): Node {
-    if (this.#took('?') && !this.#took(':')) throw new Fault('(? is only understood as (?:');
-    if (++this.#depth > groupDepthMax) throw new Fault(`it has more than ${groupDepthMax} groups inside each other`);
+    if (this.#took('?') && !this.#took(':')) throw new Fault('(? is only supported as (?:');
+    if (++this.#depth > groupDepthMax) throw new Fault(`it has more than ${groupDepthMax} nested groups`);
     const inside = this.#alternatives();
-    if (!this.#took(')')) throw new Fault('there is a ( without its )');
+    if (!this.#took(')')) throw new Fault('unmatched (');
     this.#depth--;
     return inside;
   }
@@ -240,7 +240,7 @@ class PatternReader {
     if (bytes.every((range) => range === strays)) return { letters: others, bytes: [] };
     // A class that contains raw bytes matches single bytes only.
     if (letters.some(([, last]) => last >= 0x80))
-      throw new Fault('[^ ] cannot have both bytes and letters beyond ASCII');
+      throw new Fault('[^ ] cannot have both bytes and non-ASCII characters');
     const otherAscii = others.map(([first, last]): Range => [first, Math.min(last, 0x7f)]);
     const otherBytes = otherLetters([[0, 0x7f], ...bytes, [symbolCount, 0x10ffff]]);
     return { letters: otherAscii, bytes: otherBytes };

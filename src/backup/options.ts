@@ -2,7 +2,7 @@
  * The options of backups, and their validation. A member without backups loads only this file and the location checks.
  */
 import { printDuration, quote } from '../base/go-text.js';
-import { endpointFault, parsePlace } from './store/place.js';
+import { endpointFault, parseLocation } from './store/location.js';
 
 export const addressingStyles = ['auto', 'path', 'virtual'] as const;
 export const sseAlgorithms = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const;
@@ -72,7 +72,7 @@ export type BackupOptionName =
 
 /** Yields each invalid option, and what is wrong with it. No file is read. */
 export function* backupFaults(options: BackupOptions): Generator<readonly [BackupOptionName, string]> {
-  const place = parsePlace(options.to);
+  const place = parseLocation(options.to);
   if (!place.ok) yield ['to', place.why];
   const schedule = scheduleOf(options);
   const mustBe = (name: keyof Schedule, what: string) =>

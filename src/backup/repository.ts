@@ -33,8 +33,8 @@ import {
 } from './format/names.js';
 import { defaultCompressAboveBytes, type S3Options } from './options.js';
 import { FolderStore } from './store/folder-store.js';
+import { parseLocation } from './store/location.js';
 import { type ObjectStore, type Pieces, wholeOf } from './store/object-store.js';
-import { parsePlace } from './store/place.js';
 import { S3Client } from './store/s3-client.js';
 import { S3Store } from './store/s3-store.js';
 
@@ -71,7 +71,7 @@ export type ForeignListener = (path: string) => void;
 const smallFileBytesMax = 64 << 10;
 
 export function openRepository({ place, s3, secret }: Access, compressAboveBytes?: number): Repository {
-  const found = parsePlace(place);
+  const found = parseLocation(place);
   if (!found.ok) throw new BackupError(`the backup location is invalid: ${found.why}`);
   const { value } = found;
   const store =

@@ -7,7 +7,7 @@ import type { Chain } from '../backup/chain.js';
 import { BackupError } from '../backup/errors.js';
 import { readKeyFile } from '../backup/format/key-file.js';
 import { clusterOf, type Mark, markText } from '../backup/format/names.js';
-import { requireChains } from '../backup/nearby-places.js';
+import { requireChains } from '../backup/nearby-locations.js';
 import { openRepository, type Repository } from '../backup/repository.js';
 import { withRestored } from '../backup/restore/replay.js';
 import { type Choice, choosePoint, NotSavedYet, type RestorePoint } from '../backup/restore/restore-point.js';

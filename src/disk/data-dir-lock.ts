@@ -86,7 +86,7 @@ async function lockAgainstOthers(
  * Returns the name of the process that uses the directory, or undefined if there is none. Unlike `lockDataDir`, it
  * changes nothing, so that it also works on a read-only file system.
  */
-export async function userOfDataDir(dataDir: string): Promise<string | undefined> {
+export async function lockHolder(dataDir: string): Promise<string | undefined> {
   const identity = identityOf(dataDir);
   if (ours.has(identity)) return heldByUs;
   const socket = await bindName(identity);

@@ -58,7 +58,7 @@ function withKnownFormat(dir: string, lock: DataDirLock): DataDirLock {
 }
 
 /** Removes the empty folders that `takeDataDir` created. Throws if they contain data. */
-export function forgetMember(dir: string): void {
+export function removeEmptyMemberDir(dir: string): void {
   rmSync(pidFileOf(dir), { force: true });
   removeFolders(join(dir, 'member'));
 }

@@ -32,7 +32,7 @@ import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
 import { markNoQuota } from './no-quota.js';
-import { leaveEtcd, originalOf } from './offline/conversion.js';
+import { convertFromEtcd, etcdOriginalDir } from './offline/conversion.js';
 import type { V2Options } from './offline/go-state.js';
 import { ReceivedDatabase, sampleReceived } from './received-database.js';
 import { IndexSaver, savedIndexIn } from './saved-index.js';
@@ -82,7 +82,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const isNew = !logExists(directory);
   if (options.walDir !== '') refuseStaleLog(dir, directory);
   const budget = memoryBudgetOf(options.memoryLimitBytes);
-  if (hasGoDatabase(dir)) await leaveEtcd({ ...options, budget, dataDir: dir, walDir: directory });
+  if (hasGoDatabase(dir)) await convertFromEtcd({ ...options, budget, dataDir: dir, walDir: directory });
   const applied = checkCatalog(folderInUse(valuesFolderOf(dir)));
   if (isNew && applied > 0) throw withoutLog(directory);
   const made = isNew ? metadataBytes(await identity()) : undefined;
@@ -139,9 +139,9 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     const { store, path } = values;
     const error = repairConfState(store);
     if (error !== undefined) log.warn('repaired the recorded membership', { error });
-    if (existsSync(originalOf(dir)))
+    if (existsSync(etcdOriginalDir(dir)))
       log.info('the files that etcd left are still kept; delete this folder to free their space', {
-        path: originalOf(dir),
+        path: etcdOriginalDir(dir),
       });
     await defragmentAtStart({ values: store, path, log }, options.defragThresholdMegabytes ?? 0);
     space.start({ values: store, writer: memberLog.writer, trimmer: memberLog.trimmer });

@@ -40,7 +40,7 @@ export const isGoDataDir = (dir: string): boolean =>
   hasGoDatabase(dir) && !existsSync(catalogIn(folderInUse(valuesFolderOf(dir))));
 
 /** Atomically replaces etcd's database, if there is one, with a placeholder that keeps etcd from starting. */
-export function keepGoOut(dir: string): void {
+export function blockEtcdStartup(dir: string): void {
   if (replaceByLink(databaseIn(dir))) return;
   const file = new UnfinishedFile(databaseIn(dir), '.tmp');
   try {

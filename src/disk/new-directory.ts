@@ -10,8 +10,8 @@ import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Unservable } from '../base/unservable.js';
 import { makeFolders } from './make-folders.js';
-import { untilFailure, writeFailure } from './offline/tool-failure.js';
-import { handOver } from './owner.js';
+import { rejectOnWriteFailure, writeFailure } from './offline/tool-failure.js';
+import { inheritOwner } from './owner.js';
 import { renameNow, syncFolderNow } from './platform.js';
 
 const name = 'unfinished';
@@ -48,10 +48,10 @@ export async function makeDirectory<T>(dir: string, fill: (path: string) => Prom
     topmost = resolve(makeFolders(unfinished) ?? unfinished);
     // Once this is durable, no member can start on the incomplete directory, even after a crash.
     for (const folder of [dir, dirname(resolve(dir))]) syncFolderNow(folder);
-    const result = await untilFailure(() => fill(unfinished));
+    const result = await rejectOnWriteFailure(() => fill(unfinished));
     // An empty root-owned directory may be left from an interrupted attempt, so change its owner as if it were new.
     const belongsToRoot = topmost === unfinished && statSync(dir).uid === 0;
-    handOver(unfinished, belongsToRoot ? resolve(dir) : topmost, original);
+    inheritOwner(unfinished, belongsToRoot ? resolve(dir) : topmost, original);
     renameNow(join(unfinished, 'member'), join(dir, 'member'));
     syncFolderNow(dir);
     rmSync(unfinished, { recursive: true });

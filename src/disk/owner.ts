@@ -53,7 +53,7 @@ function becomeRoot(): void {
  *
  * If the parent belongs to root, like `/var/lib`, the owner of `original` is used instead.
  */
-export function handOver(path: string, topmost = path, original?: string): void {
+export function inheritOwner(path: string, topmost = path, original?: string): void {
   const around = statSync(dirname(resolve(topmost)));
   const owner = around.uid === 0 && original !== undefined ? statSync(original) : around;
   if (!isRoot() || owner.uid === 0) return;

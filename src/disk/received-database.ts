@@ -23,7 +23,7 @@ import { snapDbName } from '../wire/wal/snap-file.js';
 import { DatabaseFile } from './database-file.js';
 import { rename, renameNow, syncFile, syncFolder } from './platform.js';
 import { reportProgress } from './progress-channel.js';
-import { noSpaceError, type Room, writeFullyNow } from './space/room.js';
+import { type DiskReserve, noSpaceError, writeFullyNow } from './space/room.js';
 import type { DatabaseIntake } from './storage.js';
 import { IncomingFiles } from './transfer/incoming-files.js';
 import { databaseOfReceived, isReceivedFolder, newestRowIn } from './transfer/received-folder.js';
@@ -53,14 +53,14 @@ export class ReceivedDatabase implements DatabaseIntake {
   /** Opened by the first step. Undefined again once it is closed. */
   #file: FileHandle | undefined;
   #busy = false;
-  readonly #room: Room | undefined;
+  readonly #room: DiskReserve | undefined;
   #sizeBytes = 0;
   #checkedBytes = 0;
 
   readonly #transfer: string | undefined;
 
   /** `transfer` is the token of the file transfer that delivered the revisions, if there was one. */
-  constructor(directory: string, index: number, counters: DiskCounters, room?: Room, transfer?: string) {
+  constructor(directory: string, index: number, counters: DiskCounters, room?: DiskReserve, transfer?: string) {
     this.#transfer = transfer;
     this.#room = room;
     this.#directory = directory;

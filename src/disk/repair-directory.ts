@@ -9,12 +9,12 @@ import type { Damage } from '../member/repair/status.js';
 import { checksum } from './checksum.js';
 import { DamagedFile } from './damage.js';
 import { NodeDisk } from './disk.js';
-import { isGoDataDir, keepGoOut } from './go-data-dir.js';
+import { blockEtcdStartup, isGoDataDir } from './go-data-dir.js';
 import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, snapFolderOf } from './member-folders.js';
 import { codeOf } from './platform.js';
 
-export interface RepairPlace {
+export interface RepairDirectoryConfig {
   readonly dir: string;
   /** Empty if the log is inside the data directory. */
   readonly walDir: string;
@@ -24,7 +24,13 @@ export interface RepairPlace {
 }
 
 /** The directory must be locked with `takeDataDir`. */
-export function repairDirectory({ dir, walDir, unsafeNoFsync, isEnabled, log }: RepairPlace): RepairDirectory {
+export function repairDirectory({
+  dir,
+  walDir,
+  unsafeNoFsync,
+  isEnabled,
+  log,
+}: RepairDirectoryConfig): RepairDirectory {
   const disk = new NodeDisk({ unsafeNoFsync });
   const memberFolder = resolve(dir, 'member');
   const wasEtcd = isGoDataDir(dir);
@@ -43,7 +49,7 @@ export function repairDirectory({ dir, walDir, unsafeNoFsync, isEnabled, log }: 
     wallMs: () => Date.now(),
     keepEtcdOut() {
       makeDurableFolders(snapFolderOf(dir));
-      keepGoOut(dir);
+      blockEtcdStartup(dir);
     },
   });
 }

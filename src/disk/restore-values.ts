@@ -69,7 +69,7 @@ export async function restoreValues({ values, folder, options, path, index }: Re
       'remove this member again, and move the cluster as docs/reference/v2.md describes',
     );
   }
-  await options.room?.secure();
+  await options.room?.ensureInodes();
   const fill = async (next: ValueStore) => {
     await importDatabase(databaseOfReceived(path), next);
     const recorded = readRecordedNumber(next, appliedKey);

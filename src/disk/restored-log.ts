@@ -13,15 +13,15 @@ import { parseSegmentName, recordType } from '../wire/wal/format.js';
 import { decodePosition } from '../wire/wal/records.js';
 import { SegmentReader } from '../wire/wal/segment-reader.js';
 import { checksum } from './checksum.js';
-import { UnchangedDisk } from './offline/unchanged-disk.js';
+import { ReadOnlyDisk } from './offline/read-only-disk.js';
 
 /** `directory` must have the first segment of the log. */
-export function isOfRestored(directory: string): boolean {
+export function isRestoredLog(directory: string): boolean {
   const first = readdirSync(directory)
     .filter((name) => parseSegmentName(name) !== undefined)
     .sort()[0];
   if (first === undefined) return false;
-  const { bytes, length } = new UnchangedDisk().read(join(directory, first));
+  const { bytes, length } = new ReadOnlyDisk().read(join(directory, first));
   const reader = new SegmentReader(checksum);
   reader.open(bytes, length, true);
   while (reader.next()) {

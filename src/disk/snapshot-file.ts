@@ -31,7 +31,7 @@ export async function saveSnapshotFile(dump: DatabaseDump, path: string, progres
   }
 }
 
-export interface DumpWriting {
+export interface WriteDumpOptions {
   readonly progress: Progress;
   readonly wrote?: (piece: Bytes) => void;
   /** Bytes to add after the database. */
@@ -42,7 +42,7 @@ export interface DumpWriting {
 export async function writeDump(
   dump: DatabaseDump,
   path: string,
-  { progress, wrote, tail }: DumpWriting,
+  { progress, wrote, tail }: WriteDumpOptions,
 ): Promise<number> {
   while (!dump.plan(planBytes)) await nextTurn();
   const file = new UnfinishedFile(path, '.part');

@@ -30,7 +30,7 @@ import { Server, type ServerOptions } from '../server/server.js';
 import { type HostBackup, loadBackups } from './backups.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import type { Bootstrap, BootstrapContext } from './bootstrap/bootstrap.js';
-import { warnOfCopy } from './bootstrap/copied-directory.js';
+import { warnIfCopied } from './bootstrap/copied-directory.js';
 import { isEmpty, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
 import { LifecycleLog, type MemberUrls } from './logging/lifecycle-log.js';
@@ -138,7 +138,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
       await storage?.close(undefined);
       throw cause;
     });
-    warnOfCopy(
+    warnIfCopied(
       storage,
       { name: options.member.name, advertisePeerUrls: urls.advertisePeerUrls, isForced: forceNewCluster },
       log,

@@ -20,7 +20,7 @@ const types: Readonly<Record<string, string>> = {
 /** A request cannot reach outside the folder, because a name has no slash and only one dot. */
 const fileName = /^[\w-]+\.[a-z]+$/;
 
-export function builtPage(canChange: boolean, folder = builtFolder): Page {
+export function loadDashboard(canChange: boolean, folder = builtFolder): Page {
   const known = new Map<string, PageFile>();
   return {
     canChange,

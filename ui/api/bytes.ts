@@ -12,13 +12,13 @@ export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
 }
 
 /** Converts bytes to a string with one character per byte, which preserves their sort order. */
-export function lettersOf(bytes: Uint8Array): string {
+export function binaryStringOf(bytes: Uint8Array): string {
   let letters = '';
   for (const byte of bytes) letters += String.fromCharCode(byte);
   return letters;
 }
 
-export const toBase64 = (bytes: Uint8Array): string => btoa(lettersOf(bytes));
+export const toBase64 = (bytes: Uint8Array): string => btoa(binaryStringOf(bytes));
 
 export const bytesOf = (text: string): Uint8Array => encoder.encode(text);
 

@@ -5,7 +5,7 @@ import { Dialog } from '../components/dialog';
 import { updateFilter } from '../keys/filter';
 import { pages } from './pages';
 import { navigate } from './route';
-import { areLettersOn, changeTheme, turnLetters } from './session';
+import { areShortcutsOn, changeTheme, toggleShortcuts } from './session';
 import { t } from './texts';
 
 export const overlay = signal<'find' | 'shortcuts' | undefined>(undefined);
@@ -116,8 +116,8 @@ function Shortcuts() {
         <label>
           <input
             type="checkbox"
-            checked={areLettersOn()}
-            onChange={(event) => turnLetters(event.currentTarget.checked)}
+            checked={areShortcutsOn()}
+            onChange={(event) => toggleShortcuts(event.currentTarget.checked)}
           />{' '}
           {t('Enable single-key shortcuts')}
         </label>

@@ -2,7 +2,7 @@
 import { overlay } from './command-palette';
 import { pages } from './pages';
 import { navigate } from './route';
-import { areLettersOn, changeTheme, mustLogIn } from './session';
+import { areShortcutsOn, changeTheme, mustLogIn } from './session';
 
 /** The timeout for the second key of a `g` shortcut. */
 const letterMs = 1500;
@@ -17,7 +17,7 @@ export function onKeyDown(event: KeyboardEvent): void {
   const isTyping = target instanceof HTMLElement && target.matches('input, textarea, select');
   if (
     isTyping ||
-    !areLettersOn() ||
+    !areShortcutsOn() ||
     mustLogIn.value ||
     document.querySelector('dialog[open]') !== null ||
     event.ctrlKey ||

@@ -70,7 +70,7 @@ export function logOut(): void {
 
 /** Whether single-key shortcuts are enabled. Speech input and other assistive tools can trigger them by accident. */
 const letters = storedSignal(() => localStorage, 'quorate.letters');
-export const areLettersOn = (): boolean => letters.value !== 'off';
-export function turnLetters(isOn: boolean): void {
+export const areShortcutsOn = (): boolean => letters.value !== 'off';
+export function toggleShortcuts(isOn: boolean): void {
   letters.value = isOn ? '' : 'off';
 }

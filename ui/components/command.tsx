@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { connection } from '../api/access';
 import { t } from '../app/texts';
-import { completed } from './connection';
+import { withConnection } from './connection';
 
 const copiedMs = 1500;
 
@@ -29,7 +29,7 @@ export function Command({ text }: { text: string }) {
   // A shell would truncate the argument at the NUL byte, and so address a different key.
   if (/\$'[^']*\\x00/.test(text))
     return <p class="quiet">{t('A key that contains a NUL byte cannot be passed on a command line.')}</p>;
-  const pieces = completed(text, connection.value);
+  const pieces = withConnection(text, connection.value);
   return (
     <div class="command">
       <code>

@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { shellCommand } from '../../src/base/shell-word';
 import type { Access } from '../../src/http/ui-api/views';
 import { typedKey } from '../api/bytes';
-import { type Connection, completed, connectionOf, withoutConnection } from './connection';
+import { type Connection, connectionOf, withConnection, withoutConnection } from './connection';
 
 const open: Access = { user: '', isRoot: true, login: 'none', needsCertificate: false, servesGrpc: true };
 const page = { origin: 'https://localhost:8443', pathname: '/ui/' };
 const line = (command: string, connection: Connection) =>
-  completed(command, connection)
+  withConnection(command, connection)
     .map(({ text }) => text)
     .join('');
 

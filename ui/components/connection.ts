@@ -33,7 +33,7 @@ export interface Piece {
 /** Matches shell syntax. Quoted strings match first, so that the contents of a key are never mistaken for syntax. */
 const syntax = /'[^']*'|\\.|(?<=^|^\w+=.* |\| |\$\()quoratectl(?= )| --endpoints\b|[|<>]|\$\(| {2}# .*/g;
 
-export function completed(command: string, connection: Connection): readonly Piece[] {
+export function withConnection(command: string, connection: Connection): readonly Piece[] {
   const found = [...command.matchAll(syntax)];
   const programs = found.filter(([text]) => text === 'quoratectl');
   const hasEndpoints = found.some(([text]) => text === ' --endpoints');

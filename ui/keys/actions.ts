@@ -7,9 +7,9 @@ import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';
 import { whole } from '../components/format';
 import { showNewest } from './open-key';
-import { attach, isDeletion, put, remove, type Version, type Written } from './store';
+import { attach, isDeletion, put, remove, type Version, type WriteResult } from './store';
 
-export function deletion({ key, revision }: Version, onGone: () => void): Confirmation {
+export function deleteDialog({ key, revision }: Version, onGone: () => void): Confirmation {
   const name = shownKey(key);
   return {
     title: t('Delete {name}?', { name }),
@@ -27,7 +27,7 @@ export function deletion({ key, revision }: Version, onGone: () => void): Confir
   };
 }
 
-export function restoring(old: Version, now: Version): Confirmation {
+export function restoreDialog(old: Version, now: Version): Confirmation {
   const get = shellCommand('quoratectl get -w json', { rev: old.revision }, now.key);
   const value = `${get} | jq -j '.kvs[0].value // ""' | base64 -d`;
   return {
@@ -41,7 +41,7 @@ export function restoring(old: Version, now: Version): Confirmation {
   };
 }
 
-export function expiry(now: Version): Confirmation {
+export function ttlDialog(now: Version): Confirmation {
   const name = shownKey(now.key);
   const secondsIn = (form: FormData) =>
     textIn(form, 'seconds')
@@ -69,7 +69,7 @@ export function expiry(now: Version): Confirmation {
   };
 }
 
-async function show({ ok }: Written): Promise<void> {
+async function show({ ok }: WriteResult): Promise<void> {
   if (!ok) throw new Error(t('The key was modified by someone else. Your change was not saved.'));
   await showNewest();
 }

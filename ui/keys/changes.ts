@@ -4,12 +4,12 @@ import type { FieldChange } from '../../src/kubernetes/stored';
 import { shownKey, textOf } from '../api/bytes';
 import { t } from '../app/texts';
 import { isJson, linesOf } from './json';
-import { labelOf, objectChanges, objectFields, recognized } from './kubernetes';
+import { labelOf, objectChanges, objectFields, recognize } from './kubernetes';
 import { isDeletion, type Version } from './store';
 
 /** Splits a value into named fields. For plain text, the line itself is the name. */
 function fieldsOf(key: string, value: Uint8Array): ReadonlyMap<string, string> {
-  const found = recognized(key, value);
+  const found = recognize(key, value);
   if (found?.state === 'object') return objectFields(key, found);
   if (found !== undefined) return new Map([['', `${labelOf(found)}, ${value.length} B`]]);
   const text = textOf(value);
@@ -36,7 +36,7 @@ export function changesOf(
   old: Uint8Array | undefined,
   fresh: Uint8Array | undefined,
 ): readonly FieldChange[] {
-  const [a, b] = [old && recognized(key, old), fresh && recognized(key, fresh)];
+  const [a, b] = [old && recognize(key, old), fresh && recognize(key, fresh)];
   if (a?.state === 'object' && b?.state === 'object') return objectChanges(key, a, b);
   const [before, after] = [old && fieldsOf(key, old), fresh && fieldsOf(key, fresh)];
   return [...new Set([...(after?.keys() ?? []), ...(before?.keys() ?? [])])]

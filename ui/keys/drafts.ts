@@ -11,7 +11,7 @@ export interface Draft {
 
 /** Drafts by key. The draft of a new key is stored under `newKeyDraft`. */
 export const drafts = new Map<string, Draft>();
-export const ofNewKey = '';
+export const newKeyDraft = '';
 
 addEventListener('beforeunload', (event) => {
   if (drafts.size > 0) event.preventDefault();

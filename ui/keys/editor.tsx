@@ -11,10 +11,10 @@ import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { whole } from '../components/format';
 import { useSubmission } from '../components/submission';
-import { drafts, ofNewKey } from './drafts';
-import { compact, faultOf, isJson, laidOut } from './json';
+import { drafts, newKeyDraft } from './drafts';
+import { compact, faultOf, isJson, prettyPrint } from './json';
 import { isHidden } from './kubernetes';
-import { mergedLines } from './line-merge';
+import { mergeLines } from './line-merge';
 import { type Merge, merged } from './merge';
 import { MergeNotice } from './merge-notice';
 import { RevealButton } from './object';
@@ -33,11 +33,11 @@ export interface EditorProps {
 /** The editor's initial text, with JSON pretty-printed and line endings normalized as in a text area. */
 const editable = (value: Uint8Array): string => {
   const text = textOf(value) ?? '';
-  return isJson(text) ? laidOut(text) : text.replace(/\r\n?/g, '\n');
+  return isJson(text) ? prettyPrint(text) : text.replace(/\r\n?/g, '\n');
 };
 
 export function Editor({ version: newest, folder = '', onSaved, onClose }: EditorProps) {
-  const id = newest === undefined ? ofNewKey : shownKey(newest.key);
+  const id = newest === undefined ? newKeyDraft : shownKey(newest.key);
   const [begun] = useState(drafts.get(id));
   const [version, setVersion] = useState(begun?.version ?? newest);
   const [name, setName] = useState(folder);
@@ -197,7 +197,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
 function mergeOf(base: Version, mine: string, theirs: Version): Merge | undefined {
   if (textOf(theirs.value) === undefined) return undefined;
   const before = editable(base.value);
-  return (isJson(before) ? merged : mergedLines)(before, mine, editable(theirs.value));
+  return (isJson(before) ? merged : mergeLines)(before, mine, editable(theirs.value));
 }
 
 const storedText = (version: Version | undefined): string => (version && textOf(version.value)) ?? '';

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../../src/base/fixtures/seeds';
 import type { Random } from '../../src/base/random';
-import { compact, faultOf, isJson, laidOut, linesOf } from './json';
+import { compact, faultOf, isJson, linesOf, prettyPrint } from './json';
 
 const strings = ['', 'a b', '"', '\\', '{', '],', ':', 'é\n', '\u2028'];
 
@@ -16,19 +16,19 @@ function someValue(random: Random, depth: number): unknown {
 test('both layouts are those of JSON.stringify', () => {
   forSeeds(1000, (random) => {
     const value = someValue(random, 4);
-    equal(laidOut(JSON.stringify(value)), JSON.stringify(value, null, 2));
+    equal(prettyPrint(JSON.stringify(value)), JSON.stringify(value, null, 2));
     equal(compact(JSON.stringify(value, null, '\t').replaceAll('\n', '\r\n')), JSON.stringify(value));
   });
 });
 
 test('numbers, escapes and the order of fields stay as they were written', () => {
   const text = '{"2":12345678901234567890,"1":1.0,"e":"\\u00e9","1":1E3}';
-  equal(compact(laidOut(text)), text);
+  equal(compact(prettyPrint(text)), text);
 });
 
 test('a string as long as the largest value stays whole', () => {
   const text = JSON.stringify({ text: 'a "b" '.repeat(190_000) });
-  ok(compact(laidOut(text)) === text);
+  ok(compact(prettyPrint(text)) === text);
 });
 
 test('each line knows its path, and each token its kind', () => {

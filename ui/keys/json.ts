@@ -92,7 +92,7 @@ export function linesOf(text: string): readonly LineOfJson[] {
   return lines;
 }
 
-export const laidOut = (text: string): string =>
+export const prettyPrint = (text: string): string =>
   linesOf(text)
     .map(({ indent, tokens }) => `${'  '.repeat(indent)}${tokens.map((token) => token.text).join('')}`)
     .join('\n');

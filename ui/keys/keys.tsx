@@ -6,7 +6,7 @@ import { navigate, route } from '../app/route';
 import { t } from '../app/texts';
 import { showConfirmation } from '../components/confirmation';
 import { hasQuorum } from '../live/facts';
-import { drafts, ofNewKey } from './drafts';
+import { drafts, newKeyDraft } from './drafts';
 import { Editor } from './editor';
 import { refresh, reveal } from './entries';
 import { exportDialog } from './export-dialog';
@@ -25,7 +25,7 @@ const refreshMs = 4000;
 export function Keys() {
   const { param: path } = route.value;
   const { revision } = keyFilter.value;
-  const [isNew, setIsNew] = useState(drafts.has(ofNewKey));
+  const [isNew, setIsNew] = useState(drafts.has(newKeyDraft));
   useEffect(() => {
     if (path !== '') reveal(typedKey(path));
   }, [path]);

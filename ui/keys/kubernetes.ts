@@ -29,7 +29,7 @@ const known = new WeakMap<Uint8Array, Stored | undefined>();
  * Decodes a Kubernetes value, or returns undefined for any other value. A calling component re-renders once the decoder
  * has loaded.
  */
-export function recognized(key: string, value: Uint8Array): Recognized | undefined {
+export function recognize(key: string, value: Uint8Array): Recognized | undefined {
   if (known.has(value)) return known.get(value);
   const isCandidate = value.length > 0 && (isSecretKey(key) || encodingOf(value) !== undefined);
   if (isCandidate && decoder.value === undefined) {
@@ -48,7 +48,7 @@ addEventListener('hashchange', () => {
 export const showsManagedFields = signal(false);
 
 export const isHidden = (key: string, value: Uint8Array): boolean =>
-  recognized(key, value)?.isSecret === true && revealedKey.value !== key;
+  recognize(key, value)?.isSecret === true && revealedKey.value !== key;
 
 const showing = (key: string) => ({ secrets: revealedKey.value === key, managedFields: showsManagedFields.value });
 

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../../src/base/fixtures/seeds';
-import { mergedLines } from './line-merge';
+import { mergeLines } from './line-merge';
 
 test('changes of different lines are all kept', () => {
   forSeeds(500, (random) => {
@@ -14,27 +14,27 @@ test('changes of different lines are all kept', () => {
     });
     const by = (...who: string[]) =>
       base.flatMap(({ line, owner, change }) => (who.includes(owner) ? change : line)).join('\n');
-    const found = mergedLines(by(), by('me'), by('them'));
+    const found = mergeLines(by(), by('me'), by('them'));
     deepEqual([found?.conflicts, found?.text(new Set())], [[], by('me', 'them')]);
   });
 });
 
 test('somebody chooses where both changed a line', () => {
-  const found = mergedLines('a\nb\n', 'a\nmine\n', 'a\n');
+  const found = mergeLines('a\nb\n', 'a\nmine\n', 'a\n');
   ok(found);
   deepEqual(found.conflicts, [{ name: '#2', mine: 'mine', theirs: undefined }]);
   deepEqual([found.text(new Set()), found.text(new Set(['#2']))], ['a\nmine\n', 'a\n']);
 });
 
 test('the same change on both sides is made once', () => {
-  const found = mergedLines('a\nb', 'a\nnew\nb', 'a\nnew\nb');
+  const found = mergeLines('a\nb', 'a\nnew\nb', 'a\nnew\nb');
   deepEqual([found?.conflicts, found?.text(new Set())], [[], 'a\nnew\nb']);
 });
 
 test('a merge that would set a field twice is refused', () => {
-  equal(mergedLines('a: 1\nb: 2', 'x: 1\na: 1\nb: 2', 'a: 1\nb: 2\nx: 2'), undefined);
+  equal(mergeLines('a: 1\nb: 2', 'x: 1\na: 1\nb: 2', 'a: 1\nb: 2\nx: 2'), undefined);
 });
 
 test('a text of more than 2,000 lines is not merged', () => {
-  equal(mergedLines('a', 'a\n'.repeat(2000), 'b'), undefined);
+  equal(mergeLines('a', 'a\n'.repeat(2000), 'b'), undefined);
 });

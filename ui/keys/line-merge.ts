@@ -8,7 +8,7 @@ const linesMax = 2000;
  * Merges by line, and names each conflict after its line in `base`. Returns undefined if the texts are too long, or if
  * a field would be duplicated.
  */
-export function mergedLines(base: string, mine: string, theirs: string): Merge | undefined {
+export function mergeLines(base: string, mine: string, theirs: string): Merge | undefined {
   const [old, own, other] = [base.split('\n'), mine.split('\n'), theirs.split('\n')];
   if (Math.max(old.length, own.length, other.length) > linesMax) return undefined;
   const [inOwn, inOther] = [positionsIn(own, old), positionsIn(other, old)];

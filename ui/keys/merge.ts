@@ -7,7 +7,7 @@
  *
  * If both sides changed a field, the user must choose. An array counts as one field, because its items have no names.
  */
-import { isJson, laidOut, tokensOf } from './json';
+import { isJson, prettyPrint, tokensOf } from './json';
 
 /** An object's fields, or the source text of any other value. */
 type Node = string | ReadonlyMap<string, Node>;
@@ -37,7 +37,7 @@ export function merged(base: string, mine: string, theirs: string): Merge | unde
   });
   return {
     conflicts,
-    text: (fromThem) => laidOut(textOf(joined({ old, own, other }, '', ({ name }) => fromThem.has(name)))),
+    text: (fromThem) => prettyPrint(textOf(joined({ old, own, other }, '', ({ name }) => fromThem.has(name)))),
   };
 }
 

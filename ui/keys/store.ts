@@ -103,13 +103,13 @@ async function putInTxn(pairs: readonly Pair[], keepsExisting: boolean): Promise
   return responses.filter(({ response_txn: inner }) => inner === undefined || inner.succeeded === true).length;
 }
 
-export type Written = { readonly ok: true } | { readonly ok: false; readonly theirs: Version | undefined };
+export type WriteResult = { readonly ok: true } | { readonly ok: false; readonly theirs: Version | undefined };
 
 /**
  * Writes only if the key is still at `revision`, where 0 means that it must not exist. Otherwise returns the
  * conflicting version.
  */
-async function change(key: Uint8Array, revision: number, request: object): Promise<Written> {
+async function change(key: Uint8Array, revision: number, request: object): Promise<WriteResult> {
   const name = toBase64(key);
   const answer = await fetchJson<TxnAnswer>('v3/kv/txn', {
     compare: [{ key: name, target: 'MOD', result: 'EQUAL', mod_revision: String(revision) }],
@@ -121,15 +121,15 @@ async function change(key: Uint8Array, revision: number, request: object): Promi
   return { ok: false, theirs: theirs && versionOf(theirs) };
 }
 
-export const put = (key: Uint8Array, value: Uint8Array, revision: number): Promise<Written> =>
+export const put = (key: Uint8Array, value: Uint8Array, revision: number): Promise<WriteResult> =>
   // A key keeps the lease that it is attached to.
   change(key, revision, { request_put: { key: toBase64(key), value: toBase64(value), ignore_lease: revision !== 0 } });
 
 /** Attaches a key to a lease. Lease `0` detaches it. */
-export const attach = (key: Uint8Array, lease: string, revision: number): Promise<Written> =>
+export const attach = (key: Uint8Array, lease: string, revision: number): Promise<WriteResult> =>
   change(key, revision, { request_put: { key: toBase64(key), lease, ignore_value: true } });
 
-export const remove = (key: Uint8Array, revision: number): Promise<Written> =>
+export const remove = (key: Uint8Array, revision: number): Promise<WriteResult> =>
   change(key, revision, { request_delete_range: { key: toBase64(key) } });
 
 export interface HistoryPage {

@@ -11,11 +11,11 @@ import { showConfirmation } from '../components/confirmation';
 import { duration, size, whole } from '../components/format';
 import { leaseOf, secondsLeft } from '../leases/store';
 import { hasQuorum } from '../live/facts';
-import { deletion, expiry, restoring } from './actions';
+import { deleteDialog, restoreDialog, ttlDialog } from './actions';
 import { lastChanges } from './changes';
 import { drafts } from './drafts';
 import { Editor } from './editor';
-import { isHidden, recognized } from './kubernetes';
+import { isHidden, recognize } from './kubernetes';
 import { ObjectValue } from './object';
 import { type OpenKey, reread, showNewest, shownRevision } from './open-key';
 import { isDeletion, type Version } from './store';
@@ -40,7 +40,7 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
   if (now === undefined || shown === undefined)
     return <Missing name={name} isReading={end === 'reading'} refusal={refusal} isPast={revision !== 0} />;
   const isPast = shown !== now || revision !== 0;
-  const found = recognized(name, shown.value);
+  const found = recognize(name, shown.value);
   const text = isDeletion(shown) || isHidden(name, shown.value) ? undefined : textOf(shown.value);
   const older = versions.slice(Math.max(0, at) + 1);
   const restorable = isDeletion(shown) ? versions[versions.indexOf(shown) + 1] : isPast ? shown : undefined;
@@ -53,16 +53,16 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
         <div class="acts" hidden={isEditing}>
           {text !== undefined && found === undefined && <CopyButton kind="plain" text={text} />}
           {mayChange && restorable !== undefined && (
-            <button type="button" onClick={() => showConfirmation(restoring(restorable, now))}>
+            <button type="button" onClick={() => showConfirmation(restoreDialog(restorable, now))}>
               {isDeletion(shown) ? t('Restore last value…') : t('Restore this value…')}
             </button>
           )}
           {mayChange && !isPast && !isDeletion(now) && (
             <>
-              <button type="button" class="plain" onClick={() => showConfirmation(expiry(now))}>
+              <button type="button" class="plain" onClick={() => showConfirmation(ttlDialog(now))}>
                 TTL…
               </button>
-              <button type="button" class="plain" onClick={() => showConfirmation(deletion(now, onGone))}>
+              <button type="button" class="plain" onClick={() => showConfirmation(deleteDialog(now, onGone))}>
                 {t('Delete…')}
               </button>
               {text !== undefined && (

@@ -15,7 +15,7 @@ import { MemberLink } from '../components/member-link';
 import { useSubmission } from '../components/submission';
 import { Events } from '../events/events';
 import { isSilent } from '../live/findings/presentation';
-import { behindOf } from '../live/findings/speed';
+import { lagText } from '../live/findings/speed';
 import { lastOf } from '../live/time-series';
 
 type Fact = readonly [name: string, value: (member: Member) => string, isCode?: boolean];
@@ -23,7 +23,7 @@ type Fact = readonly [name: string, value: (member: Member) => string, isCode?: 
 function facts(): readonly Fact[] {
   const followerOf = ({ id }: Member) => leader.value?.view?.followers.find((each) => each.id === id);
   const behind = (member: Member) => {
-    const n = behindOf(followerOf(member), leader.value);
+    const n = lagText(followerOf(member), leader.value);
     return n === '–' ? n : t('{n} writes', { n });
   };
   return [

@@ -3,7 +3,7 @@
 import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import { fetchJson } from '../api/api';
-import { bytesOf, fromBase64, lettersOf, shownKey, toBase64, typedKey } from '../api/bytes';
+import { binaryStringOf, bytesOf, fromBase64, shownKey, toBase64, typedKey } from '../api/bytes';
 import { errorMessage } from '../api/errors';
 
 export interface Permission {
@@ -92,7 +92,7 @@ export function roleThatAllows(
 ): string | undefined {
   const granted = users.find(({ name }) => name === user)?.roles ?? [];
   if (granted.includes('root')) return 'root';
-  const wanted = lettersOf(bytesOf(key));
+  const wanted = binaryStringOf(bytesOf(key));
   return roles.find(
     ({ name, permissions }) =>
       granted.includes(name) && permissions.some((each) => each.type.includes(access) && covers(each, wanted)),
@@ -100,6 +100,6 @@ export function roleThatAllows(
 }
 
 function covers(permission: Permission, wanted: string): boolean {
-  const [from, to] = [lettersOf(permission.key), lettersOf(permission.end)];
+  const [from, to] = [binaryStringOf(permission.key), binaryStringOf(permission.end)];
   return to === '' ? wanted === from : from <= wanted && (to === '\0' || wanted < to);
 }

@@ -10,7 +10,7 @@ import { Command } from '../components/command';
 import { clock, rate, whole } from '../components/format';
 import { changesOf } from '../keys/changes';
 import { FieldChanges } from '../keys/field-changes';
-import { labelOf, recognized } from '../keys/kubernetes';
+import { labelOf, recognize } from '../keys/kubernetes';
 import { RevealButton } from '../keys/object';
 import { type Change, changes, refusal, seen, watch } from './stream';
 
@@ -112,7 +112,7 @@ export function Watch() {
 }
 
 function briefOf({ key, value }: Change): string {
-  const found = recognized(key, value);
+  const found = recognize(key, value);
   if (found !== undefined) return labelOf(found);
   return textOf(value)?.slice(0, 200) ?? t('{n} bytes', { n: value.length });
 }
@@ -172,7 +172,7 @@ function Busiest({ found }: { found: readonly Change[] }) {
 function Detail({ change: { key, kind, value, before, revision } }: { change: Change }) {
   const fresh = kind === 'DEL' ? undefined : value;
   const isSame = before !== undefined && fresh !== undefined && equalBytes(before, fresh);
-  const isSecret = [before, fresh].some((each) => each !== undefined && recognized(key, each)?.isSecret);
+  const isSecret = [before, fresh].some((each) => each !== undefined && recognize(key, each)?.isSecret);
   return (
     <div class="detail">
       <code>{key}</code>

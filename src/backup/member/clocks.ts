@@ -1,3 +1,3 @@
-import type { Now } from './source.js';
+import type { ClockReading } from './source.js';
 
-export const readClocks = (): Now => ({ wallMs: Date.now(), monotonicMs: performance.now() });
+export const readClocks = (): ClockReading => ({ wallMs: Date.now(), monotonicMs: performance.now() });

@@ -11,7 +11,7 @@ import { fingerprintOf } from '../fingerprint.js';
 import { readClocks } from './clocks.js';
 import { type ClockVerdict, PeerClocks } from './peer-clocks.js';
 import { basicsIn, statusIn } from './peer-status.js';
-import type { Demands, MemberSource, PeerStatus, Position, Survey } from './source.js';
+import type { MaintenanceInputs, MemberSource, PeerStatus, Position, Survey } from './source.js';
 import { Timeline } from './timeline.js';
 
 const peerTimeoutMs = 1000;
@@ -131,7 +131,7 @@ export class LiveSource implements MemberSource {
     );
   }
 
-  async demands(): Promise<Demands> {
+  async demands(): Promise<MaintenanceInputs> {
     return {
       suspectIndex: this.#assembled.counters.backup.suspectIndex,
       wantedIndex: this.wantedIndex,

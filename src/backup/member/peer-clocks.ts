@@ -1,6 +1,6 @@
 /** Compares this member's clock with those of the others. etcd and older releases do not report their time. */
 import { clockDifferenceMsMax, clockStepMsMax, roundTripMsMax } from '../coverage.js';
-import type { Now } from './source.js';
+import type { ClockReading } from './source.js';
 
 export interface ClockVerdict {
   /** More than half of the known clocks, including this one, are close to this one. */
@@ -42,7 +42,7 @@ export class PeerClocks {
   }
 
   /** Decides whether the local clock can be trusted. A sole voter needs no peer readings. */
-  verdict({ wallMs, monotonicMs }: Now, isOnlyVoter: boolean): ClockVerdict {
+  verdict({ wallMs, monotonicMs }: ClockReading, isOnlyVoter: boolean): ClockVerdict {
     if (!this.#isInformed && !isOnlyVoter) return { isTrusted: false, earliestMs: 0, latestMs: wallMs };
     const times = [wallMs, ...[...this.#clocks.values()].map(({ offsetMs }) => Math.round(monotonicMs + offsetMs))];
     const close = times.filter((timeMs) => Math.abs(timeMs - wallMs) <= clockDifferenceMsMax);

@@ -9,7 +9,7 @@ import type { Notice } from '../uploader/protocol.js';
 import type { ClockVerdict } from './peer-clocks.js';
 
 /** Both clocks, read together. Only the wall clock can jump. */
-export interface Now {
+export interface ClockReading {
   readonly wallMs: number;
   readonly monotonicMs: number;
 }
@@ -110,7 +110,7 @@ export interface Survey {
 }
 
 /** The member's inputs to snapshot and retention decisions. */
-export interface Demands {
+export interface MaintenanceInputs {
   /** Snapshots before this index may have come from a member with corrupt data. */
   readonly suspectIndex: number;
   /** An operator has requested a snapshot that includes this applied entry. */
@@ -128,7 +128,7 @@ export interface MemberSource {
   readSnapshot(): Promise<Uint8Array | undefined>;
   closeSnapshot(): Promise<void>;
   fingerprint(): Promise<Mark & { readonly fingerprint: Fingerprint }>;
-  demands(): Promise<Demands>;
+  demands(): Promise<MaintenanceInputs>;
 }
 
 export type SourceMethod = keyof MemberSource;

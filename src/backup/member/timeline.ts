@@ -8,7 +8,7 @@
  * Each mark is valid on its own. Dropping one may cause a gap, but never a wrong restore.
  */
 import { clockStepMsMax, lagMsMax, skewMs, type TimedMark } from '../coverage.js';
-import type { Now, Progress } from './source.js';
+import type { ClockReading, Progress } from './source.js';
 
 /** The interval between confirming reads. It is short enough that one slow read leaves no gap. */
 export const confirmEveryMs = lagMsMax / 4;
@@ -20,7 +20,7 @@ export class Timeline {
   readonly #numbers: Float64Array;
   #end = 0;
   #validUntilMs = never;
-  #now: Now | undefined;
+  #now: ClockReading | undefined;
   /** The monotonic time of the last clock jump. Reads that began earlier confirm nothing. */
   #steadySinceMs = never;
   #wasTrusted = false;
@@ -30,7 +30,7 @@ export class Timeline {
     this.#numbers = new Float64Array(marksMax * width);
   }
 
-  applied(index: number, revision: number, now: Now): void {
+  applied(index: number, revision: number, now: ClockReading): void {
     this.#observe(now);
     // Keep times in order even if the clock steps back slightly.
     const newestMs = this.#end === 0 ? never : this.#newest(timeAt);
@@ -42,7 +42,7 @@ export class Timeline {
    * Records a confirmed read that began at the monotonic time `askedMs`. `applied` must have been called for all
    * entries up to its read index.
    */
-  confirmed(askedMs: number, now: Now, isClockTrusted: boolean): void {
+  confirmed(askedMs: number, now: ClockReading, isClockTrusted: boolean): void {
     this.#observe(now);
     if (askedMs < this.#steadySinceMs || this.#end === 0) return;
     if (isClockTrusted !== this.#wasTrusted) this.#interrupt(now.wallMs - 1, now.wallMs);
@@ -71,13 +71,13 @@ export class Timeline {
   }
 
   /** Whether the present time is being recorded. */
-  isRecording(now: Now): boolean {
+  isRecording(now: ClockReading): boolean {
     this.#observe(now);
     return now.wallMs <= this.#validUntilMs;
   }
 
   /** Copies the marks for `marksIn`. No mark covers a time after `now`. */
-  copy(now: Now): Float64Array {
+  copy(now: ClockReading): Float64Array {
     this.#observe(now);
     const numbers = this.#numbers.slice(0, this.#end);
     numbers[this.#end - width + untilAt] = Math.min(this.#newest(untilAt), now.wallMs);
@@ -99,7 +99,7 @@ export class Timeline {
     this.#end -= start;
   }
 
-  #observe(now: Now): void {
+  #observe(now: ClockReading): void {
     const before = this.#now ?? now;
     this.#now = now;
     if (Math.abs(clockStepMs(before, now)) <= clockStepMsMax) return;
@@ -156,7 +156,7 @@ export class Timeline {
 }
 
 /** How far the wall clock was adjusted between two readings. */
-export const clockStepMs = (before: Now, now: Now): number =>
+export const clockStepMs = (before: ClockReading, now: ClockReading): number =>
   now.wallMs - before.wallMs - (now.monotonicMs - before.monotonicMs);
 
 export function marksIn(numbers: Float64Array): TimedMark[] {

@@ -59,7 +59,7 @@ const beganAfter = ([first]: History, earlier: History): boolean =>
  * Whether the revisions of `history` are unambiguous, because all later clusters start far above them, as after a
  * restore.
  */
-export function ownsItsRevisions(history: History, later: readonly History[]): boolean {
+export function hasUniqueRevisions(history: History, later: readonly History[]): boolean {
   const newest = Math.max(...history.map(newestRevisionOf));
   return later.every(([first]) => ((first?.snapshots[0] ?? first?.head)?.revision ?? 0) >= newest + bumpStep / 2);
 }

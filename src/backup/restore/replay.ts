@@ -9,7 +9,7 @@
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { onFatal, untilFailure } from '../../disk/offline/tool-failure.js';
+import { onFatal, rejectOnWriteFailure } from '../../disk/offline/tool-failure.js';
 import { importDatabase } from '../../disk/restore-values.js';
 import { committed, openStoredValues, type StoredValues } from '../../disk/values/stored-values.js';
 import { Damage, onlyDamage } from '../errors.js';
@@ -57,7 +57,7 @@ async function inScratch<T>(scratch: string, use: (values: StoredValues) => Prom
   try {
     const opened = openStoredValues(join(scratch, 'values'), { onFatal, cacheBytes });
     values = opened;
-    return await untilFailure(() => use(opened));
+    return await rejectOnWriteFailure(() => use(opened));
   } finally {
     await values?.close();
     rmSync(scratch, { recursive: true, force: true });

@@ -12,7 +12,7 @@ import {
   type ClusterChoice,
   eligibleHistories,
   type History,
-  ownsItsRevisions,
+  hasUniqueRevisions,
   severalClusters,
 } from './cluster-choice.js';
 import { bestFileSet, type FileSet, type LogTarget } from './file-set.js';
@@ -76,7 +76,7 @@ export async function choosePoint(
           )
         : pointAt(repository, chain, target));
       if (point === undefined) continue;
-      if (later.length > 0 && !(target.kind === 'revision' && ownsItsRevisions(history, later)))
+      if (later.length > 0 && !(target.kind === 'revision' && hasUniqueRevisions(history, later)))
         throw await refusal(severalClusters);
       points.push(await replayedIfPossible(repository, history, point));
       break;

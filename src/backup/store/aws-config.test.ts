@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { awsConfig, awsCredentials, bucketUrl } from './aws-config.js';
-import { parsePlace } from './place.js';
+import { parseLocation } from './location.js';
 
 const HOME = mkdtempSync(join(tmpdir(), 'quorate-aws-'));
 after(() => rmSync(HOME, { recursive: true }));
@@ -39,10 +39,10 @@ test('the bucket is in the host name for AWS, and in the path for other stores',
 });
 
 test('a mistyped URL is not taken for a folder', () => {
-  deepEqual(parsePlace('s3://abc//a/b'), { ok: true, value: { kind: 's3', bucket: 'abc', prefix: 'a/b/' } });
-  for (const folder of ['backups', '/var/b', 'C:/b', 'C:\\b']) equal(parsePlace(folder).ok, true);
+  deepEqual(parseLocation('s3://abc//a/b'), { ok: true, value: { kind: 's3', bucket: 'abc', prefix: 'a/b/' } });
+  for (const folder of ['backups', '/var/b', 'C:/b', 'C:\\b']) equal(parseLocation(folder).ok, true);
   for (const bad of ['', 's3:/abc', 's3://', 'gs://abc', 'https://abc', 's3://k:s/t@abc', 's3://abc/../x'])
-    equal(parsePlace(bad).ok, false, bad);
+    equal(parseLocation(bad).ok, false, bad);
 });
 
 test("a role profile in UTF-16 is refused, because AWS's library would skip it and use another identity", () => {

@@ -11,7 +11,7 @@ import { encodingOf, savedText } from '../../base/saved-text.js';
 import { codeOf } from '../../disk/platform.js';
 import { BackupError } from '../errors.js';
 import type { S3Options } from '../options.js';
-import { endpointFault } from './place.js';
+import { endpointFault } from './location.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -25,7 +25,7 @@ import { faultText } from '../../base/fault.js';
 import { makeDurableFolders } from '../../disk/make-folders.js';
 import { codeOf, renameNow, syncFileNow, syncFolderNow } from '../../disk/platform.js';
 import { BackupError, Missing, Unreadable } from '../errors.js';
-import type { Listed, ObjectStore, Pieces } from './object-store.js';
+import type { ListedObject, ObjectStore, Pieces } from './object-store.js';
 
 const readBytes = 256 << 10;
 /** A single sync of a whole snapshot would delay the member's log, if both are on one disk. */
@@ -54,15 +54,15 @@ export class FolderStore implements ObjectStore {
     this.#requireRoot();
   }
 
-  async *list(folder: string): AsyncIterable<Listed> {
+  async *list(folder: string): AsyncIterable<ListedObject> {
     yield* this.#entriesIn(folder, '');
   }
 
-  async *walk(folder: string, after: string): AsyncIterable<Listed> {
+  async *walk(folder: string, after: string): AsyncIterable<ListedObject> {
     yield* this.#filesBelow(folder, after);
   }
 
-  *#filesBelow(folder: string, after: string): Iterable<Listed> {
+  *#filesBelow(folder: string, after: string): Iterable<ListedObject> {
     const [first = '', ...rest] = after.split('/');
     for (const entry of this.#entriesIn(folder, first)) {
       if (entry.isFolder) yield* this.#filesInSubfolder(folder, entry.name, entry.name === first ? rest.join('/') : '');
@@ -71,7 +71,7 @@ export class FolderStore implements ObjectStore {
   }
 
   /** A subfolder that cannot be read is listed in place of its files, which then count as missing. */
-  *#filesInSubfolder(folder: string, name: string, after: string): Iterable<Listed> {
+  *#filesInSubfolder(folder: string, name: string, after: string): Iterable<ListedObject> {
     try {
       for (const file of this.#filesBelow(`${folder}${name}/`, after)) yield { ...file, name: `${name}/${file.name}` };
     } catch (cause) {
@@ -80,7 +80,7 @@ export class FolderStore implements ObjectStore {
     }
   }
 
-  *#entriesIn(folder: string, from: string): Iterable<Listed> {
+  *#entriesIn(folder: string, from: string): Iterable<ListedObject> {
     for (const name of this.#namesIn(folder, from)) {
       const entry = unfinished.test(name) ? undefined : this.#entry(folder, name);
       if (entry !== undefined) yield entry;
@@ -91,7 +91,7 @@ export class FolderStore implements ObjectStore {
    * Describes a directory entry. If `stat` fails, its name decides whether it is a folder, and the error is left to the
    * code that opens it.
    */
-  #entry(folder: string, name: string): Listed | undefined {
+  #entry(folder: string, name: string): ListedObject | undefined {
     try {
       const found = this.#read(folder + name, (path) => statSync(path));
       return found && { name, isFolder: found.isDirectory(), sizeBytes: found.size };
@@ -221,11 +221,11 @@ function firstNames(path: string, lowest: string): string[] {
 }
 
 /** Creates folders with the group access of `location`, or of their parent if that is not given. */
-function makeSharedFolders(path: string, place?: string): void {
+function makeSharedFolders(path: string, location?: string): void {
   if (existsSync(path) || path === dirname(path)) return;
-  makeSharedFolders(dirname(path), place);
+  makeSharedFolders(dirname(path), location);
   makeDurableFolders(path);
-  shareLike(statSync(place ?? dirname(path)), path, 0o2770);
+  shareLike(statSync(location ?? dirname(path)), path, 0o2770);
 }
 
 /**

@@ -3,7 +3,7 @@
  * between their parts.
  */
 
-export interface Listed {
+export interface ListedObject {
   /** Relative to the listed folder. */
   readonly name: string;
   readonly isFolder: boolean;
@@ -24,9 +24,9 @@ export interface ObjectStore {
    * Lists what is directly in a folder, with the files in the order of their names. `folder` is empty or ends with a
    * slash. A folder that does not exist is empty, but a location that does not exist is an error.
    */
-  list(folder: string): AsyncIterable<Listed>;
+  list(folder: string): AsyncIterable<ListedObject>;
   /** Lists the files in a folder and in its subfolders whose paths from there sort after `after`, in that order. An unreadable subfolder is listed itself. */
-  walk(folder: string, after: string): AsyncIterable<Listed>;
+  walk(folder: string, after: string): AsyncIterable<ListedObject>;
   /** Throws `Missing` if there is no such file, and `Unreadable` if the store refuses only this one. */
   get(path: string): AsyncIterable<Uint8Array>;
   /** Writes a file atomically and durably. `sizeBytes` may be approximate. */

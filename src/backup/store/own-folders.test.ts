@@ -1,8 +1,8 @@
 // Proves: a folder among the member's own files is refused, and so is a "~" that no shell has expanded.
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
+import { parseLocation } from './location.js';
 import { ownFolderFault } from './own-folders.js';
-import { parsePlace } from './place.js';
 
 test('a place must be outside the data and the log', () => {
   const fault = (to: string) => ownFolderFault(to, { dataDir: 'data/', walDir: 'log' });
@@ -14,6 +14,6 @@ test('a place must be outside the data and the log', () => {
 });
 
 test('a tilde is not taken for the name of a folder', () => {
-  for (const to of ['~', '~/bk', '~ada/bk', '~\\bk']) equal(parsePlace(to).ok, false, to);
-  for (const to of ['./~/bk', '/mnt/~', 'bk~']) equal(parsePlace(to).ok, true, to);
+  for (const to of ['~', '~/bk', '~ada/bk', '~\\bk']) equal(parseLocation(to).ok, false, to);
+  for (const to of ['./~/bk', '/mnt/~', 'bk~']) equal(parseLocation(to).ok, true, to);
 });

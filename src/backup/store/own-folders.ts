@@ -4,7 +4,7 @@
  */
 import { realpathSync } from 'node:fs';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
-import { parsePlace } from './place.js';
+import { parseLocation } from './location.js';
 
 export interface OwnFolders {
   readonly dataDir: string;
@@ -14,7 +14,7 @@ export interface OwnFolders {
 
 /** Compares paths without accessing the location, because a hung mount must not delay startup. */
 export function ownFolderFault(to: string, { dataDir, walDir }: OwnFolders): string | undefined {
-  const place = parsePlace(to);
+  const place = parseLocation(to);
   if (!place.ok || place.value.kind !== 'folder') return undefined;
   const { path } = place.value;
   const contains = (dir: string) => dir !== '' && [resolve(dir), realPath(dir)].some((each) => isInside(path, each));

@@ -1,7 +1,7 @@
 /** Stores backups in S3 or an S3-compatible service. */
 import { BackupError, Missing, Unreadable } from '../errors.js';
 import { defaultPartBytes, type S3Options } from '../options.js';
-import { type Listed, type ObjectStore, type Pieces, wholeOf } from './object-store.js';
+import { type ListedObject, type ObjectStore, type Pieces, wholeOf } from './object-store.js';
 import { type S3Client, S3Error } from './s3-client.js';
 import { elementsOf, escapeXml, textOf } from './xml.js';
 
@@ -36,15 +36,15 @@ export class S3Store implements ObjectStore {
 
   prepare(): void {}
 
-  list(folder: string): AsyncIterable<Listed> {
+  list(folder: string): AsyncIterable<ListedObject> {
     return this.#list(folder, '', { delimiter: '/' });
   }
 
-  walk(folder: string, after: string): AsyncIterable<Listed> {
+  walk(folder: string, after: string): AsyncIterable<ListedObject> {
     return this.#list(folder, after, {});
   }
 
-  async *#list(folder: string, after: string, grouping: { readonly delimiter?: string }): AsyncIterable<Listed> {
+  async *#list(folder: string, after: string, grouping: { readonly delimiter?: string }): AsyncIterable<ListedObject> {
     const prefix = this.#prefix + folder;
     let from: Readonly<Record<string, string>> = after === '' ? {} : { 'start-after': prefix + after };
     for (;;) {

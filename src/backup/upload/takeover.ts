@@ -11,7 +11,7 @@ import { BackupError } from '../errors.js';
 import { type Anchor, type ChangeSpan, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
-import type { Broken, NoChain } from '../uploader/protocol.js';
+import type { BrokenChain, NoChain } from '../uploader/protocol.js';
 import { ChangeWriter } from './change-writer.js';
 import { anchorAfter } from './log-reader.js';
 import type { EntryReader, UploadParts } from './parts.js';
@@ -33,7 +33,7 @@ const readBytes = 4 << 20;
 export async function findChain(
   parts: UploadParts,
   known: readonly string[],
-  broken: Broken | undefined,
+  broken: BrokenChain | undefined,
 ): Promise<Continuation | NoChain> {
   const { ours, others } = await newestChains(parts, known);
   let first: NoChain | undefined;

@@ -13,7 +13,7 @@ import { type Chain, differsText, gapText } from '../chain.js';
 import { clockStepMsMax } from '../coverage.js';
 import { differenceOf } from '../fingerprint.js';
 import { databaseBytesOf } from '../format/names.js';
-import type { Now } from '../member/source.js';
+import type { ClockReading } from '../member/source.js';
 import { clockStepMs } from '../member/timeline.js';
 import type { Schedule } from '../options.js';
 import type { VerifyResult } from '../upload/verification.js';
@@ -68,7 +68,7 @@ export class Maintenance {
   #running: Running | undefined;
   #isHurried = false;
   #makeRoomAtMs = 0;
-  #now: Now | undefined;
+  #now: ClockReading | undefined;
   /** How far the clock has jumped ahead, and when it last did. Jumps do not count towards the age of files. */
   #jumped = { byMs: 0, atMs: 0 };
 
@@ -94,19 +94,19 @@ export class Maintenance {
     this.#retries.delete('snapshot');
   }
 
-  observe(now: Now): void {
+  observe(now: ClockReading): void {
     const stepMs = clockStepMs(this.#now ?? now, now);
     this.#now = now;
     if (Math.abs(stepMs) > clockStepMsMax)
       this.#jumped = { byMs: Math.max(0, this.#jumpedMs(now) + stepMs), atMs: now.monotonicMs };
   }
 
-  #jumpedMs(now: Now): number {
+  #jumpedMs(now: ClockReading): number {
     return now.monotonicMs - this.#jumped.atMs < this.#peers.retentionMs ? this.#jumped.byMs : 0;
   }
 
   /** Starts the next task that is due. */
-  advance(session: Session | undefined, now: Now): void {
+  advance(session: Session | undefined, now: ClockReading): void {
     if (this.#running?.step.kind === 'catchingUp') {
       const { live } = this.#running.step;
       if (session !== this.#running.session) this.#running = undefined;
@@ -131,7 +131,7 @@ export class Maintenance {
   }
 
   /** Applies retention to a chain whose uploads are failing, in case the store is full. */
-  makeRoom(chain: string, failingSinceMs: number, now: Now): void {
+  makeRoom(chain: string, failingSinceMs: number, now: ClockReading): void {
     if (this.isBusy || now.monotonicMs < this.#makeRoomAtMs) return;
     this.#makeRoomAtMs = now.monotonicMs + this.#everyMs;
     const session = { chain, savedIndex: 0, hasSnapshot: true, isSettled: false, nextRoundMs: 0, failingSinceMs };
@@ -139,7 +139,7 @@ export class Maintenance {
   }
 
   /** Handles a task's result. It is ignored unless it belongs to the `current` session. */
-  completed(result: MaintenanceResult, current: Session | undefined, now: Now): Ending | undefined {
+  completed(result: MaintenanceResult, current: Session | undefined, now: ClockReading): Ending | undefined {
     const running = this.#running;
     check(running !== undefined, 'each result answers an operation');
     this.#running = undefined;
@@ -165,7 +165,7 @@ export class Maintenance {
     return undefined;
   }
 
-  #inspected(session: Session, found: Inspection, savedIndex: number, now: Now): Ending | undefined {
+  #inspected(session: Session, found: Inspection, savedIndex: number, now: ClockReading): Ending | undefined {
     const { chain, verifiedMs, contents } = found;
     if (found.isSuperseded) return { kind: 'superseded' };
     const reason = faultIn(chain, savedIndex, session.hasSnapshot);
@@ -177,7 +177,7 @@ export class Maintenance {
   }
 
   /** Returns false if retention cannot run now. */
-  #prune(session: Session, found: Inspection, now: Now): boolean {
+  #prune(session: Session, found: Inspection, now: ClockReading): boolean {
     const { chain, demands } = found;
     const keepFromMs = demands.clock.earliestMs - this.#peers.retentionMs - this.#jumpedMs(now);
     if (keepFromMs <= 0 || !this.#mayTry('retention', now)) return false;
@@ -194,7 +194,7 @@ export class Maintenance {
     return true;
   }
 
-  #snapshotIfDue(session: Session, found: Inspection, now: Now): void {
+  #snapshotIfDue(session: Session, found: Inspection, now: ClockReading): void {
     const isDue = isSnapshotDue(found, session.savedIndex, this.#schedule);
     // An upload whose reply was lost has succeeded after all.
     if (!isDue) this.#status.succeeded('snapshot');
@@ -207,14 +207,19 @@ export class Maintenance {
     );
   }
 
-  #verifyIfDue(session: Session, found: Inspection, now: Now): void {
+  #verifyIfDue(session: Session, found: Inspection, now: ClockReading): void {
     const { verifyIntervalMs } = this.#schedule;
     const isDue = verifyIntervalMs > 0 && ageOf(found.verifiedMs, found) >= verifyIntervalMs;
     if (isDue && session.hasSnapshot && this.#mayTry('verification', now))
       this.#start(session, { kind: 'fingerprint' }, { kind: 'fingerprint' }, now);
   }
 
-  #compare({ session, beganMs }: Running, live: LiveState, result: VerifyResult, now: Now): Ending | undefined {
+  #compare(
+    { session, beganMs }: Running,
+    live: LiveState,
+    result: VerifyResult,
+    now: ClockReading,
+  ): Ending | undefined {
     if (result.kind === 'failed') return void this.#failed('verification', result.why, now);
     if (result.kind !== 'restored') return this.#foundBroken(result.why, now);
     const difference = differenceOf(live.fingerprint, result.fingerprint);
@@ -228,12 +233,12 @@ export class Maintenance {
     return undefined;
   }
 
-  #foundBroken(reason: string, now: Now): Ending {
+  #foundBroken(reason: string, now: ClockReading): Ending {
     this.#backOff('verification', now);
     return { kind: 'broken', reason };
   }
 
-  #succeeded(task: Task, { session, step, beganMs }: Running, result: MaintenanceResult, now: Now): void {
+  #succeeded(task: Task, { session, step, beganMs }: Running, result: MaintenanceResult, now: ClockReading): void {
     const status = this.#status;
     this.#retries.delete(task);
     status.succeeded(task);
@@ -252,23 +257,23 @@ export class Maintenance {
     });
   }
 
-  #failed(task: Task, error: string, now: Now): void {
+  #failed(task: Task, error: string, now: ClockReading): void {
     this.#backOff(task, now);
     this.#status.failed(task, error, now.monotonicMs);
   }
 
   /** The pause doubles, because each attempt may move the whole database. */
-  #backOff(task: Task, now: Now): void {
+  #backOff(task: Task, now: ClockReading): void {
     const doubledMs = 2 * (this.#retries.get(task)?.delayMs ?? this.#everyMs / 4);
     const delayMs = Math.min(doubledMs, task === 'verification' ? retryMsMax : retryMsMax / 6);
     this.#retries.set(task, { delayMs, atMs: now.monotonicMs + delayMs });
   }
 
-  #mayTry(task: Task, now: Now): boolean {
+  #mayTry(task: Task, now: ClockReading): boolean {
     return now.monotonicMs >= (this.#retries.get(task)?.atMs ?? 0);
   }
 
-  #start(session: Session, step: Step, operation: MaintenanceOperation, now: Now): void {
+  #start(session: Session, step: Step, operation: MaintenanceOperation, now: ClockReading): void {
     this.#running = { session, step, beganMs: now.monotonicMs };
     this.#status.emit({ kind: 'maintain', operation });
   }
@@ -306,4 +311,4 @@ function isSnapshotDue(found: Inspection, savedIndex: number, { snapshotInterval
 /** The absolute age of a timestamp, so that a future time from a wrong clock does not postpone the work. */
 const ageOf = (timeMs: number, { demands }: Inspection): number => Math.abs(demands.clock.latestMs - timeMs);
 
-const tookSince = (beganMs: number, now: Now): string => printDuration(Math.round(now.monotonicMs - beganMs));
+const tookSince = (beganMs: number, now: ClockReading): string => printDuration(Math.round(now.monotonicMs - beganMs));

@@ -4,12 +4,12 @@ import type { Fields } from '../../base/logger.js';
 import type { Chain } from '../chain.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { Mark } from '../format/names.js';
-import type { Demands, Progress, Report, Survey } from '../member/source.js';
+import type { MaintenanceInputs, Progress, Report, Survey } from '../member/source.js';
 import type { VerifyResult } from '../upload/verification.js';
 import type { RetentionPeriod } from './retention-plan.js';
 
 /** A chain whose newest state cannot be restored. */
-export interface Broken {
+export interface BrokenChain {
   readonly chain: string;
   readonly reason: string;
 }
@@ -30,7 +30,7 @@ export type LiveState = Mark & { readonly fingerprint: Fingerprint };
 export type UploadOperation =
   | { readonly kind: 'survey'; readonly chain: string }
   | { readonly kind: 'link'; readonly abandoned: string; readonly current: string }
-  | { readonly kind: 'search'; readonly known: readonly string[]; readonly broken: Broken | undefined }
+  | { readonly kind: 'search'; readonly known: readonly string[]; readonly broken: BrokenChain | undefined }
   | { readonly kind: 'begin'; readonly why: NoChain }
   /** With `evenIfIdle`, a file is written even if it only records that time has passed. */
   | { readonly kind: 'save'; readonly evenIfIdle: boolean };
@@ -65,7 +65,7 @@ export interface Inspection {
   /** Another member has begun a chain that takes the place of this one. */
   readonly isSuperseded: boolean;
   readonly verifiedMs: number;
-  readonly demands: Demands;
+  readonly demands: MaintenanceInputs;
   readonly contents: BackupContents | undefined;
 }
 

@@ -10,10 +10,10 @@
  */
 import { check } from '../../base/check.js';
 import { skewMs } from '../coverage.js';
-import type { Now, PeerStatus, UploaderSettings } from '../member/source.js';
+import type { ClockReading, PeerStatus, UploaderSettings } from '../member/source.js';
 import { type Ending, Maintenance, type Session } from './maintenance.js';
 import { Peers } from './peers.js';
-import type { Action, Broken, NoChain, UploaderEvent, UploadOperation, UploadResult } from './protocol.js';
+import type { Action, BrokenChain, NoChain, UploaderEvent, UploadOperation, UploadResult } from './protocol.js';
 import { Status } from './status.js';
 
 type Role =
@@ -70,7 +70,7 @@ export class Uploader {
   #role: Role = { kind: 'standby' };
   #round: Round = { kind: 'paused' };
   #attempts: Attempts = { vacantPolls: 0, failures: 0, hasDeferred: false };
-  #broken: Broken | undefined;
+  #broken: BrokenChain | undefined;
   #failingSinceMs = 0;
   #isFinishing = false;
 
@@ -82,7 +82,7 @@ export class Uploader {
   }
 
   /** The first event is `wake`. */
-  step(event: UploaderEvent, now: Now): Action[] {
+  step(event: UploaderEvent, now: ClockReading): Action[] {
     this.#maintenance.observe(now);
     this.#handle(event, now);
     this.#maintenance.advance(this.#session, now);
@@ -96,7 +96,7 @@ export class Uploader {
     return role.kind === 'active' && role.ending === undefined && !this.#isFinishing ? role.session : undefined;
   }
 
-  #handle(event: UploaderEvent, now: Now): void {
+  #handle(event: UploaderEvent, now: ClockReading): void {
     switch (event.kind) {
       case 'uploaded':
         return this.#uploaded(event.result, now);
@@ -117,7 +117,7 @@ export class Uploader {
     }
   }
 
-  #wake(now: Now): void {
+  #wake(now: ClockReading): void {
     if (this.#round.kind === 'running') this.#round.isHurried = true;
     if (this.#round.kind !== 'paused') return;
     this.#round = { kind: 'running', beganMs: now.monotonicMs, isLast: this.#isFinishing, isHurried: false };
@@ -125,7 +125,7 @@ export class Uploader {
     else this.#survey();
   }
 
-  #endRound(now: Now): void {
+  #endRound(now: ClockReading): void {
     const round = this.#round;
     check(round.kind === 'running', 'only a running round ends');
     this.#round = { kind: round.isLast ? 'over' : 'paused' };
@@ -138,7 +138,7 @@ export class Uploader {
     if (!round.isLast) this.#status.emit({ kind: 'setTimer', afterMs });
   }
 
-  #uploaded(result: UploadResult, now: Now): void {
+  #uploaded(result: UploadResult, now: ClockReading): void {
     const role = this.#role;
     switch (result.kind) {
       case 'surveyed':
@@ -163,14 +163,14 @@ export class Uploader {
   }
 
   /** Runs retention after repeated write failures on a readable store, because it may be full. */
-  #makeRoom(role: Role, now: Now): void {
+  #makeRoom(role: Role, now: ClockReading): void {
     if (this.#attempts.failures === 0 || this.#isFinishing) return;
     if (role.kind === 'active') this.#maintenance.makeRoom(role.session.chain, this.#failingSinceMs, now);
     else if (role.kind === 'beginning' && role.why.isOurs && role.why.previous !== this.#broken?.chain)
       this.#maintenance.makeRoom(role.why.previous, this.#failingSinceMs, now);
   }
 
-  #standBy(now: Now): void {
+  #standBy(now: ClockReading): void {
     const peers = this.#peers;
     const { working } = peers;
     const uploader = working.find(({ isActive }) => isActive) ?? working[0];
@@ -189,7 +189,7 @@ export class Uploader {
     });
   }
 
-  #follow(uploader: PeerStatus, now: Now): void {
+  #follow(uploader: PeerStatus, now: ClockReading): void {
     if (!this.#peers.isShared(uploader)) return this.#standDown(now);
     const abandoned = this.#status.report.chain;
     if (abandoned === '' || abandoned === uploader.chain) this.#adopt(uploader, now);
@@ -200,7 +200,10 @@ export class Uploader {
     this.#standDown(now);
   }
 
-  #adopt({ chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive }: PeerStatus, now: Now): void {
+  #adopt(
+    { chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive }: PeerStatus,
+    now: ClockReading,
+  ): void {
     const before = this.#status.report.savedMs;
     // A time in the future came from a wrong clock.
     const hasAdvanced = savedMs > before || (before > now.wallMs + skewMs && savedMs > 0);
@@ -220,7 +223,7 @@ export class Uploader {
     });
   }
 
-  #claimNewChain(why: NoChain, previousKeyId: string, now: Now): void {
+  #claimNewChain(why: NoChain, previousKeyId: string, now: ClockReading): void {
     if (this.#isFinishing) return this.#standDown(now);
     const refusal = this.#peers.keyRefusal(previousKeyId);
     if (refusal !== undefined) return this.#fail(refusal, now);
@@ -233,7 +236,7 @@ export class Uploader {
     this.#survey();
   }
 
-  #beginIfAlone(why: NoChain, now: Now): void {
+  #beginIfAlone(why: NoChain, now: ClockReading): void {
     const peers = this.#peers;
     const refusal = peers.keyRefusal('');
     if (refusal !== undefined) return this.#fail(refusal, now);
@@ -245,7 +248,7 @@ export class Uploader {
     this.#start({ kind: 'begin', why });
   }
 
-  #activate({ chain, index, hasSnapshot }: Extract<UploadResult, { kind: 'opened' }>, now: Now): void {
+  #activate({ chain, index, hasSnapshot }: Extract<UploadResult, { kind: 'opened' }>, now: ClockReading): void {
     if (this.#role.kind === 'beginning') {
       const { previous, reason } = this.#role.why;
       if (previous === '') this.#status.log('info', 'began a backup chain', { chain });
@@ -262,7 +265,7 @@ export class Uploader {
     this.#save(this.#role, now);
   }
 
-  #save({ session, ending, changedMs, writtenMs }: Active, now: Now): void {
+  #save({ session, ending, changedMs, writtenMs }: Active, now: ClockReading): void {
     if (ending?.kind === 'superseded') return this.#standDown(now);
     if (ending?.kind === 'failed') return this.#fail(ending.error, now);
     if (ending?.kind === 'broken') {
@@ -273,7 +276,7 @@ export class Uploader {
     this.#start({ kind: 'save', evenIfIdle: isDue || this.#isFinishing });
   }
 
-  #saved(role: Active, saved: Extract<UploadResult, { kind: 'saved' }>, now: Now): void {
+  #saved(role: Active, saved: Extract<UploadResult, { kind: 'saved' }>, now: ClockReading): void {
     const { session } = role;
     const { savedIndex, timedIndex, timedMs, completeMs } = saved;
     const status = this.#status;
@@ -281,7 +284,10 @@ export class Uploader {
     if (saved.hasWritten) role.writtenMs = now.monotonicMs;
     session.savedIndex = savedIndex;
     if (!status.report.isActive)
-      status.log('info', 'this member is now the backup uploader', { place: this.#settings.place, chain: session.chain });
+      status.log('info', 'this member is now the backup uploader', {
+        place: this.#settings.place,
+        chain: session.chain,
+      });
     status.succeeded('changes');
     status.update({
       isActive: true,
@@ -297,7 +303,7 @@ export class Uploader {
     else this.#survey();
   }
 
-  #yieldOrSettle({ session }: Active, now: Now): void {
+  #yieldOrSettle({ session }: Active, now: ClockReading): void {
     const peers = this.#peers;
     const rivals = peers.working.filter((peer) => peers.isShared(peer) && peers.precedes(peer));
     const uploader = rivals.find(({ isActive }) => isActive);
@@ -310,13 +316,13 @@ export class Uploader {
     this.#follow(uploader, now);
   }
 
-  #fail(error: string, now: Now): void {
+  #fail(error: string, now: ClockReading): void {
     if (this.#attempts.failures++ === 0) this.#failingSinceMs = now.monotonicMs;
     this.#status.failed('changes', error, now.monotonicMs);
     this.#standDown(now);
   }
 
-  #standDown(now: Now): void {
+  #standDown(now: ClockReading): void {
     this.#release({ kind: 'standby' });
     this.#endRound(now);
   }

@@ -13,7 +13,7 @@ import { srvEndpoints } from '../../client/srv-endpoints.js';
 import { authService } from '../../gen/api.js';
 import { ownCertificate } from '../../host/credentials/own-certificate.js';
 import { openLogger } from '../../host/logging/open-logger.js';
-import { endOnFault } from '../../host/process/crash.js';
+import { exitOnUncaughtError } from '../../host/process/crash.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { fdLimit, ProcessWatch } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
@@ -41,7 +41,7 @@ export async function startGrpcProxy(flags: FlagValues, output: Output): Promise
     return 1;
   }
   const log = openLogger({ ...defaultLogSettings, level: settings.value.isDebug ? 'debug' : 'info' });
-  endOnFault(log);
+  exitOnUncaughtError(log);
   try {
     await run(settings.value, log);
     return 0;

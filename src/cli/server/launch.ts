@@ -7,13 +7,13 @@ import { quote } from '../../base/go-text.js';
 import type { Fields, Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
-import { forgetMember, takeDataDir } from '../../disk/data-dir.js';
+import { removeEmptyMemberDir, takeDataDir } from '../../disk/data-dir.js';
 import { DiscoveryFailed } from '../../host/bootstrap/discovery/joining.js';
 import { ListenerFault } from '../../host/listener-fault.js';
-import { obeyLogSignals } from '../../host/logging/log-signals.js';
+import { handleLogSignals } from '../../host/logging/log-signals.js';
 import type { LineLogger } from '../../host/logging/logger.js';
 import { type LogSettings, openLogger } from '../../host/logging/open-logger.js';
-import { endByFault, endOnFault } from '../../host/process/crash.js';
+import { exitOnUncaughtError, exitWithPanic } from '../../host/process/crash.js';
 import { extendStartOnProgress, notifyReady } from '../../host/process/notify-init.js';
 import { stopOnSignals } from '../../host/process/signals.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
@@ -46,14 +46,14 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
     return;
   }
   const { config } = start;
-  endOnFault(log);
-  obeyLogSignals(log);
+  exitOnUncaughtError(log);
+  handleLogSignals(log);
   try {
     const use = useOf(config, log);
     if (use === 'proxy') await run(start, log, startProxy);
     else if (use === 'member') await runMember(start, log, startMember, startProxy);
   } catch (cause) {
-    if (isBug(cause)) endByFault(log, cause, 'start');
+    if (isBug(cause)) exitWithPanic(log, cause, 'start');
     if (cause instanceof Unservable) endUnserved(log, cause);
     const error = faultText(cause);
     if (cause instanceof DamagedFile) log.log('fatal', 'a file of the data directory is damaged', { error });
@@ -83,7 +83,7 @@ async function runMember(
       if (!isProxy) throw cause;
       log.warn('discovery cluster is full, falling back to proxy', { 'fallback-proxy': 'proxy', error: cause.message });
       lock.release();
-      forgetMember(config.dataDir);
+      removeEmptyMemberDir(config.dataDir);
       return startProxy(config, log, origins);
     }
   });
@@ -107,7 +107,7 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
     process.exit(0);
   } catch (cause) {
     if (cause instanceof Unservable || cause instanceof DamagedFile) throw cause;
-    if (cause instanceof DiskFailure || isBug(cause)) endByFault(log, cause, 'repair');
+    if (cause instanceof DiskFailure || isBug(cause)) exitWithPanic(log, cause, 'repair');
     log.log('fatal', 'listener failed', { error: faultText(cause) });
     process.exit(1);
   }

@@ -3,7 +3,7 @@ import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { redactArguments } from '../../base/redact.js';
 import { openLogger } from '../../host/logging/open-logger.js';
-import { endOnFault } from '../../host/process/crash.js';
+import { exitOnUncaughtError } from '../../host/process/crash.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { fdLimit } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
@@ -27,7 +27,7 @@ class Refusal extends Error {
 /** Returns 0 once the gateway is running, or 1 if it fails to start. */
 export async function startGateway(flags: FlagValues, output: Output): Promise<number> {
   const log = openLogger(defaultLogSettings);
-  endOnFault(log);
+  exitOnUncaughtError(log);
   log.info('Running: ', { args: redactArguments(process.argv.slice(1)) });
   try {
     const settings = readGatewaySettings(flags);

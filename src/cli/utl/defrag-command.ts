@@ -7,8 +7,8 @@ import { defragment } from '../../disk/defragmentation.js';
 import { databaseIn, isGoDataDir } from '../../disk/go-data-dir.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
 import { rewriteDatabase } from '../../disk/offline/rewritten-database.js';
-import { openStopped } from '../../disk/offline/scratch-values.js';
-import { untilFailure } from '../../disk/offline/tool-failure.js';
+import { openStoppedValues } from '../../disk/offline/scratch-values.js';
+import { rejectOnWriteFailure } from '../../disk/offline/tool-failure.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
 import { withRequirements } from './arguments.js';
@@ -36,9 +36,9 @@ async function defragmentStopped(dataDir: string, log: Logger): Promise<void> {
     defragmentDatabase(databaseIn(dataDir), log);
     return;
   }
-  const values = openStopped(dataDir);
+  const values = openStoppedValues(dataDir);
   const path = valuesFolderOf(dataDir);
-  const failure = await untilFailure(
+  const failure = await rejectOnWriteFailure(
     () => new Promise<string | undefined>((done) => defragment({ values, path, log }, done)),
   );
   await values.close();

@@ -7,7 +7,7 @@ import { shellCommand } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { visibleText } from '../../base/visible-text.js';
 import { shortVersion } from '../../cluster/version.js';
-import { adopt, exportDirectory, type Moved, type MoveOptions } from '../../disk/offline/moved-directory.js';
+import { adopt, exportDirectory, type MovedDirectory, type MoveOptions } from '../../disk/offline/moved-directory.js';
 import type { Command, CommandFlag } from '../command-tree.js';
 import { on, text } from '../flags.js';
 import { exitCode, failed } from './failure.js';
@@ -36,7 +36,7 @@ interface Move {
   /** The program that can start on the result. */
   readonly program: string;
   readonly flags: readonly CommandFlag[];
-  readonly move: (options: MoveOptions) => Promise<Moved>;
+  readonly move: (options: MoveOptions) => Promise<MovedDirectory>;
 }
 
 function moveCommand({ name, short, program, move, flags }: Move): Command {

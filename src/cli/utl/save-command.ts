@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { shellCommand } from '../../base/shell-word.js';
-import { type Rescued, rescue } from '../../disk/offline/rescue.js';
+import { type RescueResult, rescue } from '../../disk/offline/rescue.js';
 import { writeFailure } from '../../disk/offline/tool-failure.js';
 import type { Command } from '../command-tree.js';
 import { on } from '../flags.js';
@@ -68,7 +68,7 @@ export const saveCommand: Command = {
   },
 };
 
-function summaryOf(file: string, { revision, sizeBytes, index, uncommitted, lost }: Rescued): string {
+function summaryOf(file: string, { revision, sizeBytes, index, uncommitted, lost }: RescueResult): string {
   const lines = [
     `Snapshot saved at ${file}`,
     `revision ${revision}, ${printBytes(sizeBytes)}, everything up to log entry ${index}`,

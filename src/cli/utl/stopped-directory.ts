@@ -8,7 +8,7 @@ import type { Logger } from '../../base/logger.js';
 import type { ShellFlags } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { takeDataDir } from '../../disk/data-dir.js';
-import { userOfDataDir } from '../../disk/data-dir-lock.js';
+import { lockHolder } from '../../disk/data-dir-lock.js';
 import { checkFormat } from '../../disk/data-format.js';
 import { databaseIn } from '../../disk/go-data-dir.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
@@ -42,7 +42,7 @@ export async function dataDirError(dataDir: string): Promise<string | undefined>
   } catch (cause) {
     return cause instanceof Unservable ? `${cause.message}; ${cause.whatToDo}` : faultText(cause);
   }
-  const user = await userOfDataDir(dataDir);
+  const user = await lockHolder(dataDir);
   return user === undefined ? undefined : `${dataDir} is in use by ${user}: stop it first`;
 }
 

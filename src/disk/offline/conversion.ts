@@ -33,7 +33,7 @@ import { snapDbName } from '../../wire/wal/snap-file.js';
 import { DamagedFile } from '../damage.js';
 import { DatabaseFile } from '../database-file.js';
 import { NodeDisk } from '../disk.js';
-import { databaseIn, keepGoOut } from '../go-data-dir.js';
+import { blockEtcdStartup, databaseIn } from '../go-data-dir.js';
 import { makeDurableFolders } from '../make-folders.js';
 import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
 import { identityOf, recoveredOf } from '../member-log.js';
@@ -48,7 +48,7 @@ import { logExists } from '../wal.js';
 import { checkV2Data, importGoState, importV2Data, type V2Options } from './go-state.js';
 import { metaRecord } from './rewritten-database.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
-import { onFatal, untilFailure, writeFailure } from './tool-failure.js';
+import { onFatal, rejectOnWriteFailure, writeFailure } from './tool-failure.js';
 
 interface Conversion extends V2Options {
   readonly dataDir: string;
@@ -59,21 +59,21 @@ interface Conversion extends V2Options {
 }
 
 /** The folder that keeps etcd's original files, until an operator deletes it. */
-export const originalOf = (dataDir: string): string => join(dataDir, 'member', 'etcd-original');
+export const etcdOriginalDir = (dataDir: string): string => join(dataDir, 'member', 'etcd-original');
 
 const progressEveryMs = 2000;
 /** Extra space for the member's first writes. */
 const spareBytes = 8 << 20;
 
 /** Converts a locked directory that contains etcd's database. If this fails, etcd can still use the directory. */
-export async function leaveEtcd(conversion: Conversion): Promise<void> {
+export async function convertFromEtcd(conversion: Conversion): Promise<void> {
   const { dataDir, walDir } = conversion;
   // Releases with formats 1 and 2 served a new etcd directory by replaying its log, and left etcd's database in place.
   const applied = checkCatalog(folderInUse(valuesFolderOf(dataDir)));
   const ofEtcd = appliedInDatabase(dataDir);
   if (applied > ofEtcd && ofEtcd > 0) keepOlderDatabase(conversion);
   // etcd creates its database before its log, and may have been killed in between.
-  if (applied > ofEtcd || (ofEtcd === 0 && !logExists(walDir))) keepGoOut(dataDir);
+  if (applied > ofEtcd || (ofEtcd === 0 && !logExists(walDir))) blockEtcdStartup(dataDir);
   else await convertInPlace(conversion);
 }
 
@@ -111,19 +111,19 @@ async function convertInPlace(conversion: Conversion): Promise<void> {
   const wal = openLog(conversion);
   // Lock the log, to detect a Go etcd that is running in another container and to keep one from starting.
   const lock = new NodeDisk({ locksFiles: true }).open(join(walDir, lastSegmentOf(wal)));
-  const [values, original] = [valuesFolderOf(dataDir), originalOf(dataDir)];
+  const [values, original] = [valuesFolderOf(dataDir), etcdOriginalDir(dataDir)];
   const [newValues, newOriginal] = [`${values}.new`, `${original}.new`];
   try {
     const hasV2 = checkV2Data(dataDir, recoveredOf(wal), conversion);
     for (const left of [newValues, newOriginal]) rmSync(left, { recursive: true, force: true });
     checkRoom(conversion, wal);
     log.info('converting the data directory of etcd', { 'data-dir': dataDir });
-    await untilFailure(() => fill(newValues, conversion, { wal, hasV2 }));
+    await rejectOnWriteFailure(() => fill(newValues, conversion, { wal, hasV2 }));
     copyOriginal(newOriginal, conversion, wal);
     settleReplacement(values);
     replaceFolder(newOriginal, original);
     replaceFolder(newValues, values);
-    keepGoOut(dataDir);
+    blockEtcdStartup(dataDir);
   } catch (cause) {
     for (const left of [newValues, newOriginal]) rmSync(left, { recursive: true, force: true });
     if (cause instanceof BoltFault) throw new DamagedFile(databaseIn(dataDir), faultText(cause), { cause });

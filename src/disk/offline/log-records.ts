@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { listSegments } from '../../wire/wal/directory.js';
 import { type SegmentEnd, SegmentReader } from '../../wire/wal/segment-reader.js';
 import { checksum } from '../checksum.js';
-import { UnchangedDisk } from './unchanged-disk.js';
+import { ReadOnlyDisk } from './read-only-disk.js';
 
 export interface LogVisitor {
   file(path: string): void;
@@ -14,7 +14,7 @@ export interface LogVisitor {
 
 /** Visits every record. After damage, the rest of that segment is skipped. */
 export function readLogRecords(directory: string, visitor: LogVisitor): void {
-  const disk = new UnchangedDisk();
+  const disk = new ReadOnlyDisk();
   const { segments } = listSegments(disk.list(directory) ?? []);
   const reader = new SegmentReader(checksum);
   for (const segment of segments) {

@@ -26,7 +26,7 @@ import { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
 import { recordFormat } from '../data-format.js';
 import { NodeDisk } from '../disk.js';
-import { isGoDataDir, keepGoOut } from '../go-data-dir.js';
+import { blockEtcdStartup, isGoDataDir } from '../go-data-dir.js';
 import { logFolderOf, snapFolderOf } from '../member-folders.js';
 import { identityOf, recoveredOf } from '../member-log.js';
 import { isVacant, makeDirectory } from '../new-directory.js';
@@ -50,7 +50,7 @@ export interface MoveOptions {
   readonly servesV2?: boolean;
 }
 
-export interface Moved {
+export interface MovedDirectory {
   readonly identity: WalMetadata;
   /** The last entry whose changes are in the values. The program that starts applies the rest of the log. */
   readonly applied: number;
@@ -62,12 +62,12 @@ export interface Moved {
 }
 
 /** Converts an etcd directory for Quorate. On failure, it cleans up and rejects with a one-line reason. */
-export async function adopt(options: MoveOptions): Promise<Moved> {
+export async function adopt(options: MoveOptions): Promise<MovedDirectory> {
   if (!isGoDataDir(options.from)) throw new Error(`${options.from} is not the data directory of a Go etcd`);
   return move(options, async (log, folders, dataDir) => {
     const hasV2 = checkV2Data(options.from, recoveredOf(log), options);
     recordFormat(dataDir);
-    keepGoOut(dataDir);
+    blockEtcdStartup(dataDir);
     const place = { dataDir: options.from, scratch: folders.values };
     const values = await copyValues(place, recoveredOf(log), options.progress);
     try {
@@ -81,7 +81,7 @@ export async function adopt(options: MoveOptions): Promise<Moved> {
 }
 
 /** Like `adopt`, but from Quorate to Go etcd. */
-export async function exportDirectory(options: MoveOptions): Promise<Moved> {
+export async function exportDirectory(options: MoveOptions): Promise<MovedDirectory> {
   if (isGoDataDir(options.from)) throw new Error(`${options.from} is already a Go etcd data directory`);
   return move(options, async (log, folders) => {
     const values = await copyValues({ dataDir: options.from, scratch: folders.values }, recoveredOf(log));
@@ -100,7 +100,7 @@ export async function exportDirectory(options: MoveOptions): Promise<Moved> {
   });
 }
 
-type State = Pick<Moved, 'applied' | 'clusterVersion' | 'hasV2Store' | 'sizeBytes'> & {
+type State = Pick<MovedDirectory, 'applied' | 'clusterVersion' | 'hasV2Store' | 'sizeBytes'> & {
   /** The snapshot at which the new directory's log starts. */
   readonly snapshot?: Snapshot;
 };
@@ -118,7 +118,7 @@ function stateOf(values: ValueStore): State {
 type Convert = (log: OpenWal, folders: DataDirectory, dataDir: string) => Promise<State>;
 
 /** Creates the target directory. `convert` writes the state and returns a summary of it. */
-async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promise<Moved> {
+async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promise<MovedDirectory> {
   if (!isVacant(to)) throw new Error(`${to} is not empty`);
   const directory = logFolderOf({ dataDir: from, walDir });
   if (!logExists(directory)) throw new Error(`there is no log in ${directory}: pass the member's --wal-dir`);

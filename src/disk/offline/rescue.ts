@@ -22,14 +22,14 @@ import type { OpenWal } from '../../wire/wal/open.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
 import { logFolderOf, snapFolderOf } from '../member-folders.js';
 import { identityOf, recoveredOf } from '../member-log.js';
-import { isOfRestored } from '../restored-log.js';
+import { isRestoredLog } from '../restored-log.js';
 import { type SavedSnapshot, saveSnapshotFile } from '../snapshot-file.js';
 import { openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { logExists } from '../wal.js';
 import { hashOf } from './database-hash.js';
 import { copyReadableValues, copyValues } from './scratch-values.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
-import { onFatal, untilFailure } from './tool-failure.js';
+import { onFatal, rejectOnWriteFailure } from './tool-failure.js';
 import type { Progress } from './verify/findings.js';
 
 export interface RescueOptions {
@@ -42,7 +42,7 @@ export interface RescueOptions {
   readonly progress: Progress;
 }
 
-export interface Rescued extends SavedSnapshot {
+export interface RescueResult extends SavedSnapshot {
   /** One line for each part that could not be read. */
   readonly lost: readonly string[];
   /** Entries at the end of the log that the member did not know to be committed. */
@@ -53,11 +53,11 @@ export interface Rescued extends SavedSnapshot {
 const anybody: WalMetadata = { memberId: 1n as MemberId, clusterId: 1n as ClusterId };
 
 /** Rejects if a part cannot be read and `despiteDamage` is not set. */
-export async function rescue(options: RescueOptions): Promise<Rescued> {
+export async function rescue(options: RescueOptions): Promise<RescueResult> {
   const scratch = `${options.file}.part.d`;
   rmSync(scratch, { recursive: true, force: true });
   try {
-    return await untilFailure(() => new Rescue(options, scratch).run());
+    return await rejectOnWriteFailure(() => new Rescue(options, scratch).run());
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
@@ -95,7 +95,7 @@ class Rescue {
     this.#directory = logFolderOf(options);
   }
 
-  run(): Promise<Rescued> {
+  run(): Promise<RescueResult> {
     const { file, progress } = this.#options;
     return this.replay(async (state, _values, last) => {
       const saved = await saveSnapshotFile(state.dump(), file, progress);
@@ -171,7 +171,7 @@ class Rescue {
    */
   async #readAround(log: RecoveredLog, cause: unknown): Promise<Source> {
     const whole = openStoppedLog(this.#directory, { index: 0, term: 0 }, true);
-    const hasAll = typeof whole !== 'string' && whole.entries[0]?.index === 1 && !isOfRestored(this.#directory);
+    const hasAll = typeof whole !== 'string' && whole.entries[0]?.index === 1 && !isRestoredLog(this.#directory);
     if (!hasAll || this.#lost.length > 0) {
       const around = await this.#readableValues(log).catch(() => undefined);
       if (around !== undefined) return around;

@@ -36,7 +36,7 @@ import { NodeDisk } from '../disk.js';
 import { makeFolders } from '../make-folders.js';
 import { identityOf } from '../member-log.js';
 import { isVacant, makeDirectory, removeEmpty } from '../new-directory.js';
-import { handOver } from '../owner.js';
+import { inheritOwner } from '../owner.js';
 import { importDatabase } from '../restore-values.js';
 import { digestFault, digestOf } from '../snapshot-digest.js';
 import { committed, openStoredValues } from '../values/stored-values.js';
@@ -92,8 +92,8 @@ async function inLogFolder(walDir: string, write: () => Promise<void>): Promise<
   const made = makeFolders(walDir);
   try {
     await write();
-    if (made === undefined) handOver(join(walDir, firstSegment));
-    else handOver(walDir, made);
+    if (made === undefined) inheritOwner(join(walDir, firstSegment));
+    else inheritOwner(walDir, made);
   } catch (cause) {
     for (const name of [firstSegment, ...temporaryNames]) rmSync(join(walDir, name), { force: true });
     if (made !== undefined) removeEmpty(resolve(walDir), resolve(made));

@@ -24,7 +24,7 @@ import { freeBytesOf } from '../values/held-files.js';
 import { writeLmdbCatalog } from '../values/lmdb-catalog.js';
 import { folderInUse } from '../values/replacement.js';
 import { readCatalog, StoppedCatalog } from '../values/stopped-catalog.js';
-import { openStopped } from './scratch-values.js';
+import { openStoppedValues } from './scratch-values.js';
 import { type VerifyOptions, verify } from './verify/verify.js';
 
 export type OlderFormat = 2 | 3;
@@ -81,7 +81,7 @@ export async function rollBack(options: VerifyOptions, format: OlderFormat): Pro
 }
 
 async function decompress(dataDir: string): Promise<number> {
-  const values = openStopped(dataDir, 'undo');
+  const values = openStoppedValues(dataDir, 'undo');
   try {
     values.deleteRecord(buckets.local, savedIndexKey);
     const failure = await new Promise<string | undefined>((resolve) => values.defragment(resolve));

@@ -25,7 +25,7 @@ import { importGoState } from './go-state.js';
 import { onFatal } from './tool-failure.js';
 import type { Progress } from './verify/findings.js';
 
-export interface ValuesPlace {
+export interface ValuesPaths {
   readonly dataDir: string;
   /** The folder to create for the copy. */
   readonly scratch: string;
@@ -37,7 +37,7 @@ export interface ValuesPlace {
  *
  * If the member stopped before installing a received snapshot, the snapshot is installed in the copy.
  */
-export async function copyValues(place: ValuesPlace, log: RecoveredLog, progress?: Progress): Promise<StoredValues> {
+export async function copyValues(place: ValuesPaths, log: RecoveredLog, progress?: Progress): Promise<StoredValues> {
   const values = await copyAsTheyAre(place, log, progress);
   const { index } = log.snapshot;
   if (readRecordedNumber(values, appliedKey) >= index) return values;
@@ -51,7 +51,7 @@ export async function copyValues(place: ValuesPlace, log: RecoveredLog, progress
 }
 
 async function copyAsTheyAre(
-  { dataDir, scratch }: ValuesPlace,
+  { dataDir, scratch }: ValuesPaths,
   log: RecoveredLog,
   progress?: Progress,
 ): Promise<StoredValues> {
@@ -74,7 +74,7 @@ async function copyAsTheyAre(
 }
 
 /** Opens a stopped member's own values for writing. The directory must be locked. */
-export function openStopped(dataDir: string, compression: Compression = 'copies'): StoredValues {
+export function openStoppedValues(dataDir: string, compression: Compression = 'copies'): StoredValues {
   const folder = valuesFolderOf(dataDir);
   // Fail if the catalog is missing, because opening the store would create an empty one.
   statSync(catalogIn(folderInUse(folder)));
@@ -97,7 +97,7 @@ function link(from: string, to: string): void {
 export type LossVisitor = (path: string, from: number, to: number) => void;
 
 /** Copies every value that can still be read into a store of its own. Rejects if the catalog cannot be read at all. */
-export async function copyReadableValues({ dataDir, scratch }: ValuesPlace, lost: LossVisitor): Promise<StoredValues> {
+export async function copyReadableValues({ dataDir, scratch }: ValuesPaths, lost: LossVisitor): Promise<StoredValues> {
   const folder = folderInUse(valuesFolderOf(dataDir));
   const values = openStoredValues(scratch, { onFatal });
   try {

@@ -5,9 +5,9 @@ import { type OpenWal, openWalAt } from '../../wire/wal/open.js';
 import type { PayloadLimits, StartPosition } from '../../wire/wal/replay.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import { checksum } from '../checksum.js';
-import { UnchangedDisk } from './unchanged-disk.js';
+import { ReadOnlyDisk } from './read-only-disk.js';
 
-const disk = new UnchangedDisk();
+const disk = new ReadOnlyDisk();
 
 /** The position of the newest snapshot that has a file. */
 export function newestSnapshot(snapFolder: string): StartPosition | undefined {

@@ -15,7 +15,7 @@ import { buckets, clusterVersionKey, storageVersionKey, termKey } from '../../mv
 import { databaseIn, isGoDataDir } from '../go-data-dir.js';
 import { committed } from '../values/stored-values.js';
 import { metaRecord, rewriteDatabase } from './rewritten-database.js';
-import { openStopped } from './scratch-values.js';
+import { openStoppedValues } from './scratch-values.js';
 
 const newest: Version = { major: 3, minor: 7, patch: 0 };
 const firstRecorded: Version = { major: 3, minor: 6, patch: 0 };
@@ -75,7 +75,7 @@ async function clusterVersionIn(dataDir: string): Promise<Version | undefined> {
   const key = utf8(clusterVersionKey);
   const read = (record: Bytes | undefined) => record && parseVersion(text(record));
   if (isGoDataDir(dataDir)) return read(metaRecord(databaseIn(dataDir), key, buckets.cluster));
-  const values = openStopped(dataDir);
+  const values = openStoppedValues(dataDir);
   try {
     return read(values.getRecord(buckets.cluster, key));
   } finally {
@@ -98,7 +98,7 @@ async function recorded(dataDir: string): Promise<Version | undefined> {
     const path = databaseIn(dataDir);
     return versionIn(metaRecord(path, storageVersionKey), metaRecord(path, termKey));
   }
-  const values = openStopped(dataDir);
+  const values = openStoppedValues(dataDir);
   try {
     return versionIn(values.getRecord(buckets.meta, storageVersionKey), values.getRecord(buckets.meta, termKey));
   } finally {
@@ -117,7 +117,7 @@ async function record(dataDir: string, target: Version): Promise<void> {
     rewriteDatabase(databaseIn(dataDir), () => {}, { key: storageVersionKey, value });
     return;
   }
-  const values = openStopped(dataDir);
+  const values = openStoppedValues(dataDir);
   if (value === undefined) values.deleteRecord(buckets.meta, storageVersionKey);
   else values.setRecord(buckets.meta, storageVersionKey, value);
   await committed(values);

@@ -12,7 +12,7 @@ let abandon: (cause: unknown) => void = (cause) => {
 export const onFatal = (cause: unknown): void => abandon(cause);
 
 /** Runs `work`, and rejects as soon as a write fails. `work` itself would wait for that write forever. */
-export function untilFailure<T>(work: () => Promise<T>): Promise<T> {
+export function rejectOnWriteFailure<T>(work: () => Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     abandon = reject;
     work().then(resolve, reject);

@@ -8,14 +8,14 @@ import { blocksFolderIn, type MemberFiles } from '../../member/repair/replacemen
 import type { Damage } from '../../member/repair/status.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { valuesFolderOf } from '../member-folders.js';
-import { UnchangedDisk } from '../offline/unchanged-disk.js';
+import { ReadOnlyDisk } from '../offline/read-only-disk.js';
 import { codeOf } from '../platform.js';
 import { freeBytesOf } from '../values/held-files.js';
 import { folderInUse } from '../values/replacement.js';
 import { DirectReader } from './direct-reader.js';
 import { StoppedValues } from './stopped-values.js';
 
-class UncachedDisk extends UnchangedDisk {
+class UncachedDisk extends ReadOnlyDisk {
   readonly #reader = new DirectReader();
 
   override readInto(path: string, into: Bytes, offset: number): number {

@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 import type { Bytes } from '../../base/bytes.js';
 import { codeOf } from '../platform.js';
 
-export interface Room {
+export interface DiskReserve {
   /** Runs `create`, which adds a directory entry. On a full disk, retries it with space from the reserve. */
   creating<T>(create: () => T): T;
   /**
@@ -18,7 +18,7 @@ export interface Room {
   /** The space available to optional work: the free space and most of the reserve. */
   spareBytes(): number;
   /** Resolves when a few small files can be created. */
-  secure(): Promise<void>;
+  ensureInodes(): Promise<void>;
 }
 
 /**

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { Reserve, spareFilesMax } from './reserve.js';
-import { isDiskFull, type Room } from './room.js';
+import { type DiskReserve, isDiskFull } from './room.js';
 
 export const mebibyte = 1 << 20;
 /** The reserve of an empty member. */
@@ -43,7 +43,7 @@ export interface VolumeOptions {
   readonly statfs?: ((path: string) => VolumeStats) | undefined;
 }
 
-export class Volume implements Room {
+export class Volume implements DiskReserve {
   readonly path: string;
   /** Both are `Infinity` if the file system does not report them. */
   sizeBytes = Number.POSITIVE_INFINITY;
@@ -208,7 +208,7 @@ export class Volume implements Room {
     await this.#persist(cause, () => this.#reserve.release(bytes + overheadBytes), write);
   }
 
-  async secure(): Promise<void> {
+  async ensureInodes(): Promise<void> {
     const probe = () => this.#reserve.probe(probeBytes);
     try {
       probe();

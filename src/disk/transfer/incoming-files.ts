@@ -28,7 +28,7 @@ export const hashOfChunk = (bytes: Bytes): string => createHash('sha256').update
 
 export type FileLengths = Readonly<Record<string, number>>;
 
-export interface ChunkPlace {
+export interface ChunkPosition {
   readonly token: string;
   readonly name: string;
   readonly offset: number;
@@ -38,8 +38,8 @@ export interface ChunkPlace {
 export interface FileIntake {
   /** Resolves to how much of each file is left from earlier transfers. */
   begin(lengths: FileLengths): Promise<{ token: string; present: FileLengths }>;
-  write(place: ChunkPlace, bytes: Bytes): Promise<void>;
-  has(place: ChunkPlace, length: number, hash: string): Promise<boolean>;
+  write(place: ChunkPosition, bytes: Bytes): Promise<void>;
+  has(place: ChunkPosition, length: number, hash: string): Promise<boolean>;
 }
 
 /** One instance per folder, because a repair reopens the folder while an operation may still be running. */
@@ -113,14 +113,14 @@ export class IncomingFiles implements FileIntake {
     );
   }
 
-  write(place: ChunkPlace, bytes: Bytes): Promise<void> {
+  write(place: ChunkPosition, bytes: Bytes): Promise<void> {
     return this.#withFile(place, async (file) => {
       await writeFully(file.fd, bytes, place.offset);
       if ((place.offset % syncBytes) + bytes.length >= syncBytes) await syncFile(file.fd);
     });
   }
 
-  has(place: ChunkPlace, length: number, hash: string): Promise<boolean> {
+  has(place: ChunkPosition, length: number, hash: string): Promise<boolean> {
     return this.#withFile(place, async (file) => {
       const { buffer, bytesRead } = await file.read(new Uint8Array(Math.min(length, chunkBytesMax)), {
         position: place.offset,
@@ -129,7 +129,7 @@ export class IncomingFiles implements FileIntake {
     });
   }
 
-  #withFile<T>({ token, name, offset }: ChunkPlace, use: (file: FileHandle) => Promise<T>): Promise<T> {
+  #withFile<T>({ token, name, offset }: ChunkPosition, use: (file: FileHandle) => Promise<T>): Promise<T> {
     return this.#inOrder(async () => {
       if (!Object.hasOwn(this.#lengthsOf(token), name) || !isSize(offset)) throw new Error('invalid chunk');
       reportProgress();

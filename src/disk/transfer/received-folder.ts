@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { revisionBytes, writeRevision } from '../../mvcc/revision-bytes.js';
 import type { BoltEntry } from '../../wire/bolt/bolt-file.js';
 import { damagedBytes } from '../damage.js';
-import type { Room } from '../space/room.js';
+import type { DiskReserve } from '../space/room.js';
 import { copyDurably } from '../unfinished-file.js';
 import { listedBlocks } from '../values/listed-blocks.js';
 import { readCatalog } from '../values/stopped-catalog.js';
@@ -22,7 +22,7 @@ export const isReceivedFolder = (path: string): boolean =>
 export const databaseOfReceived = (path: string): string => (isReceivedFolder(path) ? join(path, 'db') : path);
 
 /** Fills a new folder of values. The snapshot stays as it is, so that this can be repeated after a crash. */
-export async function copyReceivedFiles(from: string, to: string, room?: Room): Promise<void> {
+export async function copyReceivedFiles(from: string, to: string, room?: DiskReserve): Promise<void> {
   await mkdir(to, { recursive: true, mode: 0o700 });
   const copy = async (name: string) => {
     const attempt = () => copyDurably(join(from, name), join(to, name));

@@ -14,7 +14,7 @@ import type { RecordVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import { DatabaseFile } from '../database-file.js';
 import { syncFolder, syncFolderNow } from '../platform.js';
-import type { Room } from '../space/room.js';
+import type { DiskReserve } from '../space/room.js';
 import { packedEntryBytes } from './block-index.js';
 import {
   eachRow,
@@ -54,7 +54,7 @@ export interface RecordsView {
 }
 
 export interface CatalogParts {
-  readonly room?: Room | undefined;
+  readonly room?: DiskReserve | undefined;
   readonly valueFile: (number: number) => ValueFile | undefined;
   /** Requests a call to `maintain`. */
   readonly wake: () => void;

@@ -9,7 +9,7 @@ import { syncFile, syncFolder } from '../platform.js';
 import { hasBit } from './block-index.js';
 import type { Piece } from './recode.js';
 import type { ValueFile } from './value-file.js';
-import { type Repeat, writeWithRoom } from './write-blocks.js';
+import { type RetryWrite, writeWithReserve } from './write-blocks.js';
 
 /** Sync after this many bytes, because a larger sync would delay log syncs. */
 const syncBytes = 1 << 20;
@@ -72,10 +72,10 @@ export async function collect(
   folder: string,
   pieces: AsyncIterable<Piece>,
   into: ValueFile,
-  { goOn, repeat }: { readonly goOn: () => void; readonly repeat: Repeat | undefined },
+  { goOn, repeat }: { readonly goOn: () => void; readonly repeat: RetryWrite | undefined },
 ): Promise<boolean> {
   for await (const { bytes, index, rows, plainBytes } of pieces) {
-    await writeWithRoom(into.file, bytes, into.length, repeat);
+    await writeWithReserve(into.file, bytes, into.length, repeat);
     into.index.unpack(index);
     Object.assign(into, { length: into.length + bytes.length, rows, plainBytes, isRecoded: true });
     if (into.length - into.writtenBytes >= syncBytes) {

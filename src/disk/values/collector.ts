@@ -16,7 +16,7 @@ import type { DiskCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { codeOf } from '../platform.js';
-import { isDiskFull, type Room } from '../space/room.js';
+import { type DiskReserve, isDiskFull } from '../space/room.js';
 import type { Catalog } from './catalog.js';
 import { type Changes, markOf } from './changes.js';
 import { collect, eachDroppedSince, pickRun, pickSparsest, type RunRules, type Source } from './collect.js';
@@ -36,7 +36,7 @@ export interface CollectorParts {
   readonly held: HeldFiles;
   readonly counters: DiskCounters;
   readonly freeBytes: () => number;
-  readonly room: Room | undefined;
+  readonly room: DiskReserve | undefined;
   readonly nowMs: () => number;
   readonly compression: Compression;
   readonly mayUseThread: boolean;
@@ -54,7 +54,7 @@ export interface CollectorParts {
 export type Compression = 'all' | 'copies' | 'undo';
 
 /** Called on completion, with a one-line error message if it failed. */
-export type Collected = (failed: string | undefined) => void;
+export type CollectCallback = (failed: string | undefined) => void;
 
 /**
  * A copy leaves this much of the disk to the log and the commits, or its own size if that is less. A `DiskReserve`
@@ -87,7 +87,7 @@ export class Collector {
   #copying: Promise<void> | undefined;
   #isStopped = false;
   /** Callbacks of `collectAll` calls that have not finished. */
-  #asked: Collected[] = [];
+  #asked: CollectCallback[] = [];
   /** Files from this number up were created after the last `collectAll` call. */
   #askedUntil = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
@@ -123,7 +123,7 @@ export class Collector {
   }
 
   /** Reclaims even small amounts of space, in all files but the last. Calls `done` when nothing is left to reclaim. */
-  collectAll(done: Collected): void {
+  collectAll(done: CollectCallback): void {
     this.#asked.push(done);
     this.#askedUntil = this.#parts.valueFiles.last.number;
   }

@@ -9,7 +9,7 @@
  */
 import type { DiskCounters } from '../../base/counters.js';
 import { syncFolder } from '../platform.js';
-import type { Room } from '../space/room.js';
+import type { DiskReserve } from '../space/room.js';
 import type { Catalog, SealedRecords } from './catalog.js';
 import type { Changes, ValueFileMark } from './changes.js';
 import { type UnwrittenBlock, writeBlocks } from './write-blocks.js';
@@ -27,7 +27,7 @@ export interface CommitterParts {
   readonly catalog: Catalog;
   readonly changes: Changes;
   readonly counters: DiskCounters;
-  readonly room: Room | undefined;
+  readonly room: DiskReserve | undefined;
   /** Called when a write or sync failed. There will be no more commits. */
   readonly onFatal: (error: unknown) => void;
   /** Does work that must not overlap with a commit. Called when none is running or requested. */

@@ -95,13 +95,13 @@ export interface ManifestContent extends Header {
 }
 
 /** Called for each byte range that a salvage skips. */
-export type Skipped = (from: number, to: number) => void;
+export type SkipListener = (from: number, to: number) => void;
 
 /**
  * Reads the manifest, and throws `DamagedFile` if it is damaged. With `skipped`, it continues past damaged frames,
  * which later frames have usually superseded.
  */
-export function readManifest(path: string, source: DatabaseSource, skipped?: Skipped): ManifestContent {
+export function readManifest(path: string, source: DatabaseSource, skipped?: SkipListener): ManifestContent {
   const { sizeBytes } = source;
   const head = sizeBytes < headerBytes ? noBytes : source.read(0, headerBytes);
   const header = decodeHeader(head);

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { canMoveOpenFiles, rename, renameNow, syncFile, syncFileNow, syncFolderNow } from '../platform.js';
-import { isDiskFull, type Room, writeFullyNow } from '../space/room.js';
+import { type DiskReserve, isDiskFull, writeFullyNow } from '../space/room.js';
 import { withDescriptor } from '../spare-descriptors.js';
 import { entryHeaderBytes, type LargeValue, type Page, type Value } from './entry-table.js';
 import {
@@ -17,7 +17,7 @@ import {
   type ManifestContent,
   sealFrame,
 } from './manifest-format.js';
-import { type Repeat, writeFully, writeWithRoom } from './write-blocks.js';
+import { type RetryWrite, writeFully, writeWithReserve } from './write-blocks.js';
 
 /** A frame ends with the entry that reaches this size. */
 const frameBytes = 128 << 10;
@@ -25,7 +25,7 @@ const frameBytes = 128 << 10;
 const unfinishedOf = (path: string): string => `${path}.tmp`;
 const openForUse = (path: string): number => withDescriptor(() => openSync(path, 'r+'));
 
-function createUnfinished(path: string, room: Room | undefined): number {
+function createUnfinished(path: string, room: DiskReserve | undefined): number {
   const create = () => withDescriptor(() => openSync(unfinishedOf(path), 'w+', 0o600));
   return room ? room.creating(create) : create();
 }
@@ -51,7 +51,7 @@ export class Manifest {
   }
 
   /** Opens an existing manifest, and truncates any torn write. */
-  static open(path: string, { salt, syncedBytes, length }: ManifestContent, room?: Room): Manifest {
+  static open(path: string, { salt, syncedBytes, length }: ManifestContent, room?: DiskReserve): Manifest {
     rmSync(unfinishedOf(path), { force: true });
     const file = openForUse(path);
     const manifest = new Manifest(path, file, salt, length);
@@ -69,7 +69,7 @@ export class Manifest {
   }
 
   /** Creates the file atomically. `fill` supplies its entries. */
-  static createNow(path: string, room: Room | undefined, fill: (add: (page: Page) => void) => void): void {
+  static createNow(path: string, room: DiskReserve | undefined, fill: (add: (page: Page) => void) => void): void {
     const manifest = new Manifest(path, createUnfinished(path, room));
     const pages: Page[] = [];
     let bytes = 0;
@@ -94,14 +94,14 @@ export class Manifest {
   }
 
   /** Creates the file that will `replace` this one. */
-  async beginNext(room: Room | undefined): Promise<Manifest> {
+  async beginNext(room: DiskReserve | undefined): Promise<Manifest> {
     const opening = promisify(open)(unfinishedOf(this.path), 'w+', 0o600);
     return new Manifest(this.path, await opening.catch(() => createUnfinished(this.path, room)));
   }
 
   /** Renames this file over `old`. If this fails, `old` is still in use. Otherwise the caller must sync the folder. */
-  async replace(old: Manifest, repeat: Repeat | undefined, replaced: () => void): Promise<void> {
-    await writeWithRoom(this.#descriptor, this.#header, 0, repeat);
+  async replace(old: Manifest, repeat: RetryWrite | undefined, replaced: () => void): Promise<void> {
+    await writeWithReserve(this.#descriptor, this.#header, 0, repeat);
     await this.sync();
     if (canMoveOpenFiles()) await rename(unfinishedOf(this.path), this.path);
     else {
@@ -136,7 +136,7 @@ export class Manifest {
     return length === 0 ? bytes : bytes.subarray(0, readSync(this.#descriptor, bytes, 0, length, offset));
   };
 
-  #writeNow(bytes: Bytes, offset: number, room: Room | undefined): void {
+  #writeNow(bytes: Bytes, offset: number, room: DiskReserve | undefined): void {
     const write = () => writeFullyNow(this.#descriptor, bytes, offset);
     try {
       write();
@@ -147,7 +147,7 @@ export class Manifest {
   }
 
   /** Resolves when the changes are durable. */
-  async commit(changes: readonly Page[], repeat: Repeat | undefined): Promise<void> {
+  async commit(changes: readonly Page[], repeat: RetryWrite | undefined): Promise<void> {
     await this.append(changes, repeat);
     await this.sync();
     this.#adoptValues();
@@ -158,8 +158,9 @@ export class Manifest {
   }
 
   /** `read` supplies the large values that are no longer in memory. */
-  async append(pages: readonly Page[], repeat: Repeat | undefined, read?: ReadLarge): Promise<void> {
-    for (const frame of this.#framesOf(pages, read)) await writeWithRoom(this.#descriptor, frame, this.length, repeat);
+  async append(pages: readonly Page[], repeat: RetryWrite | undefined, read?: ReadLarge): Promise<void> {
+    for (const frame of this.#framesOf(pages, read))
+      await writeWithReserve(this.#descriptor, frame, this.length, repeat);
   }
 
   async sync(): Promise<void> {

@@ -10,7 +10,7 @@ import { BlockIndex } from './block-index.js';
 import { catalogIn, eachRow, fileNumberIn, readStoredFile, recordName, type StoredFile } from './catalog-entries.js';
 import { scanPages } from './entry-table.js';
 import { type EntryVisitor, readLmdbCatalog } from './lmdb-catalog.js';
-import { bytesOf, readManifest, type Skipped } from './manifest-format.js';
+import { bytesOf, readManifest, type SkipListener } from './manifest-format.js';
 import { valueFileName } from './value-file.js';
 
 /** A value file as the catalog describes it. */
@@ -80,7 +80,7 @@ export class StoppedCatalog {
   }
 
   /** Visits all entries. Throws unless they match the last commit exactly. */
-  eachEntry(visit: EntryVisitor, skipped?: Skipped): void {
+  eachEntry(visit: EntryVisitor, skipped?: SkipListener): void {
     const [path, source] = [this.#path, this.#source];
     if (isLmdb(path)) return readLmdbCatalog(path, source, visit, skipped !== undefined);
     const { records, files } = readManifest(path, source, skipped);
@@ -95,7 +95,7 @@ export class StoppedCatalog {
   }
 
   /** Visits the records, and returns the value files in the order of their revisions. */
-  verify(visit: RecordVisitor, skipped?: Skipped): ListedFile[] {
+  verify(visit: RecordVisitor, skipped?: SkipListener): ListedFile[] {
     const files: ListedFile[] = [];
     const parts = new Map<number, { index: BlockIndex; dropped: number[]; dropListsFound: number }>();
     this.eachEntry((name, value) => {
@@ -116,7 +116,7 @@ export class StoppedCatalog {
 }
 
 /** Visits the records in a folder of values, and returns its value files in order. */
-export function readCatalog(folder: string, visit: RecordVisitor = () => {}, skipped?: Skipped): ListedFile[] {
+export function readCatalog(folder: string, visit: RecordVisitor = () => {}, skipped?: SkipListener): ListedFile[] {
   const catalog = new StoppedCatalog(catalogIn(folder));
   try {
     return catalog.verify(visit, skipped);

@@ -18,12 +18,12 @@ import { faultText } from '../../base/fault.js';
 import type { RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import { canMoveOpenFiles } from '../platform.js';
-import type { Room } from '../space/room.js';
+import type { DiskReserve } from '../space/room.js';
 import { Block, BlockWriter, blockHeaderBytes, rowHeaderBytes } from './block.js';
 import { BlockCache } from './block-cache.js';
 import { Catalog } from './catalog.js';
 import { Changes } from './changes.js';
-import { type Collected, Collector, type Compression } from './collector.js';
+import { type CollectCallback, Collector, type Compression } from './collector.js';
 import { Committer } from './committer.js';
 import { freeBytesOf, HeldFiles } from './held-files.js';
 import type { Manifest } from './manifest.js';
@@ -48,7 +48,7 @@ export interface StoredValuesOptions {
   readonly compression?: Compression;
   readonly cacheBytes?: number | undefined;
   /** The disk reserve. Without one, a full disk is fatal. */
-  readonly room?: Room;
+  readonly room?: DiskReserve;
   readonly space?: DiskSpace;
   /** Free disk space and the clock. Tests replace both. */
   readonly freeBytes?: () => number;
@@ -87,7 +87,7 @@ export class StoredValues implements ValueStore {
   /** The size of all blocks that were finished since the start. Unlike `sizeBytes`, it never falls. */
   appendedBytes = 0;
   appendedRows = 0;
-  readonly #room: Room | undefined;
+  readonly #room: DiskReserve | undefined;
   readonly #compression: Compression;
   readonly #folder: string;
   readonly #onFatal: (error: unknown) => void;
@@ -334,7 +334,7 @@ export class StoredValues implements ValueStore {
   }
 
   /** Returns the space of all dropped revisions to the file system, in the background. */
-  defragment(done: Collected): void {
+  defragment(done: CollectCallback): void {
     const { valueFiles, collector } = this.#content;
     if (collector.isStopped) {
       // Another store is about to replace this one, so there is nothing to reclaim.

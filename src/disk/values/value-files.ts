@@ -6,19 +6,19 @@
  */
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { isDiskFull, type Room } from '../space/room.js';
+import { type DiskReserve, isDiskFull } from '../space/room.js';
 import type { Catalog } from './catalog.js';
 import { ValueFile, valueFileName } from './value-file.js';
 
 export class ValueFiles {
   readonly #folder: string;
-  readonly #room: Room | undefined;
+  readonly #room: DiskReserve | undefined;
   readonly #all: ValueFile[] = [];
   #nextNumber = 1;
   /** Size of all files but the last, including those replaced since the last `measure`. */
   #fullBytes = 0;
 
-  constructor(folder: string, catalog: Catalog, room?: Room) {
+  constructor(folder: string, catalog: Catalog, room?: DiskReserve) {
     this.#room = room;
     this.#folder = folder;
     try {

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { syncFile } from '../platform.js';
-import { type Room, writeFullyNow } from '../space/room.js';
+import { type DiskReserve, writeFullyNow } from '../space/room.js';
 import type { ValueFile } from './value-file.js';
 
 export interface UnwrittenBlock {
@@ -20,7 +20,7 @@ export interface UnwrittenBlock {
 const writeAt = promisify(write);
 
 /** Retries a failed write. See `DiskReserve`. */
-export type Repeat = (...args: Parameters<Room['repeat']>) => Promise<void> | void;
+export type RetryWrite = (...args: Parameters<DiskReserve['repeat']>) => Promise<void> | void;
 
 /** Blocks that are adjacent in both the slab and the file are written together. */
 function* writesOf(blocks: readonly UnwrittenBlock[]): Generator<{ file: number; bytes: Bytes; offset: number }> {
@@ -41,20 +41,20 @@ export function writeBlocksNow(blocks: readonly UnwrittenBlock[]): void {
   for (const { file, bytes, offset } of writesOf(blocks)) writeFullyNow(file, bytes, offset);
 }
 
-export async function writeBlocks(blocks: readonly UnwrittenBlock[], repeat?: Repeat): Promise<void> {
+export async function writeBlocks(blocks: readonly UnwrittenBlock[], repeat?: RetryWrite): Promise<void> {
   const files = new Set<number>();
   for (const { file, bytes, offset } of writesOf(blocks)) {
-    await writeWithRoom(file, bytes, offset, repeat);
+    await writeWithReserve(file, bytes, offset, repeat);
     files.add(file);
   }
   for (const file of files) await syncFile(file);
 }
 
-export async function writeWithRoom(
+export async function writeWithReserve(
   file: number,
   bytes: Bytes,
   offset: number,
-  repeat: Repeat | undefined,
+  repeat: RetryWrite | undefined,
 ): Promise<void> {
   try {
     await writeFully(file, bytes, offset);

@@ -25,7 +25,7 @@ import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { type Discovery, discover } from './discovery/discovery.js';
 import { pollPeers } from './peer-poll.js';
 import { answerAsEmpty, type EarlyPorts, stateOf } from './peer-states.js';
-import type { Joined, Replacement } from './replacement/replacement.js';
+import type { JoinResult, Replacement } from './replacement/replacement.js';
 
 /** What the host contributes to `BootstrapOptions`. */
 export interface BootstrapContext {
@@ -151,7 +151,7 @@ async function joinCluster(options: BootstrapOptions): Promise<Bootstrap> {
 
 const incompatible = 'incompatible with current running cluster';
 
-async function joinAs({ cluster, own }: Joined, options: BootstrapOptions): Promise<Bootstrap> {
+async function joinAs({ cluster, own }: JoinResult, options: BootstrapOptions): Promise<Bootstrap> {
   const { log, learnersMax, requestTimeoutMs, dialing, replacement } = options;
   const others = cluster.members.filter(({ id }) => id !== own.id);
   const why = await incompatibilityWith(others, { timeoutMs: requestTimeoutMs, dialing }, log);
@@ -163,7 +163,7 @@ async function joinAs({ cluster, own }: Joined, options: BootstrapOptions): Prom
   return bootstrapOf({ cluster, own });
 }
 
-function bootstrapOf({ cluster, own }: Joined): Bootstrap {
+function bootstrapOf({ cluster, own }: JoinResult): Bootstrap {
   return { identity: { memberId: own.id, clusterId: cluster.id }, founders: [], members: cluster.members };
 }
 

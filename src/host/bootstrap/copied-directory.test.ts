@@ -11,7 +11,7 @@ import { buckets } from '../../mvcc/buckets.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import { startMember } from '../embed.js';
-import { warnOfCopy } from './copied-directory.js';
+import { warnIfCopied } from './copied-directory.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-copied-'));
 after(() => rmSync(dir, { recursive: true }));
@@ -38,7 +38,7 @@ test('a restored directory', () => {
     const member = { id: id as MemberId, peerUrls, isLearner: false, name: `m${id}`, clientUrls: [] };
     values.setRecord(buckets.members, utf8(String(id)), encodeMember(member));
     const log = new RecordingLogger();
-    warnOfCopy({ identity, values }, { name: 'm5', advertisePeerUrls: ['http://127.0.0.1:5'] }, log);
+    warnIfCopied({ identity, values }, { name: 'm5', advertisePeerUrls: ['http://127.0.0.1:5'] }, log);
     return log.find('this data directory belongs to another member; was it copied?') !== undefined;
   };
   equal(isOthers(1n), false);

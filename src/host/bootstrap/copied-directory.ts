@@ -11,7 +11,7 @@ import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
 import { loadMembers } from '../../member/recorded-members.js';
 
-export interface Configured {
+export interface ConfiguredMember {
   readonly name: string;
   readonly advertisePeerUrls: readonly string[];
   /** `--force-new-cluster`, which is often run on a copy. */
@@ -21,9 +21,9 @@ export interface Configured {
 /**
  * Warns if the directory seems to belong to another member. A member's name or URL may change, but rarely both at once.
  */
-export function warnOfCopy(
+export function warnIfCopied(
   { identity, values }: Pick<Storage, 'identity' | 'values'>,
-  { name, advertisePeerUrls, isForced }: Configured,
+  { name, advertisePeerUrls, isForced }: ConfiguredMember,
   log: Logger,
 ): void {
   const store = new MembershipStore(Number.POSITIVE_INFINITY);

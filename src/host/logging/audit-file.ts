@@ -2,7 +2,7 @@
 import type { Logger } from '../../base/logger.js';
 import type { AuditSink } from '../../rpc/clients/audit-log.js';
 import { LogFile } from './log-file.js';
-import { Losses } from './log-sink.js';
+import { DroppedLines } from './log-sink.js';
 import { LogWriter } from './log-writer.js';
 import { OldLogFiles, type Rotation } from './old-log-files.js';
 import { openStandard } from './open-logger.js';
@@ -12,7 +12,7 @@ const gatherMs = 20;
 
 /** Throws if the file cannot be opened. */
 export function openAuditFile(path: string, rotation: Rotation, log: Logger): { write: AuditSink; flush(): void } {
-  const losses = new Losses(({ lines, error }) => {
+  const losses = new DroppedLines(({ lines, error }) => {
     log.warn('lost audit log lines', { path, lines, error });
     write(`"dropped":${lines}`);
   });

@@ -10,11 +10,11 @@ import { after, test } from 'node:test';
 import type { Level } from '../../base/logger.js';
 import { until } from '../../net/fixtures/peers.js';
 import { Journal } from './journal.js';
-import { Losses } from './log-sink.js';
+import { DroppedLines } from './log-sink.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-journal-'));
 after(() => rmSync(dir, { recursive: true }));
-const noLosses = new Losses(() => {});
+const noLosses = new DroppedLines(() => {});
 
 async function journald(path: string) {
   const sockets: Socket[] = [];

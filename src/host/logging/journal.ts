@@ -16,7 +16,7 @@ import { connect, type Socket } from 'node:net';
 import { basename } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import type { Level } from '../../base/logger.js';
-import { type Losses, type Sink, waitingBytesMax } from './log-sink.js';
+import { type DroppedLines, type Sink, waitingBytesMax } from './log-sink.js';
 
 export const journalSocket = '/run/systemd/journal/stdout';
 
@@ -28,14 +28,14 @@ export class Journal implements Sink {
   readonly #path: string;
   /** Receives the lines while the journal is unavailable. */
   readonly #fallback: Sink;
-  readonly #losses: Losses;
+  readonly #losses: DroppedLines;
   #socket: Socket | undefined;
   #dialAtMs = 0;
   /** Lines buffered while the socket is connecting. */
   #early: { readonly line: string; readonly level: Level }[] = [];
 
   /** Throws if this machine has no journal. The text is etcd's. */
-  constructor(fallback: Sink, losses: Losses, path = journalSocket) {
+  constructor(fallback: Sink, losses: DroppedLines, path = journalSocket) {
     if (!existsSync(path))
       throw new Error(`can't find journal (dial unix ${path}: connect: no such file or directory)`);
     this.#path = path;

@@ -3,7 +3,7 @@ import { isatty } from 'node:tty';
 import { changeLevel } from '../../base/logger.js';
 import type { LineLogger } from './logger.js';
 
-export function obeyLogSignals(log: LineLogger): void {
+export function handleLogSignals(log: LineLogger): void {
   const usual = log.level === 'debug' ? 'info' : log.level;
   process.on('SIGUSR2', () => changeLevel(log, log.debugEnabled ? usual : 'debug', 'SIGUSR2'));
   // SIGHUP still stops the server if there is no log file, or in a terminal, where it means that the terminal was

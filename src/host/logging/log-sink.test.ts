@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
 import { until } from '../../net/fixtures/peers.js';
-import { LogStream, Losses, waitingBytesMax } from './log-sink.js';
+import { DroppedLines, LogStream, waitingBytesMax } from './log-sink.js';
 import { LogWriter } from './log-writer.js';
 
 const line = `${'x'.repeat((1 << 18) - 1)}\n`;
@@ -15,7 +15,7 @@ test('a reader that does not read', async () => {
   const stuck: (() => void)[] = [];
   const stream = new Writable({ write: (_chunk, _encoding, done) => void stuck.push(done) });
   const reports: unknown[] = [];
-  const sink = new LogStream(stream, new Losses((loss) => reports.push(loss)));
+  const sink = new LogStream(stream, new DroppedLines((loss) => reports.push(loss)));
   const fitting = waitingBytesMax / line.length + 1;
   for (let i = 0; i < fitting + 7; i++) sink.write(line);
   equal(stream.writableLength, fitting * line.length);
@@ -26,7 +26,7 @@ test('a reader that does not read', async () => {
   deepEqual(reports, [{ lines: 7, error: undefined }]);
 });
 
-class CountedLosses extends Losses {
+class CountedLosses extends DroppedLines {
   failures = 0;
 
   override add(lines: number, error?: string): void {

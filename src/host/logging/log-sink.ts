@@ -17,7 +17,7 @@ export interface Sink {
 export const waitingBytesMax = 4 << 20;
 
 /** Counts dropped lines, and reports them once lines are written again. */
-export class Losses {
+export class DroppedLines {
   #lines = 0;
   #error: string | undefined;
 
@@ -43,9 +43,9 @@ export class Losses {
 /** Logs to a pipe, a terminal or a socket. Node buffers whatever the stream cannot accept immediately. */
 export class LogStream implements Sink {
   readonly #stream: Writable;
-  readonly #losses: Losses;
+  readonly #losses: DroppedLines;
 
-  constructor(stream: Writable, losses: Losses) {
+  constructor(stream: Writable, losses: DroppedLines) {
     this.#stream = stream;
     this.#losses = losses;
     // Do not crash if the process that reads our log exits.

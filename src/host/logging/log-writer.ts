@@ -9,7 +9,7 @@ import { fstatSync, write, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { faultText } from '../../base/fault.js';
-import { type Losses, type Sink, waitingBytesMax } from './log-sink.js';
+import { type DroppedLines, type Sink, waitingBytesMax } from './log-sink.js';
 
 const writeBytes = promisify(write);
 /** Time for the last background write to finish when the process ends. */
@@ -27,7 +27,7 @@ export interface OpenFile {
 export class LogWriter implements Sink {
   readonly reopen: (() => void) | undefined;
   readonly #file: OpenFile;
-  readonly #losses: Losses;
+  readonly #losses: DroppedLines;
   readonly #gatherMs: number;
   #waiting: string[] = [];
   #waitingBytes = 0;
@@ -38,7 +38,7 @@ export class LogWriter implements Sink {
   #torn = false;
 
   /** Each write first waits `gatherMs` for more lines. */
-  constructor(file: OpenFile, losses: Losses, gatherMs = 0) {
+  constructor(file: OpenFile, losses: DroppedLines, gatherMs = 0) {
     this.#gatherMs = gatherMs;
     this.#file = file;
     this.#losses = losses;

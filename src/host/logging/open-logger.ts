@@ -3,7 +3,7 @@ import { fstatSync } from 'node:fs';
 import type { Level } from '../../base/logger.js';
 import { Journal } from './journal.js';
 import { LogFile } from './log-file.js';
-import { LogStream, Losses, type Sink } from './log-sink.js';
+import { DroppedLines, LogStream, type Sink } from './log-sink.js';
 import { LogWriter } from './log-writer.js';
 import { LineLogger, type LogFormat } from './logger.js';
 import { OldLogFiles, type Rotation } from './old-log-files.js';
@@ -22,7 +22,7 @@ export interface LogSettings {
 /** Throws if an output cannot be opened. */
 export function openLogger({ level, format, outputs, rotation }: LogSettings): LineLogger {
   const sinks = outputs.map((output) => {
-    const losses = new Losses((loss) => log.warn('lost log lines', { output, ...loss }));
+    const losses = new DroppedLines((loss) => log.warn('lost log lines', { output, ...loss }));
     if (output === 'stderr' || output === 'stdout') return standardSink(output, losses);
     if (output === journalOutput) return new Journal(standardSink('stderr', losses), losses);
     const old = rotation && new OldLogFiles(output, rotation);
@@ -37,13 +37,13 @@ export function openLogger({ level, format, outputs, rotation }: LogSettings): L
 /** All loggers of a process share these, so that their lines keep their order. */
 const standardSinks = new Map<string, Sink>();
 
-function standardSink(name: 'stderr' | 'stdout', losses: Losses): Sink {
+function standardSink(name: 'stderr' | 'stdout', losses: DroppedLines): Sink {
   const sink = standardSinks.get(name) ?? openStandard(name, losses);
   standardSinks.set(name, sink);
   return sink;
 }
 
-export function openStandard(name: 'stderr' | 'stdout', losses: Losses): Sink {
+export function openStandard(name: 'stderr' | 'stdout', losses: DroppedLines): Sink {
   const fd = name === 'stdout' ? 1 : 2;
   const stats = fstatSync(fd);
   // Node would write to a file synchronously.

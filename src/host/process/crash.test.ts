@@ -7,11 +7,11 @@ const url = (path: string) => JSON.stringify(new URL(path, import.meta.url).href
 
 function run(fault: string) {
   const script = `
-    import { endOnFault } from ${url('./crash.js')};
+    import { exitOnUncaughtError } from ${url('./crash.js')};
     import { openLogger } from ${url('../logging/open-logger.js')};
     import { check } from ${url('../../base/check.js')};
     import { DiskFailure } from ${url('../../wire/wal/disk.js')};
-    endOnFault(openLogger({ level: 'info', format: 'json', outputs: ['stderr'] }));
+    exitOnUncaughtError(openLogger({ level: 'info', format: 'json', outputs: ['stderr'] }));
     setInterval(() => {}, 1000);
     ${fault};`;
   const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8' });

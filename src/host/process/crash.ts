@@ -15,11 +15,11 @@ const panicExitCode = 2;
 const advice = 'if the next start also crashes, start with --plain-index; see docs/how-to/recovery.md';
 
 /** From now on, every uncaught error or unhandled rejection ends the process. */
-export function endOnFault(log: LineLogger): void {
-  process.on('uncaughtException', (cause: unknown, origin) => endByFault(log, cause, origin));
+export function exitOnUncaughtError(log: LineLogger): void {
+  process.on('uncaughtException', (cause: unknown, origin) => exitWithPanic(log, cause, origin));
 }
 
-export function endByFault(log: LineLogger, cause: unknown, origin: string): never {
+export function exitWithPanic(log: LineLogger, cause: unknown, origin: string): never {
   try {
     const error = cause instanceof Error ? cause.message : String(cause);
     const stack = cause instanceof Error ? cause.stack : undefined;

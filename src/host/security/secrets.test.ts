@@ -99,12 +99,12 @@ test('a crash during a login', () => {
   const script = `
     import { Worker } from 'node:worker_threads';
     import { Auth } from ${url('../../gen/etcdserverpb/rpc_pb.js')};
-    import { endOnFault } from ${url('../process/crash.js')};
+    import { exitOnUncaughtError } from ${url('../process/crash.js')};
     import { startMember } from ${url('../embed.js')};
     import { openLogger } from ${url('../logging/open-logger.js')};
     import { UserClient } from ${url('../fixtures/user-client.js')};
     const log = openLogger({ level: 'debug', format: 'json', outputs: ['stderr'] });
-    endOnFault(log);
+    exitOnUncaughtError(log);
     const { clientUrl } = await startMember({ log });
     const client = await UserClient.dial(clientUrl);
     const { userAdd, userGrantRole, authEnable, authenticate } = Auth.method;

@@ -14,7 +14,7 @@ import { endOfPrefix } from '../../base/range-ends.js';
 import { KeySearch } from './key-search.js';
 import { countWithin, listFolder, type TreeEntry, type TreePage } from './key-tree.js';
 import { type KeyAnswer, type KeyViewParts, revisionFault } from './key-view.js';
-import { type Compiled, literally, patternOf } from './pattern/pattern.js';
+import { type CompileResult, literalPattern, patternOf } from './pattern/pattern.js';
 import type { Query } from './query.js';
 
 const patternLettersMax = 1000;
@@ -58,9 +58,9 @@ function entryJson(entry: TreeEntry): JsonOut {
 }
 
 /** Compiles the query's search pattern. Returns undefined if there is none. */
-function patternIn(asked: Query): Compiled | undefined {
+function patternIn(asked: Query): CompileResult | undefined {
   const [part, expression] = [asked.get('contains'), asked.get('matches')];
   if (((part ?? expression)?.length ?? 0) > patternLettersMax) return { ok: false, fault: 'it is too long' };
-  if (part !== undefined) return literally(part);
+  if (part !== undefined) return literalPattern(part);
   return expression && patternOf(text(expression));
 }

@@ -130,7 +130,7 @@ export type MemberReports<T> = {
 };
 
 /** Hashes of the members' data at one revision, by member. */
-export type Compared = { readonly revision: number; readonly hashes: Readonly<Record<string, number>> };
+export type HashComparison = { readonly revision: number; readonly hashes: Readonly<Record<string, number>> };
 
 /** The caller's identity and how it authenticated. */
 export type Access = {
@@ -154,7 +154,7 @@ export type Cluster = {
   readonly alarms: readonly { readonly member: string; readonly alarm: string }[];
   readonly members: readonly Member[];
   /** Null before the first comparison. */
-  readonly compared: Compared | null;
+  readonly compared: HashComparison | null;
 };
 
 /** A put, or a deletion if `version` is 0. */

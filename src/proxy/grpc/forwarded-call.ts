@@ -34,11 +34,11 @@ export interface Route {
    * Called when a unary call ends, before its client is told. The response is undefined if the call failed or the
    * response was large.
    */
-  readonly settled?: Settled | undefined;
+  readonly settled?: SettledCallback | undefined;
 }
 
 /** Receives the outcome of a unary call. `request` is the message as it was sent to the cluster. */
-export type Settled = (client: ClientSide, request: Bytes, answer: Answer | undefined) => void;
+export type SettledCallback = (client: ClientSide, request: Bytes, answer: Answer | undefined) => void;
 
 export class ForwardedCall extends RequestCall {
   override readonly isStream: boolean;

@@ -3,7 +3,7 @@ import type { DescMethod } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
 import { type Call, grpcCode, type Method } from '../../wire/grpc/service.js';
 import { ForwardedCall, type Route } from './forwarded-call.js';
-import { termsOf, type Upstream } from './upstream.js';
+import { callOptionsOf, type Upstream } from './upstream.js';
 
 export interface ForwardedMethod {
   /** The method's path, such as `/etcdserverpb.KV/Put`. */
@@ -45,7 +45,7 @@ export class Forwarding implements Method {
   }
 
   #begin(call: Call, request: Bytes): void {
-    this.#upstream.channel.submit(this.#path, termsOf(call), (dispatcher, terms) => {
+    this.#upstream.channel.submit(this.#path, callOptionsOf(call), (dispatcher, terms) => {
       const forwarded = new ForwardedCall(dispatcher, terms, call, this.#route, request);
       call.state = forwarded;
       return forwarded;

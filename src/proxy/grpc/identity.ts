@@ -6,7 +6,8 @@ import type { Call } from '../../wire/grpc/service.js';
 export const tokenOf = (call: Call): string => call.metadata('token') ?? call.metadata('authorization') ?? '';
 
 /** Whether the cluster refuses a call because its token is missing, has expired or is out of date. */
-export const wantsLogin = (error: EtcdError): boolean => error.is('invalidAuthToken', 'authOldRevision', 'userEmpty');
+export const requiresLogin = (error: EtcdError): boolean =>
+  error.is('invalidAuthToken', 'authOldRevision', 'userEmpty');
 
 /** Whether the client asked to be refused by a member that has no leader. */
 export const requiresLeader = (call: Call): boolean => call.metadata('hasleader') === 'true';

@@ -14,7 +14,7 @@ export interface Upstream {
 }
 
 /** The options of a forwarded call. It has no timeout of its own, and is canceled when its client leaves. */
-export const termsOf = (call: Call): CallOptions => ({
+export const callOptionsOf = (call: Call): CallOptions => ({
   token: tokenOf(call),
   requireLeader: requiresLeader(call),
   timeoutMs: 0,

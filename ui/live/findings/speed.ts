@@ -50,7 +50,7 @@ export const lagging: FindingPresenter<'lagging'> = ({ member: { id, name } }, {
     short: t('{name} behind', { name }),
     title: t(summaries.lagging.title, { name }),
     text: t('Writes continue at full speed, but with one replica fewer.'),
-    keyMetric: [t('{name} is behind by', { name }), behindOf(last, leader), '', t('writes')],
+    keyMetric: [t('{name} is behind by', { name }), lagText(last, leader), '', t('writes')],
     remedy: {
       title: t('Check the disk and network of {name}', { name }),
       steps: [
@@ -68,7 +68,7 @@ export const lagging: FindingPresenter<'lagging'> = ({ member: { id, name } }, {
 };
 
 /** How many writes a follower lacks, as far as the leader knows. */
-export function behindOf(follower: Follower | undefined, leader: Member | undefined): string {
+export function lagText(follower: Follower | undefined, leader: Member | undefined): string {
   if (follower?.match == null || leader?.view == null) return '–';
   return whole(Math.max(0, leader.view.committed - follower.match));
 }

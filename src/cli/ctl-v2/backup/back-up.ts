@@ -17,9 +17,9 @@ import { NodeDisk } from '../../../disk/disk.js';
 import { databaseIn, isGoDataDir } from '../../../disk/go-data-dir.js';
 import { logFolderOf, snapFolderOf } from '../../../disk/member-folders.js';
 import { isVacant, makeDirectory } from '../../../disk/new-directory.js';
+import { ReadOnlyDisk } from '../../../disk/offline/read-only-disk.js';
 import { metaRecord } from '../../../disk/offline/rewritten-database.js';
 import { newestSnapshot, openStoppedLog } from '../../../disk/offline/stopped-log.js';
-import { UnchangedDisk } from '../../../disk/offline/unchanged-disk.js';
 import { UnfinishedFile } from '../../../disk/unfinished-file.js';
 import { appliedKey, buckets, storageVersionKey } from '../../../mvcc/buckets.js';
 import { BoltPlan, BoltWriter } from '../../../wire/bolt/bolt-writer.js';
@@ -66,7 +66,7 @@ const hasV2Keys = (dataDir: string): boolean =>
 /** Returns the snapshot that the log starts from, or undefined if the log is complete. */
 function snapshotOf({ snapshot }: OpenWal, folder: string): Snapshot | undefined {
   if (snapshot.index === 0) return undefined;
-  const found = new SnapDirectory(new UnchangedDisk(), folder, checksum, silentLogger).newest([snapshot]);
+  const found = new SnapDirectory(new ReadOnlyDisk(), folder, checksum, silentLogger).newest([snapshot]);
   if (found === undefined) throw new Error(`${folder} is missing the snapshot that the WAL starts from`);
   return found;
 }

@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import { utf8 } from '../../../base/bytes.js';
 import { processClock } from '../../../client/fixtures/process-clock.js';
 import { connect } from '../../../client/index.js';
-import { openStopped } from '../../../disk/offline/scratch-values.js';
+import { openStoppedValues } from '../../../disk/offline/scratch-values.js';
 import { committed } from '../../../disk/values/stored-values.js';
 import { KeyValue } from '../../../gen/api.js';
 import { type EmbeddedMember, startMember } from '../../../host/embed.js';
@@ -52,7 +52,7 @@ const doctor = (endpoints = clientUrl('x'), command = 'doctor') =>
 
 /** Modifies a stopped member's data directly, in a way that its next start does not detect. */
 async function addChange(dir: string): Promise<void> {
-  const values = openStopped(dir);
+  const values = openStoppedValues(dir);
   let revision = 0;
   values.scan(0, 0, Number.POSITIVE_INFINITY, (main) => {
     revision = main;

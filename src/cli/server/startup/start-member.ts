@@ -12,7 +12,7 @@ import { bcryptCosts } from '../../../host/bcrypt-passwords.js';
 import { tokensOf } from '../../../host/credentials/auth-token.js';
 import { type HostSettings, hostOptionsOf } from '../../../host/host-options.js';
 import { openAuditFile } from '../../../host/logging/audit-file.js';
-import { builtPage } from '../../../host/page-files.js';
+import { loadDashboard } from '../../../host/page-files.js';
 import { memoryLimitBytes } from '../../../host/process/memory-limit.js';
 import { memberDefaults, requestDefaults } from '../../../member/options.js';
 import { keepaliveDefaults } from '../../../wire/http2/pings.js';
@@ -113,7 +113,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       rules: { cors: config.cors, hostWhitelist: config.hostWhitelist },
       extensiveMetrics: config.metrics === 'extensive',
       gateway: config.enableGrpcGateway,
-      page: config.ui === 'off' ? undefined : builtPage(config.ui === 'on'),
+      page: config.ui === 'off' ? undefined : loadDashboard(config.ui === 'on'),
       settings: config.ui === 'off' ? undefined : settingsOf(config, origins),
       features: featureNames.map((name) => [name, featureGates[name].stage, featureEnabled(config.featureGates, name)]),
       profiler: await profilerOf(config),

@@ -3,7 +3,7 @@ import { type Chain, gapText, readChains } from '../../../backup/chain.js';
 import { skewMs } from '../../../backup/coverage.js';
 import { clusterOf, type Mark, markText, timeText } from '../../../backup/format/names.js';
 import { coverageRows, type Inventory, inventoryOf, timesOf } from '../../../backup/inventory.js';
-import { placeAdvice } from '../../../backup/nearby-places.js';
+import { suggestLocation } from '../../../backup/nearby-locations.js';
 import { countText } from '../../../base/count-text.js';
 import { printBytes } from '../../../base/go-text.js';
 import { visibleJson, visibleLines, visibleText } from '../../../base/visible-text.js';
@@ -45,7 +45,7 @@ export const listCommand = backupSubcommand(
     else if (all.length === 0) output.out(`There is no backup in ${visibleText(repository.store.name)}.\n`);
     else if (chains.length === 0) output.out('No chain matches --chain.\n');
     else output.out(format === 'table' ? chainTable(chains) : visibleLines(chains.map(chainText).join('\n')));
-    const advice = all.length === 0 ? await placeAdvice(repository.store) : '';
+    const advice = all.length === 0 ? await suggestLocation(repository.store) : '';
     if (advice !== '') output.err(`${visibleText(advice)}\n`);
     else if (format !== 'json') output.err(unknownFilesWarning(foreign));
     return 0;

@@ -8,7 +8,7 @@ import { bumpBeyond } from '../../../backup/restore/revision-bump.js';
 import { type ObjectStore, wholeOf } from '../../../backup/store/object-store.js';
 import { utf8 } from '../../../base/bytes.js';
 import { parseJson } from '../../../base/json.js';
-import { forgetMember } from '../../../disk/data-dir.js';
+import { removeEmptyMemberDir } from '../../../disk/data-dir.js';
 import { makeDurableFolders } from '../../../disk/make-folders.js';
 import { restoreMarkerIn, restoreMarkerName } from '../../../disk/member-folders.js';
 import { renameNow, syncFolderNow } from '../../../disk/platform.js';
@@ -82,7 +82,7 @@ async function restoreOnce(invocation: Invocation): Promise<number> {
     },
     install() {
       for (const name of leftByEmptyStart) rmSync(join(dataDir, 'member', name), { force: true });
-      if (existsSync(join(dataDir, 'member'))) forgetMember(dataDir);
+      if (existsSync(join(dataDir, 'member'))) removeEmptyMemberDir(dataDir);
       renameNow(join(staging, 'member'), join(dataDir, 'member'));
       syncFolderNow(dataDir);
       output.out(`Moved the restored data into ${dataDir}\n`);

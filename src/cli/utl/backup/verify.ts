@@ -5,7 +5,7 @@ import { BackupError } from '../../../backup/errors.js';
 import { fingerprintOf } from '../../../backup/fingerprint.js';
 import { infoPath, type StoredChanges } from '../../../backup/format/names.js';
 import { inventoryOf } from '../../../backup/inventory.js';
-import { requireChains } from '../../../backup/nearby-places.js';
+import { requireChains } from '../../../backup/nearby-locations.js';
 import { Repository } from '../../../backup/repository.js';
 import { pointAt, requireReadable } from '../../../backup/restore/restore-point.js';
 import { countText } from '../../../base/count-text.js';

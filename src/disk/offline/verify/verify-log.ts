@@ -19,13 +19,13 @@ import { decodeMetadata, decodePosition } from '../../../wire/wal/records.js';
 import { withoutPayloads } from '../../../wire/wal/replay.js';
 import { lastWritten, SegmentReader } from '../../../wire/wal/segment-reader.js';
 import { checksum } from '../../checksum.js';
+import { ReadOnlyDisk } from '../read-only-disk.js';
 import { openStoppedLog } from '../stopped-log.js';
-import { UnchangedDisk } from '../unchanged-disk.js';
 import type { Findings } from './findings.js';
 
-const disk = new UnchangedDisk();
+const disk = new ReadOnlyDisk();
 
-export interface LogPlace {
+export interface VerifyLogOptions {
   readonly directory: string;
   /** The newest snapshot that has a file. */
   readonly newest: Snapshot | undefined;
@@ -35,7 +35,7 @@ export interface LogPlace {
 
 /** Verifies the log. Returns it as startup would read it, or undefined if the member cannot start from it. */
 export function verifyLog(
-  { directory, newest, segmentBytes = defaultSegmentBytes }: LogPlace,
+  { directory, newest, segmentBytes = defaultSegmentBytes }: VerifyLogOptions,
   findings: Findings,
 ): OpenWal | undefined {
   const { segments } = listSegments(disk.list(directory) ?? []);

@@ -11,11 +11,11 @@ import { decodeSnapFile, parseSnapDbName, snapName } from '../../../wire/wal/sna
 import { checksum } from '../../checksum.js';
 import { DatabaseFile } from '../../database-file.js';
 import { databaseOfReceived, isReceivedFolder } from '../../transfer/received-folder.js';
-import { UnchangedDisk } from '../unchanged-disk.js';
+import { ReadOnlyDisk } from '../read-only-disk.js';
 import type { Findings, Part } from './findings.js';
 import { verifyValues } from './verify-values.js';
 
-const disk = new UnchangedDisk();
+const disk = new ReadOnlyDisk();
 const sliceBytes = 4 << 20;
 
 /** Returns the newest snapshot that can be read. */

@@ -15,7 +15,7 @@ import { type ListedFile, StoppedCatalog } from '../../values/stopped-catalog.js
 import { valueFileName } from '../../values/value-file.js';
 import type { Findings } from './findings.js';
 
-export interface ValuesFacts {
+export interface ValuesSummary {
   readonly applied: number;
   readonly revisions: number;
   /** The newest revision. */
@@ -30,7 +30,7 @@ const anyIndex = Number.MAX_SAFE_INTEGER;
  * Verifies the value store. Returns undefined if the catalog is unreadable, because the value files cannot be checked
  * without it.
  */
-export function verifyValues(folder: string, findings: Findings): ValuesFacts | undefined {
+export function verifyValues(folder: string, findings: Findings): ValuesSummary | undefined {
   const path = catalogIn(folder);
   if (!existsSync(path)) {
     findings.damage('values', path, 'the file is missing');
@@ -50,7 +50,7 @@ export function verifyValues(folder: string, findings: Findings): ValuesFacts | 
   }
 }
 
-function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings): ValuesFacts {
+function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings): ValuesSummary {
   const path = catalogIn(folder);
   const checker = new DatabaseChecker(anyIndex);
   let applied = 0;
@@ -71,11 +71,7 @@ function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings
   }
   const index = savedIndexIn(folder);
   if (existsSync(index) && !endsWithChecksum(index))
-    findings.harmless(
-      'values',
-      index,
-      'the saved index is damaged; the next start rebuilds it from the values',
-    );
+    findings.harmless('values', index, 'the saved index is damaged; the next start rebuilds it from the values');
   return { applied, revisions, revision };
 }
 

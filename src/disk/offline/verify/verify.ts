@@ -11,7 +11,7 @@ import { folderInUse } from '../../values/replacement.js';
 import { type Finding, Findings, type Progress } from './findings.js';
 import { ownerOf, verifyLog } from './verify-log.js';
 import { verifyDatabase, verifyRecorded, verifySnapshots } from './verify-snapshots.js';
-import { type ValuesFacts, verifyValues } from './verify-values.js';
+import { type ValuesSummary, verifyValues } from './verify-values.js';
 
 export interface VerifyOptions {
   readonly dataDir: string;
@@ -29,7 +29,7 @@ export interface VerifyReport {
   readonly firstEntry: number | undefined;
   readonly lastEntry: number | undefined;
   /** Undefined if the values cannot be read, or are those of a Go etcd. */
-  readonly values: ValuesFacts | undefined;
+  readonly values: ValuesSummary | undefined;
   readonly isGo: boolean;
 }
 

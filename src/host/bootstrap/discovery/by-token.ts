@@ -5,7 +5,7 @@
 import type { Logger } from '../../../base/logger.js';
 import { registrantOf } from '../../../cluster/discovery.js';
 import type { OwnMember } from './by-srv.js';
-import { Joining, joinedCluster, type LogEvent } from './joining.js';
+import { joinCluster, type LogEvent, RegistryJoin } from './joining.js';
 import { type RegistryAccess, RegistryClient } from './registry-client.js';
 
 export interface TokenDiscovery extends RegistryAccess {
@@ -22,7 +22,7 @@ export async function membersByToken(discovery: TokenDiscovery, own: OwnMember, 
   const join = async () => {
     using registry = new RegistryClient(token, discovery, log);
     await registry.login();
-    return await new Joining(registrantOf(own.name, own.advertisePeerUrls, token), registry, logEvent).joined();
+    return await new RegistryJoin(registrantOf(own.name, own.advertisePeerUrls, token), registry, logEvent).joined();
   };
-  return joinedCluster(join, logEvent);
+  return joinCluster(join, logEvent);
 }

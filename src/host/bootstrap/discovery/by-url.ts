@@ -4,7 +4,7 @@ import type { Logger } from '../../../base/logger.js';
 import { withoutPassword } from '../../../base/redact.js';
 import { isSound, registrantOf, sizeOf } from '../../../cluster/discovery.js';
 import type { OwnMember } from './by-srv.js';
-import { DiscoveryFailed, Joining, joinedCluster, type LogEvent, untilAnswered } from './joining.js';
+import { DiscoveryFailed, joinCluster, type LogEvent, RegistryJoin, retryUntilAnswered } from './joining.js';
 import { RegistryRefusal } from './registry.js';
 import { type UrlDiscovery, UrlRegistry } from './url-registry.js';
 
@@ -14,9 +14,9 @@ export async function membersByUrl(discovery: UrlDiscovery, own: OwnMember, log:
   const logEvent: LogEvent = (level, msg, more) => log[level](msg, { 'discovery-url': withoutPassword(url), ...more });
   const join = async () => {
     const registry = new UrlRegistry(discovery, log);
-    return new Joining(registrantOf(own.name, own.advertisePeerUrls, url), registry, logEvent).joined();
+    return new RegistryJoin(registrantOf(own.name, own.advertisePeerUrls, url), registry, logEvent).joined();
   };
-  return joinedCluster(join, logEvent);
+  return joinCluster(join, logEvent);
 }
 
 /** For a proxy: resolves to the members once there are enough, without joining them. Rejects with `DiscoveryFailed`. */
@@ -26,7 +26,7 @@ export async function clusterAtUrl(discovery: UrlDiscovery, log: Logger): Promis
   try {
     const registry = new UrlRegistry(discovery, log);
     let cluster: string | undefined;
-    while (cluster === undefined) cluster = await untilAnswered(() => wholeCluster(registry), logEvent);
+    while (cluster === undefined) cluster = await retryUntilAnswered(() => wholeCluster(registry), logEvent);
     return cluster;
   } catch (cause) {
     throw new DiscoveryFailed(cause);

@@ -16,12 +16,12 @@ export interface DiscoveryContext extends OwnMember {
 }
 
 /** The discovered equivalents of `--initial-cluster` and `--initial-cluster-token`. */
-export interface Discovered {
+export interface DiscoveredCluster {
   readonly initialCluster: string;
   readonly token?: string;
 }
 
-export async function discover(discovery: Discovery, context: DiscoveryContext): Promise<Discovered> {
+export async function discover(discovery: Discovery, context: DiscoveryContext): Promise<DiscoveredCluster> {
   const { state, log, dialing } = context;
   if ('srv' in discovery) {
     const initialCluster = await membersBySrv(discovery, context, log);

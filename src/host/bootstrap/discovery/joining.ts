@@ -25,7 +25,7 @@ export class DiscoveryFailed extends Error {
 export type LogEvent = (level: 'info' | 'warn' | 'error', msg: string, fields: Fields) => void;
 
 /** Resolves to the members that `join` has found, and logs the outcome. Rejects with `DiscoveryFailed`. */
-export async function joinedCluster(join: () => Promise<string>, logEvent: LogEvent): Promise<string> {
+export async function joinCluster(join: () => Promise<string>, logEvent: LogEvent): Promise<string> {
   try {
     const cluster = await join();
     logEvent('info', 'discovery joined cluster successfully', { cluster });
@@ -37,7 +37,7 @@ export async function joinedCluster(join: () => Promise<string>, logEvent: LogEv
 }
 
 /** Retries `attempt` until it succeeds or fails permanently. */
-export async function untilAnswered<T>(attempt: () => Promise<T>, logEvent: LogEvent): Promise<T> {
+export async function retryUntilAnswered<T>(attempt: () => Promise<T>, logEvent: LogEvent): Promise<T> {
   for (let failures = 1; ; failures++) {
     try {
       return await attempt();
@@ -53,7 +53,7 @@ export async function untilAnswered<T>(attempt: () => Promise<T>, logEvent: LogE
   }
 }
 
-export class Joining {
+export class RegistryJoin {
   #hasRegistered = false;
   /** The entries that have been logged. */
   readonly #told = new Set<string>();
@@ -66,7 +66,7 @@ export class Joining {
 
   async joined(): Promise<string> {
     for (;;) {
-      const step = await untilAnswered(() => this.#takeStep(), this.logEvent);
+      const step = await retryUntilAnswered(() => this.#takeStep(), this.logEvent);
       if (step.kind === 'joined') return step.initialCluster;
       if (step.kind === 'refused') throw new Error(step.why);
     }

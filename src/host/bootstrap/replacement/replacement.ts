@@ -49,7 +49,7 @@ export interface JoinRequest {
   stateOf(member: Member): Promise<PeerState | string>;
 }
 
-export interface Joined {
+export interface JoinResult {
   readonly cluster: RunningCluster;
   readonly own: Member;
 }
@@ -67,7 +67,7 @@ export class Replacement {
   }
 
   /** Resolves when the cluster has an unused entry for this member. Waits while it has no quorum. */
-  async join(request: JoinRequest): Promise<Joined> {
+  async join(request: JoinRequest): Promise<JoinResult> {
     let { cluster } = request;
     this.#parts.counters.replacing = 1;
     for (; ; await this.#pause(retryMs)) {

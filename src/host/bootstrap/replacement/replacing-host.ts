@@ -1,6 +1,6 @@
 /** Runs a member that rejoins its cluster automatically when its data is missing or unusable. */
 import type { Logger } from '../../../base/logger.js';
-import { finishSettingAside, type MemberFolders, setMemberAside } from '../../../disk/set-member-aside.js';
+import { finishQuarantine, type MemberFolders, quarantineMember } from '../../../disk/quarantine-member.js';
 import type { Server } from '../../../server/server.js';
 import { type Host, type HostOptions, startHost } from '../../host.js';
 import type { BootstrapContext } from '../bootstrap.js';
@@ -19,7 +19,7 @@ class LogOfAnother extends Error {}
 
 /** Like `startHost`. The data directory must be locked. */
 export async function startReplacingHost(options: HostOptions, log: Logger, own: ReplacingOptions): Promise<Host> {
-  finishSettingAside(own.folders);
+  finishQuarantine(own.folders);
   const replacement = new Replacement({
     log,
     counters: options.counters.server,
@@ -41,7 +41,7 @@ async function startWith(replacement: Replacement, options: HostOptions, folders
       return await startHost({ ...options, bootstrap }, log);
     } catch (cause) {
       if (!(cause instanceof LogOfAnother)) throw cause;
-      setMemberAside(folders);
+      quarantineMember(folders);
     }
   }
 }
@@ -87,7 +87,7 @@ class ReplacingHost implements Host {
     if (!rejoins || this.server.assembled.background.publication.done) return;
     await this.#host.left;
     if (this.#stopping.signal.aborted) return;
-    const path = setMemberAside(folders);
+    const path = quarantineMember(folders);
     log.warn('this member was removed from its cluster; its data is quarantined, and it is rejoining', { path });
     this.#host = await start();
     return this.#whenReady();

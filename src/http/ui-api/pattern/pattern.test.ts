@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../../base/bytes.js';
 import { forSeeds } from '../../../base/fixtures/seeds.js';
 import type { Random } from '../../../base/random.js';
-import { literally, patternOf } from './pattern.js';
+import { literalPattern, patternOf } from './pattern.js';
 
 function compiled(text: string) {
   const found = patternOf(text);
@@ -71,7 +71,7 @@ test('a search that pauses within a key finds the same, also if that key is gone
 
 test('keys that are not text can be searched', () => {
   equal(compiled('\\xff\\x00$').isIn(Uint8Array.of(1, 0xff, 0), noPause), true);
-  const found = literally(Uint8Array.of(0xff, 0x2e));
+  const found = literalPattern(Uint8Array.of(0xff, 0x2e));
   equal(found.ok && found.pattern.isIn(Uint8Array.of(1, 0xff, 0x2e, 2), noPause), true);
   equal(found.ok && found.pattern.isIn(Uint8Array.of(1, 0xff, 2), noPause), false);
 });

@@ -38,12 +38,12 @@ interface ResumePoint {
   readonly state: State;
 }
 
-export type Compiled =
+export type CompileResult =
   | { readonly ok: true; readonly pattern: Pattern }
   | { readonly ok: false; readonly fault: string };
 
 /** Compiles a regular expression, or returns the error. */
-export function patternOf(text: string): Compiled {
+export function patternOf(text: string): CompileResult {
   const read = readPattern(text);
   if (!read.ok) return read;
   const program = programOf(read.node);
@@ -51,7 +51,7 @@ export function patternOf(text: string): Compiled {
 }
 
 /** Compiles a pattern that matches these bytes literally. */
-export function literally(text: Bytes): Compiled {
+export function literalPattern(text: Bytes): CompileResult {
   const program = programOf(literal(text));
   return program === undefined ? tooLong : { ok: true, pattern: new Pattern(program) };
 }

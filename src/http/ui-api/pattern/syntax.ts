@@ -19,7 +19,7 @@ export type Node =
   | { readonly kind: 'repeat'; readonly part: Node; readonly least: number; readonly most: number }
   | { readonly kind: 'start' | 'end' };
 
-export type Read = { readonly ok: true; readonly node: Node } | { readonly ok: false; readonly fault: string };
+export type ParseResult = { readonly ok: true; readonly node: Node } | { readonly ok: false; readonly fault: string };
 
 const row = (parts: readonly Node[]): Node => ({ kind: 'row', parts });
 const either = (parts: readonly Node[]): Node => ({ kind: 'either', parts });
@@ -113,7 +113,7 @@ const countMax = 1000;
 /** A syntax error. It never escapes this file. */
 class Fault extends Error {}
 
-export function readPattern(text: string): Read {
+export function readPattern(text: string): ParseResult {
   try {
     const reader = new PatternReader(text);
     return { ok: true, node: reader.whole() };

@@ -3,7 +3,7 @@ import type { Bytes } from '../../../base/bytes.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
 import { RangeRequest } from '../../../wire/messages/kv-requests.js';
 import { decodeFailure } from '../../../wire/proto/failure.js';
-import type { Settled } from '../forwarded-call.js';
+import type { SettledCallback } from '../forwarded-call.js';
 import { tokenOf } from '../identity.js';
 import type { Namespace } from '../namespace.js';
 import { Span } from '../span.js';
@@ -28,7 +28,7 @@ export class CachedMethod implements Method {
   readonly #asked = new WeakMap<Call, Entry>();
 
   /** `forwarding` creates the method that forwards calls to the cluster. */
-  constructor(path: KvPath, { cache, namespace }: CacheParts, forwarding: (settled: Settled) => Method) {
+  constructor(path: KvPath, { cache, namespace }: CacheParts, forwarding: (settled: SettledCallback) => Method) {
     this.#path = path;
     this.#cache = cache;
     this.#namespace = namespace;

@@ -9,7 +9,7 @@ import type { Caller, Stream } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
 import { Backoff, isTransient } from '../../../client/retry.js';
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
-import { wantsLogin } from '../identity.js';
+import { requiresLogin } from '../identity.js';
 
 /**
  * The initial response timeout. Leases live for two seconds at least, and their clients renew them after a third of
@@ -116,7 +116,7 @@ export class Renewals {
     if (error !== undefined && !isTransient(error)) {
       // An authentication error fails all requests, because they share a token. Their clients must log in again before
       // the leases expire.
-      for (const refused of [...this.#sent].slice(0, wantsLogin(error) ? undefined : 1)) {
+      for (const refused of [...this.#sent].slice(0, requiresLogin(error) ? undefined : 1)) {
         this.#sent.delete(refused);
         for (const renewer of refused.renewers) renewer.failed(error);
       }

@@ -22,7 +22,7 @@ import type { ResponseHeader, WatchResponse } from '../../../gen/api.js';
 import { statusText } from '../../../wire/errors.js';
 import { grpcCode } from '../../../wire/grpc/service.js';
 import type { Shared } from '../by-token.js';
-import { wantsLogin } from '../identity.js';
+import { requiresLogin } from '../identity.js';
 import { WatchAdmission } from './admission.js';
 import type { ClientWatcher } from './client-watcher.js';
 import { Feed, type FeedEvents } from './feed.js';
@@ -207,7 +207,7 @@ export class JoinedWatches implements FeedEvents, Shared {
     for (const watcher of watchers) feed.delete(watcher);
     this.#forget(feed);
     // These watches were accepted earlier, so the token has become invalid. Only the clients can log in again.
-    const needsLogin = !feed.isServed && wantsLogin(cause);
+    const needsLogin = !feed.isServed && requiresLogin(cause);
     for (const watcher of watchers) {
       const isSame = watcher.span.name === feed.span.name;
       if (needsLogin) watcher.interrupt('the watches have to be resumed after a new login');

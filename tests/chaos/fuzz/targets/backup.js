@@ -10,7 +10,7 @@ import { splitTrailer, trailerAround } from '../../../../dist/backup/format/cove
 import { EncryptionKey } from '../../../../dist/backup/format/encryption.js';
 import * as names from '../../../../dist/backup/format/names.js';
 import { awsCredentials } from '../../../../dist/backup/store/aws-config.js';
-import { parsePlace } from '../../../../dist/backup/store/place.js';
+import { parseLocation } from '../../../../dist/backup/store/location.js';
 import { elementsOf, escapeXml, textOf } from '../../../../dist/backup/store/xml.js';
 import { LogGap, SegmentRecords } from '../../../../dist/backup/upload/segment-records.js';
 import { concatBytes, equalBytes, plainBytes, text, utf8 } from '../../../../dist/base/bytes.js';
@@ -136,7 +136,7 @@ const fileNames = anyOf([
   {
     valid: () => 's3://bucket/a//b',
     parse(input) {
-      const place = parsePlace(text(input));
+      const place = parseLocation(text(input));
       if (place.ok && place.value.kind === 's3')
         ok(!place.value.prefix.split('/').includes('..'), 'a prefix stays inside');
       return place.ok;

@@ -3,14 +3,14 @@
  */
 import { type Parsed, parsed, quote, refused } from '../../base/go-text.js';
 
-export type Place =
+export type BackupLocation =
   | { readonly kind: 'folder'; readonly path: string }
   /** `prefix` is empty or ends with a slash. */
   | { readonly kind: 's3'; readonly bucket: string; readonly prefix: string };
 
 const expected = 'it must be a folder or s3://BUCKET/PREFIX';
 
-export function parsePlace(text: string): Parsed<Place> {
+export function parseLocation(text: string): Parsed<BackupLocation> {
   if (text.trim() === '') return refused(expected);
   // Shells do not expand "~" after "=", and neither do configuration files or service managers.
   if (/^~[\w.-]*([/\\]|$)/.test(text)) return refused('"~" is not expanded here: write the full path of the folder');

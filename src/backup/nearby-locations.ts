@@ -16,12 +16,12 @@ export async function requireChains(repository: Repository, foreign?: ForeignLis
   const chains = await readChains(repository, foreign);
   if (chains.length > 0) return chains;
   const { store } = repository;
-  const advice = await placeAdvice(store);
+  const advice = await suggestLocation(store);
   throw new BackupError(`there is no backup in ${store.name}${advice && `. ${advice}`}`);
 }
 
 /** Returns a suggestion, or an empty string if there is no backup nearby. */
-export async function placeAdvice(store: ObjectStore): Promise<string> {
+export async function suggestLocation(store: ObjectStore): Promise<string> {
   const [, parent, name = ''] = /^(.+)[/\\]([^/\\]+)$/.exec(store.name.replace(/[/\\](snapshots|changes)$/, '')) ?? [];
   if (parent !== undefined && clusterOf(name) !== undefined)
     return `That folder belongs to a chain. Use the parent location: ${shellWord(parent)} --chain ${name}`;

@@ -3,7 +3,7 @@ import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStore } from './fixtures/memory-store.js';
 import { chainName } from './format/names.js';
-import { placeAdvice, requireChains } from './nearby-places.js';
+import { requireChains, suggestLocation } from './nearby-locations.js';
 import { Repository } from './repository.js';
 
 const chain = chainName(0, 'c1', '0000');
@@ -19,13 +19,13 @@ test('places below are named', async () => {
   await rejects(requireChains(new Repository(store, undefined)), {
     message: 'there is no backup in s3://bucket. Try a location inside it: s3://bucket/etcd, s3://bucket/more/prod',
   });
-  equal(await placeAdvice(storeAt('/mnt', 'photos/a.jpg')), '');
+  equal(await suggestLocation(storeAt('/mnt', 'photos/a.jpg')), '');
 });
 
 test('the folders of a chain lead to its place', async () => {
   for (const inside of ['', '/snapshots'])
     equal(
-      await placeAdvice(storeAt(`/mnt/bk/${chain}${inside}`)),
+      await suggestLocation(storeAt(`/mnt/bk/${chain}${inside}`)),
       `That folder belongs to a chain. Use the parent location: /mnt/bk --chain ${chain}`,
     );
 });

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { finishSettingAside, setMemberAside } from './set-member-aside.js';
+import { finishQuarantine, quarantineMember } from './quarantine-member.js';
 
 function folderWith(t: TestContext, files: readonly string[]): string {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-aside-'));
@@ -27,15 +27,15 @@ test('log and values move, and what belongs to the directory stays', (t) => {
   const dir = folderWith(t, [...staying, 'log/1.wal', 'member/snap/values/a', 'member/identity', 'member/replaced/x']);
   const folders = { dataDir: dir, walDir: join(dir, 'log') };
   const before = filesIn(dir);
-  finishSettingAside(folders);
+  finishQuarantine(folders);
   deepEqual(filesIn(dir), before);
-  setMemberAside(folders);
+  quarantineMember(folders);
   const moved = ['identity', 'snap/values/a', 'wal/1.wal'].map((path) => `member/replaced/${path}`);
   deepEqual(filesIn(dir), [...staying, ...moved]);
 });
 
 test('an interrupted move is finished', (t) => {
   const dir = folderWith(t, ['member/replacing/wal/1.wal', 'member/wal/2.wal', 'member/snap/1.snap']);
-  finishSettingAside({ dataDir: dir, walDir: '' });
+  finishQuarantine({ dataDir: dir, walDir: '' });
   deepEqual(filesIn(join(dir, 'member')), ['replaced/snap/1.snap', 'replaced/wal/1.wal', 'replaced/wal/2.wal']);
 });

@@ -36,7 +36,7 @@ const staying = new Set([
 ]);
 
 /** Quarantines the data and returns its new path. The directory must be locked, and its storage closed. */
-export function setMemberAside(folders: MemberFolders): string {
+export function quarantineMember(folders: MemberFolders): string {
   const member = join(folders.dataDir, 'member');
   const [unfinished, finished] = [join(member, 'replacing'), join(member, 'replaced')];
   makeDurableFolders(unfinished);
@@ -50,8 +50,8 @@ export function setMemberAside(folders: MemberFolders): string {
   return finished;
 }
 
-export function finishSettingAside(folders: MemberFolders): void {
-  if (existsSync(join(folders.dataDir, 'member', 'replacing'))) setMemberAside(folders);
+export function finishQuarantine(folders: MemberFolders): void {
+  if (existsSync(join(folders.dataDir, 'member', 'replacing'))) quarantineMember(folders);
 }
 
 function move(from: string, to: string, isMoved: (name: string) => boolean): void {

@@ -6,7 +6,7 @@ import { statSync } from 'node:fs';
 import type { DiskFile, Done } from '../../wire/wal/disk.js';
 import { NodeDisk } from '../disk.js';
 
-export class UnchangedDisk extends NodeDisk {
+export class ReadOnlyDisk extends NodeDisk {
   override open(path: string): DiskFile {
     const sizeBytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
     const soon = (done: Done) => this.soon(() => done(undefined));

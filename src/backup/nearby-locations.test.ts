@@ -1,4 +1,4 @@
-// Proves: a location above or inside a backup is answered with the right one.
+// Proves: given a parent or child of a backup location, the error suggests the right one.
 import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStore } from './fixtures/memory-store.js';

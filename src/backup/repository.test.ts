@@ -72,7 +72,7 @@ for (const used of [undefined, key]) {
     for (let at = 0; at < good.length; at += 7) {
       store.files.set(file.path, good.subarray(0, at));
       await rejects(read, Damage);
-      // A gzip header has fields that mean nothing.
+      // Some gzip header fields do not affect the content.
       store.files.set(file.path, Buffer.from(good.map((byte, i) => (i === at ? byte ^ 1 : byte))));
       await read().then((content) => deepEqual(content, plain), onlyDamage);
     }

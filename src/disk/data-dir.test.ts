@@ -66,6 +66,6 @@ test('a file system that creates no directories is reported', { skip: process.pl
   await rejects(takeDataDir('/proc/none/such', silentLogger, 0), {
     message: 'cannot access data directory: mkdir /proc/none: no such file or directory',
   });
-  // The log may have a place of its own.
+  // The log may have its own directory.
   throws(() => new NodeDisk().makeDirectoryNow('/proc/none/such'), DiskFailure);
 });

@@ -53,7 +53,7 @@ test('a failure leaves nothing behind', async () => {
   const full = Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC', syscall: 'write' });
   const failing = makeDirectory(dir, async (path) => {
     await write(path);
-    // The store reports it, and the commit that it has failed never ends.
+    // The store reports the error, and the failed commit never completes.
     onFatal(full);
     await new Promise(() => {});
   });

@@ -1,4 +1,4 @@
-// Proves: a member that is set aside leaves no data in use and loses none, also if the move was interrupted.
+// Proves: quarantining a member leaves no data in use and loses none, even if the move was interrupted.
 import { deepEqual } from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -39,7 +39,7 @@ import { type EmbeddedMember, startMember } from './embed.js';
 import type { EmbedOptions } from './embed-options.js';
 import { untilJoinable } from './fixtures/until-joinable.js';
 
-// All members are in this process, so it must not matter if it stands still for a while.
+// All members share this process, so their clocks must ignore process stalls.
 processClock();
 
 async function freeUrls(count: number): Promise<string[]> {
@@ -81,7 +81,7 @@ class Cluster {
     readonly names: readonly string[],
     readonly peerUrls: readonly string[],
   ) {
-    // After a failure, too, or the process would never end.
+    // Close the members even after a failure, or the process would never exit.
     t.after(() => Promise.all(this.members.map((each) => each.close())));
   }
 
@@ -165,7 +165,7 @@ test('a member cannot bootstrap twice, and an unknown member cannot join', async
   const lost = cluster.members.pop();
   const { header } = await statusOf(lost as EmbeddedMember);
   await lost?.close();
-  // On a busy machine, the others need longer than the second that they have to say that they know the member.
+  // Disable the one-second peer timeout, which a busy machine can exceed.
   t.mock.method(AbortSignal, 'timeout', () => new AbortController().signal);
   await rejects(startMember(cluster.optionsOf('b', 2)), {
     message: `member ${header?.memberId.toString(16)} has already been bootstrapped`,

@@ -16,7 +16,7 @@ import { certified, get, issued, testCa, trusting } from '../net/fixtures/tls-fi
 import { type EmbeddedMember, startMember } from './embed.js';
 import { untilJoinable } from './fixtures/until-joinable.js';
 
-// All members are in this process, so it must not matter if it stands still for a while.
+// All members share this process, so their clocks must ignore process stalls.
 processClock();
 
 const freeUrl = async () => `https://127.0.0.1:${await freePort()}`;

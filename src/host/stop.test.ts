@@ -8,7 +8,9 @@ import { performance } from 'node:perf_hooks';
 import { test } from 'node:test';
 import { startMember } from './embed.js';
 
-/** A stop disconnects everybody after five seconds. In this test, they never pass, so it must not rely on that. */
+/**
+ * Shutdown disconnects all clients after five seconds. This clock never gets that far, so shutdown cannot rely on it.
+ */
 const clockMsMax = 4000;
 
 const webSocket = (path: string) =>

@@ -1,4 +1,4 @@
-// Proves: an import puts keys in their order, retries what may pass, and says how far it came however it ends.
+// Proves: an import writes keys in order, retries transient failures, and always reports its progress.
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';

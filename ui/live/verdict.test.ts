@@ -18,7 +18,7 @@ import { verdictOf } from './verdict';
 
 type Reported = Partial<View> & { readonly rows?: Partial<Record<MetricName, Row>> };
 
-/** A member whose ID is `n` and whose name is `m` and `n`. Unless it reports otherwise, m1 leads. */
+/** A member with ID `n`, named like `m2`. By default it reports m1 as the leader. */
 function up(n: number, { rows, ...reported }: Reported = {}): Member {
   const none = Object.fromEntries<Row>(recorded.map((name) => [name, []])) as Record<MetricName, Row>;
   const view: View = {

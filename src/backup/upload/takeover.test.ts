@@ -1,5 +1,5 @@
-// Proves: chains that two members began at once become one history, and no link makes a circle. Only a
-// cluster's own plain chain lets it go on without a key.
+// Proves: chains that two members began at once become one history, and no link forms a cycle. A cluster continues
+// without a key only on its own unencrypted chain.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { historiesOf, readChains } from '../chain.js';

@@ -63,7 +63,7 @@ test('each changed byte, and each shortened file, is found', async (t) => {
     for (let at = 0; at < bytes.length; at++) {
       const changed = Buffer.from(bytes);
       changed[at] = (bytes[at] ?? 0) ^ 0x08;
-      // The first record of a log holds the checksum 0, so a changed name of its field changes nothing.
+      // The log's first record holds checksum 0, so corrupting its field tag has no effect.
       if (check === checks[1] && at === 10) continue;
       if ((await runOn(check, changed)) === undefined) missed.push(`byte ${at} of ${check.path}`);
       if ((await runOn(check, bytes.subarray(0, at))) === undefined) missed.push(`${at} bytes of ${check.path}`);

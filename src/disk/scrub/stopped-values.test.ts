@@ -1,5 +1,5 @@
-// Proves: a damaged block is made again from a peer's revisions, wherever the peer's own blocks end, and only its own
-// remains prove it.
+// Proves: a damaged block is rebuilt from a peer's revisions, whatever the peer's block boundaries, and is confirmed
+// only by its own surviving bytes.
 import { deepEqual, equal, fail, ok } from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-// Proves: room that is made between two measurements counts at once, so a disarmed alarm is not raised again.
+// Proves: space that is freed between two measurements counts at once, so a disarmed alarm is not raised again.
 import { equal, ok } from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -21,7 +21,7 @@ async function journald(path: string) {
   let received = '';
   const server = createServer({ allowHalfOpen: true }, (socket) => {
     sockets.push(socket);
-    // As systemd does, because it has nothing to say.
+    // Half-close the socket, as systemd does.
     socket.end();
     socket.on('data', (chunk) => {
       received += chunk;

@@ -25,7 +25,9 @@ const messages = (path: string): unknown[] =>
     .map((line) => JSON.parse(line).msg);
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => `line ${from + i}`);
 
-/** Empty if there is no such file. Another thread may rename it at any time, so asking first would prove nothing. */
+/**
+ * Reads a file, or returns an empty string if it is missing. Checking first would race with the thread that renames it.
+ */
 function textOf(path: string): string {
   try {
     return readFileSync(path, 'utf8');

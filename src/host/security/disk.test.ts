@@ -1,5 +1,5 @@
-// Proves: a damaged log is refused with its reason, and data is private. Each test is named after a hole that was
-// published for etcd.
+// Proves: a damaged log is refused with its reason, and data is private. Each test is named after a published etcd
+// vulnerability.
 import { equal, match, rejects } from 'node:assert/strict';
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,5 @@
 // Proves: the TCP gateway never forwards to itself, and lets nobody skip the check of certificates. Each test is named
-// after a hole that was published for etcd.
+// after a published etcd vulnerability.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
@@ -104,7 +104,7 @@ test('CVE-2020-15114: two gateways that forward to each other', async () => {
   while (sockets() > before) await nextTurn();
 });
 
-// Certificates were verified only for endpoints from DNS, and there only in name: etcd does not look at them.
+// Certificates were verified only for endpoints from DNS, and even that check did not inspect them.
 test('CVE-2020-15136: endpoints of flags need certificates too', () => {
   const read = (endpoints: string) =>
     readGatewaySettings(

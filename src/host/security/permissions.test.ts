@@ -1,5 +1,5 @@
-// Proves: holes in permissions and logins that were published for etcd are closed here. Each test is named after its
-// hole, says what it was, and tries it on a running member.
+// Proves: etcd's published permission and login vulnerabilities do not affect Quorate. Each test describes one, and
+// tries it on a running member.
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
@@ -76,7 +76,7 @@ after(async () => {
   await member.close();
 });
 
-/** Nothing that root has put has changed. */
+/** Checks that root's keys are unchanged. */
 async function checkTreasure(): Promise<void> {
   const { kvs } = await done(root, KV.method.range, { key: secret });
   deepEqual([text(kvs[0]?.value ?? open), kvs[0]?.version, kvs[0]?.lease], ['treasure', 1n, ofRoot]);
@@ -160,7 +160,7 @@ test('GHSA-xg4h-6gfc-h4m8', async () => {
   equal(await refused(ada, KV.method.deleteRange, { ...endless, key: inbox }), denied);
 });
 
-// The time to live of a lease named its keys to users who may not read them.
+// LeaseTimeToLive revealed a lease's keys to users who may not read them.
 test('CVE-2023-32082', async () => {
   const asked = { ID: ofRoot, keys: true };
   equal(await refused(ada, Lease.method.leaseTimeToLive, asked), denied);

@@ -1,5 +1,5 @@
-// Proves: tokens cannot be forged, and end with the password, the user and, if they are random, the process. Whoever
-// speaks through a secure connection is who the certificate names.
+// Proves: tokens cannot be forged, and end with the password, the user and, if they are random, the process. A TLS
+// client is the user that its certificate names.
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { createHmac, generateKeyPairSync } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

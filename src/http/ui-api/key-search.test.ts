@@ -1,4 +1,4 @@
-// Proves: a search finds the keys that a plain list says, for its reader, at any revision and in any slices.
+// Proves: a search finds the same keys as a plain list, for its reader, at any revision and in any slices.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { allKeys } from '../../auth/key-range.js';

@@ -275,7 +275,7 @@ test('users see only the keys that they may read', () => {
   for (const path of ['/quorate/keys', '/quorate/cluster']) {
     deepEqual([get(1, path).status, get(1, path).body], [401, 'etcdserver: user name is empty\n']);
     equal(get(1, path, { headers: { authorization: 'invented' } }).status, 401);
-    // A browser sends a certificate whichever page asks.
+    // A browser sends its certificate regardless of which page makes the request.
     equal(get(1, path, { commonName: 'root', secure: true }).status, 401);
   }
 });
@@ -323,7 +323,7 @@ test('pages of other sites are refused, and so are names that are not of this cl
   equal(status({ headers: { 'sec-fetch-site': 'same-site' } }), 403);
   equal(status({ headers: { origin: 'http://evil.example' } }), 403);
   equal(status({ headers: { origin: 'http://127.0.0.1:2379' } }), 200);
-  // A proxy may have changed the host. The browser knows better.
+  // A proxy may have rewritten the host, so trust the browser's header.
   equal(status({ headers: { 'sec-fetch-site': 'same-origin', origin: 'https://etcd.example' } }), 200);
   for (const host of ['localhost:2379', '[::1]:2379', '10.0.0.1', 'etcd.localhost']) equal(status({ host }), 200, host);
   const rebound = get(1, '/quorate/keys', { host: 'evil.example:2379' });

@@ -1,4 +1,4 @@
-// Proves: clients can use the proxy like a member, with all services, and each client is who it is at the cluster.
+// Proves: clients can use the proxy like a member, with all services, and each client keeps its identity.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { after, test } from 'node:test';

@@ -13,7 +13,7 @@ const { member, etcd } = await startTestedClient();
 /** Nothing that works takes this long, and no ping ends a connection before. */
 const timeouts = { requestTimeoutMs: 300_000, keepaliveTimeoutMs: 600_000 };
 
-/** A proxy that prefers the first of two ways to the member. */
+/** A proxy that prefers the first of two routes to the member. */
 async function startBehind(way: Relay) {
   const channel = new Channel({ ...timeouts, endpoints: [way.url, member.clientUrl], order: 'given' });
   const { url, proxy } = await startTestedProxy(way.url, { channel });

@@ -1,5 +1,5 @@
-// Proves: requests and responses pass through the proxy whole, members that fail are passed over, and what must not
-// happen twice does not.
+// Proves: requests and responses pass through the proxy whole, failed members are skipped, and non-idempotent requests
+// are not retried.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -173,7 +173,7 @@ test('a member that takes too long has failed', async () => {
   const { url, log } = await proxyFor([silent], { timeouts: { dialMs: 60_000, writeMs: 60_000, readMs: 1 } });
   equal((await fetch(url)).status, 502);
   equal(log.find('failed to direct request')?.error, 'read: i/o timeout');
-  // It accepts connections, but says nothing of TLS.
+  // This server accepts connections, but never answers the TLS handshake.
   const deaf = await listen(createTcpServer());
   const lost = await proxyFor([`https://127.0.0.1:${deaf}`], { timeouts: { dialMs: 1, writeMs: 60_000, readMs: 0 } });
   equal((await fetch(lost.url)).status, 502);

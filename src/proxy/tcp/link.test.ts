@@ -1,4 +1,4 @@
-// Proves: a link in use outlives a gateway that wants to end, and a quiet one does not.
+// Proves: at shutdown, an active link stays open and an idle one is closed.
 import { equal } from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';

@@ -1,4 +1,4 @@
-// Proves: endpoints take turns or get their share by weight, the preferred ones first, and those set aside only last.
+// Proves: endpoints take turns or get their share by weight, the preferred ones first, and inactive ones last.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../../base/fixtures/seeds.js';

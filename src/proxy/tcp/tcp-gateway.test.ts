@@ -1,5 +1,5 @@
-// Proves: connections pass through unchanged, in both directions and to their last byte; failed endpoints are set aside
-// and come back; a reader that is slow, a crowd, and the end of the gateway harm nobody else.
+// Proves: connections pass through unchanged, in both directions and to their last byte; failed endpoints are
+// deactivated and recover; slow readers, many clients and shutdown do not harm other connections.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
@@ -53,7 +53,7 @@ async function dial(port: number): Promise<Socket> {
   return socket;
 }
 
-/** Sends a text and the end, and returns everything that comes back. */
+/** Sends `text`, half-closes, and returns the whole response. */
 async function ask(port: number, text = '?'): Promise<string> {
   const socket = await dial(port);
   socket.end(text);

@@ -14,7 +14,7 @@ import { type EmbeddedMember, startMember } from '../../embed.js';
 import type { TokenDiscovery } from './by-token.js';
 import { RegistryClient } from './registry-client.js';
 
-// All members are in this process, so it must not matter if it stands still for a while.
+// All members share this process, so their clocks must ignore process stalls.
 processClock();
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-discovery-'));
@@ -48,8 +48,8 @@ test('three members find each other, and there is no place for a fourth', async 
   await refused(start('d', discovery), 'discovery: cluster is full');
   const [first, ...others] = members;
   await first?.close();
-  // Its place is kept, but without its data it must not vote again. On a busy machine, the others need longer than the
-  // second that they have to say so.
+  // It is still a member, but must not vote without its data. Disable the one-second peer timeout, which a busy machine
+  // can exceed.
   t.mock.method(AbortSignal, 'timeout', () => new AbortController().signal);
   await rejects(start('a', discovery), /^Error: member [0-9a-f]+ has already been bootstrapped$/);
   for (const member of others) await member.close();

@@ -13,7 +13,7 @@ class Directory {
   readonly #nodes = new Map<string, { value: string; createdIndex: number }>();
   #index = 0;
   #waiting: (() => void)[] = [];
-  /** Answers that come first. */
+  /** Scripted responses, served before the normal ones. */
   readonly scripted: { status: number; body: string }[] = [];
   readonly #server = createServer((asked, response) => void this.#serve(asked, response));
 

@@ -1,5 +1,5 @@
-// Proves: a replacement ends with one new voter whichever call fails or is the last of its process, removes no other
-// member, and changes nothing if it must refuse.
+// Proves: a replacement ends with one new voter after a failure or a crash at any call, removes no other member, and
+// changes nothing if it must refuse.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterId, MemberId } from '../../../base/ids.js';

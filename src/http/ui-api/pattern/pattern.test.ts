@@ -1,4 +1,4 @@
-// Proves: patterns find what JavaScript's expressions find, and take no longer for those that stop JavaScript.
+// Proves: patterns find what JavaScript's expressions find, and stay fast on those that make JavaScript backtrack.
 import { equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../../base/bytes.js';
@@ -19,7 +19,7 @@ test('any pattern finds the same as in JavaScript', () => {
   forSeeds(2000, (random) => {
     const text = somePattern(random, 3);
     const found = patternOf(text);
-    // A few of them repeat what is repeated, and again.
+    // Deeply nested repetitions can exceed the size limit.
     if (!found.ok) return equal(found.fault, 'it is too long');
     // In Node 26, `$` misses a match that ends with a surrogate pair.
     const theirs = new RegExp(text.replaceAll('$', '(?![^])'), 'u');

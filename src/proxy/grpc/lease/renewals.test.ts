@@ -74,7 +74,7 @@ test('what a member does not answer is asked of the next one, with a growing tim
     for (const id of ids) renewals.renew(id, renewer);
     await endOfTurn();
   };
-  /** Returns when streams are given up within ten seconds. */
+  /** Returns the times at which streams time out during the next ten seconds. */
   const givenUp = (fromMs: number) => {
     const times: number[] = [];
     for (let ms = 0; ms <= 10_000; ms += 100) {

@@ -1,5 +1,5 @@
-// Proves: watches have the IDs that their client chose, and it is told how far they are only if the cluster has said so of
-// all of them.
+// Proves: watches have the IDs that their client chose, and progress is reported only once the cluster has confirmed it
+// for all of them.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';

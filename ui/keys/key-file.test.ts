@@ -92,3 +92,9 @@ test('an export escapes the characters that control a terminal', () => {
 test('an encoding error names its line', () => {
   throws(() => pairsIn(Buffer.from('\n{"key":"a","value":"café"}', 'latin1')), /line 2: invalid UTF-8/);
 });
+
+test('a file that jq has pretty-printed is read', () => {
+  const pretty = lines.map((line) => JSON.stringify(JSON.parse(line), null, 2)).join('\n');
+  deepEqual(read(utf8(pretty)), pairs);
+  throws(() => pairsIn(utf8(pretty.slice(0, -1))), /Line 5 is not/);
+});

@@ -54,3 +54,8 @@ test("a role profile in UTF-16 is refused, because AWS's library would skip it a
   writeFileSync(env.AWS_CONFIG_FILE, text);
   equal(awsCredentials({}, env), undefined);
 });
+
+test('quotes around a value are not part of it', () => {
+  writeFileSync(credentialsFile, profile('default', '"A"'));
+  equal(awsCredentials({ credentialsFile }, {})?.accessKeyId, 'A');
+});

@@ -129,10 +129,12 @@ function readProfile(path: string, sections: readonly string[], isRequired: bool
     const section = /^\s*\[([^\]]*)\]/.exec(line)?.[1];
     if (section !== undefined) isInside = sections.includes(section.trim().replace(/\s+/, ' '));
     const [, key, value = ''] = /^\s*(\w+)\s*=(.*)$/.exec(line) ?? [];
-    if (isInside && key !== undefined) profile.set(key.toLowerCase(), value.replace(/\s[#;].*/, '').trim());
+    if (isInside && key !== undefined) profile.set(key.toLowerCase(), unquote(value.replace(/\s[#;].*/, '').trim()));
   }
   return profile;
 }
+
+const unquote = (value: string): string => value.replace(/^(["'])([^"']*)\1$/, '$2');
 
 function textOf(path: string, isRequired: boolean): string {
   let bytes: Uint8Array;

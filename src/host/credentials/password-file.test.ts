@@ -15,7 +15,7 @@ function read(content: string | Buffer): string {
 }
 
 test('the encoding and the line ending do not change the password', () => {
-  for (const end of ['', '\n', '\r\n', '\r', '\n\n']) {
+  for (const end of ['', '\n', '\r\n', '\r', '\n\n', '\n  \n']) {
     const text = ` sécret ${end}`;
     const utf16 = () => Buffer.from(`\ufeff${text}`, 'utf16le');
     for (const content of [text, `\ufeff${text}`, utf16(), utf16().swap16()]) equal(read(content), ' sécret ');

@@ -2,11 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { savedText } from '../../base/saved-text.js';
 
-/** Strips the byte order mark and trailing line breaks. Throws if the file is unreadable, empty or not text. */
+/** Strips the byte order mark and trailing blank lines. Throws if the file is unreadable, empty or not text. */
 export function readPassword(path: string): string {
   const text = savedText(readFileSync(path));
   if (!text.ok) throw new Error(`${path}: ${text.why}`);
-  const password = text.value.replace(/(?<![\r\n])[\r\n]+$/g, '');
+  // Spaces on the password's own line may be part of it.
+  const end = text.value.trimEnd().length;
+  const password = text.value.slice(0, end) + text.value.slice(end).replace(/[\r\n].*/s, '');
   if (password === '') throw new Error(`${path} contains no password`);
   return password;
 }

@@ -31,7 +31,9 @@ export class ClusterFile {
     const read = parseJson(text.value);
     const urls = typeof read === 'object' && read !== null && 'PeerURLs' in read ? read.PeerURLs : undefined;
     if (!Array.isArray(urls) || !urls.every((url) => typeof url === 'string'))
-      throw new Error(`${this.path} does not list peer URLs; remove it to use the peer URLs in the flags`);
+      throw new Error(
+        `${this.path} does not list peer URLs in valid JSON; remove it to use the peer URLs in the flags`,
+      );
     return urls;
   }
 

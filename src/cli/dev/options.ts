@@ -23,8 +23,8 @@ export type DevArguments =
 
 const membersMax = 9;
 const portMax = 65_535;
-export const logLevels = ['brief', 'debug', 'info', 'warn', 'error'] as const;
-export type Logs = (typeof logLevels)[number];
+export const logsShown = ['brief', 'debug', 'info', 'warn', 'error'] as const;
+export type Logs = (typeof logsShown)[number];
 
 export const devHelp = `Usage:
 
@@ -44,7 +44,7 @@ export const devHelp = `Usage:
     Create the user root with the password root, and make every client log in. With --tls, the
     printed certificate does that: its common name is root.
   --logs 'brief'
-    How much of the members' logs to show: ${logLevels.join(', ')}. Brief shows warnings, elections, membership changes and snapshots.
+    How much of the members' logs to show: ${logsShown.join(', ')}. Brief shows warnings, elections, membership changes and snapshots.
 
   Flags after -- are passed to every member: quorate dev -- --snapshot-count=1000
 
@@ -71,8 +71,8 @@ export function parseDevArguments(argv: readonly string[]): DevArguments {
   if (!Number.isInteger(basePort) || basePort < 1 || lastPort > portMax) {
     return { kind: 'wrong', why: `--base-port leaves no room for ${members} members: '${values['base-port']}'` };
   }
-  const logs = logLevels.find((each) => each === values.logs);
-  if (logs === undefined) return { kind: 'wrong', why: `--logs must be one of ${logLevels.join(', ')}` };
+  const logs = logsShown.find((each) => each === values.logs);
+  if (logs === undefined) return { kind: 'wrong', why: `--logs must be one of ${logsShown.join(', ')}` };
   const dataDir = values['data-dir'] === '' ? undefined : values['data-dir'];
   return {
     kind: 'run',

@@ -17,6 +17,7 @@ export const unusualInput = {
     await page.getByText(/--initial-cluster='[^']*,-a \$\(b\)=http:\/\/\[::1\]:1'$/).waitFor();
     await page.evaluate("location.hash = '#/watch'");
     await page.getByLabel('Key prefix').fill('-a\\x01');
+    await page.getByLabel('Key prefix').press('Enter');
     await page
       .getByText(/^ETCDCTL_WATCH_KEY=\$'-a\\x01' quoratectl --endpoints=.* watch --prefix --prev-kv$/)
       .waitFor();

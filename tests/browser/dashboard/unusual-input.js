@@ -4,7 +4,10 @@ import { equal, ok } from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { base64, end, visit } from './visitor.js';
 
-/** @type {Record<string, (given: Parameters<typeof visit>[0]) => Promise<void>>} */
+/** @typedef {Awaited<ReturnType<typeof import('./cluster.js').clientOf>>} Client */
+/** @typedef {{ browser: import('playwright-core').Browser, cluster: { url: string }, root: Client }} Given */
+
+/** @type {Record<string, (given: Given) => Promise<void>>} */
 export const unusualInput = {
   async 'displayed commands quote names, and separate them from flags'(given) {
     const opened = await visit(given, 'root', '#/members');

@@ -21,7 +21,7 @@ const { values: options, positionals: programs } = parseArgs({
   allowPositionals: true,
   options: {
     keys: { type: 'string', default: '200000' },
-    revisions: { type: 'string', default: '5' },
+    revisions: { type: 'string', default: '10' },
     batch: { type: 'string', default: '1' },
     'random-bytes': { type: 'string', default: '0' },
     'memory-mib': { type: 'string' },

@@ -50,6 +50,8 @@ before(async () => {
   await fillDirectory(dir);
   cpSync(dir, join(home, 'whole.etcd'), { recursive: true });
   await shortenSegments(dir, segmentBytes);
+  // The disk reserve holds no data, and exists only if the member ran long enough to create it.
+  rmSync(join(dir, 'member', 'reserve'), { recursive: true, force: true });
 });
 
 test('a healthy directory has no damage', () => {

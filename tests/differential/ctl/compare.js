@@ -20,7 +20,8 @@ function plain(text) {
 
 const isLog = /^\{"level":/;
 /** Help texts also list what only quoratectl has. */
-const isOwn = /^ *(--tree|backup|--decode|--show-secrets|diff|doctor|export|history|import|migrate|reconcile|top)[ \t]/;
+const isOwn =
+  /^ *(--tree|backup|--decode|--show-secrets|diff|doctor|du|export|history|import|migrate|reconcile|top)[ \t]/;
 
 const withoutMetrics = (line) =>
   line

@@ -19,8 +19,7 @@ import { commandOf } from '../tests/harness/programs.js';
 import { tempDir } from '../tests/harness/scope.js';
 import { startSeaweed } from '../tests/harness/seaweedfs.js';
 import { waitFor } from '../tests/harness/wait.js';
-import { generate } from './generators.js';
-import { median } from './measure.js';
+import { generate, median } from './load.js';
 
 /** @import { Scope } from '../tests/harness/scope.js' */
 
@@ -52,7 +51,7 @@ async function comparePuts() {
     ['p99Ms', 'p99 ms'],
   ])) {
     const [off, on] = [without, withBackups].map((runs) => median(runs.map((run) => run[figure])));
-    if (off === undefined) return;
+    if (Number.isNaN(off)) return;
     console.log(
       `${name}: ${off.toFixed(1)} without backups, ${on.toFixed(1)} with them, ratio ${(on / off).toFixed(2)}`,
     );
@@ -70,11 +69,7 @@ async function measurePuts(scope, isOn) {
   const programs = Array.from({ length: Number(options.members) }, () => 'quorate');
   const { members } = await startCluster(scope, { programs, flags: [...roomy, ...flags] });
   if (isOn) await Promise.all(members.map((member) => untilSaved(member)));
-  const server = {
-    endpoint: members.map(({ endpoint }) => endpoint).join(),
-    pid: members.map(({ process }) => process?.pid).join(),
-  };
-  return generate('own', server, { ...load, work: 'put', seconds: options.seconds, warmup: 2 });
+  return generate(members, { ...load, work: 'put', seconds: options.seconds, warmup: 2 });
 }
 
 /**
@@ -84,8 +79,7 @@ async function measurePuts(scope, isOn) {
 async function measureSize(scope, keys) {
   const place = await placeIn(scope);
   const member = await startMember(scope, { flags: roomy });
-  const server = { endpoint: member.endpoint, pid: member.process?.pid };
-  await generate('own', server, { ...load, work: 'fill', warmup: 0, total: keys, keys });
+  await generate([member], { ...load, work: 'fill', warmup: 0, total: keys, keys });
   await member.stop();
   await member.start().ready();
   const plainMiB = peakMiB(member.process?.pid);

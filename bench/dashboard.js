@@ -10,9 +10,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect } from '../dist/client/index.js';
 import { closePage, openBrowser, openPage } from '../tests/harness/browser.js';
+import { startCluster } from '../tests/harness/cluster.js';
 import { putCompany } from '../tests/harness/company-keys.js';
-import { generate } from './generators.js';
-import { withCluster } from './measure.js';
+import { processScope } from '../tests/harness/scope.js';
+import { generate, median } from './load.js';
 
 const { values: options } = parseArgs({
   options: { keys: { type: 'string', default: '1000000' }, rounds: { type: 'string', default: '7' } },
@@ -20,9 +21,9 @@ const { values: options } = parseArgs({
 const tenPages = 'live live live keys/config%2Fmail%2Fretry keys watch leases members slow configuration'.split(' ');
 const seconds = 10;
 const puts = { work: 'put', pace: 1000, clients: 100, connections: 10, keys: 1000, warmup: 1, seconds: seconds - 1 };
-const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
 
-await withCluster('quorate', measure, 3);
+await measure(await startCluster(processScope));
+process.exit(0);
 
 async function measure(cluster) {
   const url = `http://${(await cluster.leader()).endpoint}`;
@@ -94,7 +95,7 @@ async function recordPages(browser, url) {
 async function comparePuts(cluster, requests) {
   const p99With = async (some) => {
     const sent = Promise.all(some.map(repeat));
-    const { p99Ms } = await generate('own', cluster, puts);
+    const { p99Ms } = await generate(cluster.members, puts);
     for (const each of await sent) each.destroy();
     return p99Ms;
   };

@@ -5,15 +5,13 @@
  * rate. Prints how long it takes from a write until its waiting client knows of it, for an etcd 3.4 and for Quorate. A
  * client asks again from the index after the last one, so it must learn of every change, in order.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { startMember } from '../tests/harness/member.js';
 import { cpuSeconds, residentMiB } from '../tests/harness/resource-usage.js';
-import { Latencies } from './load/latencies.js';
-import { withServer } from './measure.js';
+import { processScope } from '../tests/harness/scope.js';
+import { Latencies } from './latencies.js';
 
 const { values } = parseArgs({
   options: {
@@ -74,7 +72,7 @@ class Line {
 const indexOf = (body) => Number(/"modifiedIndex":(\d+)/.exec(body)?.[1]);
 const numberOf = (body) => Number(/"value":"(\d+)"/.exec(body)?.[1]);
 
-async function measure({ port, pid }) {
+async function measure({ port, process: { pid } }) {
   const latencies = new Latencies();
   const sentMs = [];
   let heard = 0;
@@ -129,15 +127,14 @@ async function measure({ port, pid }) {
   return { written, heard, wrong, perSecond: written / (tookMs / 1000), latencies, micros, mib };
 }
 
-const work = mkdtempSync(join(tmpdir(), 'quorate-polls-'));
-const old = { program: 'etcd-3.4', flags: ['--enable-v2'] };
 console.log(`${polls} clients wait, ${rate} writes a second:`);
-for (const kind of ['etcd', 'quorate']) {
-  const { written, heard, wrong, perSecond, latencies, micros, mib } = await withServer(kind, measure, old);
+for (const kind of ['etcd-3.4', 'quorate']) {
+  const member = await startMember(processScope, { program: kind, flags: ['--enable-v2'] });
+  const { written, heard, wrong, perSecond, latencies, micros, mib } = await measure(member);
+  await member.stop();
   const ms = (part) => (latencies.atMicros(part) / 1000).toFixed(1);
   console.log(
     `${kind.padEnd(8)} ${perSecond.toFixed(0)} writes/s, ${heard} of ${written} heard, ${wrong} out of order; ` +
       `after ${ms(0.5)} ms (p99 ${ms(0.99)}); server ${micros.toFixed(0)} us a write, ${mib.toFixed(0)} MiB`,
   );
 }
-rmSync(work, { recursive: true, force: true });

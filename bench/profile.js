@@ -1,6 +1,6 @@
 /**
  * `node bench/profile.js [--work put] [--clients 100] [--connections 10] [--seconds 5] [--top 40] [--callers NAME]
- *      [--members 3 [--to leader|all]] [--users] [--gateway | --v2] [--stages]`
+ *      [--members 3 [--to leader|all]] [--users] [--gateway | --v2] [--stages] [--value-bytes N] [--keys N] [--pace N]`
  *
  * Shows where Quorate's main thread spends its time under load, in microseconds per request and function. `self` is the
  * function alone, `whole` includes everything it calls. `--callers` lists the callers of a function instead. With
@@ -11,15 +11,19 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { startCluster } from './cluster.js';
-import { generate } from './generators.js';
-import { createUsers } from './users.js';
+import { createCluster } from '../tests/harness/cluster.js';
+import { processScope } from '../tests/harness/scope.js';
+import { generate } from './load.js';
+import { enableUsers, login } from './report/etcd.js';
 
 const { values: options } = parseArgs({
   options: {
     work: { type: 'string', default: 'put' },
     clients: { type: 'string', default: '100' },
     connections: { type: 'string', default: '10' },
+    'value-bytes': { type: 'string', default: '256' },
+    keys: { type: 'string', default: '100000' },
+    pace: { type: 'string', default: '0' },
     seconds: { type: 'string', default: '5' },
     top: { type: 'string', default: '40' },
     callers: { type: 'string' },
@@ -62,26 +66,35 @@ async function record() {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-profile-'));
   const folders = Array.from({ length: Number(options.members) }, (_, i) => join(dir, `profile${i}`));
   try {
-    const cluster = await startCluster('quorate', {
-      dir,
-      count: folders.length,
-      memberOptions: (i) => ({
-        nodeFlags: ['--cpu-prof', `--cpu-prof-dir=${folders[i]}`],
-        flags: options.v2 ? ['--enable-v2'] : [],
-      }),
-    });
+    const programs = folders.map(() => 'quorate');
+    const cluster = await createCluster(processScope, { programs, flags: options.v2 ? ['--enable-v2'] : [] });
+    for (const [i, member] of cluster.members.entries())
+      member.wrap = ([node, ...args]) => [node, '--cpu-prof', `--cpu-prof-dir=${folders[i]}`, ...args];
+    await cluster.boot();
     const leader = await cluster.leader();
-    const server = options.to === 'leader' ? { endpoint: leader.endpoint, pid: cluster.pid } : cluster;
-    const fill = { work: 'fill', clients: 200, connections: 20, total: 100_000 };
-    if (options.work === 'get' || options.work === 'txn') await generate('own', server, fill);
-    const { clients, connections, seconds } = options;
-    const work = options.v2 ? `v2-${options.work}` : options.work;
-    const token = options.users ? await (await createUsers(leader)).enable() : '';
+    const { work, clients, connections, seconds, keys, pace } = options;
+    const system = options.v2 ? 'v2' : options.gateway ? 'json' : 'etcd';
+    const load = {
+      system,
+      work,
+      clients,
+      connections,
+      seconds,
+      keys,
+      pace,
+      warmup: 5,
+      valueBytes: options['value-bytes'],
+    };
+    if (work === 'get' || work === 'txn') await generate([leader], { system, work: 'fill', keys, total: keys });
+    if (options.users) await enableUsers(`--endpoints=${leader.url}`);
     const beganMicros = monotonicMicros();
-    const generator = options.gateway || options.v2 ? 'json' : work === 'watch' ? 'go' : 'own';
-    const result = await generate(generator, server, { work, clients, connections, seconds, ...(token && { token }) });
+    const result = await generate(cluster.members, {
+      ...load,
+      ...(options.to === 'leader' && { endpoint: leader.endpoint }),
+      ...(options.users && { user: login }),
+    });
     const endedMicros = monotonicMicros();
-    await cluster.stop();
+    for (const member of cluster.members) await member.stop();
     // Leaves out the generator's startup and warm-up, which are not counted as operations.
     const fromMicros = Math.max(beganMicros, endedMicros - result.seconds * 1e6);
     const profileOf = (member) => cut(busiest(folders[cluster.members.indexOf(member)]), fromMicros, endedMicros);

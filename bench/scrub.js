@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 import { KV } from '../dist/gen/etcdserverpb/rpc_pb.js';
 import { Client } from '../tests/harness/client.js';
 import { startCluster } from '../tests/harness/cluster.js';
-import { Latencies } from './load/latencies.js';
+import { Latencies } from './latencies.js';
 
 /** @import { Member } from '../tests/harness/member.js' */
 

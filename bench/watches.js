@@ -3,17 +3,16 @@
  * each has reported a change, with servers of both kinds.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { connect } from '../dist/client/index.js';
-import { freePort, startServer } from './servers.js';
+import { startMember } from '../tests/harness/member.js';
+import { processScope } from '../tests/harness/scope.js';
 
 const count = Number(process.argv[2] ?? 10_000);
 const keys = Array.from({ length: count }, (_, i) => `watched/${i}`);
-const work = mkdtempSync(join(tmpdir(), 'quorate-watches-'));
 const folder = (path) => fileURLToPath(new URL(path, import.meta.url));
 
 function run(command, args, cwd) {
@@ -48,11 +47,8 @@ const clients = {
 };
 
 for (const kind of ['etcd', 'quorate']) {
-  const port = await freePort();
-  const url = `http://127.0.0.1:${port}`;
-  const flags = kind === 'etcd' ? [`--advertise-client-urls=${url}`, '--log-level=error'] : [];
-  const dir = join(work, kind);
-  const server = await startServer(kind, { dir, port, peerPort: await freePort(), flags });
+  const server = await startMember(processScope, { program: kind });
+  const { url } = server;
   const writer = connect(url, { requestTimeoutMs: 600_000 });
   const changeAll = () => Promise.all(keys.map((key) => writer.put(key, 'x')));
   for (const [name, open] of Object.entries(clients)) {
@@ -70,5 +66,4 @@ for (const kind of ['etcd', 'quorate']) {
   await writer.close();
   await server.stop();
 }
-rmSync(work, { recursive: true, force: true });
 process.exit(0);

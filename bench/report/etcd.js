@@ -16,15 +16,19 @@ import { leaderFirst } from './measure.js';
 /** @import { Running, System } from './measure.js' */
 /** @import { Scenario } from './scenarios.js' */
 
-const login = 'bench:secret';
+export const login = 'bench:secret';
 
 /**
  * @param {string} name
- * @param {Command} command
+ * @param {(scenario: Scenario) => Command} command
  * @returns {System}
  */
 export function etcdLike(name, command) {
-  return { name, generator: () => commandOf('load'), start: (scope, scenario) => start(scope, scenario, command) };
+  return {
+    name,
+    generator: () => commandOf('load'),
+    start: (scope, scenario) => start(scope, scenario, command(scenario)),
+  };
 }
 
 /**
@@ -33,7 +37,8 @@ export function etcdLike(name, command) {
  * @param {Command} command
  * @returns {Promise<Running>}
  */
-async function start(scope, { members, cloud, secured }, command) {
+async function start(scope, { members, cloud, secured, load }, command) {
+  const isV2 = load?.system === 'v2';
   const ports = () => Promise.all(Array.from({ length: members }, () => freePort()));
   const [clientPorts, peerPorts, metricsPorts] = [await ports(), await ports(), await ports()];
   const reached = cloud ? await slowLinks(scope, [...clientPorts, ...peerPorts]) : [...clientPorts, ...peerPorts];
@@ -46,6 +51,7 @@ async function start(scope, { members, cloud, secured }, command) {
     const dir = cloud ? await slowDisk(scope) : tempDir(scope);
     const child = new TestProcess([
       ...command,
+      ...(isV2 ? ['--enable-v2'] : []),
       `--name=m${i}`,
       `--data-dir=${join(dir, 'data')}`,
       `--listen-client-urls=${url(clientPorts[i])}`,
@@ -71,6 +77,7 @@ async function start(scope, { members, cloud, secured }, command) {
     /^etcd_server_is_leader 1$/m.test(await pageOf(port, '/metrics', 1000)),
   );
   const endpoints = leaderFirst(reached.slice(0, members), await Promise.all(leads));
+  processes.push(...processes.splice(0, (await Promise.all(leads)).indexOf(true)));
   if (!certificates) return { endpoints, processes, flags: [] };
   const ca = certificates.path('authority.crt');
   await enableUsers(`--endpoints=${url(clientPorts[0])}`, `--cacert=${ca}`);
@@ -91,7 +98,7 @@ function tlsFlags(certificates, name) {
 }
 
 /** @param {...string} flags */
-async function enableUsers(...flags) {
+export async function enableUsers(...flags) {
   const steps = [
     'user add root:secret',
     'user grant-role root root',

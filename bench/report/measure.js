@@ -1,11 +1,14 @@
 // @ts-check
 /** Runs one scenario on one system, with fresh servers. */
+
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { outputOf, TestProcess } from '../../tests/harness/processes.js';
 import { commandOf } from '../../tests/harness/programs.js';
 import { defer } from '../../tests/harness/scope.js';
+import { generate } from '../load.js';
+import { runApiServerBenchmark } from './apiserver.js';
 
 /** @import { Command } from '../../tests/harness/programs.js' */
 /** @import { Scope } from '../../tests/harness/scope.js' */
@@ -26,8 +29,14 @@ import { defer } from '../../tests/harness/scope.js';
  * @property {number} [rate] Operations a second.
  * @property {number} [p50Ms]
  * @property {number} [p99Ms]
- * @property {number} cpuMicros Of all members for one operation. If they are idle, of one member in a second.
+ * @property {number} [cpuMicros] Of all members for one operation. If they are idle, of one member in a second.
  * @property {number} memoryMiB Resident, of one member.
+ * @property {number} [anonymousMiB] The part of that which is not mapped from files.
+ * @property {number} [mainThreadMicros] Of the leader for one operation.
+ * @property {number} [clientMicros] Of the generator for one operation.
+ * @property {number} [emulatorMicros] Of the slow disks and links for one operation.
+ * @property {number} [calls] System calls that read or write, of one member for one operation.
+ * @property {number} [switches] How often a thread of one member goes to sleep for one operation.
  * @property {number} [diskBytes] Written by one member for one operation.
  */
 
@@ -60,9 +69,14 @@ export async function measure(system, scenario, timing) {
     const running = await system.start(scope, scenario);
     if (scenario.atFollower) running.endpoints.reverse();
     if (scenario.tool !== undefined) return await underTool(running, scenario.tool);
+    if (scenario.apiServer !== undefined) {
+      const rate = await runApiServerBenchmark(running.endpoints.join(), scenario.apiServer, timing.seconds);
+      return { rate, ...memoryOf(running.processes) };
+    }
+    const seconds = Math.max(timing.seconds, scenario.secondsMin ?? 0);
     const warmup = timing.warmup * Math.max(scenario.warmupFactor ?? 1, system.warmupFactor ?? 1);
     if (scenario.load === undefined) return await idle(running, { ...timing, warmup });
-    if (!scenario.busy) return await underLoad(system, running, scenario.load, { ...timing, warmup });
+    if (!scenario.busy) return await underLoad(system, running, scenario.load, { seconds, warmup });
     await underLoad(system, running, scenario.load, { seconds: warmup, warmup: 0 });
     for (let i = 0; i < busyLoops; i++) {
       const loop = new TestProcess(['sh', '-c', 'while :; do :; done']);
@@ -84,27 +98,35 @@ export async function measure(system, scenario, timing) {
  * @returns {Promise<Figures>}
  */
 async function underLoad(system, { endpoints, processes, flags }, load, { seconds, warmup }) {
-  /** @param {Load & Partial<Timing>} options */
-  const generate = async (options) => {
-    const all = { endpoint: endpoints.join(), pid: processes.map(({ pid }) => pid).join(), ...options };
-    const words = Object.entries(all).map(
-      ([name, value]) => `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}=${value}`,
-    );
-    const result = JSON.parse(await outputOf([...system.generator(), ...flags, ...words]));
-    if (result.errors > 0) throw new Error(`${result.errors} operations failed`);
-    return result;
-  };
-  if (load.work === 'get') await generate({ ...load, work: 'fill', total: load.keys ?? 0, writesPerSecond: 0 });
-  const result = await generate({ ...load, seconds, warmup });
+  const servers = endpoints.map((endpoint, i) => ({ endpoint, process: processes[i] }));
+  /** @param {object} options */
+  const run = (options) => generate(servers, { ...load, ...options }, [...system.generator(), ...flags]);
+  if (load.work === 'get') await run({ work: 'fill', total: load.keys ?? 0, writesPerSecond: 0 });
+  const emulators = emulatorPids();
+  const result = await run({ seconds, warmup, ...(emulators.length > 0 && { emulators }) });
+  const { length } = processes;
   return {
     // The pace of the watch load is fixed.
     ...(load.work !== 'watch' && { rate: result.rate }),
     p50Ms: result.p50Ms,
     p99Ms: result.p99Ms,
     cpuMicros: result.serverCpuMicrosPerOperation,
-    memoryMiB: result.serverRssMiB / processes.length,
-    ...(['put', 'kubernetes'].includes(load.work) && { diskBytes: result.diskBytesPerOperation / processes.length }),
+    memoryMiB: result.serverRssMiB / length,
+    ...(result.serverAnonymousMiB > 0 && {
+      anonymousMiB: result.serverAnonymousMiB / length,
+      mainThreadMicros: result.mainThreadMicrosPerOperation,
+      clientMicros: result.clientCpuMicrosPerOperation,
+      calls: result.callsPerOperation / length,
+      switches: result.switchesPerOperation / length,
+    }),
+    ...(emulators.length > 0 && { emulatorMicros: result.emulatorCpuMicrosPerOperation }),
+    ...(['put', 'kubernetes'].includes(load.work) && { diskBytes: result.diskBytesPerOperation / length }),
   };
+}
+
+/** The processes of `tests/go/cloud` that this one has started. */
+function emulatorPids() {
+  return spawnSync('pgrep', ['-P', `${process.pid}`, '^cloud'], { encoding: 'utf8' }).stdout.match(/\d+/g) ?? [];
 }
 
 /**
@@ -122,7 +144,7 @@ async function underTool({ endpoints, processes }, args) {
     p50Ms: numberIn(report, /50% in (\S+)/) * 1000,
     p99Ms: numberIn(report, /99% in (\S+)/) * 1000,
     cpuMicros: (cpuMicrosOf(processes) - before) / total,
-    memoryMiB: memoryMiBOf(processes),
+    ...memoryOf(processes),
   };
 }
 
@@ -137,7 +159,7 @@ async function idle({ processes }, { seconds, warmup }) {
   await sleep(seconds * 1000);
   return {
     cpuMicros: (cpuMicrosOf(processes) - before) / seconds / processes.length,
-    memoryMiB: memoryMiBOf(processes),
+    ...memoryOf(processes),
   };
 }
 
@@ -155,9 +177,11 @@ function cpuMicrosOf(processes) {
 }
 
 /** @param {readonly TestProcess[]} processes */
-function memoryMiBOf(processes) {
-  const sizes = processes.map(({ pid }) => numberIn(readFileSync(`/proc/${pid}/status`, 'utf8'), /VmRSS:\s+(\d+)/));
-  return sizes.reduce((sum, kib) => sum + kib) / 1024 / sizes.length;
+function memoryOf(processes) {
+  const statuses = processes.map(({ pid }) => readFileSync(`/proc/${pid}/status`, 'utf8'));
+  /** @param {RegExp} line */
+  const mean = (line) => statuses.reduce((sum, status) => sum + numberIn(status, line), 0) / 1024 / statuses.length;
+  return { memoryMiB: mean(/VmRSS:\s+(\d+)/), anonymousMiB: mean(/RssAnon:\s+(\d+)/) };
 }
 
 /**

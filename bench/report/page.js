@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { outputOf } from '../../tests/harness/processes.js';
 import { root } from '../../tests/harness/programs.js';
 import { chartOf } from './chart.js';
-import { scenarios } from './scenarios.js';
+import { reported as scenarios } from './scenarios.js';
 
 /** @import { Figures } from './measure.js' */
 /** @import { Run } from './run.js' */

@@ -9,6 +9,7 @@
  * `--resume` continues a run that was interrupted. Give it the same options.
  * `--write` records the run in `recorded.json`, and generates the performance page, its chart and the README's figures from it.
  */
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -16,12 +17,13 @@ import { parseArgs } from 'node:util';
 import { outputOf } from '../../tests/harness/processes.js';
 import { commandOf, goProgram, nodeProgram, root } from '../../tests/harness/programs.js';
 import { shippedNode } from '../../tests/harness/shipped.js';
-import { median } from '../measure.js';
+import { median } from '../load.js';
+import { buildApiServerBenchmarks } from './apiserver.js';
 import { etcdLike } from './etcd.js';
 import { measure } from './measure.js';
 import { writePages } from './page.js';
 import { consul, zooKeeper } from './rivals.js';
-import { scenarios } from './scenarios.js';
+import { reported, scenarios, selections } from './scenarios.js';
 
 /** @import { Figures, System } from './measure.js' */
 
@@ -35,9 +37,10 @@ import { scenarios } from './scenarios.js';
 
 const usage = `usage: npm run bench:report -- [OPTION...]
   --only ID,ID        ${scenarios.map(({ id }) => id).join(', ')}
+  --${Object.keys(selections).join(', --')}: some of them
   --systems NAME,NAME etcd, quorate, before, zookeeper, consul
   --rounds N, --seconds S, --warmup S
-  --before DIR, --node MAJOR, --resume, --write`;
+  --before DIR, --node MAJOR, --out FILE, --resume, --write`;
 
 const options = readOptions();
 if (options.help) {
@@ -56,7 +59,7 @@ const chosen = options.only.split(',').map((wanted) => {
 const samplesPath = join(root, 'bench', 'out', 'samples.json');
 mkdirSync(join(root, 'bench', 'out'), { recursive: true });
 const run = await measureAll(await chosenSystems());
-writeFileSync(join(root, 'bench', 'out', 'report.json'), JSON.stringify(run));
+writeFileSync(options.out, JSON.stringify(run));
 for (const [id, { etcd, quorate }] of Object.entries(run.figures))
   if (etcd?.rate && quorate?.rate)
     console.log(`${id}: ${(quorate.rate / etcd.rate).toFixed(2)} times the rate of etcd`);
@@ -79,12 +82,19 @@ function positive(name) {
     : refuse(`--${name} takes a positive number, not ${options[name]}`);
 }
 
+function selected() {
+  const byFlag = new Map(Object.entries(selections).map(([name, ids]) => [`--${name}`, ids]));
+  return process.argv.map((word) => byFlag.get(word)).findLast(Boolean) ?? reported.map(({ id }) => id).join();
+}
+
 function readOptions() {
   try {
     return parseArgs({
       options: {
         help: { type: 'boolean', default: false },
-        only: { type: 'string', default: scenarios.map(({ id }) => id).join() },
+        only: { type: 'string', default: selected() },
+        ...mapValues(selections, () => /** @type {const} */ ({ type: 'boolean' })),
+        out: { type: 'string', default: join(root, 'bench', 'out', 'report.json') },
         systems: { type: 'string', default: 'etcd,quorate,before,zookeeper,consul' },
         before: { type: 'string' },
         node: { type: 'string' },
@@ -103,11 +113,11 @@ function readOptions() {
 /** @returns {Promise<System[]>} */
 async function chosenSystems() {
   /** @type {(name: string, clone: string) => System} */
-  const build = (name, clone) => etcdLike(name, [...node, join(clone, 'bin', 'quorate.js')]);
+  const build = (name, clone) => etcdLike(name, () => [...node, join(clone, 'bin', 'quorate.js')]);
   const hasRivals = chosen.some(({ rivals }) => rivals);
   /** @type {Record<string, () => System | Promise<System> | undefined>} */
   const known = {
-    etcd: () => etcdLike('etcd', commandOf('etcd')),
+    etcd: () => etcdLike('etcd', ({ load }) => commandOf(load?.system === 'v2' ? 'etcd-3.4' : 'etcd')),
     quorate: () => build('quorate', root),
     before: () => (options.before === undefined ? undefined : build('before', resolve(options.before))),
     zookeeper: () => (hasRivals ? zooKeeper() : undefined),
@@ -122,6 +132,7 @@ async function chosenSystems() {
   // A build must not run during a measurement.
   goProgram('load');
   if (chosen.some(({ tool }) => tool)) goProgram('benchmark');
+  if (chosen.some(({ apiServer }) => apiServer)) await buildApiServerBenchmarks();
   return systems.filter((system) => system !== undefined);
 }
 
@@ -172,7 +183,7 @@ async function measureAll(systems) {
  */
 function medianOf(samples) {
   const columns = /** @type {readonly Record<string, number>[]} */ (/** @type {unknown} */ (samples));
-  const middle = mapValues(columns[0] ?? {}, (_, name) => rounded(median(columns.map((sample) => sample[name]))));
+  const middle = mapValues(columns[0] ?? {}, (_, name) => rounded(median(columns.map((sample) => sample[name] ?? 0))));
   return /** @type {Figures} */ (/** @type {unknown} */ (middle));
 }
 

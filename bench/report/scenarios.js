@@ -3,7 +3,11 @@
  * What the report measures. Every scenario runs on etcd and on Quorate, with Go's client.
  *
  * @typedef {object} Load The flags of `tests/go/load`.
- * @property {'put' | 'get' | 'range' | 'watch' | 'fill' | 'kubernetes'} work
+ * @property {'put' | 'get' | 'range' | 'watch' | 'fill' | 'kubernetes' | 'node-leases'} work
+ * @property {'json' | 'v2'} [system] An HTTP API instead of gRPC. Only etcd 3.4 has v2.
+ * @property {number} [pace] Operations a second. Latency then counts from when each was due.
+ * @property {string} [interval] Between Kubernetes' lists and compactions.
+ * @property {number} [watchers] Of each kind of Kubernetes object.
  * @property {number} clients
  * @property {number} connections
  * @property {number} [valueBytes]
@@ -15,8 +19,11 @@
  * @property {string} id
  * @property {string} title
  * @property {1 | 3} members
- * @property {Load} [load] Without one, and without `tool`, the members are idle.
+ * @property {Load} [load] Without one, `tool` or `apiServer`, the members are idle.
  * @property {readonly string[]} [tool] The arguments of etcd's own `benchmark` program, which makes the load instead.
+ * @property {string} [apiServer] Selects one of the benchmarks in `bench/apiserver`, which makes the load instead.
+ * @property {number} [secondsMin] So that the measurement includes what happens at intervals.
+ * @property {true} [onRequest] Runs only if it is named, and is not in the report.
  * @property {true} [atFollower] The first connection goes to a follower instead of the leader.
  * @property {number} [warmupFactor] Lengthens the warm-up, because few requests take long to warm a server up.
  * @property {true} [busy] After the warm-up, four busy loops share the cores.
@@ -36,12 +43,15 @@ const gets = { work: 'get', clients: 100, connections: 10, keys: 10_000 };
 /** @type {Load} */
 const watches = { work: 'watch', clients: 1000, connections: 10 };
 /** @type {Load} */
-const kubernetes = { work: 'kubernetes', clients: 50, connections: 5, valueBytes: 3072, keys: 5000 };
+const kubernetes = { work: 'kubernetes', clients: 300, connections: 3, keys: 1000, pace: 500 };
 const beside = { writesPerSecond: 500 };
 const slow = { warmupFactor: 3 };
 /** V8 shrinks its heap in the first half minute. */
 const settled = { warmupFactor: 7 };
 const crowd = ['--conns=100', '--clients=1000'];
+
+/** @type {(id: string, load: Load) => Scenario} */
+const onRequest = (id, load) => ({ id, members: 1, title: id, load, onRequest: true });
 
 /** @type {readonly Scenario[]} */
 export const scenarios = [
@@ -59,7 +69,14 @@ export const scenarios = [
   { id: '3-put-many', members: 3, title: 'put 256 B, 1,000 clients', load: manyPuts },
   { id: '3-get', members: 3, title: 'linearizable get, 100 clients', load: gets, rivals: true },
   { id: '3-get-writes', members: 3, title: 'linearizable get beside writes', load: { ...gets, ...beside } },
-  { id: '3-kubernetes', members: 3, title: 'Kubernetes mix', load: kubernetes },
+  {
+    id: '3-kubernetes',
+    members: 3,
+    title: '500 Kubernetes writes a second',
+    load: kubernetes,
+    ...slow,
+    secondsMin: 20,
+  },
   { id: '3-secured', members: 3, title: 'put 3 KB, with TLS and a user', load: put3k, secured: true },
   { id: '3-cloud', members: 3, title: 'put 3 KB, 1 ms disk and network', load: put3k, cloud: true },
   {
@@ -98,5 +115,39 @@ export const scenarios = [
   },
   { id: '1-watch', members: 1, title: '1,000 watchers: put to event', load: watches },
   { id: '1-watch-writes', members: 1, title: '1,000 watchers beside writes', load: { ...watches, ...beside } },
+  { id: '1-apiserver-write', members: 1, title: "Kubernetes' write benchmark", apiServer: 'Write/DeleteCreate//None' },
+  {
+    id: '1-apiserver-list',
+    members: 1,
+    title: "Kubernetes' list benchmark, in objects",
+    apiServer: 'List/RV=$/Cluster/Paginate=1000',
+  },
   { id: '1-idle', members: 1, title: 'idle', ...settled },
+  onRequest('1-node-leases', {
+    work: 'node-leases',
+    clients: 1000,
+    connections: 3,
+    keys: 130_000,
+    pace: 13_000,
+    interval: '1m',
+    watchers: 1,
+  }),
+  onRequest('1-json-put', { ...gets, system: 'json', work: 'put' }),
+  onRequest('1-json-get', { ...gets, system: 'json' }),
+  onRequest('1-v2-put', { ...gets, system: 'v2', work: 'put' }),
+  onRequest('1-v2-get', { ...gets, system: 'v2' }),
+  onRequest('1-million', { ...manyPuts, work: 'fill', valueBytes: 1024, keys: 1e6, total: 1e6 }),
 ];
+
+export const reported = scenarios.filter(({ onRequest }) => !onRequest);
+
+/** Flags that select scenarios. The last one on the command line counts. */
+export const selections = {
+  short: '3-put-3k,3-get,1-put-3k,1-put-many,1-put-one,1-get,1-watch',
+  quick: '1-put-3k,1-get',
+  cluster: '3-put-3k,3-put-many,3-put-one,3-get',
+  secured: '3-secured',
+  gateway: '1-json-put,1-json-get',
+  v2: '1-v2-put,1-v2-get',
+  million: '1-million',
+};

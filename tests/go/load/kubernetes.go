@@ -2,155 +2,158 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 	"math/rand"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/client/v3"
 )
 
-const (
-	kinds        = 10
-	pageKeys     = 100
-	eventsALease = 1000
-)
+const pageKeys = 500
 
-// apiServer calls etcd as kube-apiserver does. Each caller updates objects of its own, so no comparison fails.
-type apiServer struct {
-	client    *clientv3.Client
-	number    int
-	value     string
-	revisions []int64
-	lease     clientv3.LeaseID
-	events    int
+// A kind is one resource type of Kubernetes.
+type kind struct {
+	prefix string
+	// percent is its share of the writes.
+	percent int
+	values  []string
+	// objects are updated in turn. A kind without any gets a new key with a lease for each write, as events do.
+	objects []object
+	writes  atomic.Int64
 }
 
-// kubernetesOperation creates `keys` objects of ten kinds, watches each kind, and compacts every two seconds. Of 200
-// calls, 160 update an object, 20 read one, 19 create an event with a lease, and one lists a kind in pages.
+type object struct {
+	sync.Mutex
+	revision int64
+}
+
+// newKind makes values that compress about as well as real objects: shared phrases between random IDs.
+func newKind(name string, percent, objects, bytesMin, bytesMax int) *kind {
+	r, phrases := rand.New(rand.NewSource(1)), randomValue(8192)
+	values := make([]string, 1000)
+	for i := range values {
+		var value strings.Builder
+		size := bytesMin + r.Intn(bytesMax-bytesMin+1)
+		for value.Len() < size {
+			fmt.Fprintf(&value, "%s%08x", phrases[64*r.Intn(128):][:64], r.Uint32())
+		}
+		values[i] = value.String()[:size]
+	}
+	return &kind{prefix: "/registry/" + name + "/", percent: percent, values: values, objects: make([]object, objects)}
+}
+
+// kubernetesOperation writes as the API servers of a cluster with `keys` nodes do, one on each connection. Each of them
+// watches every kind. In each `interval`, all kinds are listed in pages, and the interval before is compacted.
 func kubernetesOperation(pool []*clientv3.Client) call {
-	callers := make([]*apiServer, *clients)
-	created := make(chan error)
-	for i := range callers {
-		callers[i] = &apiServer{client: pool[i%len(pool)], number: i, value: randomValue(*valueSize), revisions: make([]int64, *keys / *clients)}
-		go func() { created <- callers[i].createAll() }()
+	kinds := []*kind{newKind("leases", 100, *keys, 900, 900)}
+	if *work == "kubernetes" {
+		kinds[0].percent = 40
+		kinds = append(kinds, newKind("pods", 35, 5**keys, 6000, 20000), newKind("minions", 5, *keys, 10000, 55000), newKind("events", 20, 0, 500, 900))
 	}
-	for range callers {
-		if err := <-created; err != nil {
-			log.Fatal(err)
+	lease, err := pool[0].Grant(context.Background(), 3600)
+	must(err)
+	var mix []*kind
+	for _, k := range kinds {
+		k.createAll(pool[0])
+		for _, c := range pool[:min(*watchers, len(pool))] {
+			go k.watch(c)
+		}
+		for range k.percent {
+			mix = append(mix, k)
 		}
 	}
-	for kind := range kinds {
-		go follow(pool[kind%len(pool)], kind)
-	}
-	go compactRegularly(pool[0])
+	go requestProgress(pool)
+	go listAndCompact(pool[0], kinds)
 	return func(client int, r *rand.Rand, _ int64) error {
-		caller := callers[client]
-		object := r.Intn(len(caller.revisions))
-		switch share := r.Intn(200); {
-		case share < 160:
-			return caller.update(object)
-		case share < 180:
-			_, err := caller.client.Get(context.Background(), caller.key(object))
-			return err
-		case share < 199:
-			return caller.createEvent()
-		default:
-			return caller.list(r.Intn(kinds))
-		}
+		return mix[r.Intn(len(mix))].write(pool[client%len(pool)], lease.ID)
 	}
 }
 
-func kindPrefix(kind int) string { return fmt.Sprintf("/registry/kind%d/", kind) }
-
-func (s *apiServer) key(object int) string {
-	return fmt.Sprintf("%sdefault/object-%d-%d", kindPrefix(object%kinds), s.number, object)
-}
-
-func (s *apiServer) createAll() error {
-	for object := range s.revisions {
-		if err := s.update(object); err != nil {
-			return err
-		}
+func (k *kind) createAll(c *clientv3.Client) {
+	var created atomic.Int64
+	var wait sync.WaitGroup
+	for range 50 {
+		wait.Go(func() {
+			for created.Add(1) <= int64(len(k.objects)) {
+				must(k.write(c, clientv3.NoLease))
+			}
+		})
 	}
-	return nil
+	wait.Wait()
 }
 
-func (s *apiServer) update(object int) (err error) {
-	s.revisions[object], err = s.compareAndPut(s.key(object), s.revisions[object], s.value)
-	return err
-}
-
-func (s *apiServer) createEvent() error {
-	if s.events%eventsALease == 0 {
-		granted, err := s.client.Grant(context.Background(), 3600)
-		if err != nil {
-			return err
-		}
-		s.lease = granted.ID
+func (k *kind) write(c *clientv3.Client, lease clientv3.LeaseID) error {
+	n := int(k.writes.Add(1))
+	target, value := &object{}, k.values[n%len(k.values)]
+	if len(k.objects) > 0 {
+		n %= len(k.objects)
+		target, lease = &k.objects[n], clientv3.NoLease
 	}
-	s.events++
-	key := fmt.Sprintf("/registry/events/default/event-%d-%d", s.number, s.events)
-	_, err := s.compareAndPut(key, 0, s.value[:min(600, len(s.value))], clientv3.WithLease(s.lease))
-	return err
-}
-
-func (s *apiServer) compareAndPut(key string, revision int64, value string, options ...clientv3.OpOption) (int64, error) {
-	done, err := s.client.Txn(context.Background()).
-		If(clientv3.Compare(clientv3.ModRevision(key), "=", revision)).
-		Then(clientv3.OpPut(key, value, options...)).
+	// Keys are not written in the order in which they are listed.
+	key := fmt.Sprintf("%sdefault/object-%08x", k.prefix, uint32(n)*0x9e3779b1)
+	target.Lock()
+	defer target.Unlock()
+	done, err := c.Txn(context.Background()).
+		If(clientv3.Compare(clientv3.ModRevision(key), "=", target.revision)).
+		Then(clientv3.OpPut(key, value, clientv3.WithLease(lease))).
 		Else(clientv3.OpGet(key)).
 		Commit()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	if !done.Succeeded {
-		return 0, fmt.Errorf("%s is not at revision %d", key, revision)
+		return fmt.Errorf("%s is not at revision %d", key, target.revision)
 	}
-	return done.Header.Revision, nil
+	target.revision = done.Header.Revision
+	return nil
 }
 
-func (s *apiServer) list(kind int) error {
-	from, revision := kindPrefix(kind), int64(0)
-	end := clientv3.GetPrefixRangeEnd(from)
-	for {
-		page, err := s.client.Get(context.Background(), from, clientv3.WithRange(end), clientv3.WithLimit(pageKeys), clientv3.WithRev(revision))
-		if errors.Is(err, rpctypes.ErrCompacted) {
-			return s.list(kind)
-		}
-		if err != nil || !page.More {
-			return err
-		}
-		if revision == 0 {
-			revision = page.Header.Revision
+// watch ends the run if it falls behind a compaction, because a server could otherwise gain by starving its watchers.
+func (k *kind) watch(c *clientv3.Client) {
+	for response := range c.Watch(context.Background(), k.prefix, clientv3.WithPrefix(), clientv3.WithPrevKV()) {
+		must(response.Err())
+	}
+}
+
+func (k *kind) list(c *clientv3.Client, revision int64) {
+	for from := k.prefix; ; {
+		page, err := c.Get(context.Background(), from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(k.prefix)), clientv3.WithLimit(pageKeys), clientv3.WithRev(revision))
+		must(err)
+		if !page.More {
+			return
 		}
 		from = string(page.Kvs[len(page.Kvs)-1].Key) + "\x00"
 	}
 }
 
-func follow(c *clientv3.Client, kind int) {
-	// A watcher that falls behind a compaction starts again, as a watch cache does.
-	for {
-		for range c.Watch(context.Background(), kindPrefix(kind), clientv3.WithPrefix(), clientv3.WithPrevKV()) {
+func requestProgress(pool []*clientv3.Client) {
+	for range time.Tick(time.Second) {
+		for _, c := range pool {
+			must(c.RequestProgress(context.Background()))
 		}
 	}
 }
 
-// compactRegularly compacts to the revision of the previous round.
-func compactRegularly(c *clientv3.Client) {
-	var revision int64
-	for range time.Tick(2 * time.Second) {
-		if revision > 0 {
-			if _, err := c.Compact(context.Background(), revision); err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
-				log.Fatal(err)
-			}
+func listAndCompact(c *clientv3.Client, kinds []*kind) {
+	previous := int64(1)
+	for range time.Tick(*interval) {
+		marker, err := c.Put(context.Background(), "compact_rev_key", fmt.Sprint(previous))
+		must(err)
+		for _, k := range kinds {
+			k.list(c, marker.Header.Revision)
 		}
-		now, err := c.Get(context.Background(), "compact_rev_key")
-		if err != nil {
-			log.Fatal(err)
-		}
-		revision = now.Header.Revision
+		_, err = c.Compact(context.Background(), previous)
+		must(err)
+		previous = marker.Header.Revision
+	}
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
 	}
 }

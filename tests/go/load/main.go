@@ -23,8 +23,8 @@ import (
 
 var (
 	endpoint  = flag.String("endpoint", "127.0.0.1:2379", "endpoint, or several separated by commas: connections are spread over them")
-	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | kubernetes")
-	system    = flag.String("system", "etcd", "etcd, or consul with its own client, which can only put, fill and get")
+	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | kubernetes | node-leases")
+	system    = flag.String("system", "etcd", "etcd; or consul, json or v2, which can only put, fill and get")
 	clients   = flag.Int("clients", 100, "concurrent callers")
 	conns     = flag.Int("connections", 10, "connections they share")
 	seconds   = flag.Float64("seconds", 5, "how long")
@@ -36,26 +36,17 @@ var (
 	ca        = flag.String("ca", "", "certificate of the authority that signed the server's certificate: connect over TLS")
 	user      = flag.String("user", "", "name:password")
 	writeRate = flag.Int("writes-per-second", 0, "puts of other keys that run beside the measured work")
+	arrivals  = flag.Float64("pace", 0, "operations a second; latency then counts from when an operation was due")
+	interval  = flag.Duration("interval", 10*time.Second, "time between Kubernetes' lists and compactions")
+	watchers  = flag.Int("watchers", 3, "watchers of each kind of Kubernetes object")
+	emulators = flag.String("emulators", "", "processes that slow down disks and links, separated by commas")
 	pid       = flag.String("pid", "", "server process whose CPU time and memory are measured, or several separated by commas: they are summed")
 )
 
 // servers are the measured processes.
 var servers []int
 
-type result struct {
-	Work       string  `json:"work"`
-	Operations int64   `json:"operations"`
-	Seconds    float64 `json:"seconds"`
-	Rate       float64 `json:"rate"`
-	P50Ms      float64 `json:"p50Ms"`
-	P99Ms      float64 `json:"p99Ms"`
-	MaxMs      float64 `json:"maxMs"`
-	CPUMicros  float64 `json:"serverCpuMicrosPerOperation"`
-	OwnMicros  float64 `json:"clientCpuMicrosPerOperation"`
-	RSSMiB     float64 `json:"serverRssMiB"`
-	DiskBytes  float64 `json:"diskBytesPerOperation"`
-	Errors     int64   `json:"errors"`
-}
+type result = map[string]float64
 
 func main() {
 	flag.Parse()
@@ -63,6 +54,10 @@ func main() {
 	endpoints := strings.Split(*endpoint, ",")
 	if *system == "consul" {
 		print(drive(consulOperation(endpoints)))
+		return
+	}
+	if *system != "etcd" {
+		print(drive(httpOperation(endpoints)))
 		return
 	}
 	secure := trusting(*ca)
@@ -82,7 +77,7 @@ func main() {
 	if *writeRate > 0 {
 		go writeBeside(pool[0])
 	}
-	if *work == "kubernetes" {
+	if *work == "kubernetes" || *work == "node-leases" {
 		print(drive(kubernetesOperation(pool)))
 		return
 	}
@@ -192,7 +187,8 @@ func fillRange(c *clientv3.Client) {
 }
 
 func drive(op call) result {
-	var sequence, failed atomic.Int64
+	start := time.Now()
+	var sequence, counted, failed atomic.Int64
 	var counting, stop atomic.Bool
 	lists := make([][]time.Duration, *clients)
 	var wait sync.WaitGroup
@@ -207,11 +203,16 @@ func drive(op call) result {
 					return
 				}
 				began := time.Now()
+				if *arrivals > 0 {
+					began = start.Add(time.Duration(float64(n) / *arrivals * float64(time.Second)))
+					time.Sleep(time.Until(began))
+				}
 				if err := op(i, random, n); err != nil {
 					if failed.Add(1) < 5 {
 						fmt.Fprintln(os.Stderr, err)
 					}
 				} else if counting.Load() {
+					counted.Add(1)
 					lists[i] = append(lists[i], time.Since(began))
 				}
 			}
@@ -220,8 +221,7 @@ func drive(op call) result {
 	if *total == 0 {
 		time.Sleep(time.Duration(*warmup * float64(time.Second)))
 	}
-	began, cpu, own := time.Now(), cpuSeconds(servers...), cpuSeconds(os.Getpid())
-	written := writtenBytes(servers...)
+	stopMeter := startMeter()
 	counting.Store(true)
 	if *total == 0 {
 		time.Sleep(time.Duration(*seconds * float64(time.Second)))
@@ -229,20 +229,18 @@ func drive(op call) result {
 	} else {
 		wait.Wait()
 	}
-	elapsed, cpu, own := time.Since(began).Seconds(), cpuSeconds(servers...)-cpu, cpuSeconds(os.Getpid())-own
-	written = writtenBytes(servers...) - written
+	figures := stopMeter(int(counted.Load()))
 	stop.Store(true)
 	wait.Wait()
 	var all []time.Duration
 	for _, list := range lists {
 		all = append(all, list...)
 	}
-	r := summary(all, elapsed, cpu, own, failed.Load())
-	r.DiskBytes = written / float64(max(len(all), 1))
-	return r
+	figures["errors"] = float64(failed.Load())
+	return withLatencies(figures, all)
 }
 
-func summary(all []time.Duration, elapsed, cpu, own float64, failed int64) result {
+func withLatencies(figures result, all []time.Duration) result {
 	sort.Slice(all, func(a, b int) bool { return all[a] < all[b] })
 	at := func(share float64) float64 {
 		if len(all) == 0 {
@@ -250,9 +248,6 @@ func summary(all []time.Duration, elapsed, cpu, own float64, failed int64) resul
 		}
 		return float64(all[min(len(all)-1, int(share*float64(len(all))))].Microseconds()) / 1000
 	}
-	n := int64(len(all))
-	return result{
-		Work: *work, Operations: n, Seconds: elapsed, Rate: float64(n) / elapsed, P50Ms: at(0.5), P99Ms: at(0.99), MaxMs: at(1),
-		CPUMicros: cpu / float64(max(n, 1)) * 1e6, OwnMicros: own / float64(max(n, 1)) * 1e6, RSSMiB: rssMiB(servers...), Errors: failed,
-	}
+	figures["p50Ms"], figures["p99Ms"], figures["maxMs"] = at(0.5), at(0.99), at(1)
+	return figures
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"log"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -56,7 +55,7 @@ func watch(pool []*clientv3.Client) result {
 	}
 	putFor(*warmup)
 	all = all[:0]
-	first, cpu, own := time.Now(), cpuSeconds(servers...), cpuSeconds(os.Getpid())
+	stopMeter := startMeter()
 	putFor(*seconds)
-	return summary(all, time.Since(first).Seconds(), cpuSeconds(servers...)-cpu, cpuSeconds(os.Getpid())-own, 0)
+	return withLatencies(stopMeter(len(all)), all)
 }

@@ -9,13 +9,12 @@
 import type { Turn } from '../net/turn.js';
 import type { Server } from '../server/server.js';
 
-export type DrivenServer = Pick<Server, 'onWork' | 'tick' | 'endTurn' | 'work'>;
+export type DrivenServer = Pick<Server, 'onWork' | 'tick' | 'endTurn' | 'work' | 'dueInMs'>;
 
 export class Loop {
   readonly #turn: Turn;
   readonly #server: DrivenServer;
   readonly #ticker: NodeJS.Timeout;
-  #isBackground = false;
   #rest: NodeJS.Timeout | undefined;
   /** The next call of `work`, if it is due immediately. */
   #slice: NodeJS.Immediate | undefined;
@@ -33,7 +32,9 @@ export class Loop {
   }
 
   readonly #endTurn = () => {
-    if (!this.#stopped && this.#server.endTurn()) this.#slice ??= setImmediate(this.#work);
+    if (this.#stopped) return;
+    if (this.#server.endTurn()) this.#slice ??= setImmediate(this.#work);
+    else this.#wakeAfter(this.#server.dueInMs);
   };
 
   readonly #work = () => {
@@ -41,22 +42,24 @@ export class Loop {
     if (this.#stopped) return;
     this.#turn.settle();
     const restMs = this.#server.work();
-    if (restMs === 0) {
-      // This runs after the event loop has polled the sockets again.
-      this.#turn.begin();
-      this.#slice ??= setImmediate(this.#work);
-    } else if (restMs < Number.POSITIVE_INFINITY) {
-      clearTimeout(this.#rest);
-      this.#rest = setTimeout(() => this.#turn.begin(), restMs);
-      if (this.#isBackground) this.#rest.unref();
-    }
+    this.#wakeAfter(restMs);
+    // This runs after the event loop has polled the sockets again.
+    if (restMs === 0) this.#slice ??= setImmediate(this.#work);
   };
+
+  #wakeAfter(restMs: number): void {
+    clearTimeout(this.#rest);
+    this.#rest = undefined;
+    if (restMs === 0) this.#turn.begin();
+    // Node keeps a list of timers for each duration.
+    else if (restMs < Number.POSITIVE_INFINITY) this.#rest = setTimeout(this.#wake, Math.ceil(restMs)).unref();
+  }
+
+  readonly #wake = () => this.#turn.begin();
 
   /** Lets the process exit while the loop is running. */
   unref(): void {
-    this.#isBackground = true;
     this.#ticker.unref();
-    this.#rest?.unref();
   }
 
   stop(): void {

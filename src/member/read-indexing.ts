@@ -36,6 +36,11 @@ export class ReadIndexing {
     this.#reads.add(waiter, this.#parts.nowMs());
   }
 
+  /** Whether reads wait although no round is in flight. */
+  get isDue(): boolean {
+    return this.#reads.waiting && !this.#reads.unanswered;
+  }
+
   /** Called at the end of a turn in which a leader is known. */
   begin(): void {
     if (!this.#reads.waiting) return;

@@ -106,6 +106,8 @@ export class Replica implements MemberApi {
   readonly #tickers: ((nowMs: number) => void)[] = [];
   #stopped = false;
   #driving = false;
+  /** Requests have arrived since raft was last offered any, perhaps while the turn ended. */
+  #hasNewRequests = false;
   #campaigned = false;
   readonly #leader: KnownLeader;
   readonly #entries: CommittedEntries;
@@ -240,9 +242,10 @@ export class Replica implements MemberApi {
     return this.#entries.deliveringMs;
   }
 
-  /** When a turn must end, so that messages that were held back are sent. `Infinity` if there are none. */
-  get messagesDueMs(): number {
-    return this.#peerMessages.dueMs;
+  /** When a turn must end, so that waiting requests and messages are sent. `Infinity` if there are none. */
+  get turnDueMs(): number {
+    if (this.#stopped) return Number.POSITIVE_INFINITY;
+    return this.#hasNewRequests ? 0 : this.#peerMessages.dueMs;
   }
 
   /** How long entries take to reach the followers and a quorum. */
@@ -276,6 +279,7 @@ export class Replica implements MemberApi {
   }
 
   propose(field: RequestField, bytes: Bytes, start: number, end: number, waiter: ProposalWaiter): number {
+    this.#hasNewRequests = true;
     return this.#proposer.propose(field, bytes, start, end, waiter);
   }
 
@@ -284,6 +288,7 @@ export class Replica implements MemberApi {
    * has taken the request. Otherwise it would be forwarded to the next leader, which decides by itself what is due.
    */
   proposeAsLeader(field: RequestField, bytes: Bytes, waiter: ProposalWaiter): void {
+    this.#hasNewRequests = true;
     if (this.isLeader) this.#proposer.proposeAsLeader(field, bytes, waiter);
     else waiter.failed('notLeader');
   }
@@ -295,6 +300,7 @@ export class Replica implements MemberApi {
   }
 
   proposeConfChange(change: Omit<ConfChange, 'id'>, waiter: ProposalWaiter): void {
+    this.#hasNewRequests = true;
     if (this.#stopped) waiter.failed('stopped');
     else this.#confChanges.add(change, waiter, this.#world.nowMs());
   }
@@ -339,6 +345,7 @@ export class Replica implements MemberApi {
   }
 
   readIndex(waiter: ReadWaiter): void {
+    this.#hasNewRequests = true;
     if (this.#stopped) waiter.failed('stopped');
     else if (this.readsNow) waiter.confirmed();
     else this.#reads.add(waiter);
@@ -353,12 +360,13 @@ export class Replica implements MemberApi {
     this.#forwarding.releaseHeld();
     const { leader } = this;
     this.#offer();
-    if (this.leader !== leader || this.#forwarding.isDue) this.#offer();
+    if (this.#reads.isDue || this.leader !== leader || this.#forwarding.isDue) this.#offer();
     this.#peerMessages.flush();
   }
 
   #offer(): void {
     if (this.#stopped) return;
+    this.#hasNewRequests = false;
     // A message of this turn may have deposed this leader, and `#drive` has not handled that yet.
     if (this.#node.raft.role !== 'leader') this.#proposer.dropLeaderOnly();
     if (this.leader !== noMember) {

@@ -70,6 +70,12 @@ export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[], memor
   socket.uncork();
 }
 
+/** Like `socket.write`, but the chunk goes straight to the kernel if nothing waits before it. */
+export function writeChunk(socket: Duplex, chunk: Uint8Array): void {
+  const taken = writeNow(socket, chunk);
+  if (taken < chunk.length) socket.write(taken === 0 ? chunk : chunk.subarray(taken));
+}
+
 /** Returns how many bytes the kernel took. */
 function writeNow(socket: Duplex, chunk: Uint8Array): number {
   const descriptor = descriptors.get(socket);

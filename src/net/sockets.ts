@@ -10,7 +10,7 @@ import type { TLSSocket } from 'node:tls';
 import { type Bytes, plainBytes } from '../base/bytes.js';
 import type { Connection } from '../wire/http2/connection.js';
 import type { Stream } from '../wire/http2/stream.js';
-import { readChunks } from './accepted-socket.js';
+import { readChunks, writeChunk } from './accepted-socket.js';
 import type { Flushable, Turn } from './turn.js';
 
 /**
@@ -147,7 +147,7 @@ export class MachineSocket<S extends Stream> implements Flushable {
   #write(chunks: readonly Bytes[]): void {
     if (chunks.length === 0 || this.#ended) return;
     if (chunks.length === 1) {
-      this.socket.write(chunks[0] as Bytes);
+      writeChunk(this.socket, chunks[0] as Bytes);
       return;
     }
     this.socket.cork();

@@ -15,6 +15,8 @@ export class Turn {
   readonly memory = new TurnMemory();
   #dirty: Flushable[] = [];
   #scheduled: NodeJS.Immediate | undefined;
+  /** Output that the end of a turn produces is written in that same turn. */
+  #isEnding = false;
   #endCallbacks: (() => void)[] = [];
 
   /** `callback` runs at the end of every turn in which anything was received or sent, before the replies are written. */
@@ -41,12 +43,14 @@ export class Turn {
   /** Called when a connection has output, after having had none. */
   markDirty(connection: Flushable): void {
     this.#dirty.push(connection);
-    this.begin();
+    if (!this.#isEnding) this.begin();
   }
 
   readonly #end = () => {
     this.#scheduled = undefined;
+    this.#isEnding = true;
     for (const callback of this.#endCallbacks) callback();
+    this.#isEnding = false;
     const dirty = this.#dirty;
     this.#dirty = [];
     for (const connection of dirty) connection.flush();

@@ -160,13 +160,14 @@ export class Server {
     member.endTurn();
     if (hub.isBehind) this.#taskQueue.wake(this.#catchUp);
     if (this.#compaction.isDue) this.#taskQueue.wake(this.#compaction);
-    return (
-      this.#taskQueue.busy ||
-      shares.hasWork ||
-      member.isApplying ||
-      restoring.wantsStep ||
-      member.messagesDueMs < Infinity
-    );
+    return this.#taskQueue.busy || shares.hasWork || member.isApplying || restoring.wantsStep;
+  }
+
+  /** The milliseconds until a turn must end even if nothing happens, or `Infinity`. */
+  get dueInMs(): number {
+    const { member, boundary } = this.assembled;
+    const dueMs = boundary.isHalted ? Number.POSITIVE_INFINITY : member.turnDueMs;
+    return dueMs === Number.POSITIVE_INFINITY ? dueMs : Math.max(0, dueMs - member.nowMs());
   }
 
   /**
@@ -182,7 +183,7 @@ export class Server {
     // All writes wait for applying, so it does not queue with the other tasks.
     const isApplying = member.applyMore();
     const nowMs = member.nowMs();
-    const restMs = Math.min(this.#taskQueue.run(nowMs), Math.max(0, member.messagesDueMs - nowMs));
+    const restMs = Math.min(this.#taskQueue.run(nowMs), this.dueInMs);
     return isApplying || restoring.wantsStep || (this.services.shares.hasWork && !restoring.active) ? 0 : restMs;
   }
 

@@ -5,6 +5,7 @@
  * While the peer is not reading, messages wait unencoded. Their entries are shared with the log, so they need no extra
  * memory.
  */
+
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { TLSSocket } from 'node:tls';
@@ -12,6 +13,7 @@ import { idToHex } from '../../base/ids.js';
 import type { StreamEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
+import { writeChunk } from '../accepted-socket.js';
 import type { Flushable } from '../turn.js';
 import type { PeerSetup } from './peer-setup.js';
 import type { Carrier, PeerStatus } from './peer-status.js';
@@ -146,7 +148,8 @@ export class OutgoingStream implements Flushable {
     writeSizeLine(writer, length);
     // TLS encrypts the bytes as it takes them, and does not need them afterwards.
     const isCopied = socket.writableLength === 0 && socket instanceof TLSSocket;
-    socket.write(writer.bytes.subarray(0, writer.at));
+    if (socket.writableLength === 0) this.#movedMs = performance.now();
+    writeChunk(socket, writer.bytes.subarray(0, writer.at));
     this.#status.count.sentBytes += length;
     // Bytes that the kernel has not taken yet are still read from the buffer.
     const isRead = socket.writableLength > 0 && !isCopied;

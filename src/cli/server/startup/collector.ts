@@ -5,9 +5,11 @@
  * A member's heap holds about 20 MB of code, pages and sessions. By default V8 marks it again after every 2 MB that
  * survive, which is about 2,000 puts, and its helper threads take the cores for 4 ms at a time while clients wait.
  */
+
 import { availableParallelism } from 'node:os';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { returnFreedMemory } from '../../../host/process/free-memory.js';
 import { limitGarbage } from '../../../host/process/garbage-limit.js';
 
 /** The minimum number of cores at which parallel scavenging saves more time than it costs. */
@@ -22,6 +24,7 @@ export function tuneCollector(limitBytes: number, cores = availableParallelism()
   if (!process.execArgv.concat(process.env.NODE_OPTIONS ?? []).some((flag) => /semi.space/.test(flag)))
     limitYoungGeneration();
   limitGarbage(limitBytes);
+  returnFreedMemory();
 }
 
 /**

@@ -1,0 +1,34 @@
+/** Returns freed memory to the system after a burst. By itself, glibc only returns what lies at the end of its heaps. */
+import { createRequire } from 'node:module';
+import { getHeapStatistics } from 'node:v8';
+
+const intervalMs = 5000;
+const freedBytesMin = 8 << 20;
+/** A busier process would soon need the memory again. */
+const utilizationMax = 0.1;
+
+export function returnFreedMemory(): void {
+  if (process.platform !== 'linux' || 'bun' in process.versions || 'deno' in process.versions) return;
+  let peakBytes = 0;
+  let idleMs = 0;
+  const timer = setInterval(() => {
+    const bytes = getHeapStatistics().external_memory;
+    const isQuiet = performance.nodeTiming.idleTime - idleMs > (1 - utilizationMax) * intervalMs;
+    idleMs = performance.nodeTiming.idleTime;
+    peakBytes = Math.max(peakBytes, bytes);
+    if (!isQuiet || peakBytes - bytes < freedBytesMin) return;
+    peakBytes = bytes;
+    if (!trimHeaps()) clearInterval(timer);
+  }, intervalMs).unref();
+}
+
+/** Returns false if the C library or the platform cannot do it. */
+function trimHeaps(): boolean {
+  try {
+    const koffi: typeof import('koffi') = createRequire(import.meta.url)('koffi');
+    koffi.load(null).func('int malloc_trim(size_t)')(0);
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -12,6 +12,7 @@ import { type Bytes, noBytes } from '../base/bytes.js';
 import type { Entry, EntryType } from '../wire/raftpb/types.js';
 
 const chunkBytes = 64 * 1024;
+const spareChunksMax = 48;
 
 export class PackedEntries {
   #terms: number[] = [];
@@ -20,7 +21,7 @@ export class PackedEntries {
   #ends: number[] = [];
   #start = 0;
   #chunks: Bytes[] = [];
-  /** The chunks that the last removal has freed. */
+  /** The chunks that the last removal has freed, and some of those before. */
   #spare: Bytes[] = [];
 
   get count(): number {
@@ -76,7 +77,7 @@ export class PackedEntries {
   keep(from: number, to: number): void {
     const start = this.#startOf(from);
     const freed = Math.floor(start / chunkBytes);
-    this.#spare = this.#chunks.splice(0, freed);
+    this.#spare = [...this.#spare.slice(0, spareChunksMax), ...this.#chunks.splice(0, freed)];
     this.#start = start - freed * chunkBytes;
     this.#terms = this.#terms.slice(from, to);
     this.#types = this.#types.slice(from, to);

@@ -356,7 +356,10 @@ export class BlockWriter {
   /** Recycles slabs whose blocks have all been written. Most previously recycled slabs are released. */
   reuse(slabs: readonly Bytes[]): void {
     const usable = slabs.filter((slab) => slab !== this.slab && slab.length === this.#slabBytes);
-    this.#spare = [...this.#spare.slice(this.#spare.length >> 1), ...usable.map(({ buffer }) => buffer)];
+    this.#spare = [
+      ...this.#spare.slice(0, Math.max(4, this.#spare.length >> 1)),
+      ...usable.map(({ buffer }) => buffer),
+    ];
   }
 
   add(main: number, sub: number, tombstone: boolean, value: Bytes): void {

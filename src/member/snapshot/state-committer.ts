@@ -33,8 +33,11 @@ const awaitedEntriesMax = 1_000_000;
 /** About as much as `--max-wals` keeps on disk anyway. */
 const onDiskBytesMax = 256 << 20;
 
-/** Slow commits compete with the log for the disk or the CPU, so they take only this share of the time. */
-const commitShareMax = 0.1;
+/** Where followers can be served from the log's files, this share of `logBytesMax` causes a commit, and then leaves memory. */
+const inMemoryShare = 1 / 4;
+
+/** Commits compete with the log for the disk or the CPU, so they take only this share of the time. */
+const commitShareMax = 0.01;
 const intervalMsMax = 1000;
 
 /** The state that is made durable. */
@@ -83,6 +86,10 @@ export class StateCommitter {
    * last one.
    */
   #bytesMax: number;
+  /** Bytes of entries that have left memory since the last snapshot. They count towards the next one. */
+  #movedBytes = 0;
+  /** Bytes of entries that the last commit has left in memory. */
+  #keptBytes = 0;
   /**
    * True from the commit that a snapshot is based on until the log has durably recorded the snapshot's position. Only
    * one snapshot is taken at a time. Two could be recorded in the wrong order, and the log would then be read from the
@@ -167,7 +174,9 @@ export class StateCommitter {
   applied(): void {
     const { applied } = this.#state;
     this.#storage.pack(applied);
-    if (applied - this.#recorded >= this.#limits.commitEntries || this.#holdsTooMuch) this.commit();
+    const { commitEntries, logBytesMax } = this.#limits;
+    const hasGrown = this.#retained.hasFiles && this.#storage.dataBytes - this.#keptBytes > inMemoryShare * logBytesMax;
+    if (applied - this.#recorded >= commitEntries || hasGrown || this.#holdsTooMuch) this.commit();
   }
 
   get #committing(): boolean {
@@ -175,7 +184,7 @@ export class StateCommitter {
   }
 
   get #holdsTooMuch(): boolean {
-    return this.#storage.dataBytes > this.#bytesMax;
+    return this.#storage.dataBytes + this.#movedBytes > this.#bytesMax;
   }
 
   tick(nowMs: number): void {
@@ -204,7 +213,10 @@ export class StateCommitter {
       this.#commitAtMs = Math.max(this.#commitAtMs, beganMs + Math.min(intervalMsMax, tookMs / commitShareMax));
       this.committingSinceMs = Number.POSITIVE_INFINITY;
       this.#durable = position.index;
-      if (!this.#paused) this.#snapshot(position);
+      if (!this.#paused) {
+        this.#snapshot(position);
+        this.#freeMemory(position.index);
+      }
       done();
       this.#workEnded();
     });
@@ -300,6 +312,20 @@ export class StateCommitter {
     this.#compactLog(position);
   }
 
+  /** Leaves the entries up to `index` to the log's files, unless a follower is about to need them. */
+  #freeMemory(index: number): void {
+    const storage = this.#storage;
+    const { dataBytes } = storage;
+    // Members compare their histories by the newest entries. And if a file cannot be read, raft needs a snapshot to send.
+    const newestBytes = (inMemoryShare * this.#limits.logBytesMax) / 2;
+    if (this.#retained.hasFiles && this.#snapshotIndex > 0 && dataBytes > 2 * newestBytes)
+      this.#retained.moveToDisk(
+        Math.min(index, this.#raftApplied(), this.#neededAfter(), storage.indexBefore(newestBytes)),
+      );
+    this.#movedBytes += dataBytes - storage.dataBytes;
+    this.#keptBytes = storage.dataBytes;
+  }
+
   /** Drops the entries that no follower is expected to need, or that exceed the limits. */
   #compactLog({ index, confState }: Position): void {
     const { catchUpEntries, logBytesMax } = this.#limits;
@@ -318,6 +344,7 @@ export class StateCommitter {
     // A follower that can catch up at all misses less than the size of the database while it receives a snapshot.
     const diskBytesMax = Math.max(onDiskBytesMax, isAwaited ? 2 * values.sizeBytes() : 0);
     this.#retained.compact(values.space?.wantsSnapshot === true ? index : wanted, diskBytesMax);
+    this.#movedBytes = 0;
     this.#bytesMax = Math.max(logBytesMax, storage.dataBytes + logBytesMax / 2);
   }
 }

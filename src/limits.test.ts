@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { options } from './cli/server/options.js';
-import { inFlightBytesMax } from './member/admission.js';
 import { memberDefaults, requestTimeoutMsOf } from './member/options.js';
+import { inFlightBytesMax } from './member/proposals/admission.js';
 import { uncommittedBytesMax } from './member/raft-node.js';
 import { memoryBudgetOf } from './member/resources/memory-budget.js';
 import { http1Limits } from './net/http1/server.js';
@@ -45,7 +45,7 @@ const limits: Readonly<Record<string, number>> = {
   'password length': constant('src/rpc/auth', 'passwordBytesMax'),
   'total size of a role': constant('src/rpc/auth-limits', 'grantedBytesMax'),
   'queued password checks': constant('src/host/bcrypt-passwords', 'waitingMax'),
-  'peer URLs': constant('src/member/conf-change-proposals', 'memberBytesMax'),
+  'peer URLs': constant('src/member/proposals/conf-change-proposals', 'memberBytesMax'),
   learners: Number(options.maxLearners.fallback),
   '`--election-timeout`': constant('src/cli/server/validation/validate', 'electionTimeoutMsMax'),
   'v2 store size': constant('src/v2/store', 'defaultBytesMax'),
@@ -67,7 +67,7 @@ const limits: Readonly<Record<string, number>> = {
   'hard limit on those': constant('src/v2/listings', 'keptBytesMax'),
   'unread events': constant('src/http/v2/poll', 'unreadMax'),
   'size of those unread': constant('src/http/v2/poll', 'unreadBytesMax'),
-  'committed entries': constant('src/member/admission', 'applyGapMax'),
+  'committed entries': constant('src/member/proposals/admission', 'applyGapMax'),
   'writes in flight': inFlightBytesMax,
   'write backlog': requestTimeoutMsOf(memberDefaults.electionMs) / 2,
   'uncommitted entries': uncommittedBytesMax,

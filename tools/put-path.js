@@ -26,7 +26,7 @@ for (const name of ['write', 'writeSync']) {
 syncBuiltinESMExports();
 const { connect } = await import('../dist/client/index.js');
 const { startMember } = await import('../dist/index.js');
-const { ProposalBatch } = await import('../dist/member/proposal-batch.js');
+const { ProposalBatch } = await import('../dist/member/proposals/proposal-batch.js');
 const { ServerCall } = await import('../dist/wire/grpc/server-call.js');
 watch(ProposalBatch.prototype, 'add', 'from the socket to the batch of the turn');
 watch(ServerCall.prototype, 'reply', 'from the disk to the answer');

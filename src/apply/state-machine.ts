@@ -22,7 +22,7 @@ import { plainPutRefusal } from './permissions.js';
 import { kindOf, type RequestKind, requests } from './request-table.js';
 
 const putField = requests.put.field;
-/** `member/incoming.ts` keeps others out of the log. */
+/** `member/peers/incoming.ts` keeps others out of the log. */
 const readable = 'the request of a committed entry can be decoded';
 
 export class StateMachine {

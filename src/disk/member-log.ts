@@ -7,7 +7,7 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DiskCounters } from '../base/counters.js';
 import { faultText } from '../base/fault.js';
-import { emptyLog, type RecoveredLog } from '../member/recovered-log.js';
+import { emptyLog, type RecoveredLog } from '../member/log/recovered-log.js';
 import type { HardState } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';

@@ -4,7 +4,7 @@
  */
 
 import { Unservable } from '../base/unservable.js';
-import { isFromBackup } from '../member/recovered-log.js';
+import { isFromBackup } from '../member/log/recovered-log.js';
 import { withoutPayloads } from '../wire/wal/replay.js';
 import { isGoDataDir } from './go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';

@@ -3,7 +3,7 @@
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
-import { emptyLog, type RecoveredLog } from '../member/recovered-log.js';
+import { emptyLog, type RecoveredLog } from '../member/log/recovered-log.js';
 import type { SnapshotSample } from '../member/repair/snapshot-history.js';
 import type { WalBatch } from '../member/world.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';

@@ -11,7 +11,7 @@ import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../ge
 import { LeaseInternalRequestSchema } from '../gen/leasepb/lease_pb.js';
 import type { Lessor } from '../lease/lessor.js';
 import type { ReadWaiter } from '../member/member-api.js';
-import { leaseBodyType, leaseNotFound, leasesInternalPath, leasesPath } from '../member/peer-lessor.js';
+import { leaseBodyType, leaseNotFound, leasesInternalPath, leasesPath } from '../member/peers/peer-lessor.js';
 import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { decodeGenerated } from '../wire/messages/generated.js';

@@ -22,8 +22,8 @@ import { storeLease } from '../v2/marker-leases.js';
 import { isValidPath, Node, permanent, privateRoot } from '../v2/node.js';
 import { isFault, V2Store } from '../v2/store.js';
 import { confChangeType, type Entry, entryType } from '../wire/raftpb/types.js';
-import type { RecoveredLog } from './recovered-log.js';
-import { applyChange, type History, oldRequestIn, requestIn } from './trusted-members.js';
+import type { RecoveredLog } from './log/recovered-log.js';
+import { applyChange, type History, oldRequestIn, requestIn } from './membership/trusted-members.js';
 
 /**
  * The old store is rebuilt with microseconds where ours has milliseconds. Otherwise, a key could expire one request

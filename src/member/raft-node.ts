@@ -6,8 +6,8 @@ import { defaults } from '../raft/config.js';
 import type { RaftLogger } from '../raft/logger.js';
 import { RawNode } from '../raft/raw-node.js';
 import type { Storage } from '../raft/storage.js';
-import { inFlightBytesMax } from './admission.js';
 import type { MemberOptions } from './options.js';
+import { inFlightBytesMax } from './proposals/admission.js';
 import type { World } from './world.js';
 
 /**

@@ -11,9 +11,9 @@ import { newMessage } from '../raft/message.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type Message, messageType } from '../wire/raftpb/types.js';
 import { assemble } from './assembly.js';
+import { emptyLog } from './log/recovered-log.js';
 import { memberDefaults } from './options.js';
-import { noPeers } from './peers.js';
-import { emptyLog } from './recovered-log.js';
+import { noPeers } from './peers/peers.js';
 import type { WalBatch } from './world.js';
 
 const [own, other] = [0xa1n as MemberId, 0xa2n as MemberId];

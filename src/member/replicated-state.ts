@@ -28,8 +28,8 @@ import { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { storeLease } from '../v2/marker-leases.js';
 import { V2Store } from '../v2/store.js';
+import { loadMembers } from './membership/recorded-members.js';
 import type { MemberOptions } from './options.js';
-import { loadMembers } from './recorded-members.js';
 import type { MemoryBudget } from './resources/memory-budget.js';
 import { memoryBudgetOf } from './resources/memory-budget.js';
 

@@ -9,7 +9,7 @@ import type { ValueStore } from '../mvcc/value-store.js';
 import type { Message, Snapshot } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';
-import type { Peers } from './peers.js';
+import type { Peers } from './peers/peers.js';
 import type { SnapshotSample } from './repair/snapshot-history.js';
 import type { DatabaseDump } from './snapshot/database-dump.js';
 

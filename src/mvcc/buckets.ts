@@ -17,15 +17,15 @@
  *     lease              id of a lease, a number  leasepb.Lease                lease/record.ts
  *     members            id of a member, in hex   JSON: name, URLs, isLearner  cluster/store.ts
  *     members_removed    id of a member, in hex   "removed"                    cluster/store.ts
- *     meta               "consistent_index"       number: the applied index    member/applier.ts
- *                        "term"                   number: the term of that     member/applier.ts
- *                        "confState"              JSON: voters and learners    member/conf-state-record.ts
+ *     meta               "consistent_index"       number: the applied index    member/applying/applier.ts
+ *                        "term"                   number: the term of that     member/applying/applier.ts
+ *                        "confState"              JSON: voters and learners    member/membership/conf-state-record.ts
  *                        "scheduledCompactRev"    revision                     mvcc/compaction.ts
  *                        "finishedCompactRev"     revision                     mvcc/compaction.ts
  *                        "storageVersion"         text, such as 3.7.0          member/background tasks/storage-version.ts
  *     ─────────────────  ───────────────────────  ───────────────────────────  ─────────────────────────────────
  *     v2                 (see v2/records.ts)      events and nodes             v2/records.ts
- *     local              "skippedEntries"         text: marks of log entries   member/skipped-entries.ts
+ *     local              "skippedEntries"         text: marks of log entries   member/applying/skipped-entries.ts
  *                        "carriedV2"              number: an index of the log  member/old-v2-store.ts
  *                        "indexCheckpoint"        checksum                     unused since format 4
  *

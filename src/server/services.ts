@@ -14,7 +14,7 @@ import { corruptionTimers } from '../member/background/corruption-timer.js';
 import { HashCheck } from '../member/background/hash-check.js';
 import type { KvHashing } from '../member/background/kv-hashing.js';
 import type { ReadWaiter } from '../member/member-api.js';
-import { PeerLessor } from '../member/peer-lessor.js';
+import { PeerLessor } from '../member/peers/peer-lessor.js';
 import { Answers } from '../rpc/answers.js';
 import { authMethods } from '../rpc/auth.js';
 import { AuditLog, type AuditSink } from '../rpc/clients/audit-log.js';

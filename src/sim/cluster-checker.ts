@@ -12,7 +12,7 @@
  */
 import { crc32c } from '../base/crc32c.js';
 import { type MemberId, noMember } from '../base/ids.js';
-import type { RecoveredLog } from '../member/recovered-log.js';
+import type { RecoveredLog } from '../member/log/recovered-log.js';
 import type { WalBatch } from '../member/world.js';
 import { describeConfiguration } from '../raft/configuration.js';
 import type { MemoryStorage } from '../raft/index.js';

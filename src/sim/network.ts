@@ -11,7 +11,7 @@
 import { concatBytes } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import type { Random } from '../base/random.js';
-import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../member/peers.js';
+import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../member/peers/peers.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
 import { AppendDecoder, AppendEncoder } from '../wire/peer/append-stream.js';
 import { MessageDecoder, MessageEncoder, writeUint64 } from '../wire/peer/message-stream.js';

@@ -3,7 +3,7 @@ import { type Bytes, utf8 } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import type { Serve } from '../http/exchange.js';
 import { ask } from '../http/fixtures/value-exchange.js';
-import type { PeerAnswer, PeerRequest } from '../member/peers.js';
+import type { PeerAnswer, PeerRequest } from '../member/peers/peers.js';
 import type { Message } from '../wire/raftpb/types.js';
 
 export interface PeerProcess {

@@ -5,7 +5,7 @@ import { crc32c } from '../base/crc32c.js';
 import type { Logger } from '../base/logger.js';
 import { stoppedPeerPort } from '../http/repair.js';
 import type { Supervisor } from '../member/lifecycle/supervisor.js';
-import type { PeerAnswer, PeerRequest } from '../member/peers.js';
+import type { PeerAnswer, PeerRequest } from '../member/peers/peers.js';
 import { RepairDirectory } from '../member/repair/directory.js';
 import type { DamagedBlock, ExaminedValues, StoppedFiles } from '../member/repair/examination.js';
 import { decodeRevisions, encodeRevisions, type Row } from '../member/repair/revisions.js';

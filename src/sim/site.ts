@@ -2,7 +2,7 @@
 import type { ClusterId } from '../base/ids.js';
 import { clusterIdOf, memberIdOf } from '../cluster/ids.js';
 import type { Member as ClusterMember } from '../cluster/member.js';
-import { noPeers } from '../member/peers.js';
+import { noPeers } from '../member/peers/peers.js';
 import type { World } from '../member/world.js';
 import type { PeerProcess } from './peer-process.js';
 

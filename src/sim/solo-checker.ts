@@ -6,7 +6,7 @@
  *     nothing is invented              each recovered entry is the one that was written at its index
  */
 import { equalBytes } from '../base/bytes.js';
-import type { RecoveredLog } from '../member/recovered-log.js';
+import type { RecoveredLog } from '../member/log/recovered-log.js';
 import type { WalBatch } from '../member/world.js';
 import type { Entry } from '../wire/raftpb/types.js';
 import { Checker, rule, same } from './checker.js';

@@ -8,7 +8,7 @@ import { check } from '../base/check.js';
 import { crc32c } from '../base/crc32c.js';
 import { type ClusterId, type MemberId, noMember } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
-import type { RecoveredLog } from '../member/recovered-log.js';
+import type { RecoveredLog } from '../member/log/recovered-log.js';
 import type { RepairDirectory } from '../member/repair/directory.js';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';

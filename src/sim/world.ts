@@ -5,8 +5,8 @@
  * `world.crash` decides what is left on the disk.
  */
 import type { Random } from '../base/random.js';
+import type { RecoveredLog } from '../member/log/recovered-log.js';
 import type { MemberOptions } from '../member/options.js';
-import type { RecoveredLog } from '../member/recovered-log.js';
 import type { WalBatch } from '../member/world.js';
 import { type CrashMode, SimDisk } from './disk.js';
 import type { Fault } from './faults.js';

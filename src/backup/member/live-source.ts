@@ -4,7 +4,7 @@ import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { backupStatusPath } from '../../http/backup-status.js';
 import type { Assembled } from '../../member/assembly.js';
-import { getRequest } from '../../member/peers.js';
+import { getRequest } from '../../member/peers/peers.js';
 import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
 import { BackupError } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';

@@ -10,7 +10,7 @@ import { type ClusterId, type LeaseId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { endOfPrefix } from '../../base/range-ends.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import { decodeConfState } from '../../member/conf-state-record.js';
+import { decodeConfState } from '../../member/membership/conf-state-record.js';
 import { memberDefaults } from '../../member/options.js';
 import { ReplicatedState } from '../../member/replicated-state.js';
 import type { DatabaseDump } from '../../member/snapshot/database-dump.js';

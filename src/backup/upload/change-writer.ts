@@ -1,7 +1,7 @@
 /** Appends the entries that the member has applied to a chain. */
 import { requestField } from '../../apply/request-field.js';
 import { noBytes } from '../../base/bytes.js';
-import { entryMark } from '../../member/entry-mark.js';
+import { entryMark } from '../../member/applying/entry-mark.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { extendCoverage, isTimed, type Span, type TimedMark, untimed } from '../coverage.js';

@@ -11,7 +11,7 @@ import { idToHex } from '../../base/ids.js';
 import { withoutPassword } from '../../base/redact.js';
 import { visibleText } from '../../base/visible-text.js';
 import { decodeContext } from '../../cluster/member.js';
-import { entryMark } from '../../member/entry-mark.js';
+import { entryMark } from '../../member/applying/entry-mark.js';
 import { isV2 } from '../../raft/conf-change.js';
 import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';

@@ -7,7 +7,7 @@
 
 import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import type { RecoveredLog } from '../../member/recovered-log.js';
+import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
 import { recordFormat } from '../data-format.js';

@@ -9,7 +9,7 @@ import { idToHex } from '../../base/ids.js';
 import type { Fields, Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
 import type { Identity } from '../../disk/storage.js';
-import type { RecoveredLog } from '../../member/recovered-log.js';
+import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import { type NetAddress, printAddress } from '../../net/address.js';
 
 export interface MemberUrls {

@@ -7,7 +7,7 @@ import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
 import type { Assembled } from '../../member/assembly.js';
-import { getRequest, type PeerAnswer } from '../../member/peers.js';
+import { getRequest, type PeerAnswer } from '../../member/peers/peers.js';
 import type { Member } from './views.js';
 
 /** The timeout for each member. It is short because the dashboard polls once a second. */

@@ -8,7 +8,7 @@ import { idToHex } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
 import { type RepairProgress, repairIn } from '../../diagnosis/repair.js';
 import type { Assembled } from '../../member/assembly.js';
-import { getRequest } from '../../member/peers.js';
+import { getRequest } from '../../member/peers/peers.js';
 import type { MemberAnswer } from './all-members.js';
 
 const answerMs = 900;

@@ -19,8 +19,8 @@ import {
 import type { Deadlines } from '../../lease/deadlines.js';
 import type { AutoCompactor } from '../../mvcc/auto-compaction.js';
 import type { Store } from '../../mvcc/store.js';
+import type { PermanentStop } from '../membership/permanent-stop.js';
 import type { MemberOptions } from '../options.js';
-import type { PermanentStop } from '../permanent-stop.js';
 import type { Replica, ReplicaListener } from '../replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
 import type { StateCommitter } from '../snapshot/state-committer.js';

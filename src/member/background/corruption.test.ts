@@ -8,7 +8,7 @@ import { silentLogger } from '../../base/logger.js';
 import { AlarmRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse, type PeerHash } from '../../wire/messages/hash-kv-json.js';
-import type { PeerAnswer } from '../peers.js';
+import type { PeerAnswer } from '../peers/peers.js';
 import { CorruptionChecker } from './corruption.js';
 import { CorruptionTimer } from './corruption-timer.js';
 import type { HashKvAnswer } from './kv-hashing.js';

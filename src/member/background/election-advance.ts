@@ -9,7 +9,7 @@ import { idToHex, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberOptions } from '../options.js';
-import type { Peers } from '../peers.js';
+import type { Peers } from '../peers/peers.js';
 import type { Replica } from '../replica.js';
 
 /** A member that has not connected to the others within this time waits for the whole timeout. */

@@ -9,7 +9,7 @@ import { silentLogger } from '../../base/logger.js';
 import { AlarmRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse } from '../../wire/messages/hash-kv-json.js';
-import type { PeerAnswer, PeerRequest } from '../peers.js';
+import type { PeerAnswer, PeerRequest } from '../peers/peers.js';
 import { checkYourselfPath, HashCheck, type HashCheckParts } from './hash-check.js';
 import { hashKvRefusals } from './peer-hashes.js';
 

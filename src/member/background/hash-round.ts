@@ -10,7 +10,7 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberHash } from '../../diagnosis/hash-verdict.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { MemberApi } from '../member-api.js';
-import type { Peers } from '../peers.js';
+import type { Peers } from '../peers/peers.js';
 import type { KvHashing } from './kv-hashing.js';
 import { askPeerHashes, type PeerHashAnswer } from './peer-hashes.js';
 

@@ -7,7 +7,7 @@ import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
-import type { Peers } from '../peers.js';
+import type { Peers } from '../peers/peers.js';
 import type { Replica } from '../replica.js';
 
 export interface TransferWaiter {

@@ -5,7 +5,7 @@
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
-import { getRequest, type PeerAnswer, type Peers } from '../peers.js';
+import { getRequest, type PeerAnswer, type Peers } from '../peers/peers.js';
 
 /** The metrics without their history. See `http/ui-api/member-view.ts`. */
 const metricsRequest = getRequest('/quorate/member?seconds=0&minutes=0', 1000);

@@ -16,7 +16,7 @@
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberOptions } from '../options.js';
-import type { Peers } from '../peers.js';
+import type { Peers } from '../peers/peers.js';
 import type { Replica } from '../replica.js';
 
 /** Ticks between two campaigns. A campaign takes two round trips and a write, and the members do not tick in step. */

@@ -4,7 +4,7 @@ import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { decodeHashKvResponse, encodeHashKvRequest, type PeerHash } from '../../wire/messages/hash-kv-json.js';
-import type { PeerAnswer, Peers } from '../peers.js';
+import type { PeerAnswer, Peers } from '../peers/peers.js';
 
 export const hashKvPath = '/members/hashkv';
 /** The reasons for which a member refuses to return a hash. Members recognize etcd's exact texts. */

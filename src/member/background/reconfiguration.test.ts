@@ -7,7 +7,7 @@ import type { MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
 import { type Member, memberJson } from '../../cluster/member.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
-import type { PeerAnswer } from '../peers.js';
+import type { PeerAnswer } from '../peers/peers.js';
 
 const id = (n: number) => BigInt(n) as MemberId;
 const url = (n: number) => `http://${n}`;

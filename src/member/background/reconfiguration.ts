@@ -20,7 +20,7 @@ import type { MembershipStore } from '../../cluster/store.js';
 import { membershipTexts } from '../../cluster/texts.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
-import type { PeerAnswer } from '../peers.js';
+import type { PeerAnswer } from '../peers/peers.js';
 import type { Survey } from '../repair/survey.js';
 import type { Replica } from '../replica.js';
 import type { World } from '../world.js';

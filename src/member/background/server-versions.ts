@@ -6,7 +6,7 @@ import type { Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { compareVersions, parseVersion } from '../../cluster/version.js';
-import { getRequest, type PeerAnswer } from '../peers.js';
+import { getRequest, type PeerAnswer } from '../peers/peers.js';
 import type { Replica } from '../replica.js';
 import type { World } from '../world.js';
 

@@ -15,7 +15,7 @@ import type { HardState } from '../../wire/raftpb/types.js';
 import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
 import { walExists } from '../../wire/wal/open.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
-import { isFromBackup, type RecoveredLog } from '../recovered-log.js';
+import { isFromBackup, type RecoveredLog } from '../log/recovered-log.js';
 import type { Conflict } from './history.js';
 import { readIdentity, removeIdentity, type StoredIdentity, writeIdentity } from './identity-file.js';
 import { type Marker, readConflict, readMarker, removeMarker, writeConflict, writeMarker } from './marker.js';

@@ -10,7 +10,7 @@ import { crc32c } from '../../base/crc32c.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import type { Peers } from '../peers.js';
+import type { Peers } from '../peers/peers.js';
 import { countOf, fieldOf } from './status.js';
 
 export const revisionsPath = '/quorate/revisions';

@@ -6,7 +6,7 @@ import { type Member, memberJson, membersOfJson } from '../../cluster/member.js'
 import { isHealthy } from '../../diagnosis/membership.js';
 import { repairIn } from '../../diagnosis/repair.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
-import { getRequest, type PeerAnswer, type Peers } from '../peers.js';
+import { getRequest, type PeerAnswer, type Peers } from '../peers/peers.js';
 import { type HistoryMark, type HistoryVerdict, historyVerdicts } from './history.js';
 import type { StoredIdentity } from './identity-file.js';
 import { countOf, fieldOf, type RepairStatus, repairOf } from './status.js';

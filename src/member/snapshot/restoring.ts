@@ -23,9 +23,9 @@ import type { Store } from '../../mvcc/store.js';
 import type { WatchHub } from '../../mvcc/watch/hub.js';
 import type { V2Store } from '../../v2/store.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
-import type { Applier } from '../applier.js';
-import type { ClusterEvents } from '../cluster-events.js';
-import { loadMembers } from '../recorded-members.js';
+import type { Applier } from '../applying/applier.js';
+import type { ClusterEvents } from '../membership/cluster-events.js';
+import { loadMembers } from '../membership/recorded-members.js';
 import type { World } from '../world.js';
 import type { StateCommitter } from './state-committer.js';
 

@@ -9,7 +9,7 @@ import { printBytes, printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { Message } from '../../wire/raftpb/types.js';
-import type { Applier } from '../applier.js';
+import type { Applier } from '../applying/applier.js';
 import type { World } from '../world.js';
 import type { DatabaseDump } from './database-dump.js';
 

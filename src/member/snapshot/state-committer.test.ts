@@ -9,8 +9,8 @@ import { silentLogger } from '../../base/logger.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
-import { noPeers } from '../peers.js';
-import { RetainedLog } from '../retained-log.js';
+import { RetainedLog } from '../log/retained-log.js';
+import { noPeers } from '../peers/peers.js';
 import { StateCommitter } from './state-committer.js';
 
 const entryBytes = 1000;

@@ -14,7 +14,7 @@ import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 import type { ConfState, Snapshot } from '../../wire/raftpb/types.js';
-import type { RetainedLog } from '../retained-log.js';
+import type { RetainedLog } from '../log/retained-log.js';
 import type { World } from '../world.js';
 
 export interface CommitLimits {

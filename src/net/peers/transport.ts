@@ -6,7 +6,7 @@
  */
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Receiver } from '../../http/exchange.js';
-import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/peers.js';
+import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/peers/peers.js';
 import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';

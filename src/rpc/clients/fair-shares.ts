@@ -11,7 +11,7 @@
 import type { ServerCounters } from '../../base/counters.js';
 import type { TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
-import { callBytes, inFlightBytesMax } from '../../member/admission.js';
+import { callBytes, inFlightBytesMax } from '../../member/proposals/admission.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
 import { refuse } from '../answers.js';

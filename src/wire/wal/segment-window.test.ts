@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { crc32c } from '../../base/crc32c.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
-import { raftStorage } from '../../member/recovered-log.js';
+import { raftStorage } from '../../member/log/recovered-log.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
 import { Writer } from '../proto/writer.js';
 import { entryType } from '../raftpb/types.js';

@@ -3,10 +3,10 @@
 import fs from 'node:fs';
 import { MemberLog } from '../../../dist/disk/member-log.js';
 import { MemberValues } from '../../../dist/disk/member-values.js';
-import { Applier } from '../../../dist/member/applier.js';
-import { LogWriter } from '../../../dist/member/log-writer.js';
+import { Applier } from '../../../dist/member/applying/applier.js';
+import { LogWriter } from '../../../dist/member/log/log-writer.js';
 import { requestField } from '../../../dist/member/member-api.js';
-import { PeerMessages } from '../../../dist/member/peer-messages.js';
+import { PeerMessages } from '../../../dist/member/peers/peer-messages.js';
 import { Replica } from '../../../dist/member/replica.js';
 import { Restoring } from '../../../dist/member/snapshot/restoring.js';
 import { StateCommitter } from '../../../dist/member/snapshot/state-committer.js';

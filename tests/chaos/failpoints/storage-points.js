@@ -5,7 +5,7 @@ import { Catalog } from '../../../dist/disk/values/catalog.js';
 import { Collector } from '../../../dist/disk/values/collector.js';
 import { StoredValues } from '../../../dist/disk/values/stored-values.js';
 import { ValueFiles } from '../../../dist/disk/values/value-files.js';
-import { Applier } from '../../../dist/member/applier.js';
+import { Applier } from '../../../dist/member/applying/applier.js';
 import { finishedCompactionKey } from '../../../dist/mvcc/buckets.js';
 import { Compactor } from '../../../dist/mvcc/compaction.js';
 import { WriteTxn } from '../../../dist/mvcc/write-txn.js';

@@ -16,7 +16,7 @@ import {
   refused,
 } from '../../../base/go-text.js';
 import { parseUrls } from '../../../base/urls.js';
-import { isEntryMark } from '../../../member/entry-mark.js';
+import { isEntryMark } from '../../../member/applying/entry-mark.js';
 import { type FeatureGates, parseFeatureGates, printFeatureGates } from '../feature-gates.js';
 
 export interface ValueType<T> {

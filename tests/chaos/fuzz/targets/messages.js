@@ -11,7 +11,7 @@ import * as api from '../../../../dist/gen/api.js';
 import { InternalRaftRequestSchema } from '../../../../dist/gen/etcdserverpb/raft_internal_pb.js';
 import * as rpc from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { KeyValueSchema } from '../../../../dist/gen/mvccpb/kv_pb.js';
-import { faultOf } from '../../../../dist/member/incoming.js';
+import { faultOf } from '../../../../dist/member/peers/incoming.js';
 import { randomMessage } from '../../../../dist/server/fixtures/random-message.js';
 import { scramble } from '../../../../dist/server/fixtures/scramble.js';
 import { decodeGenerated } from '../../../../dist/wire/messages/generated.js';

@@ -1,0 +1,256 @@
+/**
+ * Applies committed entries in order, and tracks the applied index. An entry may take many turns, and counts as applied
+ * when it is complete.
+ *
+ * No entry is applied twice. The applied index is committed together with the values, so after a restart raft delivers
+ * only the entries after it.
+ */
+
+import { recordMembership } from '../../apply/cluster-requests.js';
+import type { Outcome } from '../../apply/outcome.js';
+import { requestField } from '../../apply/request-field.js';
+import { entryText } from '../../apply/request-text.js';
+import type { StateMachine } from '../../apply/state-machine.js';
+import { type Bytes, uint64Bytes } from '../../base/bytes.js';
+import { check, isBug } from '../../base/check.js';
+import { type MemberId, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { Budget } from '../../base/work.js';
+import { snapshotImage } from '../../cluster/snapshot-image.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import { compareVersions, parseVersion } from '../../cluster/version.js';
+import { appliedKey, buckets, confStateKey, termKey } from '../../mvcc/buckets.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { isV2 } from '../../raft/conf-change.js';
+import { decodeConfChange } from '../../raft/conf-change-codec.js';
+import type { RawNode } from '../../raft/raw-node.js';
+import { errors } from '../../wire/errors.js';
+import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { type ConfState, type Entry, entryType } from '../../wire/raftpb/types.js';
+import type { ClusterEvents } from '../membership/cluster-events.js';
+import { encodeConfState } from '../membership/conf-state-record.js';
+import type { CommittedState } from '../snapshot/state-committer.js';
+import { entryMark } from './entry-mark.js';
+import type { SkippedEntries } from './skipped-entries.js';
+
+/** The position of the state in the log. It is read from the records at the start. */
+export interface AppliedPosition {
+  readonly index: number;
+  readonly term: number;
+  readonly confState: ConfState;
+}
+
+export class Applier implements CommittedState {
+  readonly #machine: StateMachine;
+  readonly #members: MembershipStore;
+  readonly #values: ValueStore;
+  readonly #events: ClusterEvents;
+  readonly #log: Logger;
+  readonly #skipped: SkippedEntries;
+  /** The last request that was applied. */
+  readonly request = new InternalRaftRequest();
+  applied: number;
+  appliedTerm: number;
+  confState: ConfState;
+  versionLoweredAt = 0;
+  #recordedConfState: ConfState | undefined;
+  /** The entry that is being applied over several turns. */
+  #unfinished: Entry | undefined;
+  /** The request id of the last applied entry, in two halves. Both are 0 if the entry has no waiter. */
+  idHi = 0;
+  idLo = 0;
+  /** The kind of the last applied request; 0 for a membership change. */
+  field = 0;
+
+  constructor(
+    parts: {
+      readonly machine: StateMachine;
+      readonly members: MembershipStore;
+      readonly values: ValueStore;
+      /** Notified of changes to the membership store. */
+      readonly events: ClusterEvents;
+      readonly log: Logger;
+      readonly skipped: SkippedEntries;
+    },
+    from: AppliedPosition,
+  ) {
+    this.#machine = parts.machine;
+    this.#members = parts.members;
+    this.#values = parts.values;
+    this.#events = parts.events;
+    this.#log = parts.log;
+    this.#skipped = parts.skipped;
+    this.applied = from.index;
+    this.appliedTerm = from.term;
+    this.confState = from.confState;
+  }
+
+  get position(): AppliedPosition {
+    return { index: this.applied, term: this.appliedTerm, confState: this.confState };
+  }
+
+  get changes(): number {
+    return this.applied + this.#machine.compactionSlices;
+  }
+
+  get revision(): number {
+    return this.#machine.revision;
+  }
+
+  /** True if `id` is the only member, so that no other member can have applied an entry before it. */
+  isOnlyMember(id: MemberId): boolean {
+    const { learners, learnersNext } = this.confState;
+    return this.isSoleVoter(id) && learners.length === 0 && learnersNext.length === 0;
+  }
+
+  /** True if `id` alone is a quorum. */
+  isSoleVoter(id: MemberId): boolean {
+    const { voters, votersOutgoing } = this.confState;
+    return voters.length === 1 && voters[0] === id && votersOutgoing.length === 0;
+  }
+
+  /** Continues from the position of a snapshot that has replaced the state. */
+  restored({ index, term, confState }: AppliedPosition): void {
+    this.applied = index;
+    this.appliedTerm = term;
+    this.confState = confState;
+    this.#recordedConfState = undefined;
+  }
+
+  /** Skips the empty entry that opens a leader's term. */
+  skip(entry: Entry): void {
+    this.#advance(entry);
+  }
+
+  /**
+   * Returns undefined if the entry needs more turns. `resume` must then be called until it returns an outcome, before any
+   * other entry is applied. `awaited` says whether a waiter on this member expects the outcome of a request id.
+   */
+  apply(entry: Entry, node: RawNode, awaited: (idHi: number, idLo: number) => boolean): Outcome | undefined {
+    check(this.#unfinished === undefined, 'an entry is finished before the next one is begun');
+    check(entry.index === this.applied + 1, 'entries are applied one after the other, none twice');
+    this.field = 0;
+    if (entry.type !== entryType.normal) return this.#settle(entry, this.#applyConfChange(entry, node));
+    try {
+      if (this.#skipped.names(entry)) return this.#settle(entry, this.#leaveOut(entry));
+      return this.#settle(entry, this.#applyRequest(entry, awaited));
+    } catch (cause) {
+      this.#logFault(entry, cause);
+      throw cause;
+    }
+  }
+
+  /** Applies one more slice of the unfinished entry. */
+  resume(): Outcome | undefined {
+    const entry = this.#unfinished;
+    check(entry !== undefined, 'there is an unfinished entry');
+    try {
+      return this.#settle(entry, this.#machine.resume());
+    } catch (cause) {
+      this.#logFault(entry, cause);
+      throw cause;
+    }
+  }
+
+  /** True while an entry is partly applied. The state is then inconsistent, and must not be committed to disk. */
+  get isPartlyApplied(): boolean {
+    return this.#unfinished !== undefined;
+  }
+
+  /** The remaining cost budget of the current slice. */
+  get budget(): Budget {
+    return this.#machine.budget;
+  }
+
+  #settle(entry: Entry, outcome: Outcome | undefined): Outcome | undefined {
+    this.#unfinished = outcome === undefined ? entry : undefined;
+    if (outcome !== undefined) this.#advance(entry);
+    return outcome;
+  }
+
+  #applyRequest(entry: Entry, awaited: (idHi: number, idLo: number) => boolean): Outcome | undefined {
+    const request = this.request;
+    const failure = request.decode(entry.data, 0, entry.data.length);
+    check(failure === decodeFailure.none, 'a committed entry holds a valid request');
+    this.field = request.field;
+    this.idHi = request.idHi;
+    this.idLo = request.idLo;
+    if (request.field === requestField.clusterVersionSet) return this.#setVersion(request, entry.index);
+    // A put's outcome costs nothing. Others may take as long to build as the request takes to apply, so they are built
+    // only for a waiter.
+    const wanted = request.field === requestField.put || awaited(this.idHi, this.idLo);
+    const version = this.#members.version;
+    const outcome = this.#machine.apply(request, wanted, entry.index);
+    // An etcd 3.5 sets the version by a request of the v2 API.
+    if (this.#members.version !== version) this.#events.versionSet(version);
+    return outcome;
+  }
+
+  #leaveOut(entry: Entry): Outcome {
+    this.#skipped.record(entry);
+    this.idHi = 0;
+    this.idLo = 0;
+    return { kind: 'done', revision: this.revision };
+  }
+
+  /** This error ends the process, now and at every later start. The log therefore tells the operator what to do. */
+  #logFault(entry: Entry, cause: unknown): void {
+    if (!isBug(cause)) return;
+    const { field, bytes, start, end } = this.request;
+    this.#log.error('a committed request cannot be applied: this is a fault of the server', {
+      entry: entryMark(entry),
+      request: entryText(field, bytes, start, end),
+      error: cause.message,
+      'what-to-do': `start with --plain-index; if that does not help, start all members with ${this.#skipped.flagWith(entry)}; see docs/how-to/recovery.md`,
+    });
+  }
+
+  #setVersion(request: InternalRaftRequest, index: number): Outcome | undefined {
+    const before = this.#members.version;
+    const outcome = this.#machine.apply(request);
+    const [from, to] = [parseVersion(before ?? ''), parseVersion(this.#members.version ?? '')];
+    if (from !== undefined && to !== undefined && compareVersions(to, from) < 0) this.versionLoweredAt = index;
+    this.#events.versionSet(before);
+    return outcome;
+  }
+
+  #advance(entry: Entry): void {
+    check(entry.index === this.applied + 1, 'entries are applied one after the other, none twice');
+    this.applied = entry.index;
+    this.appliedTerm = entry.term;
+  }
+
+  #applyConfChange(entry: Entry, node: RawNode): Outcome {
+    const change = decodeConfChange(entry);
+    check(change !== undefined && !isV2(change), 'etcd changes one member at a time');
+    this.idHi = Number((change.id >> 32n) & 0xffffffffn);
+    this.idLo = Number(change.id & 0xffffffffn);
+    const { revision } = this;
+    const error = this.#members.refusal(change);
+    if (error !== undefined) {
+      this.#events.refused(errors[error].text);
+      // Raft must see every membership change. A change without a node id has no effect.
+      node.applyConfChange({ ...change, nodeId: noMember });
+      return { kind: 'refused', error, revision };
+    }
+    this.confState = node.applyConfChange(change);
+    const before = this.#members.member(change.nodeId);
+    recordMembership(this.#values, this.#members.apply(change));
+    this.#events.changed(change, before);
+    return { kind: 'done', revision };
+  }
+
+  record(): void {
+    this.#machine.record();
+    this.#values.setRecord(buckets.meta, appliedKey, uint64Bytes(this.applied));
+    this.#values.setRecord(buckets.meta, termKey, uint64Bytes(this.appliedTerm));
+    if (this.confState === this.#recordedConfState) return;
+    this.#recordedConfState = this.confState;
+    this.#values.setRecord(buckets.meta, confStateKey, encodeConfState(this.confState));
+  }
+
+  image(): Bytes {
+    return snapshotImage(this.#members);
+  }
+}

@@ -1,0 +1,127 @@
+/** Measures how long entries take to apply and requests take to complete, and logs slow and refused ones. */
+
+import type { Outcome } from '../../apply/outcome.js';
+import { requestField } from '../../apply/request-field.js';
+import { metricName } from '../../apply/request-table.js';
+import { entryText } from '../../apply/request-text.js';
+import type { Bytes } from '../../base/bytes.js';
+import type { Done, ServerCounters } from '../../base/counters.js';
+import { printDuration } from '../../base/go-text.js';
+import type { Histogram, HistogramsBy } from '../../base/histogram.js';
+import type { Fields, Logger } from '../../base/logger.js';
+import { errors } from '../../wire/errors.js';
+import type { InternalRaftRequest } from '../../wire/messages/raft-request.js';
+import { varintSize } from '../../wire/proto/writer.js';
+
+const { put, deleteRange, txn } = requestField;
+const isWrite = (field: number): boolean => field === put || field === deleteRange || field === txn;
+
+export interface ApplyTimesParts {
+  readonly log: Logger;
+  readonly counters: ServerCounters;
+  readonly nowMs: () => number;
+  /** Applying an entry for longer than this is logged. */
+  readonly warningApplyMs: number;
+}
+
+export class ApplyTimes {
+  readonly #parts: ApplyTimesParts;
+  readonly #applySeconds: KindSeconds;
+  readonly #requestSeconds: KindSeconds;
+  /** When the previous entry was applied. The clock is read only once per entry. */
+  #clockMs = 0;
+  /** How long the last entry took to apply. */
+  tookMs = 0;
+
+  constructor(parts: ApplyTimesParts) {
+    this.#parts = parts;
+    this.#applySeconds = new KindSeconds(parts.counters.applySeconds);
+    this.#requestSeconds = new KindSeconds(parts.counters.requestSeconds);
+  }
+
+  /** Called before a series of entries is applied. */
+  begin(): void {
+    this.#clockMs = this.#parts.nowMs();
+  }
+
+  /**
+   * Records the time since the previous entry. That includes building the previous entry's response, because a second
+   * look at the clock is not worth its cost.
+   */
+  applied(field: number, success: boolean, request: InternalRaftRequest, outcome: Outcome): void {
+    const nowMs = this.#parts.nowMs();
+    const tookMs = nowMs - this.#clockMs;
+    this.#clockMs = nowMs;
+    this.tookMs = tookMs;
+    this.#applySeconds.observe(field, success, tookMs / 1000);
+    if (tookMs > this.#parts.warningApplyMs) this.#warnOfSlow(tookMs, detailsOf(field, request, outcome));
+    if (success) return;
+    this.#parts.log.warn('failed to apply request', {
+      took: printDuration(tookMs),
+      ...detailsOf(field, request, outcome),
+    });
+  }
+
+  /** Records the duration of a request that began at `startedMs` and has now been answered. */
+  answered(field: number, success: boolean, startedMs: number): void {
+    const tookMs = this.#clockMs - startedMs;
+    this.#requestSeconds.observe(field, success, tookMs / 1000);
+    const { counters } = this.#parts;
+    if (success && isWrite(field)) counters.recentWrites.observe(tookMs);
+    if (tookMs < counters.fastestWriteMs) counters.fastestWriteMs = tookMs;
+  }
+
+  #warnOfSlow(tookMs: number, details: Fields): void {
+    const { log, counters, warningApplyMs } = this.#parts;
+    counters.slowApplies++;
+    log.warn('apply request took too long', {
+      took: printDuration(tookMs),
+      'expected-duration': printDuration(warningApplyMs),
+      prefix: '',
+      ...details,
+    });
+  }
+}
+
+/** Durations of requests by kind, under etcd's names for the kinds. Each name is made only once. */
+class KindSeconds {
+  readonly #by: HistogramsBy<Done>;
+  readonly #done = new Map<number, Histogram>();
+  readonly #failed = new Map<number, Histogram>();
+
+  constructor(by: HistogramsBy<Done>) {
+    this.#by = by;
+  }
+
+  observe(field: number, success: boolean, seconds: number): void {
+    const row = success ? this.#done : this.#failed;
+    let histogram = row.get(field);
+    if (histogram === undefined) {
+      histogram = this.#by.of(`${metricName(field)} ${success}`);
+      row.set(field, histogram);
+    }
+    histogram.observe(seconds);
+  }
+}
+
+function detailsOf(field: number, { bytes, start, end }: InternalRaftRequest, outcome: Outcome): Fields {
+  return {
+    request: entryText(field, bytes, start, end) || metricName(field),
+    response: responseText(outcome),
+    error: outcome.kind === 'refused' ? errors[outcome.error].text : undefined,
+  };
+}
+
+/**
+ * The size of the response when its header has only the revision, as in etcd. Empty for requests that are not about
+ * keys, and for a response that nobody on this member waits for, because it is not built.
+ */
+function responseText(outcome: Outcome): string {
+  const headerBytes = 3 + varintSize(outcome.revision);
+  if (outcome.kind === 'put') return `size:${headerBytes + fieldSize(outcome.prevKv)}`;
+  if (outcome.kind !== 'deleteRange' && outcome.kind !== 'txn') return '';
+  const bodyBytes = outcome.body.reduce((sum, { length }) => sum + length, 0);
+  return bodyBytes === 0 ? '' : `size:${headerBytes + bodyBytes}`;
+}
+
+const fieldSize = (bytes: Bytes | undefined) => (bytes === undefined ? 0 : 1 + varintSize(bytes.length) + bytes.length);

@@ -1,0 +1,140 @@
+/**
+ * Applies committed entries in slices, measures how long they take, and delivers their outcomes to the waiters.
+ *
+ *     raft's apply message -> `ApplyQueue`, a slice a turn -> `Applier` -> outcome -> waiter
+ *
+ * Rule: a waiter gets its outcome as soon as its entry is applied on this member, before the next entry is applied.
+ */
+import type { Outcome } from '../../apply/outcome.js';
+import { Unservable } from '../../base/unservable.js';
+import type { RawNode } from '../../raft/raw-node.js';
+import type { InternalRaftRequest } from '../../wire/messages/raft-request.js';
+import { type Entry, entryType, type Message } from '../../wire/raftpb/types.js';
+import type { ConfChangeProposals } from '../proposals/conf-change-proposals.js';
+import type { Proposals } from '../proposals/proposals.js';
+import type { RequestIds } from '../proposals/request-ids.js';
+import type { Applier } from './applier.js';
+import { ApplyQueue } from './apply-queue.js';
+import type { ApplyTimes } from './apply-times.js';
+
+export interface CommittedEntriesParts {
+  readonly applier: Applier;
+  readonly node: RawNode;
+  readonly ids: RequestIds;
+  readonly proposals: Proposals;
+  readonly confChanges: ConfChangeProposals;
+  readonly times: ApplyTimes;
+  /** The first entry of a leader's term was applied. */
+  readonly termBegan: (term: number) => void;
+  /** A request was refused when it was applied, because no space was left. */
+  readonly appliedWithoutRoom: () => void;
+  /** A membership change was applied. */
+  readonly membersChanged: () => void;
+  /** All entries of one of raft's messages are applied, and raft has been told. */
+  readonly applied: () => void;
+  /** The entries contain something that this server version must not serve. */
+  readonly refused: (cause: Unservable) => void;
+}
+
+export class CommittedEntries {
+  readonly #parts: CommittedEntriesParts;
+  readonly #queue: ApplyQueue;
+  #isDelivering = false;
+
+  readonly #awaited = (idHi: number, idLo: number) => {
+    const id = this.#parts.ids.suffixOf(idHi, idLo);
+    return id >= 0 && this.#parts.proposals.has(id);
+  };
+
+  constructor(parts: CommittedEntriesParts) {
+    this.#parts = parts;
+    const { applier, node, applied } = parts;
+    this.#queue = new ApplyQueue({
+      apply: (entry) => this.#apply(entry),
+      resume: (entry) => this.#settle(entry, applier.resume()),
+      applied: (message) => {
+        for (const response of message.responses) node.step(response);
+        applied();
+      },
+      isSpent: () => applier.budget.left <= 0,
+    });
+  }
+
+  /** True if all entries that were added are applied. */
+  get isIdle(): boolean {
+    return this.#queue.isIdle;
+  }
+
+  /** The request whose outcome is being delivered to its waiter right now. */
+  get delivering(): InternalRaftRequest | undefined {
+    return this.#isDelivering ? this.#parts.applier.request : undefined;
+  }
+
+  /** How long that request took to apply. */
+  get deliveringMs(): number {
+    return this.#parts.times.tookMs;
+  }
+
+  add(message: Message): void {
+    const isNext = this.#queue.isIdle;
+    this.#queue.add(message);
+    if (isNext) this.applySome();
+  }
+
+  /** Applies one slice. */
+  applySome(): void {
+    const { applier, times, refused } = this.#parts;
+    if (!applier.isPartlyApplied) times.begin();
+    applier.budget.renew();
+    try {
+      this.#queue.run();
+    } catch (cause) {
+      if (!(cause instanceof Unservable)) throw cause;
+      refused(cause);
+    }
+  }
+
+  /** Runs `then` once all committed entries are applied: now, or in a later turn. */
+  whenIdle(then: () => void): void {
+    this.#queue.whenIdle(then);
+  }
+
+  /** Finishes an entry that is partly applied. All others are applied after the next start. */
+  end(): void {
+    this.#parts.applier.budget.left = Number.POSITIVE_INFINITY;
+    this.#queue.end();
+  }
+
+  /** Returns false if the entry needs more slices. */
+  #apply(entry: Entry): boolean {
+    const { applier, node, termBegan } = this.#parts;
+    if (entry.data.length > 0 || entry.type !== entryType.normal) {
+      return this.#settle(entry, applier.apply(entry, node, this.#awaited));
+    }
+    applier.skip(entry);
+    termBegan(entry.term);
+    return true;
+  }
+
+  #settle(entry: Entry, outcome: Outcome | undefined): boolean {
+    if (outcome === undefined) return false;
+    const { applier, ids, times, confChanges, appliedWithoutRoom } = this.#parts;
+    const id = ids.suffixOf(applier.idHi, applier.idLo);
+    const success = outcome.kind !== 'refused' || outcome.error === 'compacted';
+    if (applier.field !== 0) times.applied(applier.field, success, applier.request, outcome);
+    if (entry.type !== entryType.normal) {
+      this.#parts.membersChanged();
+      confChanges.applied(id, outcome);
+    } else if (id >= 0) this.#deliver(id, outcome, success);
+    if (outcome.kind === 'refused' && outcome.error === 'noSpace') appliedWithoutRoom();
+    return true;
+  }
+
+  #deliver(id: number, outcome: Outcome, success: boolean): void {
+    const { applier, proposals, times } = this.#parts;
+    this.#isDelivering = true;
+    const startedMs = proposals.applied(id, outcome);
+    this.#isDelivering = false;
+    if (startedMs >= 0) times.answered(applier.field, success, startedMs);
+  }
+}

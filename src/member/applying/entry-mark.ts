@@ -1,0 +1,15 @@
+/**
+ * The name by which an operator refers to a log entry: its index and the checksum of its data.
+ *
+ *     345:9f3a77c1
+ *
+ * Because of the checksum, a name never matches a different entry, such as one of another cluster or after a restore.
+ */
+import { crc32c } from '../../base/crc32c.js';
+import type { Entry } from '../../wire/raftpb/types.js';
+
+export function entryMark({ index, data }: Entry): string {
+  return `${index}:${(crc32c(data) >>> 0).toString(16).padStart(8, '0')}`;
+}
+
+export const isEntryMark = (text: string): boolean => /^[1-9]\d{0,14}:[0-9a-f]{8}$/.test(text);

@@ -1,0 +1,43 @@
+// Proves: a large entry is applied over many turns, and the cluster keeps working in between. No member campaigns,
+// reads see the state before the entry, and later entries wait. `sim/member.long.test.ts` proves that a crash in the middle
+// leaves nothing half done.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { requestField } from '../../apply/request-field.js';
+import { type Bytes, utf8 } from '../../base/bytes.js';
+import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
+import { Writer } from '../../wire/proto/writer.js';
+
+const keyCount = 300;
+
+/** A request that deletes all keys from `k` up to `l`. */
+function deletion(): Bytes {
+  const request = new Writer();
+  request.bytesField(0x0a, utf8('k'), 0, 1);
+  request.bytesField(0x12, utf8('l'), 0, 1);
+  return request.copy();
+}
+
+test('the cluster keeps working during a large deletion', () => {
+  const few = new MemoryCluster(3, { sliceCost: 40 });
+  const leader = few.untilLed();
+  for (let i = 0; i < keyCount; i++) leader.put(`k${i}`);
+  few.settle();
+  const { term } = leader.replica;
+  const deleted = leader.propose(requestField.deleteRange, deletion());
+  few.until(() => leader.replica.isApplying, 'a deletion in progress');
+  const { applied } = leader.replica;
+  const later = leader.put('later');
+  const read = leader.read('k7');
+  let turns = 0;
+  for (; leader.replica.applied === applied; turns++) {
+    deepEqual([leader.get('k7'), leader.get(`k${keyCount - 1}`), deleted, later, read], ['v', 'v', [], [], []]);
+    equal(leader.parts.store.revision, keyCount + 1);
+    few.turn();
+  }
+  ok(turns > 50, `${turns} turns`);
+  few.settle();
+  deepEqual([deleted, later, read], [['deleteRange'], ['put'], ['']]);
+  deepEqual([leader.replica.isLeader, leader.replica.term], [true, term]);
+  for (const { parts } of few.members) deepEqual([parts.store.revision, parts.store.index.liveKeys], [keyCount + 3, 1]);
+});

@@ -1,0 +1,240 @@
+/**
+ * Writes raft's entries to this member's log, and delivers raft's responses once the writes are durable.
+ *
+ *     raft's append message -> [held while a snapshot is received] -> `World.persist` -> `persisted` -> its responses
+ *
+ * A response goes to raft itself or to another member. It is delivered when everything written before it is durable. A
+ * new commit index alone causes no write, because a restarted member can learn it again. It is written with the next
+ * batch.
+ *
+ * Until raft knows that its log is stored, it asks for a confirmation in every message, even without new entries. Only
+ * the first of several equal confirmations is delivered.
+ */
+import { check } from '../../base/check.js';
+import { noMember } from '../../base/ids.js';
+import type { MemoryStorage } from '../../raft/memory-storage.js';
+import { type HardState, type Message, messageType, type Snapshot } from '../../wire/raftpb/types.js';
+import type { WalBatch, World } from '../world.js';
+
+const slowDiskBytesPerMs = 4000;
+
+export interface LogWriterParts {
+  readonly world: Pick<World, 'persist' | 'saveSnapshot' | 'nowMs'>;
+  readonly storage: MemoryStorage;
+  readonly hasPeers: () => boolean;
+  /**
+   * Called when a hard state is durable, before any promise that rests on it is delivered. The disk has just completed
+   * a write, so this is the safest moment for one that blocks.
+   */
+  readonly stored: (hardState: HardState) => void;
+  /** Receives each response as soon as it may be delivered. */
+  readonly deliver: (response: Message) => void;
+  /**
+   * Replaces this member's state with that of a snapshot from the leader, then calls `installed`. The log already
+   * begins at that snapshot.
+   */
+  readonly install: (snapshot: Snapshot, installed: () => void) => void;
+}
+
+/** A batch that is being written, and what must happen when it is durable. */
+interface Written {
+  readonly batch: WalBatch;
+  responses: readonly Message[];
+  /** A snapshot from the leader. Its state is installed before the responses are delivered. */
+  readonly received: Snapshot | undefined;
+  readonly durable: (() => void) | undefined;
+}
+
+export class LogWriter {
+  readonly #parts: LogWriterParts;
+  /** Oldest first. */
+  readonly #writing: Written[] = [];
+  #unwrittenHardState: HardState | undefined;
+  /** True while a snapshot is received. Later messages are held back, because their entries may follow the snapshot. */
+  #receiving = false;
+  #held: Message[] = [];
+  /** Index of the newest snapshot from a leader that was given to the log. */
+  #receivedIndex = 0;
+  /** The last confirmation to raft that its log is stored. */
+  #lastConfirmation: Message | undefined;
+  /** When the log last completed a batch, or got one while it had none. */
+  #progressMs = 0;
+
+  constructor(parts: LogWriterParts) {
+    this.#parts = parts;
+  }
+
+  /** Since when the log has made no progress, or `Infinity`. A backlog is no stall, and a large batch gets its time. */
+  get waitsSinceMs(): number {
+    const bytes = this.#writing[0]?.batch.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
+    return bytes === undefined ? Number.POSITIVE_INFINITY : this.#progressMs + Math.floor(bytes / slowDiskBytesPerMs);
+  }
+
+  /** Whether a snapshot from the leader is being stored or installed. */
+  get isReceiving(): boolean {
+    return this.#receiving;
+  }
+
+  /** Carries out one of raft's append messages. */
+  write(message: Message): void {
+    if (this.#receiving) this.#held.push(message);
+    else if (message.snapshot !== undefined) this.#receive(message, message.snapshot);
+    else this.#append(message);
+  }
+
+  /**
+   * Records the position of this member's own snapshot, in order with the other writes. Calls `durable` when it is on
+   * disk.
+   */
+  recordSnapshot(snapshot: Snapshot, durable: () => void): void {
+    // The log already begins at a newer snapshot. If an older one were recorded after it, the next start would read the
+    // log from the older one, and find a gap.
+    if (snapshot.metadata.index < this.#receivedIndex) return durable();
+    const batch = { entries: [], hardState: undefined, snapshot, mustSync: true };
+    this.#persist({ batch, responses: [], received: undefined, durable });
+  }
+
+  #persist(written: Written): void {
+    const { world } = this.#parts;
+    if (this.#writing.push(written) === 1) this.#progressMs = world.nowMs();
+    world.persist(written.batch);
+  }
+
+  /** Called when the oldest batch given to `World.persist` is durable. */
+  persisted(): void {
+    const written = this.#writing.shift();
+    check(written !== undefined, 'the log confirms only batches that it was given');
+    this.#progressMs = this.#parts.world.nowMs();
+    if (written.batch.hardState !== undefined) this.#parts.stored(written.batch.hardState);
+    if (written.received === undefined) this.#complete(written);
+    else this.#install(written, written.received);
+  }
+
+  /** Takes the newest hard state if only its commit index is still unwritten. A log that is closing writes it. */
+  takeUnwrittenHardState(): HardState | undefined {
+    const state = this.#unwrittenHardState;
+    this.#unwrittenHardState = undefined;
+    return state;
+  }
+
+  #append(message: Message): void {
+    const { entries, term, vote, commit } = message;
+    const { storage } = this.#parts;
+    const hardState = term === 0 && commit === 0 ? this.#unwrittenHardState : { term, vote, commit };
+    const before = storage.initialState().hardState;
+    const mustSync = entries.length > 0 || (term !== 0 && (before?.term !== term || before.vote !== vote));
+    if (hardState !== undefined) this.#setHardState(hardState);
+    if (!mustSync) {
+      this.#unwrittenHardState = hardState;
+      this.#respondInOrder(message.responses);
+      return;
+    }
+    this.#unwrittenHardState = undefined;
+    const batch = { entries, hardState, snapshot: undefined, mustSync, hasPeers: this.#parts.hasPeers() };
+    this.#persist({ batch, responses: message.responses, received: undefined, durable: undefined });
+  }
+
+  #setHardState(hardState: HardState): void {
+    const { storage } = this.#parts;
+    const before = storage.initialState().hardState;
+    check(
+      before === undefined || keepsPromises(before, hardState),
+      'terms, votes and the commit index are never taken back',
+    );
+    storage.setHardState(hardState);
+  }
+
+  /**
+   * Responses without a write of their own wait for the writes before them, because they may refer to those entries.
+   */
+  #respondInOrder(responses: readonly Message[]): void {
+    const last = this.#writing.at(-1);
+    if (last === undefined) return this.#deliver(responses);
+    // While the disk stalls, each heartbeat brings the same ones again.
+    const fresh = responses.filter((response) => !last.responses.some((other) => isSame(response, other)));
+    if (fresh.length > 0) last.responses = [...last.responses, ...fresh];
+  }
+
+  #complete({ batch: { entries }, responses, durable }: Written): void {
+    if (entries.length > 0) this.#parts.storage.append(entries);
+    this.#deliver(responses);
+    durable?.();
+  }
+
+  #deliver(responses: readonly Message[]): void {
+    for (const response of responses) {
+      if (response.type === messageType.storageAppendResp) {
+        if (this.#isRepeated(response)) continue;
+        this.#lastConfirmation = response;
+      }
+      this.#parts.deliver(response);
+    }
+  }
+
+  /**
+   * Repeating a confirmation has no effect, because an entry that was truncated in a term never returns in that term.
+   */
+  #isRepeated({ term, index, logTerm, snapshot }: Message): boolean {
+    const last = this.#lastConfirmation;
+    return snapshot === undefined && last?.index === index && last.term === term && last.logTerm === logTerm;
+  }
+
+  /**
+   * The snapshot file is durable before the log records its position. The record precedes the hard state, whose commit
+   * index depends on it. Whenever a start finds one of them, it also finds what that depends on.
+   */
+  #receive(message: Message, snapshot: Snapshot): void {
+    const { world } = this.#parts;
+    const { entries, responses, term, vote, commit } = message;
+    this.#receiving = true;
+    const hardState = { term, vote, commit };
+    check(commit >= snapshot.metadata.index, 'a snapshot contains only committed entries');
+    this.#setHardState(hardState);
+    this.#unwrittenHardState = undefined;
+    world.saveSnapshot(snapshot, () => {
+      this.#receivedIndex = snapshot.metadata.index;
+      const batch = { entries, hardState, snapshot, mustSync: true };
+      this.#persist({ batch, responses, received: snapshot, durable: undefined });
+    });
+  }
+
+  #install(written: Written, snapshot: Snapshot): void {
+    this.#parts.install(snapshot, () => {
+      this.#parts.storage.applySnapshot(snapshot);
+      this.#complete(written);
+      this.#receiving = false;
+      const held = this.#held;
+      this.#held = [];
+      for (const message of held) this.write(message);
+    });
+  }
+}
+
+const isSame = (a: Message, b: Message): boolean =>
+  a.index === b.index &&
+  a.type === b.type &&
+  a.to === b.to &&
+  a.term === b.term &&
+  a.logTerm === b.logTerm &&
+  a.reject === b.reject &&
+  a.snapshot === b.snapshot;
+
+const asksForVote = ({ type }: Message): boolean => type === messageType.vote || type === messageType.preVote;
+
+/**
+ * Makes a candidate's requests for votes wait for its log, like responses. Otherwise the others could elect it in a term
+ * that it has not stored. After a crash it could then lead that term again, with different entries.
+ */
+export function afterOwnVote(messages: readonly Message[]): readonly Message[] {
+  if (!messages.some(asksForVote)) return messages;
+  const append = messages.find(({ type }) => type === messageType.storageAppend);
+  check(append !== undefined, "a candidate's own vote waits for its log");
+  append.responses = [...messages.filter(asksForVote), ...append.responses];
+  return messages.filter((message) => !asksForVote(message));
+}
+
+/** Raft is safe only if no node ever votes twice in a term, or forgets a term or a commit index. */
+function keepsPromises(before: HardState, { term, vote, commit }: HardState): boolean {
+  if (term < before.term || commit < before.commit) return false;
+  return term > before.term || before.vote === noMember || vote === before.vote;
+}

@@ -1,0 +1,73 @@
+/** The contents of a member's log at its start, and the position of its state in that log. */
+import { check } from '../../base/check.js';
+import { appliedKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
+import type { ConfState, Entry, HardState } from '../../wire/raftpb/types.js';
+import type { AppliedPosition } from '../applying/applier.js';
+import { decodeConfState } from '../membership/conf-state-record.js';
+
+export interface RecoveredLog {
+  readonly snapshot: { readonly index: number; readonly term: number; readonly confState: ConfState | undefined };
+  readonly hardState: HardState | undefined;
+  readonly entries: readonly Entry[];
+  /** Applied entries up to this index may lack their data, so raft must not get them. */
+  readonly omittedTo?: number;
+}
+
+export const emptyLog: RecoveredLog = {
+  snapshot: { index: 0, term: 0, confState: undefined },
+  hardState: undefined,
+  entries: [],
+};
+
+/**
+ * Whether the log was made from a backup, and its member has not run since. A running cluster makes snapshots only after
+ * its first election, which begins term 2.
+ */
+export const isFromBackup = ({ hardState, snapshot }: RecoveredLog): boolean =>
+  snapshot.index > 0 && hardState?.term === 1;
+
+/**
+ * Drops entries that have no hard state. The first entries of a log are written together with a hard state after them.
+ * If that is missing, the write was torn and nothing in it was ever acknowledged, so the member starts afresh.
+ */
+export function withoutTornStart(recovered: RecoveredLog): RecoveredLog {
+  return recovered.hardState === undefined ? { ...recovered, entries: [] } : recovered;
+}
+
+/** The applied index may be ahead of the log's snapshot, but never ahead of its last entry. */
+export function appliedPosition(values: ValueStore, { snapshot, entries }: RecoveredLog): AppliedPosition {
+  const index = readRecordedNumber(values, appliedKey);
+  const recorded = values.getRecord(buckets.meta, confStateKey);
+  const last = entries.at(-1)?.index ?? snapshot.index;
+  check(index >= snapshot.index, 'the values hold all that the log has forgotten');
+  check(index <= last, 'the values are never ahead of the log');
+  return {
+    index,
+    term: readRecordedNumber(values, termKey),
+    confState: recorded === undefined ? (snapshot.confState ?? emptyConfState) : decodeConfState(recorded),
+  };
+}
+
+/**
+ * The log as raft reads it. It has the membership as of the applied index, because raft applies only the entries after
+ * that.
+ */
+export function raftStorage(
+  recovered: RecoveredLog,
+  applied: { readonly index: number; readonly confState: ConfState },
+): MemoryStorage {
+  const storage = new MemoryStorage();
+  const { omittedTo = 0 } = recovered;
+  check(omittedTo <= applied.index, 'entries that are still to be applied have their data');
+  const { index, term } = recovered.entries.find((entry) => entry.index === omittedTo) ?? recovered.snapshot;
+  storage.applySnapshot({ data: new Uint8Array(0), metadata: { index, term, confState: applied.confState } });
+  storage.append(recovered.entries);
+  const { hardState } = recovered;
+  if (hardState !== undefined && hardState.term > 0) {
+    // Applied entries were committed, even if the log did not record that before the process ended.
+    storage.setHardState({ ...hardState, commit: Math.max(hardState.commit, applied.index) });
+  }
+  return storage;
+}

@@ -1,0 +1,46 @@
+// Proves: a follower that lacks more than the leader has in memory catches up from the leader's files, and gets a
+// snapshot if they cannot be read. What is retained on disk is bounded.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { crc32c } from '../../base/crc32c.js';
+import { silentLogger } from '../../base/logger.js';
+import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
+import { ScriptedCluster } from '../../sim/scripted-cluster.js';
+import { DiskFailure } from '../../wire/wal/disk.js';
+import { RetainedLog } from './retained-log.js';
+
+for (const isReadable of [true, false])
+  test(`a follower returns to a leader whose log is ${isReadable ? '' : 'not '}readable`, (t) => {
+    const cluster = new ScriptedCluster(1, { member: { catchUpEntries: 5000, logBytesMax: 2000 } });
+    const { leader, follower } = cluster;
+    const snapshots = t.mock.method(cluster.hostOf(follower), 'receivedSnapshot');
+    cluster.fallBehind(follower, () => {
+      for (let i = 0; i < 60; i++) {
+        cluster.clientOf(leader).put('large', `${i}`.padEnd(3000));
+        cluster.run(50);
+      }
+    });
+    ok(cluster.hostOf(leader).assembled.storage.firstIndex() > cluster.hostOf(follower).assembled.member.applied + 50);
+    if (!isReadable)
+      leader.world.disk.fails = ({ kind, path }) => (kind === 'read' ? new DiskFailure('EIO', path, 'EIO') : undefined);
+    cluster.end();
+    equal(snapshots.mock.callCount(), isReadable ? 0 : 1);
+  });
+
+test('entries on disk are given up by index, by bytes, and for a snapshot from the leader', () => {
+  const memory = new MemoryStorage();
+  const data = new Uint8Array(10);
+  memory.append([1, 1, 2, 2, 2, 5, 5, 5].map((term, at) => ({ type: 0, term, index: at + 1, data })));
+  const files = { checksum: crc32c, segments: () => [], read() {} };
+  const log = new RetainedLog({ memory, files, log: silentLogger, loaded() {} });
+  log.moveToDisk(7);
+  log.compact(1, 1000);
+  deepEqual(
+    [0, 1, 2, 3, 5, 6, 8].map((index) => log.term(index)),
+    ['compacted', 1, 1, 2, 2, 5, 5],
+  );
+  log.compact(1, 49);
+  deepEqual([log.firstIndex(), log.term(5), log.entries(5, 9, 100)], [6, 2, 'compacted']);
+  memory.applySnapshot({ data, metadata: { index: 20, term: 6, confState: emptyConfState } });
+  deepEqual([log.firstIndex(), log.term(7)], [21, 'compacted']);
+});

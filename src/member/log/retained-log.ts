@@ -1,0 +1,163 @@
+/**
+ * The log as raft reads it: the entries in memory, and before them those that are left only in the log's files. A
+ * follower that lags is served from there, instead of getting a snapshot.
+ *
+ *     compacted | on disk, with their terms in memory | in memory
+ *
+ * Entries on disk are read in the background. Until they have arrived, raft gets none. If they cannot be read, they
+ * count as compacted.
+ */
+import type { Logger } from '../../base/logger.js';
+import { countWithin } from '../../raft/entry-size.js';
+import type { MemoryStorage } from '../../raft/memory-storage.js';
+import { noEntries } from '../../raft/message.js';
+import type { Storage, Unreadable } from '../../raft/storage.js';
+import type { Entry } from '../../wire/raftpb/types.js';
+import { EntryReader, type LogFiles } from '../../wire/wal/entry-reader.js';
+
+/** A read takes two turns, and must bring more than a busy leader appends in them. */
+const chunkBytes = 1 << 20;
+/** Each lagging follower needs one. */
+const cursorsMax = 8;
+
+/** Consecutive entries of one term, up to `last`. */
+interface Run {
+  readonly last: number;
+  readonly term: number;
+  readonly bytes: number;
+}
+
+interface Cursor {
+  readonly reader: EntryReader;
+  /** Those before `reader.next`. They stay until later ones are wanted, because a probe is sent repeatedly. */
+  entries: readonly Entry[];
+  isReading: boolean;
+}
+
+export interface RetainedLogParts {
+  readonly memory: MemoryStorage;
+  /** Without them, only the entries in memory are retained. */
+  readonly files: LogFiles | undefined;
+  readonly log: Logger;
+  /** Called when a read has ended, so raft should ask again. */
+  loaded(): void;
+}
+
+export class RetainedLog implements Storage {
+  readonly #parts: RetainedLogParts;
+  readonly #memory: MemoryStorage;
+  /** They cover the entries on disk and the one before, whose index is `#compacted`. */
+  #runs: Run[] = [];
+  #compacted = 0;
+  /** The least recently used first. */
+  #cursors: Cursor[] = [];
+
+  constructor(parts: RetainedLogParts) {
+    this.#parts = parts;
+    this.#memory = parts.memory;
+  }
+
+  get hasFiles(): boolean {
+    return this.#parts.files !== undefined;
+  }
+
+  initialState() {
+    return this.#memory.initialState();
+  }
+
+  snapshot() {
+    return this.#memory.snapshot();
+  }
+
+  lastIndex(): number {
+    return this.#memory.lastIndex();
+  }
+
+  firstIndex(): number {
+    const first = this.#memory.firstIndex();
+    // After a snapshot from the leader, the runs no longer lead up to the entries in memory.
+    return this.#runs.at(-1)?.last === first - 1 ? this.#compacted + 1 : first;
+  }
+
+  term(index: number): number | Unreadable {
+    const term = this.#memory.term(index);
+    if (term !== 'compacted' || index + 1 < this.firstIndex()) return term;
+    return this.#runs.find(({ last }) => last >= index)?.term ?? term;
+  }
+
+  entries(low: number, high: number, maxBytes: number): readonly Entry[] | Unreadable {
+    const { files } = this.#parts;
+    if (files === undefined || low >= this.#memory.firstIndex() || low < this.firstIndex())
+      return this.#memory.entries(low, high, maxBytes);
+    const cursor = this.#cursorAt(low, files);
+    const { entries, reader } = cursor;
+    const from = low - (reader.next - entries.length);
+    const to = Math.min(entries.length, from + high - low);
+    if (from < to) return entries.slice(from, from + countWithin(entries, from, to, maxBytes));
+    if (!cursor.isReading) this.#read(cursor);
+    return noEntries;
+  }
+
+  /** Frees the memory of the entries up to `index`, which must be applied. */
+  moveToDisk(index: number): void {
+    const memory = this.#memory;
+    const first = memory.firstIndex();
+    if (index < first) return;
+    if (this.firstIndex() === first) {
+      this.#compacted = first - 1;
+      this.#runs = [{ last: first - 1, term: Number(memory.term(first - 1)), bytes: 0 }];
+    }
+    while (memory.firstIndex() <= index) {
+      const { dataBytes } = memory;
+      const term = Number(memory.term(memory.firstIndex()));
+      let last = memory.term(index) === term ? index : memory.firstIndex();
+      while (last < index && memory.term(last + 1) === term) last++;
+      memory.compact(last);
+      const before = this.#runs.at(-1);
+      const merged = before?.term === term && before.bytes < chunkBytes ? this.#runs.pop() : undefined;
+      this.#runs.push({ last, term, bytes: (merged?.bytes ?? 0) + dataBytes - memory.dataBytes });
+    }
+  }
+
+  /** Gives up the entries on disk up to `index`, and as many more as exceed `bytesMax`. */
+  compact(index: number, bytesMax: number): void {
+    let bytes = 0;
+    const excess = this.#runs.findLast((run) => {
+      bytes += run.bytes;
+      return bytes > bytesMax;
+    });
+    this.#compacted = Math.max(this.#compacted, index, excess?.last ?? 0);
+    this.#runs = this.hasFiles ? this.#runs.filter(({ last }) => last >= this.#compacted) : [];
+    this.#cursors = this.#cursors.filter(({ reader }) => reader.next >= this.firstIndex());
+  }
+
+  #cursorAt(index: number, files: LogFiles): Cursor {
+    const isCommitted = (entry: Entry) => this.term(entry.index) === entry.term;
+    const cursor = this.#cursors.find(
+      ({ reader, entries }) => index <= reader.next && index >= reader.next - entries.length,
+    ) ?? {
+      reader: new EntryReader(index, { files, chunkBytes, isCommitted }),
+      entries: noEntries,
+      isReading: false,
+    };
+    this.#cursors = [...this.#cursors.filter((other) => other !== cursor), cursor].slice(-cursorsMax);
+    return cursor;
+  }
+
+  #read(cursor: Cursor): void {
+    cursor.isReading = true;
+    cursor.entries = noEntries;
+    let isWithinRaft = true;
+    cursor.reader.read(this.#memory.firstIndex() - 1, (entries) => {
+      cursor.isReading = false;
+      if (typeof entries !== 'string') cursor.entries = entries;
+      else if (cursor.reader.next >= this.firstIndex()) {
+        this.#parts.log.warn('failed to read the log for a follower; sending a snapshot instead', { error: entries });
+        this.#runs = [];
+        this.#cursors = [];
+      }
+      if (!isWithinRaft) this.#parts.loaded();
+    });
+    isWithinRaft = false;
+  }
+}

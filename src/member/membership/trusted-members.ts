@@ -1,0 +1,171 @@
+/**
+ * Corrects the membership in records that a Go etcd has written. Each version trusts other places, and lets the rest
+ * go stale:
+ *
+ *     etcd    members                                            raft's voters
+ *     3.5     the `.snap` file, then the log                     the snapshot, then the log
+ *     3.6     the database; promotions also from the `.snap`     the snapshot, then the log
+ *     3.7     the database                                       the members
+ *
+ * So 3.5.1 to 3.5.19 leave promoted members marked as learners in the database, and after a restore every version keeps
+ * the `confState` of the cluster that the backup came from.
+ *
+ * Rule: afterwards, the records of the members and `confState` name the same voters and learners.
+ */
+import { fromBinary } from '@bufbuild/protobuf';
+import { requestField } from '../../apply/request-field.js';
+import { type Bytes, text, utf8 } from '../../base/bytes.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
+import { encodeMember, type Member } from '../../cluster/member.js';
+import { applyOldRequest, changesClientData, readOldStore } from '../../cluster/old-store.js';
+import { MembershipStore } from '../../cluster/store.js';
+import {
+  ClusterMemberAttrSetRequestSchema,
+  ClusterVersionSetRequestSchema,
+} from '../../gen/membershippb/membership_pb.js';
+import { buckets, clusterVersionKey, confStateKey, storageVersionKey } from '../../mvcc/buckets.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { isV2 } from '../../raft/conf-change.js';
+import { decodeConfChange } from '../../raft/conf-change-codec.js';
+import { emptyConfState } from '../../raft/memory-storage.js';
+import { InternalRaftRequest, v2Field } from '../../wire/messages/raft-request.js';
+import { decodeV2Request, type V2Request } from '../../wire/messages/v2-request.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { type ConfChange, type ConfState, type Entry, entryType } from '../../wire/raftpb/types.js';
+import { decodeConfState, encodeConfState } from './conf-state-record.js';
+import { loadMembers } from './recorded-members.js';
+
+/** What a Go etcd has beside its database. */
+export interface History {
+  /** The data of the `.snap` file that `entries` follow. Undefined if that is lost, and `fresh` if they are the first. */
+  readonly image: Bytes | 'fresh' | undefined;
+  readonly entries: readonly Entry[];
+}
+
+/** `history` must end at the entry that the values have applied. */
+export function trustMembers(values: ValueStore, history: History): void {
+  const replayed = replayedMembers(history);
+  const version = values.getRecord(buckets.meta, storageVersionKey);
+  const isOld = version === undefined || text(version).startsWith('3.5.');
+  if (replayed !== undefined && isOld) replaceMembers(values, replayed);
+  else promote(values, replayed === undefined ? [] : confStateOf(replayed.list()).voters);
+  recordConfState(values);
+}
+
+/** Whether an old etcd has stored keys or users of the v2 API, or may have. */
+export function hasOldClientData({ image, entries }: History): boolean {
+  if (image instanceof Uint8Array && readOldStore(image)?.hasClientData === true) return true;
+  return entries.some((entry) => {
+    const request = oldRequestIn(requestIn(entry));
+    return request !== undefined && changesClientData(request);
+  });
+}
+
+/** Says how the recorded voters and learners differ from the members, or returns undefined if they do not. */
+export function confStateFault(members: readonly Member[], recorded: ConfState): string | undefined {
+  const list = (ids: readonly MemberId[]) => `(${ids.map(idToHex).sort().join(' ')})`;
+  const shown = ({ voters, learners }: ConfState) => `voters ${list(voters)} and learners ${list(learners)}`;
+  const [ofRaft, ofMembers] = [shown(recorded), shown(confStateOf(members))];
+  return ofRaft === ofMembers ? undefined : `raft has ${ofRaft}, but the members are ${ofMembers}`;
+}
+
+/** Repairs what earlier conversions have copied from a Go etcd unchecked. Returns what was wrong, if anything. */
+export function repairConfState(values: ValueStore): string | undefined {
+  const stored = values.getRecord(buckets.meta, confStateKey);
+  const members = recordedMembers(values);
+  if (stored === undefined || members.length === 0) return undefined;
+  const recorded = decodeConfState(stored);
+  const fault = confStateFault(members, recorded);
+  if (fault === undefined) return undefined;
+  // A voter never becomes a learner again.
+  promote(values, recorded.voters);
+  recordConfState(values);
+  return fault;
+}
+
+function recordedMembers(values: ValueStore): readonly Member[] {
+  const store = new MembershipStore(Number.POSITIVE_INFINITY);
+  loadMembers(values, store);
+  return store.list();
+}
+
+function confStateOf(members: readonly Member[]): ConfState {
+  const ids = (learners: boolean) => members.filter(({ isLearner }) => isLearner === learners).map(({ id }) => id);
+  return { ...emptyConfState, voters: ids(false), learners: ids(true) };
+}
+
+function recordConfState(values: ValueStore): void {
+  const members = recordedMembers(values);
+  if (members.length > 0) values.setRecord(buckets.meta, confStateKey, encodeConfState(confStateOf(members)));
+}
+
+function promote(values: ValueStore, voters: readonly MemberId[]): void {
+  for (const member of recordedMembers(values)) {
+    if (member.isLearner && voters.includes(member.id)) recordMember(values, { ...member, isLearner: false });
+  }
+}
+
+function recordMember(values: ValueStore, member: Member): void {
+  values.setRecord(buckets.members, utf8(idToHex(member.id)), encodeMember(member));
+}
+
+/** A store without a version is that of a restore. The backup's version then stays. */
+function replaceMembers(values: ValueStore, store: MembershipStore): void {
+  for (const bucket of [buckets.members, buckets.membersRemoved]) {
+    const keys: Bytes[] = [];
+    values.scanRecords(bucket, (key) => keys.push(key.slice()));
+    for (const key of keys) values.deleteRecord(bucket, key);
+  }
+  for (const member of store.list()) recordMember(values, member);
+  for (const id of store.removed) values.setRecord(buckets.membersRemoved, utf8(idToHex(id)), utf8('removed'));
+  if (store.version !== undefined) values.setRecord(buckets.cluster, utf8(clusterVersionKey), utf8(store.version));
+}
+
+/** The members as etcd 3.5 would find them at a start. Undefined if that cannot be told. */
+function replayedMembers({ image, entries }: History): MembershipStore | undefined {
+  if (image === undefined) return undefined;
+  const store = image === 'fresh' ? new MembershipStore(Number.POSITIVE_INFINITY) : readOldStore(image)?.members;
+  if (store === undefined || (image !== 'fresh' && store.list().length === 0)) return undefined;
+  replayMembers(store, entries);
+  return store;
+}
+
+export function replayMembers(store: MembershipStore, entries: readonly Entry[]): void {
+  for (const entry of entries) {
+    if (entry.type === entryType.normal) replayRequest(store, requestIn(entry));
+    else applyChange(store, entry);
+  }
+}
+
+/** Returns the change, unless the store refuses it. It then has no effect, here as when the entry is applied. */
+export function applyChange(members: MembershipStore, entry: Entry): ConfChange | undefined {
+  const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
+  if (change === undefined || isV2(change) || members.refusal(change) !== undefined) return undefined;
+  members.apply(change);
+  return change;
+}
+
+function replayRequest(store: MembershipStore, request: InternalRaftRequest | undefined): void {
+  const old = oldRequestIn(request);
+  if (old !== undefined) applyOldRequest(old, store);
+  else if (request?.field === requestField.clusterVersionSet) {
+    store.setVersion(fromBinary(ClusterVersionSetRequestSchema, bodyOf(request)).ver);
+  } else if (request?.field === requestField.clusterMemberAttrSet) {
+    const { memberID, memberAttributes } = fromBinary(ClusterMemberAttrSetRequestSchema, bodyOf(request));
+    const { name = '', clientUrls = [] } = memberAttributes ?? {};
+    if (store.member(memberID as MemberId) !== undefined) store.setAttributes(memberID as MemberId, name, clientUrls);
+  }
+}
+
+const bodyOf = ({ bytes, start, end }: InternalRaftRequest): Bytes => bytes.subarray(start, end);
+
+export function requestIn({ type, data }: Entry): InternalRaftRequest | undefined {
+  if (type !== entryType.normal || data.length === 0) return undefined;
+  const request = new InternalRaftRequest();
+  return request.decode(data, 0, data.length) === decodeFailure.none ? request : undefined;
+}
+
+export function oldRequestIn(request: InternalRaftRequest | undefined): V2Request | undefined {
+  const decoded = request?.field === v2Field ? decodeV2Request(request.bytes, request.start, request.end) : undefined;
+  return decoded?.isForeign === true ? decoded : undefined;
+}

@@ -1,0 +1,102 @@
+/**
+ * Measures, on a leader, how long entries take: until each follower has answered that it has them on disk, and until a
+ * quorum has them.
+ *
+ *     raft appends ──────► follower 1 answers
+ *                  ────────────► committed
+ *                  ─────────────────► follower 2 answers
+ *
+ * Only one entry at a time is followed to each of these ends, so that a busy leader seldom reads the clock.
+ */
+import type { MemberId } from '../../base/ids.js';
+import { RecentTimes } from '../../base/recent-times.js';
+
+/** An entry on its way. */
+class TimedEntry {
+  readonly times = new RecentTimes();
+  /** 0 if no entry is followed. */
+  #index = 0;
+  #sinceMs = 0;
+  #lastMs = Number.POSITIVE_INFINITY;
+
+  /** How long the last entry took, or the present one if that is longer already. */
+  latestMs(nowMs: number): number {
+    return Math.max(this.#lastMs, this.#index === 0 ? 0 : nowMs - this.#sinceMs);
+  }
+
+  begin(index: number, nowMs: () => number): void {
+    if (this.#index !== 0) return;
+    this.#index = index;
+    this.#sinceMs = nowMs();
+  }
+
+  reached(index: number, nowMs: () => number): void {
+    if (this.#index === 0 || index < this.#index) return;
+    this.#lastMs = nowMs() - this.#sinceMs;
+    this.times.observe(this.#lastMs);
+    this.#index = 0;
+  }
+
+  forget(): void {
+    this.#lastMs = Number.POSITIVE_INFINITY;
+    this.#index = 0;
+  }
+}
+
+export class AppendTimes {
+  readonly #nowMs: () => number;
+  readonly #commit = new TimedEntry();
+  readonly #followers = new Map<MemberId, TimedEntry>();
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+  }
+
+  /** Since the last look. */
+  get commits(): RecentTimes {
+    return this.#commit.times;
+  }
+
+  /** Undefined for a member that this one has not sent any entries. */
+  of(follower: MemberId): RecentTimes | undefined {
+    return this.#followers.get(follower)?.times;
+  }
+
+  /** How long a follower takes at present. `Infinity` if that is unknown. */
+  latestMs(follower: MemberId): number {
+    return this.#followers.get(follower)?.latestMs(this.#nowMs()) ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The leader has appended entries up to `index` to its own log, and writes them. */
+  appended(index: number): void {
+    this.#commit.begin(index, this.#nowMs);
+  }
+
+  committed(index: number): void {
+    this.#commit.reached(index, this.#nowMs);
+  }
+
+  sent(to: MemberId, index: number): void {
+    let followed = this.#followers.get(to);
+    if (followed === undefined) {
+      followed = new TimedEntry();
+      this.#followers.set(to, followed);
+    }
+    followed.begin(index, this.#nowMs);
+  }
+
+  answered(from: MemberId, index: number): void {
+    this.#followers.get(from)?.reached(index, this.#nowMs);
+  }
+
+  /** What was sent to `id` was probably lost. The time until it is sent again says nothing about the follower. */
+  lost(id: MemberId): void {
+    this.#followers.get(id)?.forget();
+  }
+
+  /** Another leader, or another term: earlier entries may never be committed. */
+  reset(): void {
+    this.#commit.forget();
+    this.#followers.clear();
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Saves the messages about a new commit index that nobody waits for.
+ *
+ * After each commit, raft sends every follower an append without entries, and the follower acknowledges it. For a
+ * client that writes one key after another, these notices are half of all messages between members. So:
+ *
+ * - During a burst of writes, a leader holds a notice back for a moment, because the next append will carry the index.
+ *   It does not if the follower has forwarded the write or asked for a read index.
+ * - A follower does not answer a notice with an acknowledgement that it has sent before.
+ *
+ * Both are safe, because raft allows any message to be late or lost.
+ */
+import type { MemberId } from '../../base/ids.js';
+import { type Message, messageType } from '../../wire/raftpb/types.js';
+
+/** The longest delay of a notice, and therefore of a watch event on a follower. */
+const holdMs = 2;
+/** Appends that are at most this far apart form a burst. */
+const burstMs = 5;
+
+class Follower {
+  /** The highest commit index that it was sent. */
+  commit = 0;
+  /** It has forwarded writes that were not sent back to it yet. */
+  hasForwarded = false;
+  /** Its clients wait for the commit of the entries up to here. */
+  awaited = 0;
+  appendedMs = Number.NEGATIVE_INFINITY;
+  isInBurst = false;
+  held: Message | undefined;
+  dueMs = 0;
+}
+
+export class CommitNotices {
+  readonly #send: (message: Message) => void;
+  readonly #nowMs: () => number;
+  readonly #followers = new Map<MemberId, Follower>();
+  /** On a follower: the leader's commit index, and the index in the last append if that was a notice. */
+  #commit = 0;
+  #noticeIndex = -1;
+  #acknowledged: Message | undefined;
+
+  constructor(send: (message: Message) => void, nowMs: () => number) {
+    this.#send = send;
+    this.#nowMs = nowMs;
+  }
+
+  /** When `release` will have something to send, or `Infinity`. */
+  get dueMs(): number {
+    let dueMs = Number.POSITIVE_INFINITY;
+    for (const follower of this.#followers.values())
+      if (follower.held !== undefined) dueMs = Math.min(dueMs, follower.dueMs);
+    return dueMs;
+  }
+
+  received({ type, from, entries, commit, index }: Message): void {
+    if (type === messageType.prop) {
+      const follower = this.#followers.get(from);
+      if (follower !== undefined) follower.hasForwarded = true;
+    } else if (type === messageType.app) {
+      this.#noticeIndex = entries.length === 0 && commit > this.#commit ? index : -1;
+      this.#commit = commit;
+    }
+  }
+
+  /** Sends a message now, later, or not at all. */
+  add(message: Message): void {
+    if (message.type === messageType.app) return this.#addAppend(message);
+    if (message.type === messageType.appResp && !message.reject) return this.#addAcknowledgement(message);
+    if (message.type === messageType.readIndexResp) this.#releaseTo(this.#followers.get(message.to));
+    this.#send(message);
+  }
+
+  /** Sends the notices that no append has replaced in time. */
+  release(): void {
+    for (const follower of this.#followers.values())
+      if (follower.held !== undefined && follower.dueMs <= this.#nowMs()) this.#releaseTo(follower);
+  }
+
+  leaderChanged(): void {
+    for (const follower of this.#followers.values()) this.#releaseTo(follower);
+    this.#followers.clear();
+  }
+
+  #addAppend(message: Message): void {
+    const follower = this.#followerOf(message.to);
+    const nowMs = this.#nowMs();
+    const newest = message.entries.at(-1);
+    if (newest !== undefined) {
+      follower.isInBurst = nowMs - follower.appendedMs <= burstMs;
+      follower.appendedMs = nowMs;
+      if (follower.hasForwarded) follower.awaited = newest.index;
+      follower.hasForwarded = false;
+    } else if (follower.isInBurst && message.commit > follower.commit && follower.awaited <= follower.commit) {
+      if (follower.held === undefined) follower.dueMs = nowMs + holdMs;
+      follower.held = message;
+      return;
+    }
+    follower.held = message;
+    this.#releaseTo(follower);
+  }
+
+  /** Only one repetition is left out. If the first was lost, the leader's next question gets an answer. */
+  #addAcknowledgement(message: Message): void {
+    const before = this.#acknowledged;
+    const { index, term } = message;
+    const isNeeded = index !== this.#noticeIndex || before?.index !== index || before.term !== term;
+    this.#acknowledged = before?.index === index ? undefined : message;
+    if (isNeeded) this.#send(message);
+  }
+
+  #releaseTo(follower: Follower | undefined): void {
+    if (follower?.held === undefined) return;
+    const { held } = follower;
+    follower.held = undefined;
+    follower.commit = held.commit;
+    this.#send(held);
+  }
+
+  #followerOf(id: MemberId): Follower {
+    const follower = this.#followers.get(id) ?? new Follower();
+    this.#followers.set(id, follower);
+    return follower;
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * Checks the messages of other members before raft sees them.
+ *
+ * The codec has already checked their format, and the transport has checked the sender's cluster. This module checks
+ * what raft and the state machine rely on: no peer impersonates this member or its storage, no sender was removed, no
+ * number is so high that counting on from it would overflow, and every member can read what is proposed.
+ */
+import { kindOf } from '../../apply/request-table.js';
+import type { MemberId } from '../../base/ids.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import { isV2 } from '../../raft/conf-change.js';
+import { decodeConfChange } from '../../raft/conf-change-codec.js';
+import { isKnownType, isLocalMessage, isLocalTarget } from '../../raft/message.js';
+import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
+
+/** No cluster ever counts this far, and a peer must not make this one continue from there. */
+const countedMax = 2 ** 50;
+/** Length of the id that names a read index request, as in etcd. */
+const readNameBytes = 8;
+
+const request = new InternalRaftRequest();
+
+export function faultOf(
+  message: Message,
+  own: MemberId,
+  members: Pick<MembershipStore, 'isRemoved'>,
+): string | undefined {
+  const { type, from, to } = message;
+  if (to !== own) return 'rejected Raft message to mismatch member';
+  if (members.isRemoved(from)) return 'rejected Raft message from removed member';
+  if (!isKnownType(type)) return 'ignored Raft message of an unknown type';
+  if (isLocalTarget(from) || isLocalMessage(type)) return 'rejected local Raft message from a peer';
+  if (from === own && !comesBack(type)) return 'rejected local Raft message from a peer';
+  if (message.term > countedMax || message.index > countedMax || message.commit > countedMax)
+    return 'rejected Raft message with an impossible term or index';
+  const { entries } = message;
+  switch (type) {
+    case messageType.prop:
+      return entries.every(isReadable) ? undefined : 'rejected Raft proposal that cannot be read';
+    case messageType.readIndex:
+    case messageType.readIndexResp:
+      return entries.length === 1 && entries[0]?.data.length === readNameBytes
+        ? undefined
+        : 'rejected Raft read index without a name';
+    case messageType.snap:
+      return message.snapshot !== undefined && message.snapshot.metadata.index <= countedMax
+        ? undefined
+        : 'rejected Raft snapshot message without a snapshot';
+    default:
+      return undefined;
+  }
+}
+
+/**
+ * This member's own proposals and reads can return to it: it forwarded them to a leader, and became the leader itself.
+ * The old leader then forwards them again, with the original sender.
+ */
+function comesBack(type: Message['type']): boolean {
+  return type === messageType.prop || type === messageType.readIndex;
+}
+
+/** An entry that a member cannot decode would end it, at every start, once the entry is committed. */
+function isReadable(entry: Entry): boolean {
+  if (entry.type === entryType.normal) {
+    if (request.decode(entry.data, 0, entry.data.length) !== decodeFailure.none || request.field === 0) return false;
+    const kind = kindOf(request.field);
+    return kind === undefined || kind.decode(request.bytes, request.start, request.end) !== undefined;
+  }
+  const change = decodeConfChange(entry);
+  return change !== undefined && !isV2(change);
+}

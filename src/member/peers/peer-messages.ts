@@ -1,0 +1,111 @@
+/**
+ * Raft's messages to the other members and from them. On their way they are checked, merged, counted and timed.
+ *
+ *     raft -> add() -> Outbox -> flush() once per turn -> CommitNotices -> World.send, or a snapshot
+ *     peer -> accepts() -> raft
+ */
+import type { ServerCounters } from '../../base/counters.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import { type Message, messageType } from '../../wire/raftpb/types.js';
+import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
+import type { World } from '../world.js';
+import { AppendTimes } from './append-times.js';
+import { CommitNotices } from './commit-notices.js';
+import { HeartbeatTimes } from './heartbeat-times.js';
+import { faultOf } from './incoming.js';
+import { Outbox } from './outbox.js';
+
+export interface PeerMessagesParts {
+  readonly world: World;
+  readonly memberId: MemberId;
+  readonly heartbeatMs: number;
+  readonly electionMs: number;
+  /** Whether this member has a snapshot that it has not acknowledged yet. */
+  readonly isInstalling: () => boolean;
+  readonly members: MembershipStore;
+  readonly snapshotSends: SnapshotSends;
+  readonly log: Logger;
+  readonly counters: ServerCounters;
+}
+
+export class PeerMessages {
+  readonly appendTimes: AppendTimes;
+  readonly #parts: PeerMessagesParts;
+  readonly #heartbeats: HeartbeatTimes;
+  readonly #notices = new CommitNotices(
+    (message) => this.#send(message),
+    () => this.#parts.world.nowMs(),
+  );
+  readonly #outbox = new Outbox((message) => this.#notices.add(message));
+  #ended = false;
+  #respondAtMs = 0;
+
+  constructor(parts: PeerMessagesParts) {
+    this.#parts = parts;
+    this.#heartbeats = new HeartbeatTimes(parts);
+    this.appendTimes = new AppendTimes(() => parts.world.nowMs());
+  }
+
+  /** Whether raft may see a message that was received. If not, the reason is logged. */
+  accepts(message: Message): boolean {
+    const { memberId, members, log, counters } = this.#parts;
+    const fault = faultOf(message, memberId, members);
+    if (fault !== undefined) {
+      log.warn(fault, { 'local-member-id': idToHex(memberId), from: idToHex(message.from), to: idToHex(message.to) });
+      return false;
+    }
+    this.#notices.received(message);
+    if (message.type === messageType.app) counters.appendsReceived++;
+    else if (message.type === messageType.appResp && !message.reject)
+      this.appendTimes.answered(message.from, message.index);
+    return true;
+  }
+
+  /** Sends a message, at the latest when the turn ends. */
+  add(message: Message): void {
+    this.#outbox.add(message);
+  }
+
+  /** Sends the messages that were held back. */
+  flush(): void {
+    this.#outbox.flush();
+    this.#notices.release();
+  }
+
+  /** When `flush` must be called even if nothing else happens, or `Infinity`. */
+  get dueMs(): number {
+    return this.#ended ? Number.POSITIVE_INFINITY : this.#notices.dueMs;
+  }
+
+  /** Called when the leader has changed. Messages of the previous one are no longer timed. */
+  leaderChanged(): void {
+    this.#notices.leaderChanged();
+    this.#heartbeats.reset();
+    this.appendTimes.reset();
+  }
+
+  /** Sends nothing from now on. */
+  end(): void {
+    this.#ended = true;
+  }
+
+  #send(message: Message): void {
+    const { world, members, snapshotSends, counters } = this.#parts;
+    if (this.#ended || members.isRemoved(message.to)) return;
+    if (message.type === messageType.snap) return snapshotSends.send(message);
+    if (message.type === messageType.heartbeatResp && this.#parts.isInstalling()) {
+      // A Go leader answers each with the same megabyte of entries, which would clog a slow link. Reads cause many.
+      if (world.nowMs() < this.#respondAtMs) return;
+      this.#respondAtMs = world.nowMs() + this.#parts.electionMs / 3;
+    }
+    if (message.type === messageType.heartbeat) this.#heartbeats.sent(message.to, world.nowMs());
+    if (message.type === messageType.app) {
+      counters.appendsSent++;
+      const newest = message.entries.at(-1);
+      if (newest !== undefined) this.appendTimes.sent(message.to, newest.index);
+    }
+    world.send(message.to, message);
+  }
+}

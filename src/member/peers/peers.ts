@@ -1,0 +1,68 @@
+/**
+ * The other members of the cluster: which of them are connected, and requests to them. Raft's messages do not go
+ * through here.
+ *
+ * The peers follow the membership store, without this member itself. No call blocks: each answer arrives in a later
+ * turn.
+ */
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import type { MemberId } from '../../base/ids.js';
+
+/** A request to another member's peer port, such as `/leases`, `/members/promote/1` or `/version`. */
+export interface PeerRequest {
+  readonly method: 'GET' | 'POST';
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Bytes;
+  readonly timeoutMs: number;
+}
+
+export interface PeerAnswer {
+  readonly status: number;
+  readonly body: Bytes;
+}
+
+/**
+ * What this version adds to etcd's peer protocol. A member announces these to its peers, and each is used only with a
+ * peer that has announced it. Go members and version 0.2.0 announce nothing.
+ */
+export const peerFeatures = ['lease-batches', 'pressure', 'bound-proposals', 'format-4'] as const;
+export type PeerFeature = (typeof peerFeatures)[number];
+
+export interface Peers {
+  /** Adds a peer that is reachable at any of `peerUrls`. */
+  add(id: MemberId, peerUrls: readonly string[]): void;
+  update(id: MemberId, peerUrls: readonly string[]): void;
+  /**
+   * Removes a peer for good. Its connections are closed, and its later messages are rejected as those of a removed
+   * member.
+   */
+  remove(id: MemberId): void;
+  /** When the peer connected, by `World.nowMs`. Undefined if it is not connected, or is not a peer. */
+  activeSinceMs(id: MemberId): number | undefined;
+  /**
+   * Whether the peer announced `feature` when it last connected. Another program may have replaced it a moment ago, so
+   * a request can still be answered with 404.
+   */
+  supports(id: MemberId, feature: PeerFeature): boolean;
+  /** Calls `answered` once. The answer is undefined if none arrived in time. */
+  ask(id: MemberId, request: PeerRequest, answered: (answer: PeerAnswer | undefined) => void): void;
+}
+
+/** For a member that is always alone. */
+export const noPeers: Peers = {
+  add() {},
+  update() {},
+  remove() {},
+  activeSinceMs: () => undefined,
+  supports: () => false,
+  ask: (_id, _request, answered) => answered(undefined),
+};
+
+export const getRequest = (path: string, timeoutMs: number): PeerRequest => ({
+  method: 'GET',
+  path,
+  headers: {},
+  body: noBytes,
+  timeoutMs,
+});

@@ -1,0 +1,55 @@
+// Proves: a burst is taken whole, a lasting overload is cut down to what can be answered in time, and leases get through.
+import { equal, notEqual, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { requestField } from '../../apply/request-field.js';
+import { Admission, type InFlight } from './admission.js';
+
+const { put, leaseGrant, leaseRevoke } = requestField;
+const mib = 2 ** 20;
+
+/** A member that answers `perTick` writes of 1 MiB every 100 ms. */
+class Queue {
+  readonly admission = new Admission({ bufferScale: 1, requestTimeoutMs: 7000 });
+  readonly waiting: InFlight[] = [];
+  #nowMs = 0;
+
+  /** Returns how many writes were refused. */
+  run(ticks: number, offered: number, perTick: number): number {
+    let refused = 0;
+    for (let tick = 0; tick < ticks; tick++) {
+      for (let i = 0; i < offered; i++) {
+        const inFlight = this.admission.admit(put, 0);
+        inFlight?.add(mib);
+        if (inFlight === undefined) refused++;
+        else this.waiting.push(inFlight);
+      }
+      for (const inFlight of this.waiting.splice(0, perTick)) inFlight.remove(mib, true);
+      this.#nowMs += 100;
+      this.admission.tick(this.#nowMs);
+    }
+    return refused;
+  }
+}
+
+test('a burst after a quiet time is refused only beyond the limit of memory', () => {
+  const queue = new Queue();
+  queue.run(50, 0, 1);
+  equal(queue.run(1, 300, 0), 300 - 128);
+});
+
+test('under ten times its load, a member keeps as much as it answers in half a timeout, and recovers', () => {
+  const queue = new Queue();
+  queue.run(300, 10, 1);
+  ok(queue.waiting.length >= 30 && queue.waiting.length <= 36, `${queue.waiting.length} wait`);
+  queue.run(50, 0, 1);
+  equal(queue.run(1, 100, 1), 0);
+});
+
+test('neither writes nor a lag in applying keep leases out, but a flood of leases is bounded too', () => {
+  const queue = new Queue();
+  equal(queue.admission.admit(put, 5001), undefined);
+  queue.run(1, 300, 0);
+  notEqual(queue.admission.admit(leaseRevoke, 1_000_000), undefined);
+  queue.admission.admit(leaseGrant, 0)?.add(256 * mib);
+  equal(queue.admission.admit(leaseGrant, 0), undefined);
+});

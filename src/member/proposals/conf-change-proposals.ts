@@ -1,0 +1,58 @@
+/**
+ * Pending membership changes. Unlike other proposals, they have no timeout and wait as long as the client does. Once
+ * the client has gone, a change is not proposed to a later leader, because the client may have changed its mind.
+ */
+import type { Outcome } from '../../apply/outcome.js';
+import type { RawNode } from '../../raft/raw-node.js';
+import type { ErrorName } from '../../wire/errors.js';
+import type { ConfChange } from '../../wire/raftpb/types.js';
+import type { ProposalWaiter } from '../member-api.js';
+import { Proposals } from './proposals.js';
+import type { RequestIds } from './request-ids.js';
+
+/**
+ * Limits the record of a member, which is mostly its URLs. The records of all members are one message of a snapshot, and
+ * one response to a member that joins.
+ */
+export const memberBytesMax = 64 * 1024;
+
+export class ConfChangeProposals {
+  readonly #ids: RequestIds;
+  readonly #waiting = new Proposals(Number.POSITIVE_INFINITY);
+  /** Changes that raft has not taken yet. */
+  #gathered: ConfChange[] = [];
+
+  constructor(ids: RequestIds) {
+    this.#ids = ids;
+  }
+
+  get count(): number {
+    return this.#waiting.count;
+  }
+
+  add(change: Omit<ConfChange, 'id'>, waiter: ProposalWaiter, nowMs: number): void {
+    if ((change.context?.length ?? 0) > memberBytesMax) return waiter.failed('requestTooLarge');
+    const id = this.#ids.next();
+    this.#waiting.wait(id, waiter, nowMs);
+    this.#gathered.push({ ...change, id: (BigInt(this.#ids.prefix) << 48n) | BigInt(id) });
+  }
+
+  /** Gives the changes to raft. Those that raft refuses stay here. */
+  offer(node: RawNode): void {
+    if (this.#gathered.length === 0) return;
+    this.#gathered = this.#gathered.filter((change) => node.proposeConfChange(change) !== undefined);
+  }
+
+  applied(id: number, outcome: Outcome): void {
+    this.#waiting.applied(id, outcome);
+  }
+
+  dropGone(): void {
+    if (this.#waiting.count === 0 || this.#waiting.dropGone() === 0) return;
+    this.#gathered = this.#gathered.filter(({ id }) => this.#waiting.has(Number(BigInt.asUintN(48, id))));
+  }
+
+  failAll(error: ErrorName): void {
+    this.#waiting.failAll(error);
+  }
+}

@@ -1,0 +1,144 @@
+/**
+ * The requests that were proposed since raft last took proposals. Each is encoded only once, as a log entry, into
+ * memory that many entries share.
+ *
+ * As in etcd, they wait here while there is no leader, until one is elected or they time out.
+ */
+import type { RequestField } from '../../apply/request-field.js';
+import { type Caller, thisMember } from '../../auth/caller.js';
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import { check } from '../../base/check.js';
+import { Slab } from '../../base/slab.js';
+import type { RawNode } from '../../raft/raw-node.js';
+import { RequestHeader, raftRequestSize, writeRaftRequest } from '../../wire/messages/raft-request.js';
+import { Writer } from '../../wire/proto/writer.js';
+import type { RequestIds } from './request-ids.js';
+
+/** Approximate size limit of a message that forwards proposals to the leader. Append messages have the same limit. */
+const forwardedBytesMax = 1 << 20;
+/**
+ * Limit on the entries that a leader gives to raft at once. One turn never brings more, but entries that raft refused
+ * in earlier turns add up.
+ */
+const offeredMax = 8192;
+
+export class ProposalBatch {
+  readonly #ids: RequestIds;
+  readonly #entryBytesMax: number;
+  #entries: Bytes[] = [];
+  /** The request ids of the entries, in the same order. */
+  #entryIds: number[] = [];
+  /** Ids of the requests that only a leader may propose. */
+  readonly #forLeader = new Set<number>();
+  readonly #slab = new Slab();
+  readonly #writer = new Writer(0);
+  readonly #header = new RequestHeader();
+  /** The caller whose user is in the header. */
+  #caller = thisMember;
+  readonly #span = { bytes: noBytes, start: 0, end: 0 };
+  /** No entry with a higher id has left the batch. */
+  highestTakenId = -1;
+
+  constructor(ids: RequestIds, entryBytesMax: number) {
+    this.#ids = ids;
+    this.#entryBytesMax = entryBytesMax;
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.length === 0;
+  }
+
+  /** The id of the oldest entry, or `Infinity`. All pending proposals with lower ids have left the batch. */
+  get firstId(): number {
+    return this.#entryIds[0] ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether it has requests that only a leader may propose. */
+  get needsLeader(): boolean {
+    return this.#forLeader.size > 0;
+  }
+
+  /** Sets the caller of the requests that are added from now on. */
+  set caller(caller: Caller) {
+    if (caller === this.#caller) return;
+    this.#caller = caller;
+    this.#header.setUser(caller.username, caller.authRevision);
+  }
+
+  /** Adds a request under `id`. Returns its entry, or undefined if that would be too large. */
+  add(id: number, field: RequestField, bytes: Bytes, start: number, end: number): Bytes | undefined {
+    const header = this.#header;
+    header.idLo = id % 0x1_0000_0000;
+    header.idHi = this.#ids.high(id);
+    const size = raftRequestSize(field, end - start, header);
+    if (size > this.#entryBytesMax) return undefined;
+    const entry = this.#slab.take(size);
+    const writer = this.#writer;
+    writer.bytes = entry;
+    writer.at = 0;
+    const span = this.#span;
+    span.bytes = bytes;
+    span.start = start;
+    span.end = end;
+    writeRaftRequest(writer, field, span, header);
+    span.bytes = noBytes;
+    check(writer.at === size, 'an entry has the size that was computed for it');
+    this.#entries.push(entry);
+    this.#entryIds.push(id);
+    return entry;
+  }
+
+  /** Puts entries that were lost in front of the others. */
+  putBack(lost: readonly { readonly id: number; readonly entry: Bytes }[]): void {
+    this.#entries = lost.map(({ entry }) => entry).concat(this.#entries);
+    this.#entryIds = lost.map(({ id }) => id).concat(this.#entryIds);
+  }
+
+  /** Only a leader may propose the request `id`, which was just added. */
+  forLeader(id: number): void {
+    this.#forLeader.add(id);
+  }
+
+  /** Returns the ids of the requests that only a leader may propose, and forgets that. */
+  takeForLeader(): number[] {
+    const ids = [...this.#forLeader];
+    this.#forLeader.clear();
+    return ids;
+  }
+
+  /**
+   * Gives the entries to raft. A follower splits them into messages of limited size, because raft forwards them to the
+   * leader. Entries that raft refuses stay here. Returns how many it took.
+   */
+  offer(node: Pick<RawNode, 'propose'>, isLeader: boolean): number {
+    if (this.#entries.length === 0) return 0;
+    let taken = 0;
+    for (let end = this.#nextEnd(0, isLeader); taken < end; end = this.#nextEnd(end, isLeader)) {
+      const isWhole = taken === 0 && end === this.#entries.length;
+      if (node.propose(isWhole ? this.#entries : this.#entries.slice(taken, end)) !== undefined) break;
+      taken = end;
+    }
+    if (taken > 0) this.highestTakenId = Math.max(this.highestTakenId, this.#entryIds[taken - 1] as number);
+    this.#entries = taken === this.#entries.length ? [] : this.#entries.slice(taken);
+    this.#entryIds = taken === this.#entryIds.length ? [] : this.#entryIds.slice(taken);
+    if (this.#entries.length === 0) this.#forLeader.clear();
+    return taken;
+  }
+
+  #nextEnd(from: number, isLeader: boolean): number {
+    const { length } = this.#entries;
+    if (isLeader) return Math.min(length, from + offeredMax);
+    let end = from;
+    for (let bytes = 0; end < length && bytes < forwardedBytesMax; end++) bytes += (this.#entries[end] as Bytes).length;
+    return end;
+  }
+
+  /** Drops the requests whose callers have already been told of a failure, so that no later leader applies them. */
+  keep(isAwaited: (id: number) => boolean): void {
+    if (this.#entries.length === 0) return;
+    const ids = this.#entryIds;
+    this.#entries = this.#entries.filter((_, at) => isAwaited(ids[at] as number));
+    this.#entryIds = ids.filter(isAwaited);
+    if (this.#entries.length === 0) this.#forLeader.clear();
+  }
+}

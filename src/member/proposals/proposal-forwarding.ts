@@ -1,0 +1,126 @@
+/**
+ * Gets proposals into the leader's log, also across a change of leader, and never twice.
+ *
+ * A member binds each proposal to the current term: the leader appends it in that term or not at all. Terms never fall
+ * within a log. So once this member has applied an entry of a later term, a proposal that it has not applied can never
+ * be committed, and is sent again. Newer proposals wait until that is decided, which keeps their order.
+ *
+ *     applied:  ... | term 4: a | term 4: b | term 5 |      c was bound to term 4, so it is lost
+ *
+ * There is no such proof if a snapshot has replaced some of these entries, or if the leader has not announced that it
+ * takes bound proposals. They then time out, as in etcd.
+ *
+ * Raft drops the proposals of other members during a leadership transfer. They are held here until it has ended.
+ */
+import type { Bytes } from '../../base/bytes.js';
+import { noMember } from '../../base/ids.js';
+import { payloadSizeOf } from '../../raft/entry-size.js';
+import { newMessage } from '../../raft/message.js';
+import type { RawNode } from '../../raft/raw-node.js';
+import { entryType, type Message, messageType } from '../../wire/raftpb/types.js';
+import type { World } from '../world.js';
+import type { ProposalBatch } from './proposal-batch.js';
+import type { Proposals } from './proposals.js';
+
+/** The memory of a held entry, apart from its data. */
+const entryBytes = 256;
+
+export interface ProposalForwardingParts {
+  readonly node: RawNode;
+  readonly batch: ProposalBatch;
+  readonly proposals: Proposals;
+  readonly applier: { readonly appliedTerm: number };
+  readonly world: Pick<World, 'peers' | 'nowMs'>;
+  readonly heldBytesMax: number;
+  readonly heldMsMax: number;
+  send(message: Message): void;
+}
+
+export class ProposalForwarding {
+  readonly #parts: ProposalForwardingParts;
+  /** The term of all bound proposals in flight. */
+  #term = 0;
+  /** Proposals up to this id are never sent again. */
+  #unprovableId = -1;
+  #held: Message[] = [];
+  #heldBytes = 0;
+  #heldSinceMs = 0;
+
+  constructor(parts: ProposalForwardingParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether a new term has begun since the last `offer`, which decides the proposals of the one before. */
+  get isDue(): boolean {
+    return this.#parts.applier.appliedTerm > this.#term;
+  }
+
+  /** Passes the batch to the leader. Returns how many entries were taken. */
+  offer(): number {
+    const { node, batch, world } = this.#parts;
+    const { lead, role, term } = node.raft;
+    if (lead === noMember || (term !== this.#term && !this.#enterTerm(term)) || batch.isEmpty) return 0;
+    if (role === 'leader') return batch.offer(node, true);
+    if (world.peers.supports(lead, 'bound-proposals')) return batch.offer(this, false);
+    const taken = batch.offer(node, false);
+    this.neverResend();
+    return taken;
+  }
+
+  /** Sends entries to the leader, bound to its term. Raft would forward them without one. */
+  propose(payloads: readonly Bytes[]): undefined {
+    const { id, lead, term } = this.#parts.node.raft;
+    const message = newMessage(messageType.prop, lead);
+    message.from = id;
+    message.term = term;
+    message.entries = payloads.map((data) => ({ type: entryType.normal, term: 0, index: 0, data }));
+    this.#parts.send(message);
+  }
+
+  /** The proposals in flight may be committed without this member seeing them in their term. */
+  neverResend(): void {
+    this.#unprovableId = this.#parts.batch.highestTakenId;
+  }
+
+  /** Returns false while proposals of an earlier term are undecided. */
+  #enterTerm(term: number): boolean {
+    const { batch, proposals } = this.#parts;
+    const inFlight = proposals.repeatable(this.#unprovableId, batch.firstId);
+    if (this.isDue) batch.putBack([...inFlight]);
+    else if (inFlight.next().done !== true) return false;
+    this.#term = term;
+    return true;
+  }
+
+  /** Takes a proposal that another member has forwarded. */
+  received(message: Message): void {
+    const { world, heldBytesMax } = this.#parts;
+    this.releaseHeld();
+    if (!this.#isBetweenLeaders) return this.#step(message);
+    if (this.#heldBytes > heldBytesMax) return;
+    if (this.#held.push(message) === 1) this.#heldSinceMs = world.nowMs();
+    this.#heldBytes += payloadSizeOf(message.entries) + entryBytes * (1 + message.entries.length);
+  }
+
+  /** Passes the held proposals on if there is a leader again. Drops them if their clients may have given up. */
+  releaseHeld(): void {
+    const held = this.#held;
+    if (held.length === 0) return;
+    const isStale = this.#parts.world.nowMs() - this.#heldSinceMs > this.#parts.heldMsMax;
+    if (this.#isBetweenLeaders && !isStale) return;
+    this.#held = [];
+    this.#heldBytes = 0;
+    if (!isStale) for (const message of held) this.#step(message);
+  }
+
+  get #isBetweenLeaders(): boolean {
+    const { lead, leadTransferee } = this.#parts.node.raft;
+    return lead === noMember || leadTransferee !== noMember;
+  }
+
+  #step(message: Message): void {
+    const { node } = this.#parts;
+    const { role, term } = node.raft;
+    if (message.term === 0 || (message.term === term && role === 'leader')) node.step(message);
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * This member's own writes, from their admission to the end of the turn, when they go to raft as one batch. Their
+ * waiters stay in `Proposals` until the entries are applied.
+ */
+import { beginRequest } from '../../apply/request-span.js';
+import { thisMember } from '../../auth/caller.js';
+import type { Bytes } from '../../base/bytes.js';
+import type { ErrorName } from '../../wire/errors.js';
+import type { ProposalWaiter, RequestField } from '../member-api.js';
+import type { Admission } from './admission.js';
+import type { ProposalBatch } from './proposal-batch.js';
+import type { Proposals } from './proposals.js';
+import type { RequestIds } from './request-ids.js';
+import { TracedProposal } from './traced-proposal.js';
+
+/** No request has this id. */
+const noRequest = -1;
+
+export interface ProposerParts {
+  readonly member: { readonly committed: number; readonly applied: number; nowMs(): number };
+  readonly admission: Admission;
+  readonly batch: ProposalBatch;
+  readonly proposals: Proposals;
+  readonly ids: RequestIds;
+}
+
+export class Proposer {
+  readonly #parts: ProposerParts;
+  #stopped = false;
+
+  constructor(parts: ProposerParts) {
+    this.#parts = parts;
+  }
+
+  /** Adds a request to this turn's batch. Returns its id, or `noRequest` if it was refused. */
+  propose(field: RequestField, bytes: Bytes, start: number, end: number, waiter: ProposalWaiter): number {
+    if (waiter.span !== undefined) {
+      const traced = new TracedProposal(waiter, waiter.span, beginRequest(waiter.span, field, bytes, start, end));
+      const id = this.propose(field, bytes, start, end, traced);
+      if (id !== noRequest) traced.sent();
+      return id;
+    }
+    const { member, admission, batch, proposals, ids } = this.#parts;
+    const inFlight = admission.admit(field, member.committed - member.applied, waiter.caller?.usage);
+    if (this.#stopped || inFlight === undefined) {
+      waiter.failed(this.#stopped ? 'stopped' : 'tooManyRequests');
+      return noRequest;
+    }
+    const id = ids.next();
+    batch.caller = waiter.caller ?? thisMember;
+    const entry = batch.add(id, field, bytes, start, end);
+    if (entry === undefined) {
+      waiter.failed('requestTooLarge');
+      return noRequest;
+    }
+    proposals.wait(id, waiter, member.nowMs(), inFlight, end - start).entry = entry;
+    return id;
+  }
+
+  /** Like `propose`, but `dropLeaderOnly` fails the request unless raft has taken it by then. */
+  proposeAsLeader(field: RequestField, bytes: Bytes, waiter: ProposalWaiter): void {
+    const id = this.propose(field, bytes, 0, bytes.length, waiter);
+    if (id !== noRequest) this.#parts.batch.forLeader(id);
+  }
+
+  dropLeaderOnly(): void {
+    const { batch, proposals } = this.#parts;
+    if (!batch.needsLeader) return;
+    for (const id of batch.takeForLeader()) proposals.failed(id, 'notLeader');
+    batch.keep((id) => proposals.has(id));
+  }
+
+  expire(nowMs: number, causeOf: (startedMs: number) => ErrorName): void {
+    const { batch, proposals } = this.#parts;
+    if (proposals.expire(nowMs, causeOf) > 0) batch.keep((id) => proposals.has(id));
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#parts.proposals.failAll('stopped');
+  }
+}

@@ -1,0 +1,38 @@
+/** The reason why a proposal timed out, as far as this member can tell. Source: etcd `parseProposeCtxErr`. */
+import { type MemberId, noMember } from '../../base/ids.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import type { Peers } from '../peers/peers.js';
+
+export interface TimeoutFacts {
+  readonly own: MemberId;
+  readonly leader: MemberId;
+  /** When this member last became the leader; `-Infinity` if it never has. */
+  readonly electedMs: number;
+  readonly electionMs: number;
+  readonly members: Pick<MembershipStore, 'list'>;
+  readonly peers: Pick<Peers, 'activeSinceMs'>;
+}
+
+export function timeoutCause(
+  startedMs: number,
+  facts: TimeoutFacts,
+): 'timeout' | 'timeoutLeaderFailure' | 'timeoutConnectionLost' {
+  const { own, leader, electedMs, electionMs } = facts;
+  // The previous leader may have lost the proposal.
+  if (startedMs > electedMs - 2 * electionMs && startedMs < electedMs) return 'timeoutLeaderFailure';
+  if (leader === noMember) return 'timeout';
+  const isLost = leader === own ? !hasQuorum(startedMs, facts) : !isConnected(leader, startedMs, facts);
+  return isLost ? 'timeoutConnectionLost' : 'timeout';
+}
+
+/** Whether a majority of all members has been connected since `sinceMs`. As in etcd, learners count too. */
+export function hasQuorum(sinceMs: number, facts: Pick<TimeoutFacts, 'own' | 'members' | 'peers'>): boolean {
+  const all = facts.members.list();
+  const connected = all.filter(({ id }) => id === facts.own || isConnected(id, sinceMs, facts)).length;
+  return connected >= Math.floor(all.length / 2) + 1;
+}
+
+function isConnected(id: MemberId, sinceMs: number, { peers }: Pick<TimeoutFacts, 'peers'>): boolean {
+  const activeMs = peers.activeSinceMs(id);
+  return activeMs !== undefined && activeMs < sinceMs;
+}

@@ -1,0 +1,47 @@
+/**
+ * Follows the proposal of a traced call: when it went to raft, and when its outcome came back. The difference is what
+ * consensus and the disks took.
+ */
+import type { Outcome } from '../../apply/outcome.js';
+import type { Caller } from '../../auth/caller.js';
+import { type ErrorName, errors } from '../../wire/errors.js';
+import type { Span } from '../../wire/traces/span.js';
+import type { ProposalWaiter } from '../member-api.js';
+
+export class TracedProposal implements ProposalWaiter {
+  /** `own` is the span of the request. Without one, its events belong to the call. */
+  constructor(
+    private readonly waiter: ProposalWaiter,
+    private readonly call: Span,
+    private readonly own: Span | undefined,
+  ) {}
+
+  get caller(): Caller | undefined {
+    return this.waiter.caller;
+  }
+
+  gone(): boolean {
+    return this.waiter.gone?.() === true;
+  }
+
+  mayRepeat(): boolean {
+    return this.waiter.mayRepeat?.() === true;
+  }
+
+  /** The request was not refused. */
+  sent(): void {
+    (this.own ?? this.call).event('Send raft proposal');
+  }
+
+  applied(outcome: Outcome): void {
+    (this.own ?? this.call).event('Receive raft result');
+    this.own?.end();
+    this.waiter.applied(outcome);
+  }
+
+  failed(error: ErrorName): void {
+    (this.own ?? this.call).event('exception', { 'exception.message': errors[error].text });
+    this.own?.end();
+    this.waiter.failed(error);
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * Waiters for the moment when this member has applied everything that it knew to be committed when they began to wait.
+ * Each waits for a limited time.
+ */
+import type { ErrorName } from '../../wire/errors.js';
+import type { ReadWaiter } from '../member-api.js';
+
+/** Source: etcd `applyTimeout`. */
+const waitMs = 1000;
+
+/** How far a member has committed and applied its log. */
+export interface Progress {
+  readonly committed: number;
+  readonly applied: number;
+  nowMs(): number;
+}
+
+type Waiting = { readonly index: number; readonly untilMs: number; readonly waiter: ReadWaiter };
+
+export class AppliedWaits {
+  readonly #progress: Progress;
+  /** In the order of arrival, so both `index` and `untilMs` increase. */
+  #waiting: Waiting[] = [];
+
+  constructor(progress: Progress) {
+    this.#progress = progress;
+  }
+
+  whenApplied(waiter: ReadWaiter): void {
+    const { committed, applied } = this.#progress;
+    if (applied >= committed) waiter.confirmed();
+    else this.#waiting.push({ index: committed, untilMs: this.#progress.nowMs() + waitMs, waiter });
+  }
+
+  /** Confirms or fails the waiters that are done. Called after entries were applied, and regularly for the timeouts. */
+  check(): void {
+    if (this.#waiting.length === 0) return;
+    const { applied } = this.#progress;
+    const nowMs = this.#progress.nowMs();
+    const over = this.#waiting.filter(({ index, untilMs }) => index <= applied || untilMs <= nowMs);
+    this.#waiting = this.#waiting.filter(({ index, untilMs }) => index > applied && untilMs > nowMs);
+    for (const { index, waiter } of over) {
+      if (index <= applied) waiter.confirmed();
+      else waiter.failed('timeoutAppliedIndex');
+    }
+  }
+
+  failAll(error: ErrorName): void {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const { waiter } of waiting) waiter.failed(error);
+  }
+}

@@ -1,5 +1,6 @@
 // Proves: however large the entries are, raft keeps little more of the log in memory than the limit. A shutdown waits
 // for the writes in progress, and a received snapshot waits for the commit in progress.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
@@ -9,6 +10,7 @@ import { silentLogger } from '../../base/logger.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
+import type { LogFiles } from '../../wire/wal/entry-reader.js';
 import { RetainedLog } from '../log/retained-log.js';
 import { noPeers } from '../peers/peers.js';
 import { StateCommitter } from './state-committer.js';
@@ -24,7 +26,7 @@ const limits = {
 };
 
 /** Creates committer over a state that the caller advances. `save` stands for writing a snapshot file. */
-function stage(voters: readonly bigint[], neededAfter: number, save: (done: () => void) => void) {
+function stage(voters: readonly bigint[], neededAfter: number, save: (done: () => void) => void, files?: LogFiles) {
   const storage = new MemoryStorage();
   const values = new MemoryValues();
   const confState = { ...emptyConfState, voters: voters as (typeof emptyConfState)['voters'] };
@@ -59,7 +61,7 @@ function stage(voters: readonly bigint[], neededAfter: number, save: (done: () =
     world,
     state,
     storage,
-    retained: new RetainedLog({ memory: storage, files: undefined, log: silentLogger, loaded() {} }),
+    retained: new RetainedLog({ memory: storage, files, log: silentLogger, loaded() {} }),
     snapshotIndex: 0,
     persistSnapshot,
     commitSeconds: new Histogram([1]),

@@ -38,7 +38,8 @@ const inMemoryShare = 1 / 4;
 
 /** Commits compete with the log for the disk or the CPU, so they take only this share of the time. */
 const commitShareMax = 0.01;
-const intervalMsMax = 1000;
+/** The commit begins with the next tick. */
+const intervalMsMax = 900;
 
 /** The state that is made durable. */
 export interface CommittedState {

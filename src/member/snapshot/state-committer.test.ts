@@ -189,3 +189,15 @@ test('the store lags until a commit has made the applied entries durable', () =>
   values.finishCommits();
   ok(!committer.lagsBy(10 * entryBytes));
 });
+
+test('entries that are in files leave memory between snapshots, except for the newest', () => {
+  const files = { checksum: () => 0, segments: () => [], read() {} };
+  const { storage, values, snapshots, apply } = stage([1n, 2n, 3n], Number.POSITIVE_INFINITY, (done) => done(), files);
+  for (let index = 1; index <= 1000; index++) {
+    apply(index);
+    values.finishCommits();
+    const share = storage.dataBytes / logBytesMax;
+    if (snapshots.length > 0) ok(share >= 1 / 8 && share < 1 / 2, `${share} at ${index}`);
+  }
+  ok(snapshots.length >= 15 && snapshots.length <= 31, `${snapshots.length} snapshots`);
+});

@@ -18,9 +18,9 @@ import { reported as scenarios } from './scenarios.js';
 const recordPath = join(root, 'bench', 'report', 'recorded.json');
 const documents = ['README.md', 'docs/reference/performance.md'].map((path) => join(root, path));
 const chartPath = join(root, 'docs', 'images', 'performance.svg');
-const headlines = ['3-put-3k', '3-kubernetes', '3-get', '3-put-one', '1-put-many'];
+const headlines = ['3-put-3k', '1-apiserver-write', '3-get', '3-put-one', '1-put-many'];
 /** With enough clients to keep a member's cores busy. */
-const saturating = ['3-put-3k', '3-put-many', '3-get', '3-kubernetes', '1-put-many', '1-get'];
+const saturating = ['3-put-3k', '3-put-many', '3-get', '1-put-many', '1-get'];
 const names = { quorate: 'Quorate', etcd: 'etcd', zookeeper: 'ZooKeeper', consul: 'Consul' };
 
 /** @param {Run} run */
@@ -60,12 +60,14 @@ function sectionsOf(run) {
   /** @param {number} size */
   const cluster = (size) =>
     table(
-      ['work', 'requests/s', 'p50, ms', 'p99, ms', 'CPU, µs', 'memory, MiB', 'disk, bytes'],
+      ['work', 'requests/s', 'p50, ms', 'p99, ms', 'CPU, µs', 'main thread, µs', 'anonymous, MiB', 'resident, MiB'],
       scenarios
-        .filter(({ members, load, tool }) => members === size && (load ?? tool))
+        .filter(({ members, load, tool, apiServer }) => members === size && (load ?? tool ?? apiServer))
         .map((each) => [
           each.title,
-          ...compared(each, 'rate', 'p50Ms', 'p99Ms', 'cpuMicros', 'memoryMiB', 'diskBytes'),
+          ...compared(each, 'rate', 'p50Ms', 'p99Ms', 'cpuMicros'),
+          shown(run.figures[each.id]?.quorate?.mainThreadMicros),
+          ...compared(each, 'anonymousMiB', 'memoryMiB'),
         ]),
     );
   return {
@@ -79,10 +81,10 @@ function sectionsOf(run) {
     three: cluster(3),
     one: cluster(1),
     idle: table(
-      ['cluster', 'CPU, µs a second', 'memory, MiB'],
+      ['cluster', 'CPU, µs a second', 'anonymous, MiB', 'resident, MiB'],
       scenarios
-        .filter(({ load, tool }) => !(load ?? tool))
-        .map((each) => [titleOf(each), ...compared(each, 'cpuMicros', 'memoryMiB')]),
+        .filter(({ load, tool, apiServer }) => !(load ?? tool ?? apiServer))
+        .map((each) => [titleOf(each), ...compared(each, 'cpuMicros', 'anonymousMiB', 'memoryMiB')]),
     ),
     rivals: table(
       ['work', 'system', 'requests/s', 'p50, ms', 'p99, ms', 'CPU, µs', 'memory, MiB'],
@@ -97,18 +99,24 @@ function sectionsOf(run) {
         ),
     ),
     cores: table(
-      ['work', 'CPU of etcd, µs', 'CPU of Quorate, µs', 'cores that etcd needs to draw level'],
+      [
+        'work',
+        'CPU of one etcd member, µs',
+        "main thread of Quorate's leader, µs",
+        'cores that etcd needs to draw level',
+      ],
       scenarios
         .filter(({ id }) => saturating.includes(id))
         .map((each) => {
-          const [theirs = 0, ours = 0] = ['etcd', 'quorate'].map((name) => run.figures[each.id]?.[name]?.cpuMicros);
+          const { etcd, quorate } = run.figures[each.id] ?? {};
+          const [theirs, ours] = [(etcd?.cpuMicros ?? 0) / each.members, quorate?.mainThreadMicros ?? 0];
           return [titleOf(each), shown(theirs), shown(ours), (theirs / ours).toFixed(1)];
         }),
     ),
     headlines: table(
       [`Quorate / etcd ${etcd} (ratio)`, 'requests/s', 'memory of a member, MiB'],
       scenarios
-        .filter(({ id }) => headlines.includes(id))
+        .filter(({ id }) => headlines.includes(id) || id === worstOf(run))
         .map((each) => [titleOf(each), ...compared(each, 'rate', 'memoryMiB')]),
     ),
   };
@@ -126,6 +134,14 @@ function rivalsOf(run, { id }) {
   });
 }
 
+/** @type {(run: Run) => string | undefined} The scenario with the lowest ratio of rates, of those that have no fixed rate. */
+function worstOf({ figures }) {
+  /** @param {Scenario} scenario */
+  const ratioOf = ({ id }) => Number(figures[id]?.quorate?.rate) / Number(figures[id]?.etcd?.rate);
+  return scenarios.filter((each) => !each.load?.pace && ratioOf(each) > 0).sort((a, b) => ratioOf(a) - ratioOf(b))[0]
+    ?.id;
+}
+
 /** @param {Scenario} scenario */
 function titleOf({ members, title }) {
   return `${members === 1 ? 'one member' : 'three members'}: ${title}`;
@@ -138,12 +154,12 @@ function titleOf({ members, title }) {
 function comparison({ quorate, etcd }, figure) {
   const [ours, theirs] = [quorate?.[figure], etcd?.[figure]];
   if (ours === undefined || theirs === undefined) return '';
-  return `${shown(ours)} / ${shown(theirs)} (${(ours / theirs).toFixed(2)})`;
+  return `${shown(ours)} / ${shown(theirs)} (${(ours / theirs).toPrecision(2)})`;
 }
 
 /** @param {number | undefined} value */
 function shown(value) {
-  return value?.toLocaleString('en-US', { maximumSignificantDigits: 3 }) ?? '';
+  return value?.toLocaleString('en-US', { maximumSignificantDigits: 2 }) ?? '';
 }
 
 /**

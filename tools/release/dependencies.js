@@ -1,6 +1,6 @@
 // @ts-check
 /** The npm packages that the programs load at run time, in the versions of the lock file, for one architecture. */
-import { copyFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../run.js';
 import { command, ReleaseError } from './commands.js';
@@ -70,7 +70,7 @@ function install(target) {
   return cached(`dependencies-${target.arch}-${sha256Of(lockFile).slice(0, 12)}`, (folder) => {
     for (const name of ['package.json', 'package-lock.json']) copyFileSync(join(root, name), join(folder, name));
     const platform = ['--os=linux', `--cpu=${target.cpu}`, '--libc=glibc', '--include=optional', '--omit=dev'];
-    command('npm', ['ci', ...platform, ...npmOverrides, `--prefix=${folder}`], { cwd: folder });
+    command('npm', ['ci', ...platform, ...npmOverrides, `--prefix=${realpathSync(folder)}`], { cwd: folder });
   });
 }
 

@@ -72,6 +72,8 @@ export const incidentFaults = [
   'abstainerCounted',
   /** A member that waits for help tells its operator to delete its data. */
   'deletionAdvised',
+  /** A repair of the values drops the entries after the peer's snapshot. */
+  'entriesNotKept',
 ] as const;
 
 /** Mistakes of a repair. They show only if disks are damaged. */
@@ -80,8 +82,6 @@ export const repairFaults = [
   'votesTooEarly',
   /** A damaged log is cut off at the damage, as if that were a torn write. */
   'damagedLogCut',
-  /** A repair of the values drops the entries after the peer's snapshot. */
-  'entriesNotKept',
   /** The second copy of term and vote is not kept up to date. */
   'voteNotCopied',
   ...incidentFaults,

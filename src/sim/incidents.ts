@@ -225,6 +225,24 @@ const incidents = {
     tampering.arrives = (message) => [message];
     heals(cluster, written);
   },
+  /** A follower needs new values while it has acknowledged an entry that no source has applied. */
+  uncommittedEntry(cluster, written) {
+    const [victim] = followersOf(cluster);
+    if (victim === undefined) return;
+    const { tampering } = cluster.network;
+    const lastIndex = () => victim.host?.assembled.storage.lastIndex() ?? 0;
+    tampering.arrives = (message) => (message.type === messageType.appResp ? [] : [message]);
+    cluster.call(cluster.leader, 'KV/Put', PutRequestSchema, { key: utf8('pending') });
+    cluster.run(500);
+    const durable = lastIndex();
+    tampering.arrives = (message) =>
+      message.type === messageType.app || message.type === messageType.appResp ? [] : [message];
+    harm(cluster, victim, 'catalog', 0);
+    if (cluster.within(20_000, () => victim.world.counts.rebuilds > 0 && victim.host !== undefined))
+      rule(lastIndex() >= durable, () => `a repair has lost entry ${durable}, which was durable`);
+    tampering.arrives = (message) => [message];
+    heals(cluster, written);
+  },
 } satisfies Record<string, Incident>;
 
 export function simulateIncident(seed: number, fault: Fault = 'none'): void {

@@ -1,6 +1,8 @@
 /** The SHA-256 digest of a snapshot file. A streamed file ends with its digest, and a copied database does not. */
+
 import { type Bytes, equalBytes } from '../base/bytes.js';
 import { sha256 } from '../base/digest.js';
+import { refuseGzip } from '../wire/bolt/bolt-file.js';
 import { DatabaseFile } from './database-file.js';
 
 const digestBytes = 32;
@@ -17,6 +19,7 @@ export interface SnapshotDigest {
 export function digestOf(path: string): SnapshotDigest {
   const source = new DatabaseFile(path);
   try {
+    refuseGzip(source);
     const isRecorded = source.sizeBytes % sectorBytes === digestBytes;
     const size = source.sizeBytes - (isRecorded ? digestBytes : 0);
     const sum = sha256();

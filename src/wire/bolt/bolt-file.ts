@@ -274,9 +274,16 @@ function newestMeta(source: DatabaseSource): Meta {
   else for (let bytes = pageBytesMin; bytes <= pageBytesMax && found.length === 0; bytes *= 2) look(bytes);
   const newest = found.sort((a, b) => (a.txid > b.txid ? -1 : 1))[0];
   if (newest !== undefined) return newest;
+  refuseGzip(source);
   throw new BoltFault(undefined, faults.find((fault) => fault !== 'invalid database') ?? 'invalid database');
 }
 
 function isPageSize(bytes: number): boolean {
   return bytes >= pageBytesMin && bytes <= pageBytesMax && (bytes & (bytes - 1)) === 0;
+}
+
+/** Large snapshots in a continuous backup are compressed, and etcd's errors for them would mislead. */
+export function refuseGzip(source: DatabaseSource): void {
+  if (source.sizeBytes >= 3 && source.read(0, 3).join() === '31,139,8')
+    throw new BoltFault(undefined, 'the file is compressed: run gunzip on it first');
 }

@@ -134,6 +134,7 @@ test('one damaged meta page is tolerated, but not two', () => {
   file[16] = file[4096 + 16] = 0;
   throws(() => read(file), /invalid database/);
   throws(() => read(new Uint8Array(100)), /invalid database/);
+  throws(() => read(Uint8Array.of(0x1f, 0x8b, 8, 0)), /run gunzip/);
 });
 
 test('a truncated file is refused', () => {

@@ -40,7 +40,7 @@ export async function fingerprintOf(
   } finally {
     job.close();
   }
-  if (job.result === undefined) throw new BackupError('a compaction interrupted the hash');
+  if (job.result === undefined) throw new BackupError('a compaction started while the KV hash was being computed');
   return { revision, compactedRevision, hash: job.result.ofNothing ? 0 : job.result.hash, ...counts };
 }
 

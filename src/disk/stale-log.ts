@@ -30,7 +30,7 @@ export function refuseStaleLog(dataDir: string, walDir: string): void {
   if (applied > restoredAt) return;
   throw new Unservable(
     `${dataDir} was restored with its log in ${inside}, but ${walDir} has the log from before the restore; nothing was changed`,
-    `move the old log away, and move the files of ${inside} there, or start without --wal-dir`,
+    `move the old WAL out of ${walDir} and the files of ${inside} into it, or start without --wal-dir`,
   );
 }
 

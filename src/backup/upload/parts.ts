@@ -16,7 +16,7 @@ export interface UploadParts {
   readLog(afterIndex: number): EntryReader;
   /** Restores a chain up to an entry. */
   verify(chain: string, index: number): Promise<VerifyResult>;
-  /** Whether this round has time to slow down in favour of client requests. */
+  /** Whether this upload can still be throttled without missing its deadline. */
   hasTime(): boolean;
   /** Called between slices of work. */
   pause(): Promise<void>;

@@ -35,8 +35,9 @@ export class SegmentRecords {
   readonly #folder: string;
   readonly #reader = new Reader();
   #segment: Segment;
-  /** Offsets in the segment: of `bytes`, and of the next record. */
+  /** The offset in the segment at which `bytes` starts. */
   #chunkOffset = 0;
+  /** The offset of the next record. */
   #offset = 0;
   #sum = 0;
 

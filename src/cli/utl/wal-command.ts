@@ -39,7 +39,7 @@ const dumpCommand: Command = {
 
 export const walCommand: Command = {
   use: 'wal <subcommand>',
-  short: 'Reads the log of a stopped member',
+  short: 'Reads the write-ahead log of a stopped member',
   flags: [],
   commands: [dumpCommand],
 };

@@ -153,7 +153,7 @@ class Rescue {
     }
   }
 
-  /** Returns the part of the log that follows the values. It is empty if the log ends before them. */
+  /** Returns the log entries after the applied index, if there are any. */
   #beyond(values: StoredValues, log: RecoveredLog): RecoveredLog {
     const applied = readRecordedNumber(values, appliedKey);
     const last = log.entries.at(-1)?.index ?? log.snapshot.index;

@@ -44,9 +44,9 @@ const diskRows: Rows<DiskCounters> = [
   ['quorate_open_views', 'gauge', 'openViews', 'Snapshots of the database that clients or followers are reading.'],
   ['quorate_held_bytes', 'gauge', 'heldBytes', 'Size of replaced files that are only kept for open views.'],
   ['quorate_disk_size_bytes', 'gauge', 'volumeBytes', "Size of the member's fullest file system; 0 if unknown."],
-  ['quorate_disk_available_bytes', 'gauge', 'availableBytes', 'Free space on it, without the reserve.'],
-  ['quorate_disk_reserved_bytes', 'gauge', 'reservedBytes', 'Space that the member holds on it for a full disk.'],
-  ['quorate_disk_set_aside_bytes', 'gauge', 'setAsideBytes', 'Space that the damaged files of a repair take on it.'],
+  ['quorate_disk_available_bytes', 'gauge', 'availableBytes', 'Free space on the file system, without the reserve.'],
+  ['quorate_disk_reserved_bytes', 'gauge', 'reservedBytes', 'Space that the member reserves for a full disk.'],
+  ['quorate_disk_set_aside_bytes', 'gauge', 'setAsideBytes', 'Space taken by quarantined files.'],
   ['quorate_scrub_read_bytes_total', 'counter', 'scrubbedBytes', 'Bytes that the scrub has read and checked.'],
   ['quorate_scrub_damaged_files_total', 'counter', 'damagedFiles', 'Damaged files that the scrub has found.'],
   [

@@ -93,7 +93,7 @@ class ReplacingHost implements Host {
     return this.#whenReady();
   }
 
-  /** A member is ready when it has applied its own announcement, so it has caught up. */
+  /** Promotes the learner once it has applied its published attributes, which shows that it has caught up. */
   async #promote(): Promise<void> {
     const abort = () => this.#stopping.abort();
     this.#host.left.then(abort, abort);

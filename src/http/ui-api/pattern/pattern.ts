@@ -21,7 +21,7 @@ interface State {
 /** The size limit of the state cache. Beyond it, states are discarded and rebuilt as needed. */
 const statesMax = 500;
 
-/** Reading this many bytes through known states costs as much as one step. */
+/** The number of bytes scanned through cached states that count as one step of the budget. */
 const bytesPerStep = 64;
 
 /** What a search may spend before it pauses, in steps of the program. 1,000 steps take up to 0.4 ms. */

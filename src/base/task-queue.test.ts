@@ -76,3 +76,14 @@ test('a step may wake or remove its own task', () => {
   taskQueue.wake(remover);
   equal(taskQueue.run(6), Number.POSITIVE_INFINITY);
 });
+
+test('adding a task that rests asks for no turn', () => {
+  const queue = new TaskQueue();
+  const task = { step: () => 50 };
+  let turns = 0;
+  queue.onWake(() => turns++);
+  queue.add(task);
+  queue.run(0);
+  queue.add(task);
+  deepEqual([turns, queue.run(10)], [1, 40]);
+});

@@ -57,6 +57,11 @@ export class TaskQueue {
     this.#onWake();
   }
 
+  /** Adds a task, but does not end its rest. */
+  add(task: BackgroundTask): void {
+    if (this.#tasksOf(task.usage)?.has(task) !== true) this.wake(task);
+  }
+
   remove(task: BackgroundTask): void {
     const { usage } = task;
     const tasks = this.#tasksOf(usage);

@@ -103,6 +103,7 @@ export class Server {
     this.grpc = createGrpcServer(methods, { ...plain, ...calls });
     this.#compaction = new CompactionTask(assembled.store, assembled.counters.mvcc, world, options.member.quotaBytes);
     this.#catchUp = { step: () => this.#catchUpWatchers() };
+    assembled.hub.onBehind = () => this.#taskQueue.wake(this.#catchUp);
   }
 
   #catchUpWatchers(): number {
@@ -159,7 +160,7 @@ export class Server {
     if (!restoring.active) shares.endTurn();
     member.endTurn();
     if (hub.isBehind) this.#taskQueue.wake(this.#catchUp);
-    if (this.#compaction.isDue) this.#taskQueue.wake(this.#compaction);
+    if (this.#compaction.isDue) this.#taskQueue.add(this.#compaction);
     return this.#taskQueue.busy || shares.hasWork || member.isApplying || restoring.wantsStep;
   }
 

@@ -57,6 +57,8 @@ export type Watched =
   | { readonly ok: false; readonly error: 'watchIdDuplicate' };
 
 export class WatchHub implements ChangeListener {
+  /** Called when watchers can catch up because output was written, which happens after the end of a turn. */
+  onBehind = (): void => {};
   readonly #history: History;
   readonly #limits: HubLimits;
   readonly #unread = new UnreadResponses();
@@ -183,6 +185,7 @@ export class WatchHub implements ChangeListener {
       stream.parked.remove(watcher);
       this.#queue(watcher);
     }
+    if (this.isBehind) this.onBehind();
   }
 
   /**

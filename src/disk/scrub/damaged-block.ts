@@ -52,7 +52,9 @@ export function candidateFor(shape: BlockShape, revisions: Revisions): Candidate
   const live = rows.filter(({ isDropped }) => !isDropped);
   const hasRange = isComplete && (revisions.revision === 0 || revisions.revision >= range.to.main);
   const fits = hasRange && live.length === dropped.filter((isDropped) => !isDropped).length;
-  const padded = fits ? blockOf(shape, withPadding(shape, live), shape.sizeBytes) : undefined;
+  const paddedAs = (form: BlockShape) => blockOf(form, withPadding(form, live), form.sizeBytes);
+  // A compressed file stores a block that does not shrink as it is.
+  const padded = fits ? (paddedAs(shape) ?? paddedAs({ ...shape, compressor: undefined })) : undefined;
   return padded && { bytes: padded, isProven: false };
 }
 

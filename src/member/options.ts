@@ -40,6 +40,8 @@ export interface MemberOptions {
   /** Applied values are committed in the background at this interval, or after this many entries. */
   readonly commitIntervalMs: number;
   readonly commitEntries: number;
+  /** Commits compete with the log for the disk, so the interval grows until they take this share of the time. */
+  readonly commitShareMax: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
   readonly autoCompaction: AutoCompaction | undefined;
@@ -103,6 +105,7 @@ export const memberDefaults = {
   memoryLimitBytes: Number.POSITIVE_INFINITY,
   commitIntervalMs: 100,
   commitEntries: 10_000,
+  commitShareMax: 0.01,
   compactionBatchLimit: 1000,
   compactionSleepMs: 10,
   autoCompaction: undefined,

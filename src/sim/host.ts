@@ -344,6 +344,8 @@ function memberOptions({ options, site }: SimWorld): MemberOptions {
   const { snapshotCount, catchUpEntries, compactionBatchLimit } = options;
   return {
     ...memberDefaults,
+    // Frequent commits make it likely that a fault hits one.
+    commitShareMax: 0.1,
     memberId: site.own.id,
     clusterId: site.clusterId,
     name: site.own.name,

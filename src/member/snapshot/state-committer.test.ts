@@ -23,6 +23,7 @@ const limits = {
   logBytesMax,
   commitIntervalMs: 100,
   commitEntries: 10_000,
+  commitShareMax: 0.01,
 };
 
 /** Creates committer over a state that the caller advances. `save` stands for writing a snapshot file. */
@@ -57,11 +58,12 @@ function stage(voters: readonly bigint[], neededAfter: number, save: (done: () =
     peers: noPeers,
     values,
   };
+  const retained = new RetainedLog({ memory: storage, files, log: silentLogger, loaded() {} });
   const committer = new StateCommitter(limits, {
     world,
     state,
     storage,
-    retained: new RetainedLog({ memory: storage, files, log: silentLogger, loaded() {} }),
+    retained,
     snapshotIndex: 0,
     persistSnapshot,
     commitSeconds: new Histogram([1]),
@@ -76,7 +78,7 @@ function stage(voters: readonly bigint[], neededAfter: number, save: (done: () =
     state.applied = state.changes = index;
     committer.applied();
   };
-  return { storage, values, snapshots, committer, apply };
+  return { storage, retained, values, snapshots, committer, apply };
 }
 
 /** Applies `count` entries. Returns the largest number of bytes held in memory, and the snapshots that were taken. */
@@ -200,4 +202,23 @@ test('entries that are in files leave memory between snapshots, except for the n
     if (snapshots.length > 0) ok(share >= 1 / 8 && share < 1 / 2, `${share} at ${index}`);
   }
   ok(snapshots.length >= 15 && snapshots.length <= 31, `${snapshots.length} snapshots`);
+});
+
+test('a snapshot makes up for entries that cannot be read from their file', () => {
+  const files = { checksum: () => 0, segments: () => [], read() {} };
+  const { storage, retained, values, snapshots, committer, apply } = stage(
+    [1n, 2n, 3n],
+    Number.POSITIVE_INFINITY,
+    (done) => done(),
+    files,
+  );
+  const isCovered = (index: number) => index <= (snapshots.at(-1) ?? 0);
+  for (let index = 1; isCovered(storage.firstIndex() - 1) && index < 1000; index++) {
+    apply(index);
+    values.finishCommits();
+  }
+  retained.entries(retained.firstIndex(), storage.firstIndex(), entryBytes);
+  ok(!isCovered(retained.firstIndex() - 1));
+  committer.tick(0);
+  ok(isCovered(retained.firstIndex() - 1));
 });

@@ -25,6 +25,7 @@ export interface CommitLimits {
   readonly logBytesMax: number;
   readonly commitIntervalMs: number;
   readonly commitEntries: number;
+  readonly commitShareMax: number;
 }
 
 /** The memory for a reachable follower that is still catching up, as a multiple of `logBytesMax`. */
@@ -36,8 +37,6 @@ const onDiskBytesMax = 256 << 20;
 /** Where followers can be served from the log's files, this share of `logBytesMax` causes a commit, and then leaves memory. */
 const inMemoryShare = 1 / 4;
 
-/** Commits compete with the log for the disk or the CPU, so they take only this share of the time. */
-const commitShareMax = 0.01;
 /** The commit begins with the next tick. */
 const intervalMsMax = 900;
 
@@ -110,6 +109,8 @@ export class StateCommitter {
   #recorded: number;
   #recordedChanges: number;
   #durable: number;
+  /** The position of the last commit of the current state. */
+  #committed: Position | undefined;
   #snapshotIndex: number;
   #isLogIncomplete: boolean;
 
@@ -188,8 +189,14 @@ export class StateCommitter {
     return this.#storage.dataBytes + this.#movedBytes > this.#bytesMax;
   }
 
+  /** Entries after the snapshot could not be read from their file, so a follower needs a newer one. */
+  get #lacksSnapshot(): boolean {
+    return this.#retained.firstIndex() - 1 > this.#snapshotIndex;
+  }
+
   tick(nowMs: number): void {
-    if (nowMs < this.#commitAtMs) return;
+    if (this.#lacksSnapshot && this.#committed !== undefined && !this.#paused) this.#snapshot(this.#committed);
+    if (nowMs < this.#commitAtMs && this.#world.values.space?.wantsSnapshot !== true) return;
     this.#commitAtMs = nowMs + this.#limits.commitIntervalMs;
     this.commit();
   }
@@ -211,9 +218,13 @@ export class StateCommitter {
     this.#world.values.commit(() => {
       const tookMs = this.#world.nowMs() - beganMs;
       this.#commitSeconds.observe(tookMs / 1000);
-      this.#commitAtMs = Math.max(this.#commitAtMs, beganMs + Math.min(intervalMsMax, tookMs / commitShareMax));
+      this.#commitAtMs = Math.max(
+        this.#commitAtMs,
+        beganMs + Math.min(intervalMsMax, tookMs / this.#limits.commitShareMax),
+      );
       this.committingSinceMs = Number.POSITIVE_INFINITY;
       this.#durable = position.index;
+      this.#committed = position;
       if (!this.#paused) {
         this.#snapshot(position);
         this.#freeMemory(position.index);
@@ -255,6 +266,7 @@ export class StateCommitter {
     this.#paused = false;
     this.#recorded = this.#durable = index;
     this.#recordedChanges = -1;
+    this.#committed = undefined;
     const before = this.#snapshotIndex;
     this.#snapshotIndex = index;
     this.#world.release(before);
@@ -273,7 +285,11 @@ export class StateCommitter {
     const { versionLoweredAt = 0 } = this.#state;
     const isDowngraded = this.#snapshotIndex < versionLoweredAt && versionLoweredAt <= position.index;
     const isForced =
-      this.#holdsTooMuch || isDowngraded || this.#isLogIncomplete || this.#world.values.space?.wantsSnapshot === true;
+      this.#holdsTooMuch ||
+      this.#lacksSnapshot ||
+      isDowngraded ||
+      this.#isLogIncomplete ||
+      this.#world.values.space?.wantsSnapshot === true;
     if (position.index - this.#snapshotIndex < snapshotCount && !isForced) return;
     const before = this.#snapshotIndex;
     this.#log.info('triggering snapshot', {

@@ -6,14 +6,20 @@
  *     // connect any etcd client to member.clientUrl
  *     await member.close();
  */
+
 import type { Logger } from './base/logger.js';
+import type { MemberOptions as AllOptions } from './member/options.js';
 
 export type { BackupOptions, S3Options } from './backup/options.js';
 export type { Logger } from './base/logger.js';
 export { type EmbeddedMember, startMember } from './host/embed.js';
 export type { EmbedOptions } from './host/embed-options.js';
-export type { MemberOptions } from './member/options.js';
 export type { TlsSettings } from './net/tls/tls-settings.js';
+
+type AddedOption = 'memoryLimitBytes' | 'commitShareMax';
+
+/** The configuration of a member. Options that were added after 0.2.0 may be left out. */
+export interface MemberOptions extends Omit<AllOptions, AddedOption>, Partial<Pick<AllOptions, AddedOption>> {}
 
 /** @deprecated Use `Logger`. */
 export type Log = Logger;

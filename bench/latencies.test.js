@@ -1,7 +1,7 @@
 // Proves: percentiles from the buckets are within 1.6% of those from a sorted list of all latencies.
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from '../../dist/base/fixtures/seeds.js';
+import { forSeeds } from '../dist/base/fixtures/seeds.js';
 import { Latencies } from './latencies.js';
 
 test('percentiles agree with a sorted list', () => {

@@ -1,5 +1,6 @@
 // @ts-check
 /** What the programs read besides flags: variables, schedules, small files, and the JSON of other programs. */
+
 import { equal, ok } from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
 import { BackupError } from '../../../../dist/backup/errors.js';
@@ -101,8 +102,7 @@ const times = anyOf([
   }),
 ]);
 
-/** Any file with content will do. */
-const passwordFile = fileURLToPath(new URL('../../../../LICENSE', import.meta.url));
+const passwordFile = fileURLToPath(new URL('../password.txt', import.meta.url));
 const role = '{"name":"r","permissions":[{"access":"read","key":"a"},{"access":"readwrite","prefix":""}]}';
 const usersFiles = [
   `{"roles":[${role}],"users":[{"name":"u","roles":["r","root"]}]}`,
@@ -228,6 +228,7 @@ export const targets = {
     words: [...jsonTokens, '\r\n'],
     refusal: (error) =>
       error instanceof BackupError ||
+      /; save the file as UTF-8$/.test(String(error)) ||
       error instanceof Unservable ||
       /contains no password|list peer URLs/.test(error.message),
     ...smallFiles,

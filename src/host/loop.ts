@@ -51,7 +51,7 @@ export class Loop {
     clearTimeout(this.#rest);
     this.#rest = undefined;
     if (restMs === 0) this.#turn.begin();
-    // Node keeps a list of timers for each duration.
+    // Rounded up, because Node drops the fraction and would wake the loop too early.
     else if (restMs < Number.POSITIVE_INFINITY) this.#rest = setTimeout(this.#wake, Math.ceil(restMs)).unref();
   }
 

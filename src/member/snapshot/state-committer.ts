@@ -4,10 +4,10 @@
  *     log      ... [kept for slow followers] snapshot ........ durable ............ applied ... committed
  *                                            .snap file        values and records    in memory
  *
- * The value store is committed every 0.1 to 1 s, or 10,000 entries. Its records (applied index, term, membership) are part
- * of the same transaction. A snapshot is taken at an index that is already durable in the value store, never at a later
- * one. Only then may the log before it be dropped. Entries may be large, so their size counts as well as their number:
- * the entries that raft keeps in memory stay near `logBytesMax`.
+ * The value store is committed every 0.1 to 1 s, 4 MiB or 10,000 entries. Its records (applied index, term, membership) are
+ * part of the same transaction. A snapshot is taken at an index that is already durable in the value store, never at a
+ * later one. Only then may the log before it be dropped. Entries may be large, so `logBytesMax` of them trigger a snapshot
+ * too. Between snapshots, committed entries may leave memory, and followers then get them from the log's files.
  */
 import type { Histogram } from '../../base/histogram.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
@@ -37,7 +37,7 @@ const onDiskBytesMax = 256 << 20;
 /** Where followers can be served from the log's files, this share of `logBytesMax` causes a commit, and then leaves memory. */
 const inMemoryShare = 1 / 4;
 
-/** The commit begins with the next tick. */
+/** Below a second, because a commit that is due waits for the next tick. */
 const intervalMsMax = 900;
 
 /** The state that is made durable. */

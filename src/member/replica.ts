@@ -370,7 +370,7 @@ export class Replica implements MemberApi {
     // A message of this turn may have deposed this leader, and `#drive` has not handled that yet.
     if (this.#node.raft.role !== 'leader') this.#proposer.dropLeaderOnly();
     if (this.leader !== noMember) {
-      const taken = this.#admission.holdsBack ? 0 : this.#forwarding.offer();
+      const taken = this.#admission.holdsBack(this.#parts.committer.durable) ? 0 : this.#forwarding.offer();
       if (taken > 0) this.#parts.counters.batchProposals.observe(taken);
       this.#confChanges.offer(this.#node);
       this.#reads.begin();

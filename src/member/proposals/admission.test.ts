@@ -53,3 +53,10 @@ test('neither writes nor a lag in applying keep leases out, but a flood of lease
   queue.admission.admit(leaseGrant, 0)?.add(256 * mib);
   equal(queue.admission.admit(leaseGrant, 0), undefined);
 });
+
+test('each commit of a lagging store lets the held writes through once', () => {
+  const { admission } = new Queue();
+  equal(admission.holdsBack(10), false);
+  admission.isStoreBehind = true;
+  equal([10, 10, 20, 20, 30].map((durable) => admission.holdsBack(durable)).join(), 'true,true,false,true,false');
+});

@@ -6,7 +6,8 @@
  * number of bytes. Once a backlog has lasted for a while, that number is lowered to what the member gets done in half a
  * request timeout. A burst that is worked off in time is therefore taken whole.
  *
- * While the value store lags by as many bytes, writes are held back instead of proposed. They then count as unanswered.
+ * While the value store lags by as many bytes, writes are held back until its next commit, and count as unanswered.
+ * They must not wait for the lag to end, because other members' writes can keep it up.
  *
  * At a limit, only clients that hold more than a small share are refused. Clients' leases are counted apart, and so are
  * expiry, alarms, compactions and the members' own records, so no other load causes them to be refused.
@@ -77,6 +78,8 @@ export class Admission {
   readonly #waitMsMax: number;
   #limitBytes: number;
   #measuredSinceMs = 0;
+  /** The value store's position when `holdsBack` was last called. */
+  #durableIndex = 0;
 
   constructor(options: { readonly bufferScale: number; readonly requestTimeoutMs: number }) {
     this.bytesMax = this.#limitBytes = inFlightBytesMax * options.bufferScale;
@@ -84,8 +87,10 @@ export class Admission {
   }
 
   /** An urgent write takes the others of its batch along. */
-  get holdsBack(): boolean {
-    return this.isStoreBehind && this.#urgent.bytes + this.#leases.bytes === 0;
+  holdsBack(durableIndex: number): boolean {
+    const hasCommitted = durableIndex !== this.#durableIndex;
+    this.#durableIndex = durableIndex;
+    return this.isStoreBehind && !hasCommitted && this.#urgent.bytes + this.#leases.bytes === 0;
   }
 
   /** Returns where the write must be counted, or undefined if it is refused. */

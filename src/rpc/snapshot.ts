@@ -83,6 +83,7 @@ class SnapshotStream implements BackgroundTask {
   readonly #permission: CallPermission;
   readonly #version: string;
   readonly #sum = sha256();
+  readonly #message = new Writer(blobBytes + fieldsBytesMax);
   #dump: DatabaseDump | undefined;
   #totalBytes = 0;
   #beganMs = 0;
@@ -171,10 +172,11 @@ class SnapshotStream implements BackgroundTask {
   }
 
   #send(blob: Bytes): void {
-    const message = new Writer(blob.length + fieldsBytesMax);
+    const message = this.#message;
+    message.reset();
     message.int64Field(remainingTag, this.#remaining);
     message.bytesField(blobTag, blob, 0, blob.length);
     message.stringField(versionTag, this.#version);
-    this.#call.send(message.bytes, 0, message.at, true);
+    this.#call.send(message.bytes, 0, message.at);
   }
 }

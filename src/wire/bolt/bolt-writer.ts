@@ -100,7 +100,7 @@ export class BoltWriter implements NodeOutput {
   /** Bytes that `take` can return now. */
   readyBytes = 0;
 
-  /** `pieceBytes` is the usual length of what `take` returns, and a multiple of the page size. */
+  /** `pieceBytes` is the largest length of what `take` returns, and a multiple of the page size. */
   constructor(layout: BoltLayout, pieceBytes = 64 * 1024) {
     this.#layout = layout;
     this.#pieceBytes = Math.max(pieceBytes, metaPages * layout.pageBytes);
@@ -146,7 +146,9 @@ export class BoltWriter implements NodeOutput {
 
   #seal(): void {
     if (this.#used === 0) return;
-    this.#full.push(this.#used === this.#piece.length ? this.#piece : this.#piece.subarray(0, this.#used));
+    // A node of large values is split, because a reader encodes and buffers each piece whole.
+    for (let at = 0; at < this.#used; at += this.#pieceBytes)
+      this.#full.push(this.#piece.subarray(at, Math.min(this.#used, at + this.#pieceBytes)));
     this.readyBytes += this.#used;
     this.#piece = noBytes;
     this.#used = 0;

@@ -59,12 +59,12 @@ class OpenNode {
   }
 
   clear(): void {
+    // The memory for large values is kept only while they keep coming.
+    if (this.data.length > Math.max(1 << 20, 4 * this.dataBytes)) this.data = noBytes;
     this.count = 0;
     this.sizeBytes = pageHeaderBytes;
     this.firstKeyBytes = 0;
     this.dataBytes = 0;
-    // A single large value must not keep its memory allocated until the end.
-    if (this.data.length > 1 << 20) this.data = noBytes;
   }
 }
 

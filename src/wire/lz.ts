@@ -18,7 +18,7 @@ const sameDistance = 8;
 const lengthMask = 7;
 const hashedBytes = 6;
 const dictionaryHashBits = 17;
-const candidatesMax = 16;
+const candidatesMax = 48;
 const goodLength = 32;
 const inputHashBits = 13;
 /** Up to here, a loop is faster than a call that copies. */
@@ -122,7 +122,7 @@ export class Compressor {
       }
       if (length < matchMin) {
         // Steps grow in data that does not compress.
-        at += 1 + Math.min(12, (at - written) >>> 4);
+        at += 1 + Math.min(12, (at - written) >>> 5);
         continue;
       }
       const next = at + length;
@@ -145,6 +145,7 @@ export class Compressor {
       const difference = view.getInt32(from + length) ^ view.getInt32(at + length);
       if (difference !== 0) return length + (Math.clz32(difference) >>> 3);
     }
+    while (length < max && view.getUint8(from + length) === view.getUint8(at + length)) length++;
     return length;
   }
 

@@ -1,0 +1,171 @@
+// @ts-check
+/**
+ * Builds `docs/reference/alerts.md` from the alert rules. Where `doctor` reports the same problem, the page prints its
+ * remedy, so that the two cannot disagree.
+ */
+import { parse } from 'yaml';
+import { formatFinding } from '../../dist/cli/ctl/diagnostics/finding-text.js';
+import { risky } from '../../dist/diagnosis/finding.js';
+
+/**
+ * @typedef {object} Rule
+ * @property {string} alert
+ * @property {string} expr
+ * @property {string} [for]
+ * @property {{ severity: string }} labels
+ * @property {{ summary: string }} annotations
+ *
+ * @typedef {object} Runbook
+ * @property {import('../../dist/diagnosis/finding.js').Finding} [finding] An example of what `doctor` finds.
+ * @property {string} [note] Background and links. It has a remedy only if there is no finding.
+ */
+
+const level = 'broken';
+const member = {
+  id: 'ID',
+  name: 'MEMBER',
+  isLearner: false,
+  isStarted: true,
+  endpoint: '',
+  peerUrls: [],
+  answers: true,
+};
+/** Findings take a number, which the page shows as `REVISION`. */
+const revision = Number.MAX_SAFE_INTEGER;
+const database = { sizeBytes: 0, inUseBytes: 0, quotaBytes: 0 };
+const values = { revision: 'REVISION', dataBytes: 'N bytes', setAsideBytes: 'files', detail: '' };
+
+/** @type {Record<string, Runbook>} */
+const runbooks = {
+  EtcdMemberDown: { finding: { kind: 'silent', level, member: { ...member, fault: 'refused' }, hasQuorum: true } },
+  EtcdQuorumLost: {
+    finding: { kind: 'noQuorum', level, up: 1, voters: 3, needed: 2 },
+    note: 'The rule counts learners as members. It also fires if Prometheus cannot reach a healthy cluster.',
+  },
+  EtcdClusterMissing: {
+    note: 'In Kubernetes, look for pods that are pending or deleted. If you removed the cluster on purpose, the alert resolves after an hour.',
+  },
+  EtcdNoLeader: {
+    finding: { kind: 'noLeader', level, members: [member] },
+    note: 'If all members report this, [the quorum is lost](../how-to/recovery.md#quorum-lost).',
+  },
+  EtcdLeaderChangesOften: {
+    finding: risky('leaderChanges'),
+    note: 'A slow network needs [longer timeouts](../how-to/tuning.md#heartbeat-interval-and-election-timeout).',
+  },
+  EtcdProposalsFail: {
+    finding: risky('failedWrites'),
+    note: 'If the failures persist, the cluster has no leader or is overloaded.',
+  },
+  EtcdDiskSlow: { finding: { kind: 'slowDisk', level, members: [member], syncMs: 0 } },
+  EtcdPeerSlow: { note: 'Check the network between the two members, and whether either machine is overloaded.' },
+  EtcdDatabaseAlmostFull: { finding: { kind: 'nearlyFull', level, member, revision, ...database } },
+  EtcdNoSpace: {
+    finding: { kind: 'noSpace', level, name: member.name, revision, isLiveData: true },
+    note: 'These steps are for the quota. [A full disk or full memory](../how-to/recovery.md#database-space-exceeded) raises the same alarm.',
+  },
+  EtcdCorrupt: { finding: { kind: 'corrupt', level, id: member.id, member } },
+  EtcdDescriptorsAlmostUsedUp: {
+    finding: risky('descriptorsHigh'),
+    note: 'The limit is `LimitNOFILE=` in systemd, and `ulimit -n` in a shell.',
+  },
+  QuorateConnectionsRefused: {
+    finding: risky('descriptorsHigh'),
+    note: 'The member itself is safe, because descriptors are reserved for its files and peers.',
+  },
+  QuorateLoopDelayed: {
+    note: 'Check CPU use and garbage collection in Grafana. A common cause is a client that reads a huge range without paging. A [profile](../how-to/monitoring.md#profiling) shows where the time goes.',
+  },
+  QuorateHeapAlmostFull: {
+    finding: risky('heapHigh'),
+    note: "The heap limit is half of the memory limit, or Node's own limit if that is lower. A [heap profile](../how-to/monitoring.md#profiling) shows what fills it.",
+  },
+  QuorateDataOutgrowsMemory: {
+    finding: risky('stateHigh', values),
+    note: 'Near [the budget](../how-to/tuning.md#when-the-data-outgrows-memory), the cluster rejects new keys.',
+  },
+  QuorateMemoryAlmostFull: {
+    finding: risky('memoryHigh'),
+    note: "This includes the key index and buffers, which are outside the heap. Without a limit, the machine's memory counts.",
+  },
+  QuorateDiskAlmostFull: {
+    finding: risky('diskLow', values),
+    note: 'A member needs [room for a snapshot](../how-to/maintenance.md#full-disk) from the leader.',
+  },
+  QuorateCertificateExpiresSoon: {
+    finding: risky('certificateExpires'),
+    note: 'Short-lived certificates need lower thresholds in both certificate rules.',
+  },
+  QuorateCertificateExpires: { finding: risky('certificateExpires') },
+  QuorateMemberRepaired: { finding: risky('damaged'), note: '[The repair](../how-to/repair.md) needs no operator.' },
+  QuorateRepairStuck: {
+    finding: risky('repairWaiting', values),
+    note: 'It usually [waits](../how-to/recovery.md#damaged-files) for a majority of the other members, or for a large snapshot.',
+  },
+  QuorateDamageFound: {
+    finding: risky('damaged'),
+    note: 'A single server cannot repair itself, and [needs a backup while it still runs](../how-to/repair.md#background-scrub).',
+  },
+  QuorateHashMismatch: {
+    finding: { kind: 'splitData', level, groups: [] },
+    note: 'These steps apply if no majority agrees. Otherwise the member that differs [repairs itself](../how-to/repair.md#hash-comparison), but its disk or memory may be faulty.',
+  },
+  QuorateScrubOverdue: { note: "Damage may go unnoticed. Look for the scrub's warnings in the log." },
+  QuorateBackupFailing: { finding: risky('backupFailing'), note: 'Failed verifications count too.' },
+  QuorateBackupStale: { finding: risky('backupLate'), note: 'The rule also fires if there is no backup yet.' },
+  QuorateBackupUnverified: { finding: risky('backupUnverified') },
+};
+
+const introduction = `# Alerts
+
+This page is generated by \`node tools/alerts.js\`, like [the rules](../../deploy/prometheus/alerts.yml) themselves. [Monitoring](../how-to/monitoring.md#prometheus-and-grafana) shows how to load them. For any alert, start with \`quoratectl doctor\`, which prints these steps with your cluster's values.
+
+A target counts as a member if its job's name contains \`etcd\` or \`quorate\`, or for a day after it last served etcd's metrics. Members with the same \`job\` and \`namespace\` labels form one cluster, so two clusters in one namespace need separate jobs. Rules named \`Etcd*\` also work for etcd.
+
+\`promtool test rules deploy/prometheus/alerts.test.yml\` tests each rule. \`npm run test:full alerts\` also triggers most of them in a real cluster.`;
+
+/** @param {string} rulesText The Prometheus rule file. */
+export function alertsPageOf(rulesText) {
+  /** @type {{ groups: { rules: Rule[] }[] }} */
+  const { groups } = parse(rulesText);
+  const rules = groups.flatMap((group) => group.rules);
+  /** @param {string} severity */
+  const sections = (severity) => rules.filter(({ labels }) => labels.severity === severity).flatMap(paragraphsOf);
+  return `${[introduction, '## Critical', ...sections('critical'), '## Warnings', ...sections('warning')].join('\n\n')}\n`;
+}
+
+/** @param {Rule} rule */
+function paragraphsOf(rule) {
+  const runbook = runbooks[rule.alert];
+  if (runbook === undefined) throw new Error(`add ${rule.alert} to tools/docs/alerts-page.js`);
+  const { finding, note } = runbook;
+  return [
+    `### ${rule.alert}`,
+    `> ${withPlaceholders(rule.annotations.summary)}`,
+    finding && formatFinding(finding).remedy.map(listItem).join('\n'),
+    note,
+    rule.for === undefined ? 'It fires as soon as this holds:' : `It fires when this has held for \`${rule.for}\`:`,
+    `\`\`\`promql\n${rule.expr.trim()}\n\`\`\``,
+  ].filter(Boolean);
+}
+
+/** @param {string} summary */
+const withPlaceholders = (summary) =>
+  summary
+    .replace('{{ $labels.To }}', 'PEER')
+    .replace(/{{ \$labels\.(\w+) }}/g, (_, label) => label.toUpperCase())
+    .replace('{{ $value | humanizePercentage }}', 'N%')
+    .replace('{{ $value | humanizeDuration }}', 'DURATION')
+    .replace('{{ $value | humanize1024 }}B', 'N bytes')
+    .replace('{{ $value | humanize }}', 'N');
+
+/**
+ * Marks up a line of a remedy. A command is the whole line, or the rest of it after a colon.
+ *
+ * @param {string} line
+ */
+const listItem = (line) =>
+  `- ${line
+    .replace(String(revision), 'REVISION')
+    .replace(/(?<=^|: )(?:quorate[cu]tl|dmesg).*|quoratectl doctor|--[\w-]+/g, '`$&`')
+    .replace(/docs\/(\S+\.md)/, '[$1](../$1)')}`;

@@ -33,7 +33,7 @@ const member = {
 /** Findings take a number, which the page shows as `REVISION`. */
 const revision = Number.MAX_SAFE_INTEGER;
 const database = { sizeBytes: 0, inUseBytes: 0, quotaBytes: 0 };
-const values = { revision: 'REVISION', dataBytes: 'N bytes', setAsideBytes: 'files', detail: '' };
+const values = { revision: 'REVISION', dataBytes: 'N bytes', setAsideBytes: 0, detail: '' };
 
 /** @type {Record<string, Runbook>} */
 const runbooks = {
@@ -90,7 +90,7 @@ const runbooks = {
   },
   QuorateDiskAlmostFull: {
     finding: risky('diskLow', values),
-    note: 'A member needs [room for a snapshot](../how-to/maintenance.md#full-disk) from the leader.',
+    note: 'A member needs [room for a snapshot](../how-to/maintenance.md#full-disk) from the leader. [Quarantined files](../how-to/repair.md#quarantined-files) take space too.',
   },
   QuorateCertificateExpiresSoon: {
     finding: risky('certificateExpires'),
@@ -142,8 +142,8 @@ function paragraphsOf(rule) {
   return [
     `### ${rule.alert}`,
     `> ${withPlaceholders(rule.annotations.summary)}`,
-    finding && formatFinding(finding).remedy.map(listItem).join('\n'),
     note,
+    finding && formatFinding(finding).remedy.map(listItem).join('\n'),
     rule.for === undefined ? 'It fires as soon as this holds:' : `It fires when this has held for \`${rule.for}\`:`,
     `\`\`\`promql\n${rule.expr.trim()}\n\`\`\``,
   ].filter(Boolean);

@@ -1,6 +1,6 @@
 /**
- * The limits from which `doctor`, `top` and the dashboard report a problem. `docs/how-to/monitoring.md` lists them, and
- * `tools/alerts.js` generates the Prometheus alerts from them.
+ * The limits from which `doctor`, `top` and the dashboard report a problem. `tools/alerts.js` generates the Prometheus
+ * alerts from them, and `docs/how-to/monitoring.md` lists those that have no alert.
  */
 const hour = 3600;
 const day = 24 * hour;

@@ -14,7 +14,9 @@ export class AbortableIterator<Item> implements AsyncGenerator<Item, undefined, 
   #hasBegun = false;
   #waiting = 0;
 
-  /** The generator must reject as soon as `left` is aborted. If `isQuiet` says so for an error, that is a normal end. */
+  /**
+   * The generator must reject as soon as `left` aborts. An error that `isQuiet` accepts ends the iteration normally.
+   */
   constructor(
     left: AbortController,
     generator: AsyncGenerator<Item, void, undefined>,
@@ -51,7 +53,7 @@ export class AbortableIterator<Item> implements AsyncGenerator<Item, undefined, 
     return over;
   }
 
-  /** A generator that stands between two items cleans up by itself. One that has not begun would not. */
+  /** Aborts a generator that is running or has not started. One that is suspended at a `yield` cleans up by itself. */
   #leave(): void {
     if (this.#waiting > 0 || !this.#hasBegun) this.#left.abort(new Error('the iterator was closed'));
   }
@@ -67,7 +69,7 @@ export class AbortableIterator<Item> implements AsyncGenerator<Item, undefined, 
 
 const over = { value: undefined, done: true } as const;
 
-/** Makes an async generator end as soon as its reader leaves, or the client is closed. */
+/** Wraps an async generator so that it ends as soon as its consumer stops iterating or the client is closed. */
 export function abortableGenerator<Item>(
   generate: (signal: AbortSignal) => AsyncGenerator<Item, void, undefined>,
   signal?: AbortSignal,

@@ -1,8 +1,8 @@
 /**
- * Makes errors lead to the line of the program that has made the call, and name the key.
+ * Adds the caller's stack trace and the key to errors.
  *
- * An error is born when bytes arrive, and then its stack knows nothing of the program. A new one that is made after an
- * `await` has the whole chain of asynchronous callers.
+ * An error is created when the response arrives, so its stack has no application frames. A copy made after an `await`
+ * has the whole chain of asynchronous callers.
  */
 import type { Init, Method } from '../base/message-table.js';
 import type { RequestOp } from '../gen/api.js';

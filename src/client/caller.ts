@@ -1,6 +1,6 @@
 /**
- * Calls to a cluster, whichever of its members answers. All parts of the client make their calls through a `Caller`, so
- * a namespace, a cache or a test can stand in between.
+ * The interface for calling a cluster. All parts of the client use a `Caller`, so a namespace, a cache or a test can
+ * intercept their calls.
  */
 import type { Init, Method } from '../base/message-table.js';
 import type { CallHeaders } from './channel/headers.js';
@@ -52,19 +52,19 @@ export interface StreamEvents<Response> {
   /** The last event, reported exactly once, and also after `cancel`. Without an error, the server has ended the stream. */
   ended(error: EtcdError | undefined): void;
   /**
-   * The member has stopped answering, so the next stream would go to another one. This one may still go on. Reported again
-   * and again while that is so.
+   * Called repeatedly while the member is unresponsive. This stream may still recover, but a new one would go to
+   * another member.
    */
   silent?(): void;
 }
 
 export interface Stream<Request> {
   send(request: Init<Request>): void;
-  /** Nothing more will be sent. */
+  /** Tells the server that no more messages will be sent. */
   halfClose(): void;
-  /** `unanswered`: because the member does not answer. Others are then preferred until it says something. */
+  /** Cancels the stream. With `unanswered`, the client also avoids this member until it responds again. */
   cancel(why?: 'unanswered'): void;
-  /** No messages are delivered until `resume`, and the server is soon made to wait. */
+  /** Stops delivering messages until `resume`. Flow control then stops the server from sending. */
   pause(): void;
   resume(): void;
 }

@@ -31,12 +31,12 @@ export interface Target {
    * or for `host` if that is not given. `cert` and `key` are presented to servers that request a client certificate.
    */
   readonly tls?: ConnectionOptions;
-  /** Default: as long as any server can take that is not dead. */
+  /** The timeout for connecting. The default allows for very slow servers. */
   readonly dialTimeoutMs?: number;
   readonly limits?: Partial<ClientLimits>;
   /** The connection does not keep the process alive. */
   readonly isBackground?: boolean;
-  /** The connection is lost, or the server accepts no more calls on it. Dial again. */
+  /** Called when the connection is lost, or the server accepts no more calls on it. */
   readonly onGone?: (reason: string) => void;
 }
 
@@ -47,7 +47,7 @@ const readBytes = 65_536;
 const tooLate = 'context deadline exceeded';
 const closedEarly = 'the server closed the connection before responding';
 const perhapsTls = '; it may require TLS: try https://';
-/** The server's alert can be lost, and some servers send none. */
+/** A hint for error messages, because the server's TLS alert can be lost and some servers send none. */
 const perhapsCertificate = '; it may not accept our certificate';
 
 export class Dialer {
@@ -110,12 +110,12 @@ export class Dialer {
     return new ClientConnection(host, limits);
   }
 
-  /** The socket is connected. */
+  /** Attaches the HTTP/2 connection to its connected socket. */
   #attach(machine: MachineSocket<ClientCall>, connection: ClientConnection): void {
     this.#machines.add(machine);
     this.#sockets.add(machine.socket);
     machine.attach(connection);
-    // The preface was offered before there was a socket to take it.
+    // Flush the HTTP/2 preface, which was queued before the socket existed.
     this.turn.markDirty(machine);
     if (this.#ticksItself) this.#timer ??= setInterval(() => this.tick(this.nowMs()), tickMs).unref();
   }
@@ -138,7 +138,7 @@ export class Dialer {
     for (const machine of this.#machines) machine.tick(nowMs);
   }
 
-  /** The same after a pause in which there were no calls. */
+  /** Restarts the connections' clocks after an idle period without ticks. */
   resume(nowMs: number): void {
     for (const { machine } of this.#machines) machine?.http2.resumeClock(nowMs);
   }

@@ -1,4 +1,4 @@
-/** A stream that its user has before it is opened, because interceptors run first and may take their time. */
+/** A stream that can be used before it is opened, because asynchronous interceptors run first. */
 import { faultText } from '../base/fault.js';
 import type { Init } from '../base/message-table.js';
 import { grpcCode } from '../wire/grpc/service.js';
@@ -8,7 +8,7 @@ import { EtcdError } from './errors.js';
 export class DeferredStream<Request, Response> implements Stream<Request> {
   readonly #events: StreamEvents<Response>;
   #stream: Stream<Request> | undefined;
-  /** What the user has done before the stream was opened. */
+  /** The operations to replay once the stream is open. */
   #pending: ((stream: Stream<Request>) => void)[] = [];
   #isAbandoned = false;
   #isCanceled = false;
@@ -17,7 +17,7 @@ export class DeferredStream<Request, Response> implements Stream<Request> {
     this.#events = events;
   }
 
-  /** Settles when the stream has ended. If its user has cancelled it, that is no failure. */
+  /** Opens the stream, and settles when it ends. Cancellation by the caller does not count as a failure. */
   open(open: (events: StreamEvents<Response>) => Stream<Request>): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#isAbandoned) return resolve();

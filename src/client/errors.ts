@@ -1,4 +1,4 @@
-/** The errors that a cluster answers with. Their names, codes and texts stand in `wire/errors.ts`. */
+/** The errors that a cluster returns. `wire/errors.ts` defines their names, codes and texts. */
 import { faultText } from '../base/fault.js';
 import { quoteBytes } from '../base/go-text.js';
 import { codeNames, errors } from '../wire/errors.js';
@@ -10,15 +10,15 @@ const names = new Map(Object.entries(errors).map(([name, { text }]) => [text as 
 
 /** What the client was doing. It becomes part of the message. */
 export interface ErrorContext extends ErrorOptions {
-  /** What the call was a part of, such as `semaphore 'crawlers'`. */
+  /** The operation that made the call, such as `semaphore 'crawlers'`. */
   readonly purpose?: string | undefined;
-  /** `/etcdserverpb.KV/Put` */
+  /** The gRPC method, such as `/etcdserverpb.KV/Put`. */
   readonly method?: string | undefined;
-  /** The endpoint that has answered, or that did not. */
+  /** The endpoint that the call was sent to. */
   readonly endpoint?: string | undefined;
-  /** How often the call was made. */
+  /** The number of attempts. */
   readonly attempts?: number | undefined;
-  /** What the call was about. */
+  /** The key of the request. */
   readonly key?: Uint8Array | undefined;
   /** The call may have been applied. */
   readonly isOutcomeUnknown?: boolean | undefined;
@@ -84,7 +84,7 @@ export class EtcdError extends Error {
 
   /** Returns a copy of the error with the current stack trace and additional context. */
   here(context: ErrorContext): EtcdError {
-    // The error of a time limit gets its cause later.
+    // Read `cause` from the error itself, because a timeout error gets its cause after construction.
     const cause = this.cause === undefined ? {} : { cause: this.cause };
     return new EtcdError(this.code, this.text, { ...this.#context, ...cause, ...context });
   }
@@ -94,7 +94,7 @@ export const historyResetText = 'the cluster was restored from a backup or repla
 
 const closedText = 'the client is closed';
 
-/** What calls get that are open when their client is closed, or made afterwards. */
+/** The error for calls that are pending when the client closes, or are made afterwards. */
 export const clientClosed = (context?: ErrorContext): EtcdError =>
   new EtcdError(grpcCode.canceled, closedText, context);
 
@@ -103,18 +103,18 @@ export const isClientClosed = (cause: unknown): boolean => cause instanceof Etcd
 
 const unreachableText = 'no endpoint can be reached';
 
-/** `faults` says why, for each endpoint. */
+/** The error for when no endpoint can be reached. `faults` lists the reason for each. */
 export const unreachable = (faults: string, context: ErrorContext): EtcdError =>
   new EtcdError(grpcCode.unavailable, `${unreachableText}: ${faults}`, context);
 
-/** A function among the options has thrown. It may succeed the next time. */
+/** The error for an option's callback that threw. It is transient, because the next call may succeed. */
 export const callbackFailed = (option: string, cause: unknown): EtcdError =>
   new EtcdError(grpcCode.unavailable, `the ${option} callback failed: ${faultText(cause)}`, { cause });
 
 /** Long keys are cut in messages. */
 const keyLengthMax = 100;
 
-/** `etcdserver: request is too large (Put "invoices/17" at http://10.0.0.1:2379)` */
+/** Formats a message such as `etcdserver: request is too large (Put "invoices/17" at http://10.0.0.1:2379)`. */
 function messageOf(code: GrpcCode, text: string, context: ErrorContext): string {
   const { purpose, method, endpoint, attempts = 1, key, cause } = context;
   const name = method?.slice(method.lastIndexOf('/') + 1);

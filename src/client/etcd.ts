@@ -17,7 +17,7 @@ import { WatchHub } from './watch/hub.js';
 
 /** A `Caller` that can be closed. */
 export interface ClosableCaller extends Caller {
-  /** Without one, the client reports no events. */
+  /** The source of connection events. If it is missing, the client emits none. */
   readonly monitor?: Monitor;
   close(): void;
 }
@@ -90,7 +90,7 @@ export class Etcd extends Namespace implements AsyncDisposable {
   async close(): Promise<void> {
     const { watches, keeper } = this.parts;
     watches.close();
-    // Only removals that have begun by now are waited for. Ending the leases begins others.
+    // Wait only for the removals already in progress, not for those that ending the leases will trigger.
     const removed = keeper.removals.finished();
     keeper.close();
     // A lease may be granted meanwhile, and its timer would keep the process alive.

@@ -5,7 +5,7 @@ interface Reader<Item> {
   reject(cause: unknown): void;
 }
 
-/** Items that were read are removed in runs of this length, because each removal moves all others. */
+/** Consumed items are removed in batches of this size, because each removal shifts the rest. */
 const run = 1024;
 
 export class Feed<Item extends object> {
@@ -15,7 +15,7 @@ export class Feed<Item extends object> {
   #hasEnded = false;
   #cause: unknown;
 
-  /** The number of items that nobody has read. */
+  /** The number of unread items. */
   get size(): number {
     return this.#items.length - this.#read;
   }
@@ -24,12 +24,12 @@ export class Feed<Item extends object> {
     return this.#hasEnded;
   }
 
-  /** The next item, which stays where it is. */
+  /** Peeks at the next item. */
   get first(): Item | undefined {
     return this.#items[this.#read];
   }
 
-  /** Somebody has taken all items, and waits for the next one. */
+  /** Whether a consumer is waiting for the next item. */
   get isAwaited(): boolean {
     return this.#readers.length > 0;
   }
@@ -59,13 +59,13 @@ export class Feed<Item extends object> {
     return undefined;
   }
 
-  /** Forgets all items that nobody has read. */
+  /** Discards all unread items. */
   clear(): void {
     this.#items = [];
     this.#read = 0;
   }
 
-  /** What is left can still be read. After it follows the error, if there is one. */
+  /** Ends the feed. The consumer gets the remaining items, and then the error, if there is one. */
   end(cause?: unknown): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;

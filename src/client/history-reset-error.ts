@@ -1,4 +1,4 @@
-/** The error of everything that depended on revisions which the cluster no longer has. */
+/** The error for operations that depended on revisions lost in a restore. */
 import { grpcCode } from '../wire/grpc/service.js';
 import { EtcdError, historyResetText } from './errors.js';
 

@@ -84,7 +84,7 @@ export class Intercepted implements Caller {
     if (!Array.isArray(interceptors) || interceptors.some((each) => typeof each !== 'function'))
       throw new TypeError('interceptors must be an array of functions');
     this.#inner = inner;
-    // As in Connect, an interceptor may keep state between its two arrows, so the chain is built once.
+    // Build the chain only once. As in Connect, an interceptor may keep state in its outer function.
     if (interceptors.length > 0) this.#intercept = interceptors.reduceRight<Send>(wrapped, sendTraced);
   }
 
@@ -131,7 +131,7 @@ export class Intercepted implements Caller {
   }
 }
 
-/** A request carries the way to send it, and a copy that is made with `...` does too. */
+/** The property that holds a request's send function. It survives copying the request with spread syntax. */
 const sender = Symbol('send');
 
 type OwnRequest = CallRequest & { readonly [sender]?: Send };

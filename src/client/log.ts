@@ -1,4 +1,4 @@
-/** Writes the events of a client to the logger of a program. */
+/** Logs client events to the application's logger. */
 import { type Fields, type Logger, silentLogger } from '../base/logger.js';
 import type { Monitor } from './channel/monitor.js';
 

@@ -10,10 +10,10 @@ import type { Step } from './watch/follow.js';
 import { RevisionWaiters } from './watch/revision-waiters.js';
 import type { Watch } from './watch/watch.js';
 
-/** A cluster that does not say by then how far the watch is may be old, or behind a proxy. */
+/** The timeout for a progress notification. Old servers and proxies do not provide one. */
 const progressMsMax = 2_000;
 
-/** Yields the steps of `follow`, and tells of each watch that they come from. */
+/** Yields the steps of `follow`, and reports each underlying watch as it is opened. */
 export type StepSource<Value> = (begun: (watch: Watch<Value>) => void) => AsyncIterator<Step<Value>, undefined>;
 
 export interface MirrorEvents<Value> {
@@ -46,29 +46,29 @@ export class Mirror<Value = Uint8Array>
   #pairs = new Map<string, Pair<Value>>();
   readonly #steps: AsyncIterator<Step<Value>, undefined>;
   readonly #signal: AbortSignal | undefined;
-  /** Why the client cannot work at the moment. */
+  /** Returns the error that is currently blocking the client's calls. */
   readonly #lastError: (() => unknown) | undefined;
   /** Resolves when the initial load is complete. */
   readonly ready: Promise<void>;
-  /** That of the last listing, or of the last change. */
+  /** The revision of the last listing or change. */
   #revision = 0;
-  /** The changes of a transaction, until all have come. */
+  /** Buffers a transaction's changes until the last one arrives. */
   #incoming: Change<Value>[] = [];
   #watch: Watch<Value> | undefined;
   readonly #goals = new RevisionWaiters();
-  /** The last revision for which the keys were listed again, because the cluster did not say how far the watch was. */
+  /** The last revision for which a missing progress notification forced a reload. */
   #listedFor = 0;
-  /** Its user has closed it, and not the whole client. */
+  /** True if `close` was called on the mirror itself, as opposed to the client. */
   #isClosed = false;
 
-  /** An abort of `signal` ends the steps, as the caller wants it. */
+  /** Aborting `signal` closes the mirror. */
   constructor(following: StepSource<Value>, signal?: AbortSignal, lastError?: () => unknown) {
     super();
     this.#lastError = lastError;
     this.#signal = signal;
     this.#steps = following((watch) => this.#watches(watch));
     this.ready = this.#begin();
-    // Whoever does not wait for it finds an empty map.
+    // Callers need not await `ready`. If it rejects, the map stays empty.
     this.ready.catch((cause: unknown) => this.#goals.end(cause));
   }
 
@@ -86,7 +86,7 @@ export class Mirror<Value = Uint8Array>
     void this.#follow();
   }
 
-  /** Takes a complete listing. The map changes at once when all of it has come. Resolves to false if it never does. */
+  /** Reads a full listing, then updates the map atomically. Resolves to false if the steps end first. */
   async #list(): Promise<boolean> {
     const listed = new Map<string, Pair<Value>>();
     for (;;) {
@@ -130,7 +130,7 @@ export class Mirror<Value = Uint8Array>
     try {
       this.emit('change', change);
     } catch (cause) {
-      // The fault of one listener concerns the process, but neither the other changes nor those who wait for them.
+      // Report a listener's error as an unhandled rejection, so that the remaining changes are still delivered.
       void Promise.reject(cause);
     }
   }
@@ -149,7 +149,7 @@ export class Mirror<Value = Uint8Array>
     this.emit('close');
   }
 
-  /** Resolves to false at the end. */
+  /** Processes the next step. Resolves to false if there are no more. */
   async #step(): Promise<boolean> {
     const { value: step, done } = await this.#steps.next();
     if (done === true) return false;
@@ -161,7 +161,7 @@ export class Mirror<Value = Uint8Array>
     return true;
   }
 
-  /** The map changes at once, before anybody hears of it. */
+  /** Applies all changes to the map before notifying any listener. */
   #apply(changes: readonly Change<Value>[]): void {
     const told = changes.map((change) => {
       const previous = this.#pairs.get(change.key);
@@ -223,7 +223,7 @@ export class Mirror<Value = Uint8Array>
     });
   }
 
-  /** The steps go on with this watch. */
+  /** Records the watch that now supplies the changes. */
   #watches(watch: Watch<Value>): void {
     this.#watch = watch;
     if (this.#goals.areOpen) this.#askProgress(this.#goals.furthest);
@@ -236,17 +236,17 @@ export class Mirror<Value = Uint8Array>
     watch.reached(revision, isListed ? {} : { timeoutMs: progressMsMax }).then(
       () => this.#goals.reached(this.revision),
       (cause: unknown) => {
-        // If the watch has ended, the next one is asked.
+        // If the watch has ended, its replacement requests progress again.
         const isLate = cause instanceof EtcdError && cause.is('contextDeadlineExceeded');
         if (!isLate || !this.#goals.areOpen) return;
-        // Then all keys are listed again, which also tells.
+        // Force a reload of all keys, which also yields the current revision.
         this.#listedFor = revision;
         watch.fail(new WatchCompactedError(0));
       },
     );
   }
 
-  /** Why it has ended without a fault. */
+  /** Returns the error for pending waits after the mirror or the client was closed. */
   #ending(): Error {
     const closed = new Error('the mirror was closed');
     return this.#isClosed || this.#signal?.aborted === true ? closed : clientClosed({ cause: closed });
@@ -263,6 +263,6 @@ export class Mirror<Value = Uint8Array>
   }
 }
 
-/** After a restore, the same revision may have put something else. */
+/** Compares contents as well as revisions, because after a restore the same revision may hold a different write. */
 const isSame = (a: Pair<unknown>, b: Pair<unknown>): boolean =>
   a.modRevision === b.modRevision && a.lease === b.lease && equalBytes(a.valueBytes as Bytes, b.valueBytes as Bytes);

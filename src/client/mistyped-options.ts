@@ -37,7 +37,10 @@ export const checkConnectOptions = checkOf('connect', {
   names: { namespace: ['keyPrefix'], auth: ['username', 'credentials'], tls: ['ssl', 'ca', 'cacert', 'cert'] },
 });
 
-/** Other clients take `{ prefix: true }` beside a key. A string passes, because the object may serve as a range too. */
+/**
+ * Rejects the `{ prefix: true }` option of other clients. A string is allowed, because the object may double as a
+ * range.
+ */
 export function refusePrefixOption(what: string, options: object): void {
   if ((options as { readonly prefix?: unknown }).prefix === true)
     throw new TypeError(`${what} has no option 'prefix': pass a range such as { prefix: 'a/' } instead of the key`);

@@ -11,7 +11,7 @@ import { EtcdError } from './errors.js';
 
 export class OrderedReads implements Caller {
   readonly #inner: Caller;
-  /** The latest that any answer has had. */
+  /** The highest revision seen in a response. */
   #revision = 0;
 
   constructor(inner: Caller) {
@@ -28,7 +28,7 @@ export class OrderedReads implements Caller {
     try {
       const response = await this.#inner.call(method, request, options);
       const revision = this.#see(response as object);
-      // Other answers are recent, even if those to later calls have come first.
+      // Only serializable reads can be stale. Other responses may just have arrived out of order.
       if (strict === undefined || revision >= seen) return response;
     } catch (cause) {
       const isBehind = strict !== undefined && cause instanceof EtcdError && cause.is('futureRevision');
@@ -36,7 +36,7 @@ export class OrderedReads implements Caller {
     }
     const response = await this.#inner.call(method, strict, options);
     const revision = this.#see(response as object);
-    // Somebody has restored the cluster from a backup.
+    // A linearizable read returns a lower revision only after a restore.
     if (revision < seen) this.#revision = revision;
     return response;
   }
@@ -61,7 +61,7 @@ export class OrderedReads implements Caller {
   }
 }
 
-/** The same request without `serializable`, or undefined if it is no such read. */
+/** Returns a linearizable copy of a serializable read, or undefined for any other request. */
 function linearizable(request: Init<RangeRequest> | Init<TxnRequest>): object | undefined {
   if ('serializable' in request && request.serializable) return { ...request, serializable: false };
   if (!('success' in request)) return undefined;

@@ -1,4 +1,4 @@
-/** What all objects of one client share. */
+/** The state shared by all objects of one client. */
 import type { Caller } from './caller.js';
 import type { Monitor } from './channel/monitor.js';
 import type { LeaseKeeper } from './lease/keeper.js';

@@ -1,6 +1,6 @@
-/** `JSON.stringify` refuses ids, because they are `bigint`. In JSON, they look as in `quoratectl`: in hex. */
+/** Serializes IDs in hex, as `quoratectl` prints them, because `JSON.stringify` rejects `bigint`. */
 
-/** Returns the same object with a method `toJSON`, which neither loops nor comparisons see. */
+/** Adds a non-enumerable `toJSON` method to an object, and returns the object. */
 export function printable<Thing extends object>(thing: Thing): Thing {
   return Object.defineProperty(thing, 'toJSON', { value: () => jsonOf(thing) });
 }

@@ -2,10 +2,10 @@ import type { Init, Method } from '../base/message-table.js';
 import type { Caller, CallOptions } from './caller.js';
 import { Feed } from './feed.js';
 
-/** The server waits while this many responses are unread. */
+/** The stream is paused when this many responses are unread. */
 const unreadMax = 16;
 
-/** Yields what the server sends in answer to one request. */
+/** Yields the responses of a server-streaming call. */
 export async function* responsesTo<Request, Response extends object>(
   caller: Caller,
   method: Method<Request, Response>,

@@ -7,7 +7,7 @@ import { EtcdError, isTooLarge } from './errors.js';
 import { listenForAbort } from './listen-for-abort.js';
 import { explainTimeout, type Limits, limitsOf, signalOf } from './time-limit.js';
 
-/** The first attempt after a success may follow at once. Then the waits grow. */
+/** Retry backoff. The first retry after a success is immediate, and later delays grow. */
 export class Backoff {
   #failures = 0;
 
@@ -30,13 +30,13 @@ export class Backoff {
 const { unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, internal } = grpcCode;
 const passing = new Set<number>([unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, internal]);
 
-/** Refused logins that have the code of unknown failures. */
+/** Login errors that are permanent, although their status code is `unknown`. */
 const lasting = ['noPasswordUser', 'passwordTooLong'] as const;
 
 /** Whether the same call may succeed later. */
 export function isTransient(cause: unknown): boolean {
   if (!(cause instanceof EtcdError) || cause.is(...lasting)) return false;
-  // A message that is too large has the code of a server that is too busy.
+  // An oversized message has the same status code as an overloaded server, but retrying cannot help.
   return passing.has(cause.code) && !isTooLarge(cause);
 }
 
@@ -59,7 +59,7 @@ export async function retry<Result>(
   try {
     for (;;) {
       try {
-        // With only a signal, an attempt is awaited, because its caller may have to undo it.
+        // Without a timeout, wait for the attempt even after an abort, because the caller may have to undo it.
         return await (given.timeoutMs ? abortable(call(signal), signal) : call(signal));
       } catch (cause) {
         signal?.throwIfAborted();

@@ -11,8 +11,8 @@ export interface SrvEndpoint {
 }
 
 /**
- * `suffix` is appended to the names of the services. Rejects if the domain has neither of them. Anybody may have forged
- * the records, so the certificates of the servers must be valid for the domain.
+ * Looks up both services, with `suffix` appended to their names. Rejects if neither exists. DNS records can be forged,
+ * so the certificates of the servers must be valid for the domain.
  */
 export async function srvEndpoints(domain: string, suffix = '', dns?: SrvResolver): Promise<readonly SrvEndpoint[]> {
   const { endpoints, faults } = await lookUpBoth('etcd-client', domain, suffix, dns);
@@ -20,7 +20,7 @@ export async function srvEndpoints(domain: string, suffix = '', dns?: SrvResolve
   return endpoints;
 }
 
-/** Looks up a service with certificates, and the one without. `faults` says why one or both were not found. */
+/** Looks up the TLS and plaintext variants of a service. `faults` describes any failed lookups. */
 export async function lookUpBoth(
   kind: Parameters<typeof srvService>[0],
   domain: string,

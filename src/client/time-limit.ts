@@ -11,7 +11,7 @@ export interface Limits {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The errors of time limits that have run out, until somebody has said why. */
+/** Timeout errors that have not been given a cause yet. */
 const unexplained = new WeakSet<object>();
 
 /** Returns a signal that aborts with the caller's signal, or with `contextDeadlineExceeded` after the timeout. */
@@ -39,12 +39,12 @@ export function sharedLimit<Options extends Limits>(options: Options): () => Opt
   };
 }
 
-/** For functions that take a signal or limits. */
+/** Normalizes an argument that is either a signal or `Limits`. */
 export const limitsOf = (given: AbortSignal | Limits = {}): Limits => ('aborted' in given ? { signal: given } : given);
 
 /**
- * If `reason` is the error of a time limit, adds the failure that has kept the wait from ending. The error is changed in
- * place, because it is the reason of a signal, which all who wait on that signal throw. Other reasons belong to the user.
+ * If `reason` is one of our timeout errors, adds the failure that caused the timeout. The error is modified in place,
+ * because every waiter on its signal throws the same object. Abort reasons from the application are left unchanged.
  */
 export function explainTimeout(reason: unknown, cause: unknown): void {
   if (!(reason instanceof EtcdError && cause instanceof Error) || cause === reason) return;

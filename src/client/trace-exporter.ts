@@ -24,7 +24,7 @@ export interface TraceExporterOptions {
   readonly address: string;
   readonly batch: SpanBatch;
   readonly log: Logger;
-  /** The longest that a span waits for others. */
+  /** How long spans are batched before they are sent. */
   readonly sendIntervalMs?: number;
 }
 
@@ -33,11 +33,11 @@ const path = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
 const defaultSendIntervalMs = 5_000;
 const dialTimeoutMs = 5_000;
 const answerTimeoutMs = 10_000;
-/** A server that stops waits no longer than this for its collector. */
+/** How long shutdown waits for the collector. */
 const closeTimeoutMs = 1_000;
 const reportIntervalMs = 60_000;
 
-/** With these codes, a collector may take the same spans later. With all others, it has refused them for good. */
+/** Whether a collector's error is transient, so that the same spans can be sent again. */
 const isPassing = (code: GrpcCode) => code === grpcCode.unavailable || code === grpcCode.deadlineExceeded;
 
 interface SpanRequest {
@@ -51,7 +51,7 @@ export class TraceExporter {
   readonly #log: Logger;
   readonly #timer: NodeJS.Timeout;
   #client: UnaryClient | undefined;
-  /** Spans that were taken from the batch, and that the collector does not have yet. */
+  /** The spans that have left the batch but are not delivered yet. */
   #request: SpanRequest | undefined;
   #sending: Promise<void> | undefined;
   /** A request is sent at once if the batch has this many spans. */
@@ -71,7 +71,7 @@ export class TraceExporter {
     if (this.#batch.count >= this.#enough && this.#request === undefined) this.#send();
   }
 
-  /** Sends what is left, if the collector answers soon. */
+  /** Flushes the remaining spans, with a short timeout. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
     this.#enough = 1;
@@ -97,7 +97,7 @@ export class TraceExporter {
     } while (this.#request === undefined && batch.count >= this.#enough);
   }
 
-  /** Returns why the collector did not take all of the spans. */
+  /** Sends spans to the collector. Returns the reason if it did not accept all of them. */
   async #offer({ message, spans }: SpanRequest): Promise<string | undefined> {
     try {
       this.#client ??= await UnaryClient.dial(urlOf('http', this.#address), {}, { dialTimeoutMs });

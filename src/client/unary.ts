@@ -42,7 +42,7 @@ class OneAnswer implements ClientEvents {
 
 type DialLimits = Pick<Target, 'dialTimeoutMs'>;
 
-/** This only ends what would never end. On a busy machine, a large compaction takes long. */
+/** Generous, because a large compaction is slow on a busy machine. It only guards against calls that hang. */
 const defaultTimeoutMs = 180_000;
 
 export class UnaryClient implements Disposable {

@@ -1,5 +1,5 @@
 /**
- * A fault that lasts until it is ended, at the latest with its block:
+ * An injected fault. It lasts until you end it, or until it is disposed at the end of its scope:
  *
  *     await using outage = await member.disconnect();
  */

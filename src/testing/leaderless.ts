@@ -1,4 +1,4 @@
-/** Takes a member's leader away: in each tick, raft sees a later term, as if another member asked for votes. */
+/** Keeps a member leaderless by showing Raft a higher term on every tick, as if another member were campaigning. */
 import { noMember } from '../base/ids.js';
 import type { Server } from '../server/server.js';
 
@@ -16,7 +16,7 @@ export class Leaderless {
   begin(): void {
     this.#isWanted = true;
     this.#depose();
-    // From now on, requests find no leader.
+    // End the turn now, so that the very next request finds no leader.
     this.#server.assembled.member.endTurn();
   }
 

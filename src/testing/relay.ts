@@ -7,14 +7,14 @@ export class Relay implements Disposable {
   readonly url: string;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  /** New connections end at once. */
+  /** True while new connections are closed immediately. */
   #isShut = false;
-  /** Bytes are not passed on, as behind a cable that is unplugged. */
+  /** True while nothing is forwarded, as if a cable were unplugged. */
   #isStuck = false;
-  /** Requests are passed on, but no answers. */
+  /** True while requests are forwarded but responses are not. */
   #isMute = false;
   #answerDelayMs = 0;
-  /** They pass on what is held back. */
+  /** Callbacks that forward the data being held back. */
   #waiting: (() => void)[] = [];
 
   private constructor(server: Server, memberUrl: string) {
@@ -25,7 +25,7 @@ export class Relay implements Disposable {
   }
 
   static async to(memberUrl: string): Promise<Relay> {
-    // It does not keep the process running, but a connection that somebody waits for does.
+    // The listening socket must not keep the process alive.
     const server = createServer().unref();
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -67,7 +67,7 @@ export class Relay implements Disposable {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Ends all connections, and new ones too, until `open`. */
+  /** Closes all connections, and rejects new ones until `open`. */
   shut(): void {
     this.#isShut = true;
     this.cut();
@@ -77,29 +77,29 @@ export class Relay implements Disposable {
     this.#isShut = false;
   }
 
-  /** Passes nothing on, until `resume` or `unstick`. */
+  /** Stops forwarding until `resume` or `unstick`. */
   stick(): void {
     this.#isStuck = true;
   }
 
-  /** The member still hears the client, but the client hears nothing. */
+  /** Stops forwarding responses. Requests still reach the member. */
   mute(): void {
     this.#isMute = true;
   }
 
-  /** Each answer takes this much longer. */
+  /** Delays each response by `ms`. */
   delayAnswers(ms: number): void {
     this.#answerDelayMs = ms;
   }
 
-  /** Passes on what was held back, and all that follows. */
+  /** Resumes forwarding, starting with the data that was held back. */
   resume(): void {
     this.#isStuck = false;
     this.#isMute = false;
     for (const pass of this.#waiting.splice(0)) pass();
   }
 
-  /** Works again, for new connections. The old ones end. */
+  /** Closes the existing connections, and resumes forwarding for new ones. */
   unstick(): void {
     this.cut();
     this.#waiting = [];

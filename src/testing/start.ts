@@ -12,13 +12,13 @@ import { Leaderless } from './leaderless.js';
 import { Relay } from './relay.js';
 import type { TestMember, TestMemberOptions } from './test-member.js';
 
-/** The shortest lease lasts one and a half elections. A member that is alone needs no time to win one. */
+/** A short election timeout allows short leases, because the minimum TTL is 1.5 election timeouts. */
 const timing = { heartbeatMs: 50, electionMs: 500 };
 const dayMs = 24 * 60 * 60 * 1000;
 
 /**
- * Starts a member in memory. It is ready within milliseconds and shares nothing with others. A process ends although a
- * test has forgotten to close one.
+ * Starts an isolated in-memory member, which is ready within milliseconds. It does not keep the process alive if a test
+ * forgets to close it.
  */
 export async function testMember(options: TestMemberOptions = {}): Promise<TestMember> {
   const { ca, tls } = options.secure ? certificates() : {};
@@ -39,7 +39,7 @@ function refuseMisplaced(given: object, effective: object): void {
   throw new Error(`testMember has no option "${found.name}": ${advice}`);
 }
 
-/** Made anew for each member. */
+/** Generates new certificates for one member. */
 function certificates() {
   const validity = { notBefore: new Date(Date.now() - dayMs), notAfter: new Date(Date.now() + dayMs) };
   const rootCa = selfSigned({ commonName: 'test CA', isCa: true, ...validity });
@@ -105,7 +105,7 @@ class RunningMember implements TestMember {
   }
 
   async expire(lease?: bigint | { readonly id: bigint }): Promise<void> {
-    // Clients count the time themselves, so they know before the member does.
+    // End the local handle first, as in a real expiry, which a client detects before the member does.
     if (lease instanceof Lease) lease.end(expired());
     const ids = lease === undefined ? await this.client.leases.list() : [typeof lease === 'bigint' ? lease : lease.id];
     for (const id of ids) await this.client.leases.revoke(id);

@@ -1,40 +1,42 @@
-/** What a test can do with its member. */
+/** The public interface of a test member. */
 import type { Etcd } from '../client/etcd.js';
 import type { Fault } from './fault.js';
 
 export interface TestMemberOptions {
-  /** The member speaks TLS, and `ca` is what its clients must trust. */
+  /** Serves TLS. Clients must trust the member's `ca`. */
   readonly secure?: boolean;
 }
 
 export interface TestMember extends AsyncDisposable {
-  /** For the program that you test, whatever client it uses. */
+  /** The endpoint for the program under test. It works with any etcd client. */
   readonly url: string;
-  /** The certificate of the CA behind a secure member, as PEM. Otherwise it is undefined. */
+  /** The CA certificate of a secure member, as PEM. Undefined without TLS. */
   readonly ca: string | undefined;
-  /** For the test itself. Faults of the network do not reach it. */
+  /** A client for the test's own setup and assertions. Injected network faults do not affect it. */
   readonly client: Etcd;
 
-  /** Ends all connections, once. Clients can connect again at once. */
+  /** Closes all current connections. Clients can reconnect immediately. */
   dropConnections(): void;
-  /** Ends all connections, and every new one. */
+  /** Closes all connections and rejects new ones, until the fault ends. */
   disconnect(): Promise<Fault>;
-  /** Connections stay open, but nothing goes through. Afterwards, everything arrives late. */
+  /** Keeps connections open, but holds back all traffic until the fault ends. */
   hang(): Promise<Fault>;
-  /** Each answer takes this much longer. */
+  /** Delays each response by the given time. */
   slowDown(ms: number): Promise<Fault>;
-  /** The member has no leader, as if most members of its cluster were gone. It accepts no writes or ordinary reads. */
+  /** Simulates a lost quorum. The member has no leader, so it serves no writes or linearizable reads. */
   loseLeader(): Promise<Fault>;
-  /** The quota for data is used up. Writes are refused with `noSpace`; reads and deletions work. */
+  /** Simulates an exhausted quota. Writes fail with `noSpace`, but reads and deletes still work. */
   fillUp(): Promise<Fault>;
   /**
-   * Ends a lease with its keys, as if its time had passed. By default it ends all of them. The holder learns it at once if
-   * you pass its `Lease`, and otherwise when it renews the lease, after a third of the time.
+   * Expires a lease, or by default all leases, and deletes the attached keys. If you pass a `Lease`, its holder is
+   * notified immediately. Otherwise it finds out at its next renewal, within a third of the TTL.
    */
   expire(lease?: bigint | { readonly id: bigint }): Promise<void>;
-  /** Forgets all history. A watch that is behind cannot catch up. Returns the oldest revision that can still be read. */
+  /**
+   * Compacts all history. A watch that is behind cannot catch up. Returns the oldest revision that can still be read.
+   */
   compact(): Promise<number>;
 
-  /** Ends the member and its client, and forgets the data. */
+  /** Stops the member, closes its client and discards the data. */
   close(): Promise<void>;
 }

@@ -21,7 +21,7 @@ const types = {
 
 const accesses: readonly Access[] = ['read', 'write', 'readwrite'];
 
-/** A mistyped name must not pass for `read`, which is the default of the protocol. */
+/** Converts an access name to a permission type. Throws on a typo, which the protocol would treat as `read`. */
 function typeOf(access: Access): PermissionType {
   if (accesses.includes(access)) return types[access];
   throw new TypeError(`access must be 'read', 'write' or 'readwrite', not '${access}'`);
@@ -115,7 +115,7 @@ export class Auth {
 
 const isZero = (bytes: Bytes) => bytes.length === 1 && bytes[0] === 0;
 
-/** The range as a caller would have written it. */
+/** Converts a permission's range to the form that callers use. */
 function keysOf({ key, rangeEnd }: PermissionMessage): Keys {
   if (rangeEnd.length === 0) return text(key);
   if (isZero(rangeEnd)) return isZero(key) || key.length === 0 ? { prefix: '' } : { from: text(key) };

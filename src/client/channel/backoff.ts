@@ -1,4 +1,4 @@
-/** How long to wait after a number of failures. It is random, so that clients do not all return at the same time. */
+/** Retry backoff, with jitter so that clients do not all retry at the same time. */
 const firstMs = 25;
 const longestMs = 1_000;
 

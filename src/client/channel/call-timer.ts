@@ -1,20 +1,20 @@
 /**
- * A timer that runs only while there are calls. As long as there are, it keeps the process alive.
+ * A timer that runs, and keeps the process alive, only while calls are open.
  *
- * So a process ends by itself when nothing is left but idle connections, as with the connections that Node's own HTTP
- * client keeps. An open stream, for example of a watch or a lease, is a call.
+ * Idle connections therefore do not keep the process from exiting, as with Node's own HTTP client. An open stream, such
+ * as a watch, counts as a call.
  *
- * It beats fast while somebody waits for a response, and slowly while there are only streams, which may stay open for
+ * The timer ticks fast while a response is pending, and slowly while there are only streams, which may stay open for
  * days.
  */
 const fastMs = 25;
 const slowMs = 500;
-/** After this many fast beats without a call, it slows down or stops. Calls that follow each other keep it going. */
+/** The timer slows down or stops after this many fast ticks without a call. */
 const calmBeatsMax = 40;
 
 export interface CallTimerEvents {
   beat(): void;
-  /** The timer beats fast again, after it was slow or had stopped. Meanwhile, clocks have fallen behind. */
+  /** Called when the timer returns to its fast rate. Cached clock readings are stale by then. */
   quickened(hadStopped: boolean): void;
   /** The timer has stopped, because there have been no calls for a while. */
   rested?(): void;
@@ -33,7 +33,7 @@ export class CallTimer {
     this.#events = events;
   }
 
-  /** A call begins. */
+  /** Registers an open call. */
   hold(isStream: boolean): void {
     if (isStream) this.#streams++;
     else this.#calls++;
@@ -41,14 +41,14 @@ export class CallTimer {
     if (this.#calls + this.#streams === 1) this.#timer?.ref();
   }
 
-  /** A call has ended. */
+  /** Unregisters a call that has ended. */
   release(isStream: boolean): void {
     if (isStream) this.#streams--;
     else this.#calls--;
     if (this.#calls + this.#streams === 0) this.#timer?.unref();
   }
 
-  /** Something is about to happen. */
+  /** Switches the timer to its fast rate. */
   quicken(): void {
     this.#calmBeats = 0;
     if (this.#everyMs === fastMs) return;

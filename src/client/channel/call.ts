@@ -13,18 +13,18 @@ import type { MethodTraits } from './method-traits.js';
 export interface CallSettings {
   readonly traits: MethodTraits;
   readonly needsLeader: boolean;
-  /** The only one that may be used, if the user wants a certain endpoint. */
+  /** The link that the call must use, if the caller chose an endpoint. */
   readonly link: Link | undefined;
   readonly signal: AbortSignal | undefined;
   /** Sent instead of the token of the channel's own user. */
   readonly token?: string | undefined;
-  /** Those of the user. */
+  /** Extra headers supplied by the caller. */
   readonly headers?: readonly Header[] | undefined;
   /** 0 means no timeout. */
   readonly timeoutMs: number;
-  /** The client makes the call for itself, so the process need not live until it ends. */
+  /** Marks an internal call, which does not keep the process alive. */
   readonly isBackground?: boolean;
-  /** The call is a part of the check for a restore, so it does not wait for that. */
+  /** Marks a call made by the restore check. Unlike other calls, it is not held back during the check. */
   readonly isCheck?: boolean;
 }
 
@@ -35,16 +35,16 @@ export abstract class Call implements ClientEvents {
   begunMs = 0;
   /** After a failed attempt: the earliest time of the next one. */
   notBeforeMs = 0;
-  /** The call could not begin when it was made, or has been repeated, so less than its time limit is left. */
+  /** True if the call was queued or retried, so part of its timeout has elapsed. */
   hasWaited = false;
-  /** Since when the call has been waiting for a connection. 0 if it is not. */
+  /** When the call started waiting for a connection, or 0 if it is not waiting. */
   waitingSinceMs = 0;
   attempts = 0;
   logins = 0;
   /** The link and the token of the last attempt. */
   link: Link | undefined = undefined;
   token = '';
-  /** What `History` knew when the last attempt began. */
+  /** The epoch and revision of `History` when the call was sent. */
   epoch = 0;
   seenRevision = 0;
   lastError: EtcdError | undefined = undefined;
@@ -61,14 +61,14 @@ export abstract class Call implements ClientEvents {
     if (signal !== undefined) listenForAbort(signal, this);
   }
 
-  /** Makes an attempt. */
+  /** Starts one attempt on `link`. */
   begin(link: Link, token: string): void {
     const { terms, dispatcher } = this;
     const { timeoutMs } = terms;
     const usualMs = timeoutMs === dispatcher.usualTimeoutMs ? timeoutMs : 0;
     this.begunMs = this.hasWaited ? dispatcher.nowMs() : this.madeMs;
     const leftMs = this.hasWaited && timeoutMs > 0 ? Math.max(1, this.deadlineMs - this.begunMs) : timeoutMs;
-    // An attempt that is still open may be answered first, with a revision from when it was sent.
+    // Keep the first attempt's revision, because a hedged call may still get its response from that attempt.
     if (this.attempts === 0 || this.epoch !== dispatcher.history?.epoch) {
       this.epoch = dispatcher.history?.epoch ?? 0;
       this.seenRevision = dispatcher.history?.revision ?? 0;
@@ -87,21 +87,20 @@ export abstract class Call implements ClientEvents {
   abstract message(call: ClientCall, bytes: Bytes, start: number, end: number): void;
   abstract ended(call: ClientCall, code: GrpcCode, text: string): void;
 
-  /** Ends the call. */
   fail(error: EtcdError): void {
     if (this.isDone) return;
     this.finish();
     this.failed(error);
   }
 
-  /** Nothing that happens after this is reported. */
+  /** Marks the call as done. Later events are ignored. */
   protected finish(): void {
     this.isDone = true;
     this.terms.signal?.removeEventListener('abort', this);
     this.dispatcher.ended(this);
   }
 
-  /** The signal was aborted. */
+  /** Handles the signal's `abort` event. */
   handleEvent(): void {
     if (this.isDone) return;
     explainTimeout(this.terms.signal?.reason, this.dispatcher.obstacleOf(this));
@@ -116,12 +115,12 @@ export abstract class Call implements ClientEvents {
     this.current?.cancel();
   }
 
-  /** What the user should know about the attempts so far. */
+  /** Returns the method, endpoint and attempt count, for error messages. */
   context(): ErrorContext {
     return { method: this.terms.traits.path, endpoint: this.link?.endpoint.url, attempts: this.attempts };
   }
 
-  /** The error that `code` and `text` mean to the user. */
+  /** Builds an error that includes this call's context. */
   errorOf(code: GrpcCode, text: string): EtcdError {
     return new EtcdError(code, text, this.context());
   }

@@ -1,5 +1,5 @@
 /**
- * Calls to a cluster: through any of its endpoints, with retries, logins and time limits.
+ * Sends calls to any endpoint of a cluster, and handles retries, logins and timeouts.
  *
  *     const channel = new Channel({ endpoints: 'https://a:2379,https://b:2379', tls: { ca: 'ca.crt' } });
  *     const { kvs } = await channel.call(kvService.range, { key });
@@ -34,12 +34,14 @@ import { TlsSource } from './tls-source.js';
 import { UnaryCall } from './unary-call.js';
 
 const keepaliveMsMin = 10_000;
-/** A silent server with open calls is first pinged after this time, so that one that has died is noticed soon. */
+/**
+ * While calls are open, a silent server gets its first ping after this long, so that a dead one is detected quickly.
+ */
 const silenceMsMax = 2_000;
 const noOptions: CallOptions = {};
 
 export class Channel implements Caller, Disposable {
-  /** The state of the connections, and events. */
+  /** Tracks the connection state and emits the client's events. */
   readonly monitor = new Monitor();
   readonly #options: ClientChannelOptions;
   readonly #dialer = new Dialer(undefined, false);
@@ -47,11 +49,11 @@ export class Channel implements Caller, Disposable {
   readonly #limits: Partial<ClientLimits>;
   readonly #links: Links;
   readonly #dispatcher: Dispatcher;
-  /** The endpoints that the user, or DNS, has named. */
+  /** The endpoints that were configured, or discovered through DNS. */
   #given: readonly Endpoint[] = [];
   #syncTimer: NodeJS.Timeout | undefined;
 
-  /** Throws if an endpoint or a time is invalid, or if a certificate cannot be read. */
+  /** Throws if an endpoint or a duration is invalid, or if a certificate cannot be read. */
   constructor(options: ClientChannelOptions = {}) {
     checkTimes(options);
     this.#options = options;
@@ -102,8 +104,8 @@ export class Channel implements Caller, Disposable {
   }
 
   /**
-   * Reads the list of members, and uses their client URLs from now on. The endpoints that were given remain, in case
-   * those cannot be reached from here.
+   * Fetches the member list and adds the members' client URLs to the endpoints. The configured endpoints are kept,
+   * because the advertised URLs may be unreachable from here.
    */
   async sync(options?: CallOptions): Promise<void> {
     const { members } = await this.call(clusterService.memberList, { linearizable: true }, options);
@@ -170,7 +172,7 @@ export class Channel implements Caller, Disposable {
     return call;
   }
 
-  /** Makes a call that has its own way with messages, for programs that only pass them on. */
+  /** Submits a custom `Call`. Proxies use this to forward messages without decoding them. */
   submit(path: string, options: CallOptions, make: (dispatcher: Dispatcher, terms: CallSettings) => Call): void {
     this.#dispatcher.submit(make(this.#dispatcher, this.#termsOf(traitsOf(path), options, false)));
   }

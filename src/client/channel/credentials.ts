@@ -1,8 +1,8 @@
 /**
  * The client's credentials and its current auth token.
  *
- * A user with a password gets one by a login, before the first call and again once the cluster refuses it: it has
- * expired, or users and roles have changed since. All calls share one login.
+ * With a password, the client logs in before the first call. It logs in again when the cluster rejects the token,
+ * because the token expired or users and roles changed. All calls share one login.
  *
  * A Go etcd that was restored from a backup does not refuse an old token. It waits until its log has reached the index in
  * the token, so calls hang. That is why a token is also replaced after all connections were lost, and after a timeout.
@@ -21,11 +21,14 @@ const timeoutLoginIntervalMs = 5_000;
 export class Credentials {
   /** Like etcd's clients, this ignores a user without a password. */
   readonly canLogIn: boolean;
-  /** Empty if there is none. */
+  /** The current auth token, or an empty string. */
   token: string;
-  /** Calls can be made: with the token, or without one if none is needed. */
+  /** True if calls can proceed without a login. */
   isReady: boolean;
-  /** Calls that need a leader wait for a new token. Others use the old one, because a login needs a leader too. */
+  /**
+   * True if the token may be stale. Calls that need a leader then wait for a new token. Other calls use the old one,
+   * because a login needs a leader too.
+   */
   isSuspect = false;
   readonly #given: AuthCredentials;
   readonly #callback: ClientChannelOptions['credentials'];
@@ -40,12 +43,15 @@ export class Credentials {
     this.isReady = !this.canLogIn;
   }
 
-  /** A callback that has worked before may soon return a password that works again. */
+  /** Whether a rejected password may be due to a rotation: it came from a callback that has worked before. */
   get mayBeRotating(): boolean {
     return this.#callback !== undefined && this.#hasLoggedIn;
   }
 
-  /** What to log in with. If the callback fails, the error is `unavailable`, so that watches and leases try again. */
+  /**
+   * Returns the credentials for a login. If the callback fails, the error is `unavailable`, so that watches and leases
+   * try again.
+   */
   async current(timeoutMs: number): Promise<AuthCredentials> {
     if (this.#callback === undefined) return this.#given;
     try {
@@ -55,7 +61,7 @@ export class Credentials {
     }
   }
 
-  /** `token` is empty if the cluster has no users at the moment. */
+  /** Records a successful login. `token` is empty if auth is disabled. */
   loggedIn(token: string): void {
     this.token = token;
     this.isReady = true;
@@ -63,17 +69,17 @@ export class Credentials {
     this.#hasLoggedIn = true;
   }
 
-  /** The cluster has refused `token`. Unless that was an old one, the next call waits for a login. */
+  /** Records that the cluster rejected `token`. If it is the current token, the next call waits for a login. */
   refused(token: string): void {
     if (token === this.token && this.canLogIn) this.isReady = false;
   }
 
-  /** The cluster may have been restored. */
+  /** Marks the token as possibly stale, because the cluster may have been restored. */
   suspect(): void {
     if (this.canLogIn && this.token !== '') this.isSuspect = true;
   }
 
-  /** A call with `token` was not answered in time. */
+  /** Records that a call with `token` timed out. */
   timedOut(token: string, nowMs: number): void {
     if (token !== this.token || nowMs - this.#timedOutMs < timeoutLoginIntervalMs) return;
     this.#timedOutMs = nowMs;
@@ -81,7 +87,7 @@ export class Credentials {
   }
 }
 
-/** A variable of the environment that is not set must not lead to calls without a user. */
+/** Rejects incomplete credentials, so that an unset environment variable does not result in anonymous calls. */
 export function checkCredentials(auth: AuthCredentials): AuthCredentials {
   if (typeof auth !== 'object' || auth === null) throw new TypeError('auth must be { user, password } or { token }');
   if ('token' in auth) {

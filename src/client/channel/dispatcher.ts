@@ -1,12 +1,11 @@
 /**
- * Gives each call a connection, and holds those that have to wait: for a connection, for a login, or for the time of
- * their next attempt.
+ * Assigns a connection to each call, and queues calls that are waiting for a connection, a login or a retry.
  *
  *     submit -> begin -> ended
  *                 \-> failed -> waiting -> begin -> ...
  *
- * Nothing here takes time for a call that succeeds at once: there is one timer for all calls, and it runs only while
- * there are some.
+ * All calls share one timer, which runs only while calls are open. A call that succeeds immediately therefore has
+ * little overhead.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
@@ -31,10 +30,10 @@ import type { RetryDecision } from './retry-policy.js';
 import { StallDetector } from './stall-detector.js';
 import { UnaryCall, type WithHeader } from './unary-call.js';
 
-/** The check for a restore holds other calls back, so it gives up soon, and is repeated later. */
+/** The restore check blocks other calls, so it has a short timeout and is retried later. */
 const checkTerms = { timeoutMs: 3_000, isBackground: true, isCheck: true } as const;
 
-/** A token that is refused again and again is not worth more logins. With their pauses, these take a quarter of a minute. */
+/** A call fails once its token has been rejected this many times. With backoff, that takes about 15 seconds. */
 const loginsMax = 20;
 
 export interface DispatcherOptions {
@@ -44,11 +43,11 @@ export interface DispatcherOptions {
   readonly credentials: Credentials;
   readonly monitor: Monitor;
   readonly detectsHistoryReset: boolean;
-  /** The user's headers for calls that the client makes for itself. */
+  /** Returns the configured headers, which internal calls send too. */
   readonly headers: () => CallSettings['headers'];
-  /** Time passes for the connections. */
+  /** Checks the connections' timeouts. */
   readonly tick: (nowMs: number) => void;
-  /** The same after a pause without calls, in which it stood still. */
+  /** Restarts the connections' clocks after an idle period without ticks. */
   readonly resume: (nowMs: number) => void;
 }
 
@@ -106,7 +105,7 @@ export class Dispatcher {
   submit(call: Call): void {
     this.#calls.add(call);
     if (call.terms.isBackground !== true) this.#callTimer.hold(call.isStream);
-    // Later, because whoever opens a stream does not have it yet.
+    // Fail asynchronously, because the caller does not have the stream object yet.
     if (this.#isClosed) return queueMicrotask(() => call.fail(clientClosed(call.context())));
     if (!this.#begin(call)) this.#wait(call);
   }
@@ -125,9 +124,9 @@ export class Dispatcher {
     this.#leaderSearch.sawTerm(response.header.raftTerm);
   }
 
-  /** An attempt has failed. `error` is what the user gets if there is no other. */
+  /** Handles a failed attempt. The call fails with `error` unless it is retried. */
   failed(call: Call, repeat: RetryDecision, error: EtcdError): void {
-    // The server may notice first that the time is over.
+    // The server may detect the expired deadline before the client does.
     const isLate = error.code === grpcCode.deadlineExceeded || error.is('contextDeadlineExceeded');
     if (isLate) this.credentials.timedOut(call.token, this.nowMs());
     if (!this.#allows(call, repeat, error)) return call.fail(error);
@@ -154,15 +153,15 @@ export class Dispatcher {
         if (++call.logins > loginsMax) return false;
         // A member that has just started may have forgotten tokens that others know.
         if (call.logins > 1) link?.shun(error.text, this.nowMs());
-        // The request itself may lack the name of a user.
+        // A token was sent, so the empty user name is in the request itself. A login would not help.
         if (error.is('userEmpty') && call.token !== '') return false;
         this.credentials.refused(call.token);
-        // A user with a certificate has no token, and only meets a change of users that is being applied.
+        // A client with only a certificate cannot log in, but can retry a call that raced with an auth change.
         return this.credentials.canLogIn || error.is('authOldRevision');
     }
   }
 
-  /** The token for a call, or undefined if the user has to log in before it. */
+  /** Returns the token for a call, or undefined if a login is needed first. */
   #tokenFor({ terms: { token, traits, needsLeader } }: Call): string | undefined {
     if (token !== undefined || !traits.needsToken) return token ?? '';
     const { isReady, isSuspect } = this.credentials;
@@ -174,7 +173,7 @@ export class Dispatcher {
     const { traits, link: wanted } = call.terms;
     const token = this.#tokenFor(call);
     if (token === undefined) {
-      // If it fails, this call does too.
+      // Wait for the login. If the login fails, this call fails too.
       call.waitingSinceMs = 0;
       this.logIn().catch(() => {});
       return false;
@@ -205,7 +204,7 @@ export class Dispatcher {
     else if (terms.link.canDial(nowMs)) terms.link.dial(nowMs);
   }
 
-  /** Begins the calls that need not wait any longer, and ends those that have waited too long. */
+  /** Starts the queued calls that are ready, and fails those that have timed out. */
   pump(): void {
     const nowMs = this.nowMs();
     const waiting = this.#waiting;
@@ -229,7 +228,7 @@ export class Dispatcher {
     return EtcdError.of('contextDeadlineExceeded', { ...call.context(), ...(cause && { cause }) });
   }
 
-  /** What has kept a call from succeeding so far, if that is known. */
+  /** Returns the error that is holding up a call, if known. */
   obstacleOf(call: Call): EtcdError | undefined {
     return call.waitingSinceMs > 0 ? this.#unreachable(call) : (call.lastError ?? this.monitor.lastError);
   }
@@ -254,7 +253,7 @@ export class Dispatcher {
     else if (token !== undefined) call.beginAlso(link, token);
   }
 
-  // Calls that the client makes for itself
+  // Internal calls
 
   #callOwn<Request, Response>(
     method: Method<Request, Response>,
@@ -273,7 +272,7 @@ export class Dispatcher {
     return this.#callOwn(maintenanceService.status, {}, terms);
   }
 
-  /** Resolves when calls can be made as the user. */
+  /** Resolves once the client is logged in, or needs no login. */
   logIn(timeoutMs = this.usualTimeoutMs): Promise<void> {
     return this.#login.run(timeoutMs);
   }

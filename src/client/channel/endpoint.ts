@@ -7,7 +7,7 @@ import { addressOfUrl, isSecure } from '../../net/address.js';
 import { asciiName } from '../../net/dns/resolver.js';
 
 export interface Endpoint {
-  /** The endpoint with its scheme and port. Endpoints with the same URL are the same. */
+  /** The normalized URL, with scheme and port. It identifies the endpoint. */
   readonly url: string;
   /** Where to connect: a host and port, or the path of a unix socket. */
   readonly place: { readonly host: string; readonly port: number } | { readonly path: string };
@@ -21,8 +21,8 @@ export interface Endpoint {
 const portDefault = 2379;
 
 /**
- * Reads a list, in which each text may contain several endpoints, separated by commas. Those without a scheme are secure
- * if `isSecureByDefault`. Throws if an endpoint is invalid, or if there is none.
+ * Parses a list of endpoints. Each string may hold several, separated by commas. Endpoints without a scheme use TLS if
+ * `isSecureByDefault`. Throws if an endpoint is invalid or the list is empty.
  */
 export function endpointsOf(given: string | readonly string[], isSecureByDefault: boolean): readonly Endpoint[] {
   const endpoints = new Map<string, Endpoint>();
@@ -65,7 +65,7 @@ function tcpEndpoint(scheme: string, rest: string, text: string): Endpoint {
   const host = name.includes(':') ? canonicalHost(name) : asciiName(name).toLowerCase();
   const { port = portDefault } = address.value;
   const url = urlOf(scheme, joinHostPort(host, port));
-  // The zone of an address means nothing on another machine.
+  // Strip the IPv6 zone, which is meaningful only on this machine.
   const serverName = host.replace(/%.*/, '');
   return { url, place: { host, port }, isSecure: isSecure(url), authority: joinHostPort(serverName, port), serverName };
 }

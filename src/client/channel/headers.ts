@@ -2,10 +2,10 @@
 import type { Header } from '../../wire/http2/hpack-encoder.js';
 import { callbackFailed } from '../errors.js';
 
-/** By name. Those with an undefined value are left out. */
+/** Header values by name. Undefined values are omitted. */
 export type CallHeaders = Readonly<Record<string, string | undefined>>;
 
-/** The client sets these itself, or HTTP/2 forbids them. */
+/** Headers that the client sets itself, or that HTTP/2 forbids. */
 const reserved =
   /^(token|hasleader|te|host|content-(type|length)|grpc-(timeout|encoding|accept-encoding)|(proxy-)?connection|keep-alive|transfer-encoding|upgrade)$/;
 

@@ -1,10 +1,10 @@
 /**
- * Notices that the history of the cluster has gone back, because it was restored from a backup or replaced.
+ * Detects that the cluster's history was reset, because the cluster was restored from a backup or replaced.
  *
- * Two things in a response prove it: another cluster id, and a linearizable response with a lower revision than the client
- * had seen *before it sent the request*. So the order in which responses arrive does not matter. A lower revision in any
- * other response may come from a member that lags. It only causes a check, as each new connection does: a linearizable
- * read, which is compared with what the client had seen by then.
+ * A response proves a reset if it has a different cluster ID, or if it is linearizable and has a lower revision than
+ * the client had seen *before it sent the request*. The order of responses therefore does not matter. In other
+ * responses, a lower revision may come from a lagging member, so it only triggers a check, as does each new connection.
+ * The check compares a linearizable read with what the client had seen before.
  */
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
@@ -14,25 +14,25 @@ import { EtcdError } from '../errors.js';
 import { HistoryResetError } from '../history-reset-error.js';
 import { isResultOf, LastWrite, type Write } from './last-write.js';
 
-/** A member that lags causes a check at most this often. */
+/** The minimum interval between checks triggered by a lagging member. */
 const checkIntervalMs = 1_000;
 
 export interface HistoryHost {
-  /** Makes a call that does not wait for the check. */
+  /** Makes a call that is not held back by the restore check. */
   call<Request, Response>(method: Method<Request, Response>, request: Init<Request>): Promise<Response>;
   reset(error: HistoryResetError): void;
-  /** `isHolding` has become false. */
+  /** Called when the calls that were held back may proceed. */
   released(): void;
 }
 
-/** What `History` must know of a call. */
+/** The fields of a call that `History` reads. */
 export interface Observed {
   /** The values of `epoch` and `revision` when the request was sent. */
   readonly epoch: number;
   readonly seenRevision: number;
 }
 
-/** What the client had seen at some moment. */
+/** The client's view of the history, which a check compares with the cluster's. */
 interface Seen {
   readonly revision: number;
   readonly write: Write | undefined;
@@ -45,7 +45,9 @@ export class History {
   epoch = 0;
   /** The highest revision in any response since the last reset. */
   revision = 0;
-  /** Calls wait for the check, so that nothing is built on the new history before the old one is given up. */
+  /**
+   * True while calls are held back for the check, so that none runs on a restored cluster before the reset is reported.
+   */
   isHolding = false;
   readonly #host: HistoryHost;
   #clusterId = 0n;
@@ -82,7 +84,7 @@ export class History {
     if (before !== 0n) this.#reset(`its id has changed from ${before.toString(16)} to ${now.toString(16)}`, header);
   }
 
-  /** A connection was made. `isOnly`: there is no other, as after a restore. */
+  /** Called for each new connection. `isOnly` means that no other connection is open, as after a restore. */
   connected(isOnly: boolean): void {
     if (this.revision === 0) return;
     this.#unchecked ??= this.#seen();
@@ -141,7 +143,7 @@ export class History {
       return (await this.#host.call(kvService.range, { ...spanOf(write?.key ?? anyKey), countOnly: true })).header;
     } catch (cause) {
       if (!isDenied(cause)) throw cause;
-      // This changes nothing and needs no permission, but goes through the log.
+      // An empty nested transaction changes nothing and needs no permission, but goes through the Raft log.
       return (await this.#host.call(kvService.txn, { success: [{ requestTxn: {} }] })).header;
     }
   }
@@ -192,5 +194,5 @@ function showsCurrentRevision(path: string, request: Bytes): boolean {
 const hasWrite = (operations: readonly RequestOp[]): boolean =>
   operations.some(({ requestPut, requestDeleteRange }) => requestPut ?? requestDeleteRange);
 
-/** One key as a range, so that no cache answers for it. */
+/** Expresses a single key as a range, to bypass proxy caches. */
 const spanOf = (key: Bytes) => ({ key, rangeEnd: concatBytes([key, anyKey]) });

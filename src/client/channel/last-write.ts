@@ -17,7 +17,7 @@ import {
 } from '../../gen/api.js';
 import { decode } from '../../wire/proto/table-codec.js';
 
-/** As in a watch event, a deletion has the version 0. An empty value may have been left out. */
+/** A change to a key. As in a watch event, version 0 means a deletion. `value` is empty if it was not recorded. */
 export type Write = Pick<KeyValue, 'key' | 'value' | 'modRevision' | 'version'>;
 
 /** Copying a longer value would slow reads down. */
@@ -26,9 +26,9 @@ const copiedBytesMax = 64;
 export class LastWrite {
   #revision = 0;
   #write: Write | undefined = undefined;
-  /** A request is decoded only if somebody asks for the write, which is rare. */
+  /** The encoded write request. It is decoded lazily, because it is rarely needed. */
   #request: Bytes = noBytes;
-  /** If the request is a transaction: the operations that were applied. */
+  /** The branch that ran, if the request was a transaction. */
   #branch: 'success' | 'failure' | undefined = undefined;
 
   /** `revision` is the one in the header of the response. */
@@ -85,7 +85,7 @@ export class LastWrite {
   }
 }
 
-/** Whether `pair`, which was read at the revision of `write`, is what that has left behind. */
+/** Whether `pair`, read at the revision of `write`, matches that write. */
 export function isResultOf(write: Write, pair: KeyValue | undefined): boolean {
   if (write.version === 0) return pair === undefined;
   return pair?.modRevision === write.modRevision && (write.value.length === 0 || equalBytes(write.value, pair.value));

@@ -1,8 +1,8 @@
 /**
- * Finds out which link leads to the leader, so that writes need not be passed on by another member.
+ * Finds the link to the leader, so that writes need not be forwarded by a follower.
  *
- * Every response has the term of its member. After an election it is a new one, and the next write starts a search. That
- * asks one member who leads, and then the others who they are. No call waits for it.
+ * Every response carries a Raft term. When the term increases, the next write starts a background search. The search
+ * gets the leader's ID from one member, then asks the others for their own IDs.
  */
 import type { StatusResponse } from '../../gen/api.js';
 import type { Link } from './link.js';
@@ -11,9 +11,9 @@ import type { Links } from './links.js';
 export class LeaderSearch {
   readonly #links: Links;
   readonly #ask: (link: Link) => Promise<StatusResponse>;
-  /** The latest term that a response has had. */
+  /** The highest term seen in a response. */
   #seenTerm = 0;
-  /** The latest one for which there was a search. */
+  /** The highest term in which a search has run. */
   #searchedTerm = 0;
   #isSearching = false;
 
@@ -26,7 +26,7 @@ export class LeaderSearch {
     if (term > this.#seenTerm) this.#seenTerm = term;
   }
 
-  /** A restored cluster counts its terms from the start. */
+  /** Forgets the leader and the terms, because terms start over in a restored cluster. */
   reset(): void {
     this.#seenTerm = 0;
     this.#searchedTerm = 0;

@@ -1,4 +1,4 @@
-/** The way to one endpoint: its connection, or when to try again to make one. */
+/** A link manages the connection to one endpoint, including reconnection backoff. */
 import { faultText } from '../../base/fault.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 import { CallHead, type ClientConnection } from '../../wire/grpc/client.js';
@@ -13,38 +13,38 @@ export type Connect = (endpoint: Endpoint, lost: (reason: string) => void) => Pr
 export interface LinkEvents {
   dialing(): void;
   connected(link: Link): void;
-  /** No connection could be made. */
+  /** Called when a connection attempt fails. */
   failed(link: Link): void;
   disconnected(link: Link, reason: string): void;
 }
 
-/** Others are tried if a connection takes longer than this. */
+/** Other endpoints are tried if connecting takes longer than this. */
 const promptMs = 250;
-/** How long others are preferred to a member that could not serve. */
+/** How long to avoid a member that could not serve a call. */
 const shunnedMs = 2_000;
-/** A client has one token at a time. A proxy has those of its clients. */
+/** The number of tokens whose headers are cached. A client uses one at a time, but a proxy uses many. */
 const tokensMax = 100;
 
-/** What Node and OpenSSL say if the server does not take part in the handshake. */
+/** Matches the errors from a TLS handshake with a server that does not speak TLS. */
 const handshakeFaults = /disconnected before secure TLS|does not look like a TLS handshake/;
 
 export class Link {
   connection: ClientConnection | undefined;
   /** Why there is no connection, or the last error of the member. */
   fault = '';
-  /** The member that the connection leads to, if it was asked. */
+  /** The ID of the connected member, if known. */
   memberId: bigint | undefined;
-  /** The member has answered that it cannot serve, so others are preferred for a while. */
+  /** True while the member is avoided because it could not serve a call. */
   isShunned = false;
   #shunnedUntilMs = 0;
-  /** The member has said nothing since, although it was asked. */
+  /** When the member was last heard from, if it is considered unresponsive. */
   #silentSinceMs: number | undefined;
   #isDialling = false;
   #dialledMs = Number.NEGATIVE_INFINITY;
   #restsUntilMs = Number.NEGATIVE_INFINITY;
   #failures = 0;
   #hasLeft = false;
-  /** By token, and then by path for each combination of the two properties of `headOf`. */
+  /** The cache of `headOf`, indexed by token, then by the leader and timeout options, then by path. */
   readonly #heads = new Map<string, readonly Map<string, CallHead>[]>();
 
   constructor(
@@ -68,7 +68,7 @@ export class Link {
     return this.connection?.http2.open === true;
   }
 
-  /** A connection is being made, and may be there any moment. */
+  /** Whether a connection attempt is in progress and began less than `promptMs` ago. */
   isDialledPromptly(nowMs: number): boolean {
     return this.#isDialling && nowMs - this.#dialledMs < promptMs;
   }
@@ -77,7 +77,7 @@ export class Link {
     return this.connection === undefined && !this.#isDialling && nowMs >= this.#restsUntilMs;
   }
 
-  /** Calls should wait for this link rather than use one that is shunned. */
+  /** Whether this link may connect soon, in which case calls wait for it instead of using an unhealthy member. */
   isPromising(nowMs: number): boolean {
     return this.isDialledPromptly(nowMs) || this.canDial(nowMs);
   }
@@ -92,7 +92,7 @@ export class Link {
       (made) => {
         connection = made;
         this.#isDialling = false;
-        // The server may have gone away in the same moment.
+        // The endpoint may have been removed, or the connection closed, while the dial was completing.
         if (this.#hasLeft) made.drain();
         else if (made.http2.open) this.#made(made);
         else this.#failed(made.http2.failure);
@@ -117,7 +117,7 @@ export class Link {
     this.events.failed(this);
   }
 
-  /** A connection that was lost is made again at once, unless that fails. */
+  /** Handles a lost connection. The first attempt to reconnect needs no backoff. */
   #lost(connection: ClientConnection | undefined, reason: string): void {
     if (connection === undefined || this.connection !== connection) return;
     this.connection = undefined;
@@ -136,12 +136,12 @@ export class Link {
     return this.connection?.http2.heardMs ?? 0;
   }
 
-  /** When the ping was sent that the member has not answered. -1 if there is none. */
+  /** When the outstanding ping was sent, or -1 if there is none. */
   get pingedMs(): number {
     return this.connection?.http2.pingedMs ?? -1;
   }
 
-  /** The member does not answer. Others are preferred until it says something. */
+  /** Marks the member as unresponsive. Calls avoid it until it responds again. */
   silent(nowMs: number): void {
     this.shun('the server is not responding', nowMs);
     if (this.#silentSinceMs === this.heardMs) return;
@@ -149,7 +149,7 @@ export class Link {
     this.connection?.http2.suspect();
   }
 
-  /** The endpoint is not used any more. Open calls are served to their end. */
+  /** Stops using this endpoint. Open calls are allowed to finish. */
   leave(): void {
     const { connection } = this;
     this.#hasLeft = true;
@@ -164,8 +164,8 @@ export class Link {
   }
 
   /**
-   * The headers of all calls to a method. `timeoutMs` is 0 or the usual time limit, which is then part of them. With
-   * `needsLeader`, a member that knows no leader refuses the call at once, instead of letting it wait for its deadline.
+   * Returns the cached request headers for a method. `timeoutMs` is 0 or the default timeout, which is then included.
+   * With `needsLeader`, a member without a leader rejects the call immediately instead of letting it time out.
    */
   headOf(path: string, token: string, needsLeader: boolean, timeoutMs: number): CallHead {
     const heads = this.#headsOf(token)[(needsLeader ? 1 : 0) + (timeoutMs > 0 ? 2 : 0)] as Map<string, CallHead>;
@@ -182,7 +182,7 @@ export class Link {
     return head;
   }
 
-  /** `head` with headers of the user. It is not kept, because those may differ for each call. */
+  /** Returns `head` plus the caller's headers. The result is not cached, because they may differ for each call. */
   headWith({ path, headers, timeoutMs }: CallHead, added: readonly Header[]): CallHead {
     const { authority, isSecure } = this.endpoint;
     const own = headers.filter(({ name }) => name === 'token' || name === 'hasleader');

@@ -1,8 +1,8 @@
 /**
  * Chooses the endpoint for each call.
  *
- * A client stays with one endpoint while that works, its home. Writes go to the leader, once it is known. A member that
- * cannot serve is shunned for a while, but used if there is no other.
+ * A client sticks to one endpoint, called its home, for as long as that endpoint works. Writes go to the leader once it
+ * is known. A member that cannot serve is avoided for a while, unless no other is available.
  */
 import type { Endpoint } from './endpoint.js';
 import { type Connect, Link, type LinkEvents } from './link.js';
@@ -10,13 +10,13 @@ import type { SrvSource } from './srv-source.js';
 
 export class Links {
   #links: readonly Link[] = [];
-  /** By URL. */
+  /** Links to endpoints outside the configured list, by URL. */
   readonly #others = new Map<string, Link>();
   #home = 0;
   leader: Link | undefined;
   readonly #connect: Connect;
   readonly #events: LinkEvents;
-  /** Where endpoints come from, if they are not given. */
+  /** Discovers endpoints through DNS if none were configured. */
   source: SrvSource | undefined;
 
   constructor(connect: Connect, events: LinkEvents) {
@@ -28,7 +28,10 @@ export class Links {
     return this.#links;
   }
 
-  /** Connections to endpoints that remain are kept, and the home too. Otherwise, the first endpoint becomes the home. */
+  /**
+   * Replaces the endpoints, keeping connections to those that remain. If the home endpoint is removed, the first one
+   * takes its place.
+   */
   replace(endpoints: readonly Endpoint[]): void {
     const before = new Map(this.#links.map((link) => [link.endpoint.url, link]));
     const home = this.#links[this.#home];
@@ -40,7 +43,7 @@ export class Links {
     if (this.leader !== undefined && !this.#links.includes(this.leader)) this.leader = undefined;
   }
 
-  /** The link to a certain endpoint, which need not be one of the usual ones. */
+  /** Returns the link to `endpoint`, which need not be in the configured list. */
   at(endpoint: Endpoint): Link {
     const usual = this.#links.find(({ endpoint: { url } }) => url === endpoint.url);
     if (usual !== undefined) return usual;
@@ -59,7 +62,7 @@ export class Links {
     return home !== undefined && isUsable(home) ? home : this.#move();
   }
 
-  /** Connects again, while calls go elsewhere. */
+  /** Reconnects a link in the background. */
   #reach(link: Link): void {
     const nowMs = performance.now();
     if (link.canDial(nowMs)) link.dial(nowMs);
@@ -81,7 +84,7 @@ export class Links {
     return [...this.#links.slice(this.#home), ...this.#links.slice(0, this.#home)];
   }
 
-  /** Calls wait, so the next endpoint is tried, unless another one may answer any moment. */
+  /** Dials the next endpoint on behalf of waiting calls, unless another dial has only just started. */
   seek(nowMs: number): void {
     if (this.#links.some((link) => link.isDialledPromptly(nowMs))) return;
     this.fromHome()

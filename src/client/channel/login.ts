@@ -10,7 +10,7 @@ import type { Monitor } from './monitor.js';
 export interface LoginHost {
   /** Resolves to a token. */
   authenticate(user: string, password: string, timeoutMs: number): Promise<string>;
-  /** Without an error, calls can be made now. */
+  /** Called when a login completes, with the error if it failed. */
   ended(error?: EtcdError): void;
 }
 
@@ -26,7 +26,7 @@ export class Login {
     this.#host = host;
   }
 
-  /** Resolves when calls can be made as the user. */
+  /** Resolves once the client is logged in, or needs no login. */
   run(timeoutMs: number): Promise<void> {
     if (this.#credentials.isReady && !this.#credentials.isSuspect) return Promise.resolve();
     this.#running ??= this.#tokenOf(timeoutMs).then(
@@ -42,7 +42,7 @@ export class Login {
       return await this.#tokenFor(given, timeoutMs);
     } catch (cause) {
       if (!(cause instanceof EtcdError && cause.is('authFailed'))) throw cause;
-      // Calls that were made after a change of the password may be waiting for this login, which began before it.
+      // The password may have been rotated during this login, so retry if the credentials have changed.
       const latest = await this.#credentials.current(timeoutMs);
       if (isDeepStrictEqual(latest, given)) throw cause;
       return this.#tokenFor(latest, timeoutMs);
@@ -66,7 +66,7 @@ export class Login {
     const cause = thrown instanceof EtcdError ? thrown : new EtcdError(grpcCode.unknown, faultText(thrown));
     // Like etcd's clients, this ignores a login that the cluster does not need.
     if (cause.is('authNotEnabled')) return this.#succeeded(undefined, '');
-    // With this code, watches and waits try again instead of ending.
+    // Report a transient error during a password rotation, so that watches and waits retry instead of failing.
     const isRotating = cause.is('authFailed') && this.#credentials.mayBeRotating;
     const error = isRotating ? new EtcdError(grpcCode.unavailable, cause.text, { cause }) : cause;
     this.#monitor.lastError = error;

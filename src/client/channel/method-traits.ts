@@ -1,6 +1,6 @@
-/** What the client must know of a method before it makes a call. */
+/** The properties of each gRPC method that affect routing, timeouts and authentication. */
 
-/** Their duration depends on the size of the database, so the usual time limit does not apply. */
+/** Methods that are exempt from the default timeout, because their duration depends on the database size. */
 const long: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/Compact',
   '/etcdserverpb.Maintenance/Defragment',
@@ -8,7 +8,7 @@ const long: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/HashKV',
 ]);
 
-/** A member answers these by itself, so it needs no leader. */
+/** Methods that a member serves locally, without a leader. */
 const local: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/Status',
   '/etcdserverpb.Maintenance/Defragment',
@@ -36,7 +36,7 @@ export interface MethodTraits {
   readonly isLong: boolean;
   readonly isWrite: boolean;
   readonly isLocal: boolean;
-  /** A user with a password logs in before the call. */
+  /** Whether the call must wait for a login, if the client has a password. */
   readonly needsToken: boolean;
 }
 
@@ -57,7 +57,7 @@ export function traitsOf(path: string): MethodTraits {
   return traits;
 }
 
-/** A request that reads the state of one member, which may be behind, says so. */
+/** Whether a request needs a leader. Local methods and serializable reads do not. */
 export function needsLeader({ path, isLocal }: MethodTraits, request: object): boolean {
   if (isLocal || ('serializable' in request && request.serializable === true)) return false;
   return !path.endsWith('.Cluster/MemberList') || ('linearizable' in request && request.linearizable === true);

@@ -37,7 +37,7 @@ export interface ClientEvents {
 export type ClientListener<Name extends keyof ClientEvents> = (...event: ClientEvents[Name]) => void;
 
 export class Monitor {
-  /** Why the client cannot work at the moment. The next response clears it. */
+  /** The error that is currently blocking calls. The next response clears it. */
   lastError: EtcdError | undefined = undefined;
   readonly #emitter = new EventEmitter().setMaxListeners(0);
   #state: ConnectionState = 'idle';
@@ -60,7 +60,10 @@ export class Monitor {
     this.#emitter.off(name, listener as () => void);
   }
 
-  /** A listener that throws must disturb neither the client nor other listeners. It becomes an unhandled rejection. */
+  /**
+   * Emits an event. A listener's exception becomes an unhandled rejection, so it affects neither the client nor other
+   * listeners.
+   */
   emit<Name extends keyof ClientEvents>(name: Name, ...event: ClientEvents[Name]): void {
     if (this.#state === 'closed' && name !== 'state' && name !== 'close') return;
     for (const listener of this.#emitter.rawListeners(name)) {
@@ -84,13 +87,13 @@ export class Monitor {
   }
 
   disconnected(endpoint: string, reason: string, hasCalls: boolean): void {
-    // The streams of the connection have ended by now, and wait for their next attempt.
+    // The connection's streams have already failed, and are waiting to retry.
     const isNeeded = hasCalls || this.lastError !== undefined;
     if (--this.#connections === 0) this.#enter(isNeeded ? 'reconnecting' : 'idle');
     this.emit('disconnect', { endpoint, reason });
   }
 
-  /** There have been no calls for a while, so nothing tries to connect. */
+  /** Called when the client has been idle for a while, and so has stopped trying to connect. */
   rested(): void {
     if (this.#connections === 0) this.#enter('idle');
   }

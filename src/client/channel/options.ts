@@ -11,11 +11,14 @@ import type { CallHeaders } from './headers.js';
 export interface ChannelOptions {
   /**
    * Any of the members: `http://10.0.0.1:2379`, `https://...`, `unix:///run/etcd.sock`, `unixs://...`, or
-   * `10.0.0.1:2379`, which is secure if there is `tls`. A text may hold several, separated by commas. Default
+   * `10.0.0.1:2379`, which uses TLS if `tls` is set. A string may hold several, separated by commas. Default
    * `127.0.0.1:2379`.
    */
   readonly endpoints?: string | readonly string[] | undefined;
-  /** A domain whose SRV records name the endpoints (`_etcd-client._tcp`, `_etcd-client-ssl._tcp`), instead of them. */
+  /**
+   * A domain whose SRV records (`_etcd-client._tcp`, `_etcd-client-ssl._tcp`) list the endpoints. An alternative to
+   * `endpoints`.
+   */
   readonly srv?: string | undefined;
   /** A suffix for the SRV service names: `etcd-client-ssl-NAME`. */
   readonly srvName?: string | undefined;
@@ -29,8 +32,8 @@ export interface ChannelOptions {
   /** The order in which endpoints are tried. Default: `random`, which spreads clients across the members. */
   readonly order?: 'random' | 'given' | undefined;
   /**
-   * Our certificate (`cert`, `key`) and the CAs that have signed the servers' (`ca`): paths, or PEM. Files that
-   * change are read again. `isSelfSigned` accepts any certificate.
+   * The client certificate (`cert`, `key`) and the trusted CAs (`ca`), as paths or PEM. Files are reloaded when they
+   * change. `isSelfSigned` accepts any server certificate.
    */
   readonly tls?: TlsSettings | undefined;
   /** The host name to verify server certificates against. Default: the host of the endpoint. */
@@ -66,7 +69,7 @@ export interface ChannelOptions {
   readonly log?: Logger | undefined;
 }
 
-/** The same with what only programs can pass: callbacks, and their own loggers. */
+/** The channel options, extended with callbacks and application loggers. */
 export interface ClientChannelOptions extends Omit<ChannelOptions, 'tls' | 'log'> {
   /**
    * The client certificate (`cert`, `key`) and the trusted CAs (`ca`), as paths or PEM. Files are reloaded when they

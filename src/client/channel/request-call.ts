@@ -1,4 +1,4 @@
-/** A call with one request. If its member does not answer, another one can be asked as well. */
+/** A call with a single request. If its member is unresponsive, it can be hedged to another member. */
 import type { Bytes } from '../../base/bytes.js';
 import type { ClientCall } from '../../wire/grpc/client.js';
 import { Call, type CallSettings } from './call.js';
@@ -8,7 +8,7 @@ import type { Link } from './link.js';
 const none: readonly ClientCall[] = [];
 
 export abstract class RequestCall extends Call {
-  /** Attempts that take long, while another member was asked. They may still succeed. */
+  /** Earlier attempts that are still pending after the call was hedged. They may still succeed. */
   protected slow: readonly ClientCall[] = none;
 
   constructor(
@@ -19,10 +19,10 @@ export abstract class RequestCall extends Call {
     super(dispatcher, terms);
   }
 
-  /** Whether a member that says nothing for a while does not work. */
+  /** Whether a prompt response is expected, so that silence indicates a stalled member. */
   abstract readonly isAwaited: boolean;
 
-  /** Asks another member, too. */
+  /** Starts a hedged attempt at another member, without canceling the current one. */
   beginAlso(link: Link, token: string): void {
     if (this.current !== undefined) this.slow = [...this.slow, this.current];
     this.hasWaited = true;

@@ -1,8 +1,8 @@
 /**
  * Decides which failed calls are retried.
  *
- * A call that changes nothing is repeated whenever the server was not available. A write is repeated only if it has
- * certainly not been applied: the server never looked at it, or refused it with one of the errors below.
+ * A read-only call is retried whenever the server was unavailable. A write is retried only if it is known not to have
+ * been applied: the server never processed it, or rejected it with one of the errors below.
  *
  * Source: etcd's `client/v3/retry.go`, for the methods and for what a failed read means.
  */
@@ -23,13 +23,16 @@ export type RetryDecision = 'never' | 'later' | 'elsewhere' | 'loggedIn';
 export interface Failure {
   readonly code: GrpcCode;
   readonly text: string;
-  /** The server has certainly not begun to process the call. */
+  /** True if the server is known not to have processed the call. */
   readonly isUntouched: boolean;
 }
 
 const txn = '/etcdserverpb.KV/Txn';
 
-/** As in etcd, this includes granting a lease, because one that nobody uses expires, and revoking one. */
+/**
+ * Methods that are safe to retry. As in etcd, they include revoking a lease, and granting one, because an unused lease
+ * expires.
+ */
 const repeatable: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/Range',
   '/etcdserverpb.KV/RangeStream',
@@ -52,14 +55,14 @@ const repeatable: ReadonlySet<string> = new Set([
   '/v3electionpb.Election/Leader',
 ]);
 
-/** The maintenance calls of etcd 3.5 pass on the errors of its `auth` package, which have other texts. */
+/** The maintenance calls of etcd 3.5 pass on the errors of its `auth` package, which are worded differently. */
 const untranslated = {
   userEmpty: 'auth: user name is empty',
   invalidAuthToken: 'auth: invalid auth token',
   authOldRevision: 'auth: revision in header is old',
 };
 
-/** Errors of a request that no member has applied. `userEmpty` answers a request without a token. */
+/** How to retry errors that guarantee that the request was not applied. `userEmpty` means that it had no token. */
 const repeats: ReadonlyMap<string, RetryDecision> = new Map<string, RetryDecision>([
   [errors.noLeader.text, 'later'],
   [errors.notSupportedForLearner.text, 'elsewhere'],
@@ -77,7 +80,7 @@ export function retryDecisionOf(path: string, message: Bytes, { code, text, isUn
   return isUntouched || !isChange(path, message) ? 'later' : 'never';
 }
 
-/** Codes with which a call can end that was applied nevertheless. */
+/** Status codes that leave it unknown whether the call was applied. */
 const doubtful: ReadonlySet<number> = new Set([
   grpcCode.canceled,
   grpcCode.unknown,
@@ -86,15 +89,15 @@ const doubtful: ReadonlySet<number> = new Set([
   grpcCode.unavailable,
 ]);
 
-/** Whether an attempt that has failed like this may have been applied. */
+/** Whether a failed attempt may still have been applied. */
 export const mayHaveApplied = ({ code, text, isUntouched }: Failure): boolean =>
   doubtful.has(code) && !isUntouched && !repeats.has(text);
 
-/** Whether the call changes something that matters if it is made twice. */
+/** Whether the call is a write that is unsafe to repeat. */
 export const isChange = (path: string, message: Bytes): boolean =>
   !repeatable.has(path) && !(path === txn && isReadOnly(message));
 
-/** Whether two members may be asked at the same time. They must not both grant a lease, because nobody would use one. */
+/** Whether the call may be sent to two members at once. Lease grants may not, because one lease would go unused. */
 export const canHedge = (path: string, message: Bytes): boolean =>
   !isChange(path, message) && path !== '/etcdserverpb.Lease/LeaseGrant';
 
@@ -107,11 +110,14 @@ const reads = ({ requestRange, requestTxn }: RequestOp): boolean =>
   requestRange !== undefined ||
   (requestTxn !== undefined && [...requestTxn.success, ...requestTxn.failure].every(reads));
 
-/** Whether a stream without a token was refused because the cluster has users now. etcd before 3.6 denies a watch. */
+/**
+ * Whether a stream without a token was rejected because auth has been enabled. For a watch, etcd before 3.6 reports
+ * "permission denied".
+ */
 export const isTokenMissing = (reason: string): boolean =>
   [errors.userEmpty.text, untranslated.userEmpty, errors.permissionDenied.text].some((text) => reason.includes(text));
 
-/** Whether a watch was canceled, or a stream has ended, because of the token. `reason` may contain more than the text. */
+/** Whether a watch or stream ended because its token was rejected. The error text may be only part of `reason`. */
 export const isTokenRefused = (reason: string): boolean =>
   [
     errors.invalidAuthToken.text,

@@ -9,13 +9,13 @@ const restMs = 1_000;
 
 export interface SrvDomain {
   readonly domain: string;
-  /** Appended to the names of the services. */
+  /** A suffix for the SRV service names. */
   readonly suffix: string;
   readonly dns: SrvResolver | undefined;
 }
 
 export class SrvSource {
-  /** Why nothing was found. */
+  /** Why the last lookup found no endpoints. */
   fault = '';
   readonly #domain: SrvDomain;
   readonly #found: (urls: readonly string[]) => void;
@@ -46,7 +46,7 @@ export class SrvSource {
   }
 }
 
-/** By priority, and at random by weight among those of the same priority (RFC 2782). */
+/** Sorts endpoints by priority, then randomly by weight (RFC 2782). */
 function inOrder(endpoints: readonly SrvEndpoint[]): readonly string[] {
   return endpoints
     .map(({ url, priority, weight }) => ({ url, priority, luck: Math.random() ** (1 / Math.max(weight, 0.1)) }))

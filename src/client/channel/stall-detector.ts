@@ -1,9 +1,9 @@
 /**
- * Notices members that do not answer calls, or a ping, long before the ping tells that they are dead.
+ * Detects unresponsive members long before their keepalive ping times out.
  *
- * Other calls then avoid such a member. Reads that wait for it are also asked of another one, and the first answer counts,
- * because the member may just be slow. Writes must wait, because nobody knows whether they were applied. Streams are told
- * when a ping is not answered: only their users know from where to go on, and that costs more.
+ * New calls then avoid such a member. Its pending reads are hedged to another member and the first response wins,
+ * because it may just be slow. Writes must wait, because they may have been applied. Streams are only notified, and
+ * only of an unanswered ping, because resuming is expensive and only their owners know where to resume.
  */
 import type { Call } from './call.js';
 import type { Link } from './link.js';
@@ -13,7 +13,7 @@ import { canHedge } from './retry-policy.js';
 import { StreamCall } from './stream-call.js';
 
 const silentMs = 2_000;
-/** After a pause of this process, answers may have arrived that it has not read yet. Otherwise, checks are more frequent. */
+/** A longer gap between checks means that this process was paused, and may have unread responses. */
 const pauseMs = 1_000;
 
 export class StallDetector {
@@ -24,7 +24,7 @@ export class StallDetector {
     this.#links = links;
   }
 
-  /** Returns the reads that should be asked of another member. `calls` begins with the oldest. */
+  /** Returns the reads to hedge to another member. `calls` must be ordered oldest first. */
   late(calls: Iterable<Call>, nowMs: number): readonly RequestCall[] {
     const wasPaused = nowMs - this.#checkedMs > pauseMs;
     this.#checkedMs = nowMs;

@@ -1,6 +1,6 @@
 /**
- * A stream to one member. What is sent is kept until the first response: there may be no connection yet, and if the
- * member refuses the token, the stream begins again after a login.
+ * A stream to one member. Sent messages are buffered until the first response, because there may be no connection yet,
+ * or the stream may have to restart after a login.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
@@ -17,7 +17,7 @@ import type { WithHeader } from './unary-call.js';
 
 export class StreamCall<Request, Response> extends Call implements Stream<Request> {
   override readonly isStream = true;
-  /** Undefined after the first response. */
+  /** The messages to resend if the stream restarts. Undefined after the first response. */
   #sent: Bytes[] | undefined = [];
   #isHalfClosed = false;
   #isPaused = false;
@@ -51,12 +51,12 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     if (isCanceledWatch(response) && this.#losesToken(response.cancelReason)) return;
     this.#sent = undefined;
     this.dispatcher.answered(this, noBytes, response as WithHeader);
-    // From now on, only a revision that falls within the stream is suspicious.
+    // Compare later responses only with this stream's own revision, because a stream may lag behind other calls.
     this.seenRevision = (response as WithHeader).header?.revision || this.seenRevision;
     if (!this.isDone) this.events.message(response);
   }
 
-  /** The member does not answer any more. */
+  /** Notifies the stream's owner that the member is unresponsive. */
   silent(): void {
     if (!this.isDone && this.terms.link === undefined) this.events.silent?.();
   }
@@ -70,7 +70,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     if (this.#losesToken(text)) return;
     if (code !== grpcCode.ok) {
       const error = this.errorOf(code, text);
-      // The next stream goes to a member that may know a leader.
+      // Avoid this member, so that the next stream goes to one that may have a leader.
       if (error.is('noLeader')) this.link?.shun(text, this.dispatcher.nowMs());
       return this.fail(error);
     }
@@ -83,7 +83,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     return isTokenRefused(reason) || (this.token === '' && isTokenMissing(reason));
   }
 
-  /** A stream keeps the token with which it began. When that is refused, only a new stream can have another one. */
+  /** Ends the stream and returns true if its token was rejected, because an open stream cannot switch tokens. */
   #losesToken(reason: string): boolean {
     if (!this.#needsLogin(reason)) return false;
     this.dispatcher.credentials.refused(this.token);
@@ -106,7 +106,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     this.events.ended(EtcdError.of('contextCanceled', { ...this.context(), ...cause }));
   }
 
-  // For the user
+  // The `Stream` interface
 
   send(request: Init<Request>): void {
     if (this.isDone) return;

@@ -13,7 +13,7 @@ import type { Link } from './link.js';
 import { RequestCall } from './request-call.js';
 import { isChange, mayHaveApplied, retryDecisionOf } from './retry-policy.js';
 
-/** Small, because an application that keeps one value of a response keeps the slab. */
+/** The slab is small, because retaining one value of a response keeps the whole slab in memory. */
 const received = new Slab(16 * 1024);
 
 /** Nearly all responses have a header. */
@@ -24,7 +24,7 @@ export interface WithHeader {
 export class UnaryCall<Response> extends RequestCall {
   override readonly isStream = false;
   override readonly isAwaited = true;
-  /** The last attempt may be applied. */
+  /** True while the last attempt may still take effect. */
   #isOpen = false;
   #response: Response | undefined = undefined;
   #fault = 'the server has sent no response';

@@ -1,4 +1,4 @@
-/** How values become bytes, and back: as they are, as JSON, or as JSON that a schema has checked. */
+/** Encodes and decodes values as raw bytes, JSON, or schema-validated JSON. */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { bytesOf } from './keys.js';
 

@@ -1,4 +1,4 @@
-/** The conditions of a transaction: what a key, or each key of a range, must be like. */
+/** Transaction conditions on a key, or on every key in a range. */
 import type { Init } from '../../base/message-table.js';
 import { type Compare, CompareCompareResult, CompareCompareTarget } from '../../gen/api.js';
 import type { Codec } from './codec.js';

@@ -1,4 +1,4 @@
-/** A put whose key expires. etcd has only leases for that, so it takes two calls. */
+/** A put with a TTL. It takes two calls, because keys in etcd expire only through leases. */
 import { inspect } from 'node:util';
 import type { Init } from '../../base/message-table.js';
 import { kvService, leaseService, type PutRequest, type PutResponse } from '../../gen/api.js';

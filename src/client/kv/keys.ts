@@ -1,4 +1,4 @@
-/** How callers name keys, and what that means to etcd: a half-open range of bytes, or a single key. */
+/** Converts keys and ranges to etcd's form: a single key, or a half-open range of bytes. */
 
 import { type Bytes, compareBytes, concatBytes, noBytes, plainBytes, utf8 } from '../../base/bytes.js';
 import { rangeEndOfPrefix } from '../../base/range-ends.js';
@@ -24,19 +24,19 @@ export function isOneKey(keys: Keys): keys is Key {
   return typeof keys === 'string' || ArrayBuffer.isView(keys);
 }
 
-/** A range as etcd's requests have it. Without `rangeEnd`, it is the key alone. */
+/** A range in the form of etcd's requests. Without `rangeEnd`, it is a single key. */
 export interface Span {
   readonly key: Bytes;
   readonly rangeEnd: Bytes;
 }
 
-/** To etcd, this is the smallest key, and as the end of a range: no end. */
+/** The smallest key. As a range end, it means that the range is unbounded. */
 const zero: Bytes = new Uint8Array(1);
 const nothing: Span = { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(1) };
 
 /**
- * Throws for anything else, which the compiler cannot prevent in JavaScript, or if a value has the type `any`. It must not
- * pass for empty text, because an empty prefix means all keys.
+ * Converts a string or bytes to bytes, and throws on other values from untyped callers. Treating those as empty would
+ * be dangerous, because an empty prefix matches all keys.
  */
 export function bytesOf(text: string | Uint8Array, what = 'a key'): Bytes {
   if (typeof text === 'string') return utf8(text);
@@ -49,7 +49,7 @@ function kindOf(thing: unknown): string {
   return Array.isArray(thing) ? 'an array' : typeof thing === 'object' ? 'an object' : `a ${typeof thing}`;
 }
 
-/** The keys of a namespace begin with `within`, which its users do not see. */
+/** Converts a key or range to a span, prepending the namespace prefix `within`. */
 export function spanOf(keys: Keys, within: Bytes): Span {
   if (isOneKey(keys) || typeof keys !== 'object' || keys === null)
     return { key: absolute(keys, within), rangeEnd: noBytes };
@@ -63,11 +63,11 @@ export function spanOf(keys: Keys, within: Bytes): Span {
   const key = orZero(absolute(keys.from, within));
   if (keys.to === undefined) return { key, rangeEnd: rangeEndOfPrefix(within) };
   const rangeEnd = absolute(keys.to, within);
-  // Nothing comes before the smallest key. To etcd, though, an empty end means a single key, and a zero byte means no end.
+  // Such a range is empty, but etcd would read an empty end as a single key, and a zero byte as unbounded.
   return compareBytes(rangeEnd, zero) <= 0 ? nothing : { key, rangeEnd };
 }
 
-/** Without its `to`, a range goes on to the last key. So a property with a wrong name must not be ignored. */
+/** Rejects unknown properties, because a misspelled `to` would extend the range to the last key. */
 function checkRange(range: KeyRange): void {
   if (Array.isArray(range)) throw new TypeError('keys must be a string, bytes or a range, not an array');
   for (const name in range) {

@@ -30,7 +30,7 @@ export interface Operation<Result> {
   result(response: ResponseOp, revision: number): Result;
 }
 
-/** What a key and a range have in common. */
+/** The base class of key and range references. */
 class Ref<Written, Read> {
   protected readonly space: Space<Written, Read>;
   protected readonly span: Span;
@@ -77,10 +77,7 @@ class Ref<Written, Read> {
 
 /** A reference to a key, for use in transactions: `etcd.at('config/colour')`. */
 export class KeyRef<Written, Read> extends Ref<Written, Read> {
-  /**
-   * The whole key, one character a byte.
-   * @internal
-   */
+  /** The full key as a string, with one character per byte. @internal */
   get id(): string {
     return Buffer.from(this.span.key).toString('latin1');
   }

@@ -6,12 +6,12 @@ import { type KeyValue, kvService, type RangeRequest, type RangeResponse } from 
 import type { Caller, CallOptions } from '../caller.js';
 import { isTooLarge } from '../errors.js';
 
-/** What one page should hold. A page of a few large values is short, one of many small values long. */
+/** The target size of a page. The number of keys per page adapts to the size of the values. */
 const pageBytes = 1 << 20;
 const firstLimit = 128;
 const limitMax = 16_384;
 
-/** `revision` is that of the first page. If it is compacted before the last one, the iteration fails with `compacted`. */
+/** Reads all pages at the revision of the first. Fails with `compacted` if that revision is compacted meanwhile. */
 export async function* pagesOf(
   caller: Caller,
   request: Init<RangeRequest>,
@@ -38,7 +38,7 @@ export async function* pagesOf(
   }
 }
 
-/** The smallest key that is greater. */
+/** Returns the key's immediate successor in byte order. */
 function after(key: Bytes): Bytes {
   const next = new Uint8Array(key.length + 1);
   next.set(key);

@@ -54,10 +54,7 @@ export class Pair<Value = Uint8Array> {
     return JSON.parse(this.text()) as T;
   }
 
-  /**
-   * The same pair in memory of its own. Otherwise, a pair holds all of the response that it came with.
-   * @internal
-   */
+  /** Copies the pair, so that retaining it does not keep the whole response in memory. @internal */
   detached(): Pair<Value> {
     const { keyBytes, valueBytes, version, createRevision, modRevision, lease } = this;
     const stored = { key: keyBytes.slice(), value: valueBytes.slice(), version, createRevision, modRevision, lease };

@@ -114,13 +114,13 @@ const sortTargets = {
   value: RangeRequestSortTarget.VALUE,
 } as const;
 
-/** JavaScript has other numbers, too, and etcd takes them for something else. */
+/** Rejects a revision that is not a non-negative integer, because etcd would misinterpret it. */
 export function revisionOf(revision: number | undefined): number | undefined {
   if (revision === undefined || (Number.isSafeInteger(revision) && revision >= 0)) return revision;
   throw new TypeError(`a revision must be a whole number, not ${revision}`);
 }
 
-/** `Infinity` is how JavaScript says that there is no limit. */
+/** Treats `Infinity` as no limit. */
 const unlessInfinite = (max: number | undefined) => (max === Number.POSITIVE_INFINITY ? undefined : max);
 
 export function rangeRequest({ key, rangeEnd }: Span, options: ListOptions): Init<RangeRequest> {
@@ -128,7 +128,7 @@ export function rangeRequest({ key, rangeEnd }: Span, options: ListOptions): Ini
   refusePrefixOption('a read', options);
   if (sortBy !== 'key') checkOneOf('sortBy', sortBy, Object.keys(sortTargets));
   if (order !== 'ascending') checkOneOf('order', order, ['ascending', 'descending']);
-  // Keys are in ascending order anyway, and a request that does not ask for it is cheaper.
+  // Ascending key order is the default, and requesting it explicitly makes the read more expensive.
   const isSorted = sortBy !== 'key' || order === 'descending';
   const sortOrder = order === 'ascending' ? RangeRequestSortOrder.ASCEND : RangeRequestSortOrder.DESCEND;
   // All requests have the same properties in the same order, because that is several times faster.

@@ -1,4 +1,4 @@
-/** The part of the key space that an object of the client works in, and how it reads the keys and values there. */
+/** The key prefix and the value codec of a namespace or collection. */
 import { type Bytes, concatBytes, equalBytes, noBytes } from '../../base/bytes.js';
 import type { KeyValue } from '../../gen/api.js';
 import { type Codec, plainCodec } from './codec.js';
@@ -7,12 +7,12 @@ import { Pair } from './pair.js';
 
 export class Space<Written, Read> {
   constructor(
-    /** All keys of the space begin with this, and its users do not see it. */
+    /** The prefix of all keys in this space. It is hidden from callers. */
     readonly within: Bytes,
     readonly codec: Codec<Written, Read>,
   ) {}
 
-  /** The space of the keys that begin with `prefix`, in this one. */
+  /** Returns the nested space under `prefix`. */
   inner<Written, Read>(prefix: Key, codec: Codec<Written, Read>): Space<Written, Read> {
     return new Space(concatBytes([this.within, bytesOf(prefix)]), codec);
   }
@@ -21,7 +21,7 @@ export class Space<Written, Read> {
     return spanOf(keys, this.within);
   }
 
-  /** A whole key as it is called in this space, or undefined if it is not in it. */
+  /** Strips this space's prefix from a full key. Returns undefined if the key is outside the space. */
   inside(key: Bytes): Bytes | undefined {
     const { length } = this.within;
     return equalBytes(key.subarray(0, length), this.within) ? key.subarray(length) : undefined;

@@ -22,7 +22,7 @@ type AnyRef = KeyRef<never, unknown>;
 
 interface Write {
   readonly operation: Operation<unknown>;
-  /** What a read after it returns. */
+  /** The value that later reads in the same transaction return. */
   readonly value: unknown;
   readonly ref: AnyRef;
 }
@@ -38,7 +38,7 @@ export class Stm {
   readonly #isSerializable: boolean;
   readonly #reads = new Map<string, { readonly value: unknown; readonly unchanged: Comparison }>();
   readonly #writes = new Map<string, Write>();
-  /** The revision of the first read. With `serializable`, all others wait for it and see the same. */
+  /** The revision of the first read. With `serializable`, later reads wait for it and use the same revision. */
   #first: Promise<number> | undefined;
 
   constructor(txn: () => Txn, options: () => StmOptions) {
@@ -94,7 +94,7 @@ export class Stm {
   }
 }
 
-/** Runs `change` until nobody has interfered. */
+/** Reruns `change` until it commits without a conflict. */
 export async function runStm<Result>(
   txn: () => Txn,
   change: (stm: Stm) => Promise<Result> | Result,
@@ -107,7 +107,7 @@ export async function runStm<Result>(
       const result = await change(stm);
       if (await stm.commit()) return result;
     } catch (cause) {
-      // The revision of the first read may be compacted before the last one.
+      // Retry if the first read's revision was compacted during the attempt.
       if (!(cause instanceof EtcdError && cause.is('compacted'))) throw cause;
     }
   }

@@ -7,7 +7,7 @@ import type { Operation } from './operation.js';
 
 type Operations = readonly Operation<unknown>[];
 
-/** The results of operations, at the same positions. */
+/** The result of each operation, in order. */
 export type Results<Done extends Operations> = {
   readonly [At in keyof Done]: Done[At] extends Operation<infer Result> ? Result : never;
 };

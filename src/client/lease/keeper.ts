@@ -1,8 +1,8 @@
 /**
  * Keeps the leases of a client alive, all on one stream.
  *
- * A lease is renewed when a third of its time has passed, so two renewals may fail before it ends. A renewal that is not
- * answered in time ends the stream, because the next one may lead to a member that works.
+ * A lease is renewed after a third of its TTL, so two renewals may fail before it expires. If a renewal times out, the
+ * stream is replaced, because a new one may reach a healthy member.
  */
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
 import { abortable } from '../abortable.js';
@@ -14,7 +14,7 @@ import { Backoff } from '../retry.js';
 import { signalOf } from '../time-limit.js';
 import { disposalMsMax, expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
 
-/** Keys and leases that the client is removing. Often nobody waits for that, so the client does when it is closed. */
+/** Tracks background deletions of keys and leases, so that closing the client can wait for them. */
 export class Removals {
   readonly #running = new Set<Promise<void>>();
 
@@ -24,7 +24,7 @@ export class Removals {
     removal.then(forget, forget);
   }
 
-  /** Resolves when those that are running have ended, or after a moment. Undefined if there are none. */
+  /** Resolves when the pending removals finish, or after a short timeout. Returns undefined if there are none. */
   finished(): Promise<unknown> | undefined {
     if (this.#running.size === 0) return undefined;
     return abortable(Promise.allSettled(this.#running), signalOf({ timeoutMs: disposalMsMax })).catch(() => {});
@@ -32,7 +32,7 @@ export class Removals {
 }
 
 const answerMsMax = 5_000;
-/** Long leases are renewed daily, because timers count no further than 24 days. */
+/** Long leases are renewed daily, because timers are limited to 24 days. */
 const intervalMsMax = 86_400_000;
 
 /** The renewals of one lease. */
@@ -56,7 +56,7 @@ export class LeaseKeeper {
   constructor(caller: Caller, monitor: Monitor) {
     this.#monitor = monitor;
     this.#caller = caller;
-    // Before the first renewal there is no stream, and nothing else may connect again and notice a restore.
+    // Reconnect even before the first renewal has opened a stream. Otherwise a restore could go unnoticed.
     monitor.on('disconnect', () => {
       if (monitor.state !== 'connected' && this.#stream === undefined && this.#renewals.size > 0) this.#lost();
     });
@@ -133,12 +133,12 @@ export class LeaseKeeper {
     if (TTL <= 0) return this.release(renewal.lease, expired());
     renewal.isAnswered = true;
     renewal.lease.renewed(renewal.askedMs, TTL);
-    // After a pause of this process, the program may have found the lease too old before the answer was read.
+    // If this process was paused, the lease may have been declared expired before this response was read.
     if (!renewal.lease.isAlive) return this.release(renewal.lease, notRenewed());
     this.#schedule(renewal);
   }
 
-  /** All leases are renewed on a new stream, because nobody knows which requests the last one has delivered. */
+  /** Handles a lost stream. All leases are renewed on a new one, because pending renewals may not have arrived. */
   #lost(error?: EtcdError): void {
     this.#stream = undefined;
     if (this.#retry !== undefined) return;
@@ -150,7 +150,7 @@ export class LeaseKeeper {
     if (error !== undefined && !error.is('contextCanceled')) this.#monitor.retrying(error, delayMs);
   }
 
-  /** Ends all leases. One that is in the backup still exists, but without the keys that were attached to it later. */
+  /** Ends all leases after a restore. A lease may survive in the backup, but without the keys attached to it later. */
   reset(cause: HistoryResetError): void {
     for (const { lease } of [...this.#renewals.values()])
       this.release(lease, new LeaseEndedError('lost', cause.message, { cause }));

@@ -25,7 +25,7 @@ export interface LeaseHost {
   finishBeforeClose(removal: Promise<void>): void;
 }
 
-/** How long the end of a block waits for the cluster. What is left there ends by itself. */
+/** How long disposal waits for the cluster. Anything left behind expires with its lease. */
 export const disposalMsMax = 1_000;
 
 /**
@@ -41,12 +41,12 @@ export class Lease implements AsyncDisposable {
   readonly ttlSeconds: number;
   readonly #host: LeaseHost;
   readonly #controller = new AbortController();
-  /** On this process' clock. */
+  /** The expiry time, by this process's clock. */
   #endMs: number;
   /** @internal */
   readonly queuedKeys = new QueuedKeys();
 
-  /** `askedMs` is when the lease was asked for. */
+  /** `askedMs` is when the lease was requested. */
   constructor(host: LeaseHost, id: bigint, ttlSeconds: number, askedMs: number) {
     this.#host = host;
     this.id = id;
@@ -75,15 +75,15 @@ export class Lease implements AsyncDisposable {
     return this.#host.revoke(this, options);
   }
 
-  /** If the cluster cannot be reached, this gives up soon and without an error, because the lease ends by itself. */
+  /**
+   * Revokes the lease. If the cluster is unreachable, this soon gives up silently, because the lease will expire
+   * anyway.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.revoke({ timeoutMs: disposalMsMax }).catch(() => {});
   }
 
-  /**
-   * Makes the client wait a moment for `removal` when it is closed. Returns it.
-   * @internal
-   */
+  /** Makes the client wait briefly for `removal` before closing. Returns `removal`. @internal */
   finishBeforeClose(removal: Promise<void>): Promise<void> {
     this.#host.finishBeforeClose(removal);
     return removal;
@@ -100,9 +100,8 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * The lease was renewed by a request that was sent at `askedMs`. The cluster has received it later than that, so the
-   * lease does not end there before it ends here.
-   * @internal
+   * Records a renewal. The TTL counts from `askedMs`, when the request was sent, so the lease never expires in the
+   * cluster before it expires locally. @internal
    */
   renewed(askedMs: number, ttlSeconds: number): void {
     this.#endMs = Math.max(this.#endMs, askedMs + ttlSeconds * 1000);

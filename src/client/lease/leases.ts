@@ -43,7 +43,7 @@ export class Leases implements LeaseHost {
     ttlSeconds: number,
     options: { readonly id?: bigint } & CallOptions = {},
   ): Promise<{ readonly id: bigint; readonly ttlSeconds: number }> {
-    // etcd counts whole seconds. The lease lives at least as long as it was asked to.
+    // etcd accepts only whole seconds. Round up, so that the lease lasts at least as long as requested.
     const wholeSeconds = Math.ceil(ttlSeconds);
     if (!Number.isFinite(wholeSeconds))
       throw new TypeError(`ttlSeconds must be a number of seconds, not ${ttlSeconds}`);
@@ -64,7 +64,7 @@ export class Leases implements LeaseHost {
     return this.#kept(granted.id, granted.ttlSeconds, askedMs);
   }
 
-  /** If the caller gives up, the cluster may grant the lease nevertheless. Then it is revoked. */
+  /** Grants a lease, and revokes it if the grant completes after the caller has aborted. */
   async #grantAbortably(ttlSeconds: number, { signal, ...options }: { readonly id?: bigint } & CallOptions) {
     signal?.throwIfAborted();
     try {
@@ -104,7 +104,7 @@ export class Leases implements LeaseHost {
     } catch (cause) {
       if (!(cause instanceof EtcdError && cause.is('leaseNotFound'))) throw cause;
     }
-    // If this client keeps the lease alive, its holder need not wait for the next renewal to learn it.
+    // If this client keeps the lease alive, notify its holder now instead of at the next renewal.
     const kept = this.#keeper.find(ID);
     if (kept !== undefined) this.#keeper.release(kept, expired());
   }

@@ -6,7 +6,7 @@
  */
 export class QueuedKeys {
   readonly #taken = new Set<string>();
-  /** By queue: resolves when all deletions so far were answered. */
+  /** For each queue, a promise that resolves when its pending deletions have completed. */
   readonly #deletions = new Map<string, Promise<void>>();
 
   has(key: string): boolean {

@@ -94,7 +94,7 @@ export class Election {
     let seen: string | undefined;
     for (let limit = signalOf({ signal, timeoutMs: options.timeoutMs }); ; limit = signal) {
       const { leader, revision } = await retry(() => this.#look({ signal: limit }), limit);
-      // After a restore, the same revision may have put something else.
+      // After a restore, the same revision may hold a different write.
       const now = leader === undefined ? '' : `${leader.modRevision} ${leader.key} ${leader.text()}`;
       if (now !== seen && (leader !== undefined || options.vacancies === true)) {
         seen = now;
@@ -104,7 +104,9 @@ export class Election {
     }
   }
 
-  /** Resolves when the leader changes its value or leaves, or if there is none, when there may be one. */
+  /**
+   * Resolves when the leader changes its value or leaves. Without a leader, resolves when one may have been elected.
+   */
   async #change(leader: Pair | undefined, revision: number, signal: AbortSignal): Promise<void> {
     const keys = leader?.keyBytes ?? { prefix: `${this.#name}/` };
     await untilChanged(this.#keys, keys, { revision: revision + 1, signal });

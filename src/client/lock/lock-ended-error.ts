@@ -1,4 +1,4 @@
-/** The end of a lock or a leadership. */
+/** The error that reports a lost or released lock or leadership. */
 
 /** Describes why a lock or leadership is no longer held. It is the abort reason of the handle's signal. */
 export class LockEndedError extends Error {

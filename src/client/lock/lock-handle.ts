@@ -1,4 +1,4 @@
-/** The first entry in a queue, as long as it is held: what a lock and the leadership of an election have in common. */
+/** The base class of held locks and leaderships. Both hold the first entry of a wait queue. */
 import type { CallOptions } from '../caller.js';
 import type { Comparison } from '../kv/comparison.js';
 import { disposalMsMax, type LeaseEndedError } from '../lease/lease.js';
@@ -11,7 +11,7 @@ export class LockHandle implements AsyncDisposable {
   protected readonly entry: WaitQueueEntry;
   readonly #acquired: Pick<Acquired, 'leave'>;
   readonly #controller = new AbortController();
-  /** There is nothing left to release. */
+  /** True once there is nothing left to release. */
   #isGone = false;
 
   constructor(acquired: Omit<Acquired, 'place'> | Omit<Acquired, 'entry'>) {
@@ -80,7 +80,7 @@ export class LockHandle implements AsyncDisposable {
   protected lost(why: string, cause?: unknown): void {
     if (this.#controller.signal.aborted) return;
     this.#end(new LockEndedError('lost', `'${this.key}' is no longer held: ${why}`, { cause }));
-    // Something may be left in the cluster, but nobody has to wait until it is gone.
+    // The key may still exist, but callers need not wait for its removal.
     this.#isGone = true;
     this.#acquired.leave().catch(() => {});
   }
@@ -98,8 +98,8 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * If the cluster cannot be reached, this gives up soon and without an error. What was done under the lock is done, and
-   * the next one comes when the lease has ended.
+   * Releases the lock. If the cluster is unreachable, this soon gives up silently, because the protected work is
+   * complete and the next waiter gets the lock when the lease expires.
    */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release({ timeoutMs: disposalMsMax }).catch(() => {});

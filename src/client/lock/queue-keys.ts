@@ -1,5 +1,5 @@
 /**
- * Tells the entries of a wait queue from other keys with the same prefix.
+ * Distinguishes the entries of a wait queue from other keys with the same prefix.
  *
  * Every entry has a lease. A key without one is something else, for example a result that was written under
  * the name of a lock, and it would block the queue for ever.
@@ -17,7 +17,7 @@ export interface QueueKeys {
   readonly filter: (key: string) => boolean;
 }
 
-/** Go's keys: the name, a slash and the id of a lease. Those with a further slash belong to a longer name. */
+/** The Go client's key layout, `NAME/LEASE_ID`. Keys with another slash belong to a nested name. */
 export const queueKeysOf = (name: string): QueueKeys => {
   const prefix = `${name}/`;
   const slashes = prefix.split('/').length;
@@ -44,7 +44,7 @@ export async function leasedKey(
       }
       return found;
     } catch (cause) {
-      // The history was compacted while it was read.
+      // Start over if the revision was compacted during the listing.
       if (!(cause instanceof EtcdError && cause.is('compacted'))) throw cause;
     }
   }

@@ -1,8 +1,8 @@
 /**
- * One attempt of a lease to wait in a queue: it puts a key, and sees to it that the key goes again.
+ * One attempt to wait in a queue. A ticket puts the waiter's key, and ensures that it is deleted afterwards.
  *
- * Rule: no key is left behind, whenever the attempt is given up. A lease that serves other things too may live as long
- * as its process, and its key would block the queue until then.
+ * Rule: no key is left behind, no matter when the attempt is abandoned. A shared lease may live as long as its process,
+ * and a leftover key would block the queue until then.
  */
 import { anyOf } from '../../base/any-of.js';
 import { abortable } from '../abortable.js';
@@ -20,17 +20,17 @@ export interface TicketOptions {
   readonly queue: string;
   readonly key: string;
   readonly lease: Lease;
-  /** The lease serves nothing else, so it ends with the ticket. */
+  /** True if the lease was created for this ticket, and is revoked with it. */
   readonly ownsLease: boolean;
 }
 
-/** An entry at the end of the queue. */
+/** The result of joining a queue. */
 export interface Taken {
   readonly entry: WaitQueueEntry;
   readonly isFirst: boolean;
 }
 
-/** How long a put that got no answer is still expected. A member that stood still may apply it when it goes on. */
+/** How long to watch for an unanswered put to take effect. A stalled member may apply it when it resumes. */
 const latePutMsMax = 15 * 60_000;
 
 export class Ticket {
@@ -48,7 +48,7 @@ export class Ticket {
     this.#terms = terms;
   }
 
-  /** Repeats `put` until it succeeds. `signal` ends the wait at once, but does not cancel a put that is on its way. */
+  /** Retries `put` until it succeeds. `signal` aborts the wait, but does not cancel a put in flight. */
   take(put: () => Promise<Taken>, signal: AbortSignal): Promise<Taken> {
     const { queue, key, lease } = this.#terms;
     const attempt = () => {
@@ -62,7 +62,9 @@ export class Ticket {
     return abortable(this.#taking, signal);
   }
 
-  /** `options` limit how long the caller waits. With a lease that lives on, the key is deleted nevertheless. */
+  /**
+   * Leaves the queue. With a shared lease, `options` limit only the wait, and the deletion continues in the background.
+   */
   async leave(options?: CallOptions): Promise<void> {
     const { queue, key, lease, ownsLease } = this.#terms;
     if (ownsLease) return lease.finishBeforeClose(lease.revoke(options));
@@ -90,7 +92,7 @@ export class Ticket {
     return retry(() => entry.leave(), entry.lease.signal);
   }
 
-  /** Deletes the key whenever it is there although the lease does not wait in the queue with it. */
+  /** Deletes the key if a delayed put creates it after the lease has left the queue. */
   async #deleteLate(): Promise<never> {
     const keys = this.#keys;
     const { queue, key, lease } = this.#terms;

@@ -1,8 +1,8 @@
 /**
- * A queue of keys, in which the older ones come first: the common ground of locks, elections and other recipes.
+ * A FIFO queue of keys, on which locks, elections and other recipes are built.
  *
- * Each waits for the key before its own, so the end of one wakes only the next. By default, keys, order and conditions
- * are those of the package `concurrency` of etcd's Go client, so programs of both kinds wait in the same queue.
+ * Each waiter watches the key before its own, so a release wakes only the next waiter. By default, the keys, order and
+ * conditions match the `concurrency` package of etcd's Go client, so both clients can share a queue.
  */
 import { anyOf } from '../../base/any-of.js';
 import type { CallOptions } from '../caller.js';
@@ -58,7 +58,9 @@ export interface Acquired {
 /** Resolves when an entry may proceed. Rejects with the signal's reason on abort. */
 export type WaitCondition = (entry: WaitQueueEntry, signal: AbortSignal) => Promise<void>;
 
-/** For command lines, which behave as `etcdctl` does: `jobs` waits for `jobs/42`, and nothing waits for a cluster. */
+/**
+ * Options that mimic `etcdctl`: `jobs` waits for `jobs/42`, and the wait fails if the cluster is unreachable at first.
+ */
 export const etcdctlRules = { filter: () => true, failFast: true } as const satisfies WaitOptions;
 
 export const defaultTtlSeconds = 15;
@@ -69,7 +71,7 @@ type Joined<Result> = (acquired: Acquired, isFirst: boolean, ended: AbortSignal)
 interface Attempt {
   readonly value: string;
   readonly lease: Lease;
-  /** The lease serves nothing else. */
+  /** True if the lease was created for this attempt. */
   readonly ownsLease: boolean;
   readonly signal: AbortSignal | undefined;
 }
@@ -86,7 +88,7 @@ export class WaitQueue {
     name: string,
     { key, rivals, prefix = rivals, filter, failFast = false }: WaitOptions = {},
   ) {
-    // Otherwise, all who lack an id would share the lock `undefined`. JavaScript programs use numbers as names.
+    // Without this check, all callers with a missing ID would share the lock `undefined`. Numeric names are allowed.
     if (!['string', 'number', 'bigint'].includes(typeof name))
       throw new TypeError(
         `the name of a lock or an election must be a string, not ${name === null ? null : typeof name}`,
@@ -126,9 +128,8 @@ export class WaitQueue {
   }
 
   /**
-   * Joins the queue with a lease. One of its own ends if the cluster cannot be reached, or this process is stopped, for
-   * longer than the lease lives. As long as nothing is held, that does no harm, so the wait begins again at the end of the
-   * queue.
+   * Joins the queue. A lease created for the wait can expire if the cluster is unreachable or this process is paused.
+   * That is harmless while nothing is held, so the wait restarts at the back of the queue.
    */
   async #join<Result>(value: string, options: LockOptions, waits: boolean, joined: Joined<Result>): Promise<Result> {
     checkLockOptions(options);
@@ -160,7 +161,7 @@ export class WaitQueue {
     } catch (cause) {
       explainTimeout(cause, this.#keys.lastError);
       const hadEnded = !lease.isAlive;
-      // Nobody waits for this. If it fails, the key ends with the lease.
+      // Leave in the background. If that fails, the key expires with its lease.
       leave().catch(() => {});
       throw hadEnded && !signal?.aborted ? this.#lostEntry(lease.signal.reason) : cause;
     }
@@ -178,19 +179,18 @@ export class WaitQueue {
     const ref = keys.at(key);
     const put = ref.put(value, { lease });
     const oldest = keys.at({ prefix: this.#queue.prefix }).list({ sortBy: 'createRevision', limit: 1 });
-    // If the key exists, it is left from an attempt whose answer was lost. Another put would change its `modRevision`, by
+    // An existing key comes from an attempt whose response was lost. Another put would change its `modRevision`, by
     // which Go programs sort some queues.
     const putOther = keys.txn().if(ref.value.equals(value)).else(put);
     const txn = keys.txn().if(ref.version.equals(0)).then(put, oldest).else(putOther, oldest, ref.get());
     const done = await txn.commit();
     const revision = done.succeeded ? done.revision : (done.results[2]?.createRevision ?? 0);
     const [first] = done.results[1].pairs;
-    // Without another key, nobody can be earlier.
     const isFirst = first === undefined || first.createRevision >= revision;
     return { entry: new WaitQueueEntry(keys, key, lease, revision), isFirst };
   }
 
-  /** Resolves when all that came earlier have left. Rejects if the entry is lost before. */
+  /** Resolves when all earlier waiters have left. Rejects if the entry is lost first. */
   async #becomeFirst(entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
     for (;;) {
       const before = await this.#predecessor(entry, signal);
@@ -199,7 +199,7 @@ export class WaitQueue {
     }
   }
 
-  /** The newest of the older entries, or undefined if there is none. */
+  /** Returns the entry immediately ahead of this one, or undefined if there is none. */
   async #predecessor(entry: WaitQueueEntry, signal: AbortSignal): Promise<SeenKey | undefined> {
     const newest = { sortBy: 'createRevision', order: 'descending', limit: 1 } as const;
     const earlier = { maxCreateRevision: entry.revision - 1 };
@@ -216,7 +216,7 @@ export class WaitQueue {
   }
 }
 
-/** This process may have been stopped since the cluster has answered. */
+/** Throws if the lease has expired, which can happen if this process was paused after the response arrived. */
 function alive(acquired: Acquired): Acquired {
   acquired.entry.lease.signal.throwIfAborted();
   return acquired;

@@ -31,7 +31,7 @@ export interface Deletion<Value = Uint8Array> extends AnyChange<Value> {
 
 export type Change<Value = Uint8Array> = Put<Value> | Deletion<Value>;
 
-/** An event as its reader gets it. */
+/** An event that is ready for the consumer. */
 export interface ReportedEvent {
   readonly event: Event;
   /** No other event of the same revision follows. */

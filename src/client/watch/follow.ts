@@ -29,7 +29,7 @@ export interface FollowTarget<Value> {
   readonly space: Space<never, Value>;
   readonly keys: Keys;
   watch(options: WatchOptions): Watch<Value>;
-  /** The last time that the history went back. */
+  /** Returns the most recent history reset. */
   lastReset(): unknown;
 }
 
@@ -46,7 +46,7 @@ export async function* follow<Value>(
       yield { type: 'reset' };
       const reset = followed.lastReset();
       const revision = yield* existing(followed, limit);
-      // The pages may be from both sides of a restore.
+      // Start over if the cluster was restored between two pages.
       if (followed.lastReset() !== reset) continue;
       limit = signal;
       yield { type: 'current', revision };
@@ -55,7 +55,7 @@ export async function* follow<Value>(
       yield* followed.watch({ revision: revision + 1, signal });
       return;
     } catch (cause) {
-      // After a compaction or a restore, nobody knows which keys were deleted, so all are listed again.
+      // Deletions may have been missed after a compaction or a restore, so list all keys again.
       const isGone = cause instanceof EtcdError && cause.is('compacted', 'futureRevision', 'historyReset');
       if (limit.aborted || !(isGone || isTransient(cause))) throw cause;
       await backoff.pause(limit).catch((reason: unknown) => {

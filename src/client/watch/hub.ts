@@ -1,10 +1,9 @@
 /**
- * All watches of a client, on one stream. Those that must tell their progress have streams of their own, because a server
- * tells it only when all watches of a stream are current.
+ * Multiplexes a client's watches on one stream. A watch that needs progress notifications gets its own stream, because
+ * a server sends them only when all watches on a stream have caught up.
  *
- * If the stream is lost, all watches begin again on a new one, in one batch, each where it stands. On a new stream, the
- * watch that was asked for as number `n` has the id `n`, counted from 0: etcd because it is told so, and its gRPC proxy
- * because it counts in the same way.
+ * If the stream is lost, all watches resume from their positions on a new one, in one batch. Watch IDs count from 0 on
+ * each stream. etcd uses the IDs that we request, and its gRPC proxy assigns the same ones itself.
  */
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Caller } from '../caller.js';
@@ -18,8 +17,8 @@ import type { Watcher, WatcherHost } from './watcher.js';
 
 const canceledMs = 1_000;
 /**
- * A server does not answer a question for the progress of a watch that is behind, so it is asked again, soon at first. A
- * proxy never answers, and logs each question.
+ * The backoff between progress requests. A server ignores them while a watch is behind, so they must be repeated. A
+ * proxy never responds, and logs each one.
  */
 const progressMsMin = 50;
 const progressMsMax = 5_000;
@@ -27,7 +26,7 @@ const progressMsMax = 5_000;
 export class WatchHub implements WatcherHost {
   readonly #caller: Caller;
   readonly monitor: Monitor;
-  /** The last time that the history went back. */
+  /** The most recent history reset. */
   lastReset: HistoryResetError | undefined;
   readonly #watchers = new Set<Watcher>();
   readonly #startRevisions: StartRevisions;
@@ -35,9 +34,9 @@ export class WatchHub implements WatcherHost {
   readonly #backoff = new Backoff();
   #isClosed = false;
   #retry: NodeJS.Timeout | undefined;
-  /** The watches that must tell their progress. */
+  /** The watches that have their own stream, because they need progress notifications. */
   readonly #apart = new Map<Watcher, WatchHub>();
-  /** Called when the only watch of a stream of its own has ended. */
+  /** In a hub dedicated to one watch, called when that watch ends. */
   readonly #left: (() => void) | undefined;
   #progress: NodeJS.Timeout | undefined;
 
@@ -51,7 +50,7 @@ export class WatchHub implements WatcherHost {
     });
   }
 
-  /** Keeps the watcher served until it is removed or has ended. */
+  /** Serves a watcher until it ends or is removed. */
   add(watcher: Watcher): void {
     if (this.#isClosed) return watcher.fail(clientClosed());
     watcher.host = this;
@@ -61,13 +60,13 @@ export class WatchHub implements WatcherHost {
     else if (!watcher.isFull) this.attach(watcher);
   }
 
-  /** A revision from before a restore may lie in the future now. The server would wait for it in silence. */
+  /** Whether a restore may have discarded this revision. The server would silently wait for it as a future revision. */
   #mayBeLost(next: number | undefined): boolean {
     if (this.lastReset === undefined || next === undefined) return false;
     return next > this.lastReset.revision + 1 && next <= this.lastReset.previousRevision + 1;
   }
 
-  /** `revision` is the current one of the cluster. */
+  /** Sets a watcher's start position and attaches it. `revision` is the cluster's current revision. */
   #place(watcher: Watcher, revision: number): void {
     if ((watcher.nextRevision ?? 0) > revision + 1) return this.#fail(watcher, this.lastReset);
     watcher.place(revision + 1);
@@ -97,9 +96,9 @@ export class WatchHub implements WatcherHost {
     this.#left?.();
   }
 
-  /** Makes the server tell how far the watch is, until the watch needs it no more. */
+  /** Requests progress notifications for as long as the watch needs them. */
   async askProgress(watcher: Watcher): Promise<void> {
-    // Before it has begun, nobody knows from where to go on.
+    // A watch can move to another stream only once its start revision is known.
     await watcher.begun.catch(() => {});
     if (this.#watchers.has(watcher)) {
       this.remove(watcher);
@@ -155,7 +154,7 @@ export class WatchHub implements WatcherHost {
     if (isClientClosed(cause)) return this.close();
     // A server that stops may cancel its streams.
     if (cause === undefined || cause.code === grpcCode.canceled || isTransient(cause)) {
-      // A server that accepts a watch and cancels it must not be asked in a loop.
+      // Always pause after a cancellation, to avoid a busy loop with a server that cancels every watch.
       const delayMs = cause?.is('watchCanceled') === true ? canceledMs : this.#backoff.delayMs();
       this.#retry = setTimeout(() => this.#open(), delayMs);
       if (cause !== undefined) this.monitor.retrying(cause, delayMs);
@@ -164,7 +163,7 @@ export class WatchHub implements WatcherHost {
     for (const watcher of this.#watchers) this.#fail(watcher, cause);
   }
 
-  /** Ends all watches, without an error, because somebody wanted it so. */
+  /** Closes all watches without an error. */
   close(): void {
     this.#isClosed = true;
     for (const own of this.#apart.values()) own.close();

@@ -1,17 +1,17 @@
 /**
- * How far a watch has come, so that its next stream begins with the first event that it does not have.
+ * Tracks a watch's position, so that a new stream resumes at the first event not yet received.
  *
- * A revision can have many events, and a server splits large responses into fragments. If the connection is lost between
- * two fragments, the watch begins again with the same revision, and skips the events of it that it already has.
+ * A revision can have many events, and a server splits large responses into fragments. If the connection is lost
+ * between two fragments, the watch resumes at the same revision, and skips the events that it has already received.
  */
 import type { Event, WatchResponse } from '../../gen/api.js';
 
 export class Position {
   /** The first revision that is not complete yet. */
   #next: number;
-  /** The number of its events that have arrived. */
+  /** The number of events received for revision `#next`. */
   #arrived = 0;
-  /** The number of its events that the present stream repeats. */
+  /** The number of events of revision `#next` that the current stream will resend. */
   #repeated = 0;
 
   constructor(next: number) {
@@ -22,7 +22,7 @@ export class Position {
     return this.#next;
   }
 
-  /** A new stream begins, at the revision `next`. */
+  /** Called when a new stream starts at revision `next`. */
   begin(): void {
     this.#repeated = this.#arrived;
   }

@@ -21,7 +21,7 @@ export class RevisionWaiters {
     return furthest;
   }
 
-  /** Resolves when the revision is reached. Rejects with the reason of the signal, or of the end. */
+  /** Resolves when the revision is reached. Rejects if the signal aborts or `end` is called. */
   async wait(revision: number, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     if (this.#end !== undefined) throw this.#end.cause;
@@ -49,7 +49,7 @@ export class RevisionWaiters {
     }
   }
 
-  /** Nobody will reach anything any more. */
+  /** Rejects all current and future waiters. */
   end(cause: unknown): void {
     this.#end ??= { cause };
     for (const { reject } of this.#goals) reject(cause);

@@ -1,8 +1,8 @@
 /**
- * Finds the revision after which new watches begin. Leaving that to the server would lose events: its answer does not tell
- * where exactly a watch has begun, so nobody could go on from there.
+ * Determines the start revision of new watches. The server's response does not say exactly where a watch started, so
+ * resuming a watch without an explicit revision could lose events.
  *
- * One question serves all watches that are opened in the same turn.
+ * All watches opened in the same turn share one request.
  */
 import { kvService } from '../../gen/api.js';
 import type { Caller } from '../caller.js';
@@ -10,7 +10,7 @@ import { retry } from '../retry.js';
 import type { Watcher } from './watcher.js';
 
 export interface StartRevisionEvents {
-  /** `revision` is the current one of the cluster. */
+  /** `revision` is the cluster's current revision. */
   found(watcher: Watcher, revision: number): void;
   failed(watcher: Watcher, cause: unknown): void;
 }
@@ -24,7 +24,7 @@ export class StartRevisions {
   readonly #caller: Caller;
   readonly #events: StartRevisionEvents;
   readonly #batches = new Set<Batch>();
-  /** The batch of this turn. */
+  /** The watches opened in the current turn. */
   #next: Batch | undefined;
 
   constructor(caller: Caller, events: StartRevisionEvents) {
@@ -44,7 +44,7 @@ export class StartRevisions {
     this.#next.watchers.add(watcher);
   }
 
-  /** Nobody wants the watch any more. */
+  /** Removes a watcher that was closed before it started. */
   remove(watcher: Watcher): void {
     this.#next?.watchers.delete(watcher);
     for (const { watchers, abandoned } of this.#batches)
@@ -56,7 +56,7 @@ export class StartRevisions {
     const [first] = watchers;
     if (first === undefined) return;
     this.#batches.add(batch);
-    // The user may read this key, or the watch fails anyway.
+    // Read the first watch's key, which needs no permission beyond what the watch itself needs.
     const request = { key: first.question.key, countOnly: true };
     const { signal } = abandoned;
     try {
@@ -69,7 +69,7 @@ export class StartRevisions {
     }
   }
 
-  /** The user may still be allowed to read the keys of the other watches. */
+  /** Fails only the first watch and retries the others, whose keys the user may be allowed to read. */
   #refused(watchers: ReadonlySet<Watcher>, cause: unknown): void {
     const [first, ...others] = watchers;
     if (first !== undefined) this.#events.failed(first, cause);

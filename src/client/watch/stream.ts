@@ -1,4 +1,4 @@
-/** One stream of watches: which watcher each response is for, and what the server refuses. */
+/** One watch stream. It routes responses and rejections to their watchers. */
 import type { Init } from '../../base/message-table.js';
 import { type WatchCreateRequest, type WatchRequest, type WatchResponse, watchService } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
@@ -6,7 +6,7 @@ import type { Caller, Stream, StreamEvents } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import { WatchCompactedError } from './compacted.js';
 
-/** The id in answers to `askProgress`. */
+/** The watch ID in responses to `askProgress`. */
 const allWatches = -1;
 
 /** One of the watches that a stream serves. */
@@ -17,11 +17,11 @@ export interface StreamWatch {
 }
 
 export interface WatchStreamEvents<Watcher extends StreamWatch> {
-  /** The server has accepted a watch. */
+  /** Called when the server accepts a watch. */
   served(): void;
-  /** The server will never accept this watch. */
+  /** Called when the server rejects a watch permanently. */
   refused(watcher: Watcher, cause: EtcdError): void;
-  /** The stream has ended, unless that was asked for. */
+  /** Called when the stream ends unexpectedly. */
   lost(cause: EtcdError | undefined): void;
   /**
    * The answer to `askProgress`: all watches have been sent everything up to this revision. Without this listener, each
@@ -35,12 +35,12 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   readonly #events: WatchStreamEvents<Watcher>;
   readonly #watchers = new Map<number, Watcher>();
   readonly #ids = new Map<Watcher, number>();
-  /** Watches that the server has not answered yet. It answers in their order. */
+  /** The IDs of pending create requests. The server responds to them in order. */
   readonly #asked = new Set<number>();
   #nextId = 0;
-  /** The server has accepted a watch. */
+  /** True once the server has accepted a watch. */
   #hasServed = false;
-  /** Whether the server's answers to `askProgress` are true. */
+  /** Whether the server's progress notifications are reliable. */
   #isExact = true;
   #isOver = false;
 
@@ -58,16 +58,16 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   }
 
   /**
-   * Asks for progress before there is a watch. A server that answers cannot be trusted: it is older than 3.4.25 or 3.5.8,
-   * and would also answer while events are still on their way.
+   * Tests the server by requesting progress before any watch exists. Only etcd before 3.4.25 or 3.5.8 responds, and its
+   * notifications are unreliable because they can overtake events.
    */
   examine(): void {
     this.#stream.send({ progressRequest: {} });
   }
 
   /**
-   * Asks the server how far the watches of this stream are. It answers only if all of them are current, and proxies never
-   * do, so ask again if you must know.
+   * Requests a progress notification. Callers must retry, because a server responds only if all watches on the stream
+   * have caught up. Proxies never respond.
    */
   askProgress(): void {
     if (this.#hasServed) this.#stream.send({ progressRequest: {} });
@@ -77,11 +77,11 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     if (!this.#hasServed) this.#isExact = false;
     if (!this.#isExact) return;
     if (this.#events.progressed !== undefined) return this.#events.progressed(response.header?.revision ?? 0);
-    // The events of a watch that has just begun may still follow.
+    // Skip watches that are still being created, because their events may arrive after this notification.
     for (const [id, watcher] of this.#watchers) if (!this.#asked.has(id)) watcher.receive(response);
   }
 
-  /** What the server still sends for this watcher is ignored. */
+  /** Cancels a watch. Any further responses for it are ignored. */
   cancel(watcher: Watcher): void {
     const watchId = this.#ids.get(watcher);
     if (watchId === undefined) return;
@@ -102,7 +102,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   message(response: WatchResponse): void {
     if (this.#isOver) return;
     if (response.watchId === allWatches && !response.created && !response.canceled) return this.#progressed(response);
-    // A watch that is refused at once has no id.
+    // A rejected create request has no watch ID, so match it to the oldest pending request.
     const [oldest = response.watchId] = this.#asked;
     const id = response.created && response.canceled ? oldest : response.watchId;
     const watcher = this.#watchers.get(id);
@@ -121,12 +121,12 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     if (compactRevision > 0) return this.#events.refused(watcher, new WatchCompactedError(compactRevision));
     const cause = refusalOf(cancelReason);
     if (cause !== undefined) return this.#events.refused(watcher, cause);
-    // Proxies do this when they lose their own watch.
+    // Proxies cancel a watch without a reason when they lose their upstream watch.
     this.close();
     this.#events.lost(EtcdError.of('watchCanceled'));
   }
 
-  /** The watches go on at another member. */
+  /** Abandons the stream to an unresponsive member, so that the watches resume at another. */
   silent(): void {
     if (this.#isOver) return;
     this.close();
@@ -142,7 +142,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
 
 const statusPattern = /^rpc error: code = \w+ desc = /;
 
-/** The reason of a canceled watch as an error, if there is one. */
+/** Converts a watch's cancel reason to an error. Returns undefined if the reason is empty. */
 export function refusalOf(cancelReason: string): EtcdError | undefined {
   const text = cancelReason.replace(statusPattern, '');
   if (text === '') return undefined;

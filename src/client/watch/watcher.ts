@@ -1,9 +1,8 @@
 /**
- * One watch from its beginning to its end, over all streams that serve it: what the server must be asked, how far it has
- * come, and the events that its reader has not taken yet.
+ * The state of one watch across reconnections: its request, its position and its unread events.
  *
- * These events take limited memory. If a reader falls behind, the server stops sending, and goes on where the watch
- * stands once the reader has caught up.
+ * The event buffer is bounded. If the consumer falls behind, the watch is detached from the server, and resumes from
+ * its position once the consumer has caught up.
  */
 import type { Init } from '../../base/message-table.js';
 import type { Event, WatchCreateRequest, WatchResponse } from '../../gen/api.js';
@@ -24,26 +23,26 @@ export interface WatcherHost {
 export interface WatchSpec extends Span, Pick<WatchCreateRequest, 'filters' | 'prevKv'> {}
 
 const heldBytesMax = 4 << 20;
-/** What an event takes beside its keys and values. */
+/** The memory overhead of an event, excluding its keys and values. */
 const eventBytes = 200;
 
 export class Watcher {
   readonly question: WatchSpec;
   host: WatcherHost;
-  /** The server can be asked for the watch. */
+  /** True once the start revision is settled, so that the watch can be created on the server. */
   isPlaced: boolean;
-  /** The watch has ended because the history went back. */
+  /** True if a history reset ended the watch. */
   wasReset = false;
   /** Undefined until the watch knows at which revision it begins. */
   #position: Position | undefined;
   readonly #events = new Feed<ReportedEvent>();
-  /** The latest event, until it is known whether another one of its revision follows. */
+  /** The latest event, held back until it is known whether it is the last of its revision. */
   #latest: Event | undefined;
   #revision = 0;
   readonly #goals = new RevisionWaiters();
   #heldBytes = 0;
   #isFull = false;
-  /** Resolves when the server has begun to report events, to the first revision of them. */
+  /** Resolves to the start revision once the server has created the watch. */
   readonly begun: Promise<number>;
   #begin: (revision: number) => void = () => {};
   #refuse: (cause: unknown) => void = () => {};
@@ -57,7 +56,7 @@ export class Watcher {
       this.#begin = resolve;
       this.#refuse = reject;
     });
-    // Most callers do not wait for the beginning. They hear of a failure when they read.
+    // Most callers never await `begun`. They get the error from their next read.
     this.begun.catch(() => {});
   }
 
@@ -65,7 +64,7 @@ export class Watcher {
     return this.#events.hasEnded;
   }
 
-  /** Its reader has fallen behind, so the server must not send more. */
+  /** Whether the buffer is full because the consumer has fallen behind. */
   get isFull(): boolean {
     return this.#isFull;
   }
@@ -80,12 +79,12 @@ export class Watcher {
     this.isPlaced = true;
   }
 
-  /** The reader has taken all events up to this revision, and is done with them. */
+  /** The revision up to which the consumer has processed all events. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Somebody waits until the reader has come to a revision for which there may be no event. */
+  /** Whether a `reached` call is pending. Its revision may have no event for this watch. */
   get needsProgress(): boolean {
     return this.#goals.areOpen;
   }
@@ -95,14 +94,14 @@ export class Watcher {
     if (revision > this.#revision || this.wasReset) await this.#goals.wait(revision, signal);
   }
 
-  /** The reader asks for the next event, so it is done with all before that. */
+  /** Advances the processed revision. A consumer that requests the next event has finished with all earlier ones. */
   #readerIsHere(): void {
     const next = this.#events.first?.event.kv?.modRevision ?? this.#position?.next ?? 1;
     this.#revision = next - 1;
     this.#goals.reached(this.#revision);
   }
 
-  /** The request with which a stream begins where the last one has ended. */
+  /** Builds the request that starts or resumes the watch at its current position. */
   request(watchId: number): Init<WatchCreateRequest> {
     this.#position?.begin();
     // Progress reports keep the position of a quiet watch recent, so that a compaction does not overtake it.
@@ -150,7 +149,7 @@ export class Watcher {
     return reported;
   }
 
-  /** The watch cannot go on. Its reader gets the events that are left, and then the error. */
+  /** Fails the watch. The consumer gets the buffered events, and then the error. */
   fail(cause: unknown): void {
     this.wasReset = cause instanceof HistoryResetError;
     this.#refuse(cause);
@@ -159,7 +158,7 @@ export class Watcher {
     this.#events.end(cause);
   }
 
-  /** Nobody wants the events that are left. A reader that waits gets the error, if there is one. */
+  /** Closes the watch and discards its buffered events. A pending read rejects with `cause`, if given. */
   close(cause?: unknown): void {
     this.#refuse(cause ?? closed());
     this.#goals.end(cause ?? closed());

@@ -17,7 +17,7 @@ import type { TurnMemory } from './turn-memory.js';
 export type Received = (chunk: Buffer) => void;
 
 const input = Buffer.alloc(65_536);
-/** Who gets the chunks of a socket. */
+/** The chunk callback of each socket. */
 const readers = new WeakMap<Duplex, { received?: Received }>();
 const descriptors = new WeakMap<Duplex, number>();
 
@@ -32,7 +32,7 @@ export function takeOver(accepted: Socket): Socket {
   const reader: { received?: Received } = {};
   const callback = (length: number): boolean => {
     const chunk = input.subarray(0, length);
-    // Until somebody asks for the chunks, they go through the stream. No more is read when that is full.
+    // Until `readChunks` is called, chunks go through the socket's stream, which applies backpressure.
     if (reader.received === undefined) return socket.push(Buffer.from(chunk));
     reader.received(chunk);
     return true;
@@ -48,14 +48,15 @@ export function takeOver(accepted: Socket): Socket {
 
 /** Passes everything that arrives from now on to `received`. */
 export function readChunks(socket: Duplex, received: Received): void {
-  // TLS sockets have only a stream. For others, it still holds what was read to find out the protocol.
+  // TLS sockets deliver all data through their stream. On plain sockets, the stream still holds the bytes read for
+  // protocol detection.
   socket.on('data', received);
   const reader = readers.get(socket);
   if (reader !== undefined) reader.received = received;
 }
 
 /**
- * Sends the chunks in one write. A single one goes straight to the kernel if nothing waits before it. Chunks may be in
+ * Sends the chunks in one write. A single chunk bypasses the stream if nothing is queued. The chunks may point into
  * `memory`.
  */
 export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[], memory: TurnMemory): void {
@@ -70,7 +71,7 @@ export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[], memor
   socket.uncork();
 }
 
-/** Like `socket.write`, but the chunk goes straight to the kernel if nothing waits before it. */
+/** Like `socket.write`, but bypasses the stream if nothing is queued. */
 export function writeChunk(socket: Duplex, chunk: Uint8Array): void {
   const taken = writeNow(socket, chunk);
   if (taken < chunk.length) socket.write(taken === 0 ? chunk : chunk.subarray(taken));
@@ -79,12 +80,12 @@ export function writeChunk(socket: Duplex, chunk: Uint8Array): void {
 /** Returns how many bytes the kernel took. */
 function writeNow(socket: Duplex, chunk: Uint8Array): number {
   const descriptor = descriptors.get(socket);
-  // The descriptor of a destroyed socket may already be that of another file.
+  // A destroyed socket's descriptor may have been reused for another file.
   if (descriptor === undefined || !socket.writable || socket.writableLength > 0) return 0;
   try {
     return writeSync(descriptor, chunk);
   } catch {
-    // The stream waits if the kernel is full, and meets any other error again.
+    // Fall back to the stream, which waits if the kernel buffer is full and reports any other error.
     return 0;
   }
 }

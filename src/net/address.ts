@@ -12,7 +12,7 @@ export interface NetAddress {
   readonly port: number;
   /** Path of a unix socket. Empty for TCP. */
   readonly path: string;
-  /** Over TLS. */
+  /** Whether the address uses TLS. */
   readonly secure: boolean;
 }
 
@@ -35,7 +35,7 @@ export function printAddress({ host, port, path }: NetAddress): string {
   return path === '' ? joinHostPort(host || '::', port) : path;
 }
 
-/** The same text for all addresses of one socket. */
+/** Returns a key that is equal for all addresses that refer to the same socket. */
 export const addressKey = (address: NetAddress): string =>
   printAddress(isWildcard(address.host) ? { ...address, host: '' } : address);
 
@@ -67,7 +67,7 @@ const reasons: Readonly<Record<string, string>> = {
   ENOENT: 'bind: no such file or directory',
 };
 
-/** `listen tcp 127.0.0.1:2379: bind: address already in use` */
+/** A listen error in Go's format, such as `listen tcp 127.0.0.1:2379: bind: address already in use`. */
 export class ListenError extends Error {
   override readonly name = 'ListenError';
 

@@ -8,21 +8,21 @@ import { ListenError, type NetAddress, removeStaleSocket } from './address.js';
 const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
 
 /**
- * Connections that may wait to be accepted. The system lowers it to its own maximum, which is what Go uses. With Node's
- * 511, some of a crowd that reconnects at once would be dropped.
+ * The accept backlog. The system caps it at its own maximum, which Go uses too. Node's default of 511 would drop
+ * connections during a mass reconnect.
  */
 const backlog = 65_535;
 
 export interface Bound {
   readonly server: Server;
-  /** Includes the port that the system chose if it was left open. Every address is `::`, or `0.0.0.0` without IPv6. */
+  /** The bound address, including a port chosen by the system. The wildcard is `::`, or `0.0.0.0` without IPv6. */
   readonly address: NetAddress;
 }
 
 export interface BindOptions {
   /** Other processes may listen on the same port if they allow it too. Node before 22.12 ignores it. */
   readonly reusePort?: boolean | undefined;
-  /** A socket whose peer has ended its side stays open until it is ended here. */
+  /** Keeps a socket open for writing after the peer has closed its side. */
   readonly allowHalfOpen?: boolean;
   /** Neither the listening socket nor its connections keep the process running. */
   readonly isBackground?: boolean;
@@ -39,7 +39,7 @@ export async function bind(
   const host = await listen(server, address, reusePort).catch((error: Error) => {
     throw new ListenError(address, error);
   });
-  // First, because others may take the connection over.
+  // This listener must run first, because later ones may replace the socket.
   if (isBackground) server.unref().prependListener('connection', (socket) => socket.unref());
   server.on('error', () => {}); // A failed accept (out of descriptors, for example) affects that connection only.
   const local = server.address();
@@ -57,7 +57,7 @@ async function listen(server: Server, { host, port, path }: NetAddress, reusePor
   if (!isWildcard(host)) return listenOn({ host, port, reusePort });
   return listenOn({ host: '::', port, reusePort }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'EADDRINUSE') throw error;
-    // Systems without IPv6 refuse it with various errors. Any other cause fails again.
+    // Fall back to IPv4 on any error, because systems without IPv6 report different ones. Unrelated errors will recur.
     return listenOn({ host: '0.0.0.0', port, reusePort });
   });
 }

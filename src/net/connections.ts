@@ -6,9 +6,9 @@
  *                 34 for peers and metrics; 16 for visitors
  *     the rest    7/8 for clients, 1/8 for peers and metrics
  *
- * When a port exceeds its share, it closes the oldest connection that has never sent anything. If all have, it closes
- * the newest one of the host with the most. Client ports accept a few visitors beyond their share, so that health probes are always answered.
- * gRPC clients cannot use these slots.
+ * When a port exceeds its share, it closes the oldest connection that has never sent anything. If there is none, it
+ * closes the newest connection of the host that has the most. Client ports accept a few short-lived connections
+ * ("visitors") beyond their share, so that health probes are always answered. gRPC clients cannot use these slots.
  *
  * Source: etcd reserves 150 descriptors (`reservedInternalFDNum`) and leaves all further connections, including probes,
  * in the kernel's queue.
@@ -38,7 +38,7 @@ export class Connections {
   readonly #max: () => number;
   readonly #visitorsMax: number;
   readonly #closed: () => void;
-  /** Each with its host. */
+  /** Maps each open connection to its remote host. */
   readonly #open = new Map<Peer, string>();
   readonly #countByHost = new Map<string, number>();
   /** Connections that had not sent anything when last checked, oldest first. */
@@ -64,7 +64,7 @@ export class Connections {
     this.#keepTo(this.#max() + this.#visitorsMax, socket);
   }
 
-  /** The connection is a gRPC client's and will stay open. Returns false if there was no room for it. */
+  /** Admits a long-lived gRPC connection. Returns false if the limit is reached. */
   admitPermanently(socket: Peer): boolean {
     return this.#keepTo(this.#max(), socket);
   }
@@ -111,7 +111,7 @@ export class Connections {
 export interface DescriptorShares {
   /** Number of descriptors that the process may open. 0 if unknown. */
   readonly limit: number;
-  /** Number of open files of the kind that grows with the data. */
+  /** The number of open data files, which grows with the database. */
   files(): number;
   readonly counters: ClientCounters;
   readonly log: Logger;

@@ -20,9 +20,9 @@ export interface DialOptions extends HostPort {
   readonly path?: string | undefined;
   readonly tls?: SecureOptions | undefined;
   readonly proxy?: ProxyServer | undefined;
-  /** Verifies a proxy whose URL begins with `https`. Default: by the CAs that Node trusts. */
+  /** TLS settings for an `https` proxy. By default, it is verified against Node's trusted CAs. */
   readonly proxyTls?: SecureOptions | undefined;
-  /** The connection ends at an HTTP proxy, which passes on requests. Otherwise the proxy is asked for a tunnel. */
+  /** If true, connects to the HTTP proxy itself, which forwards requests. Otherwise a tunnel is opened through it. */
   readonly isForwarded?: boolean;
   readonly localAddress?: string | undefined;
   /** Chooses among the addresses of a name. It may throw. */
@@ -32,7 +32,7 @@ export interface DialOptions extends HostPort {
   readonly onread?: OnReadOpts;
   /** The connection does not keep the process running. */
   readonly isBackground?: boolean;
-  /** Gives up, with its reason as the error. It has no effect on a connection that is established. */
+  /** Aborts the dial, which rejects with the signal's reason. It does not affect an established connection. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -44,7 +44,7 @@ export async function dial(options: DialOptions): Promise<Socket> {
   try {
     return await dialThrough(options);
   } catch (cause) {
-    // The default reasons of signals have a number as their `code`, where all other errors have a text.
+    // Convert default abort reasons, whose `code` is a number. Callers expect a string, as in other errors.
     if (!(cause instanceof DOMException)) throw cause;
     throw new Error(cause.name === 'TimeoutError' ? 'context deadline exceeded' : 'context canceled', { cause });
   }
@@ -118,7 +118,7 @@ async function established(socket: Socket, options: DialOptions): Promise<Socket
   if (options.isBackground === true) socket.unref();
   const done = new Promise<void>((resolve, reject) => {
     socket.once('encrypted' in socket ? 'secureConnect' : 'connect', resolve);
-    // It stays, because an error can come before the caller listens.
+    // Leave this listener attached, because an error can occur before the caller adds its own.
     socket.on('error', reject);
     socket.once('close', () => reject(new Error('EOF')));
   });

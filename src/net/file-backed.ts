@@ -1,8 +1,7 @@
 /**
- * A value that is made from files, and made again after they have changed.
+ * A value that is loaded from files, and reloaded when they change.
  *
- * Whoever replaces a certificate writes one file after the other. Until they fit together again, the previous value
- * stays in use.
+ * A certificate and its key are replaced one after the other. The previous value stays in use until they match again.
  */
 import { readFileSync, statSync } from 'node:fs';
 import { type Bytes, plainBytes, utf8 } from '../base/bytes.js';

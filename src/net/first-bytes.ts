@@ -1,4 +1,4 @@
-/** Connections that may speak HTTP/2, HTTP/1.1 or TLS. Their first bytes decide. */
+/** Detects from a connection's first bytes whether it uses HTTP/2, HTTP/1.1 or TLS. */
 import type { Socket } from 'node:net';
 import { preface } from '../wire/http2/protocol.js';
 
@@ -15,7 +15,7 @@ export type Decided = (protocol: FirstProtocol) => void;
 export class FirstBytes {
   readonly #sinceMs = new Map<Socket, number>();
 
-  /** Connections that are still undecided. */
+  /** The number of connections whose protocol is not known yet. */
   get size(): number {
     return this.#sinceMs.size;
   }
@@ -34,7 +34,7 @@ export class FirstBytes {
       this.#sinceMs.delete(socket);
       decided(protocol);
       socket.unshift(first);
-      // A TLS socket reads from this one by itself.
+      // Do not resume for TLS, because the wrapping TLS socket reads the connection itself.
       if (protocol !== 'tls') socket.resume();
     };
     socket.on('data', sniff);

@@ -9,7 +9,7 @@ import { peerAddress } from './peers/peer-url.js';
 import { dialErrorText } from './tls/tls-errors.js';
 
 export interface RequestOptions extends RouteOptions {
-  /** For the whole request and response. Default: no limit. */
+  /** The timeout for the whole request and response. Default: none. */
   readonly timeoutMs?: number | undefined;
 }
 

@@ -18,7 +18,7 @@ export interface HttpServer extends NetAddress {
 
 export interface RouteOptions {
   readonly dialing: SecureDialing;
-  /** Default: the one that the environment names. */
+  /** Default: the proxy set by environment variables. */
   readonly proxy?: ProxyServer | 'none' | undefined;
   /** The name that the server's certificate must be valid for. Default: its host. */
   readonly serverName?: string | undefined;
@@ -28,7 +28,7 @@ export class HttpRoute {
   readonly server: HttpServer;
   readonly #options: RouteOptions;
   readonly #proxy: ProxyServer | undefined;
-  /** Why no connection may be made. */
+  /** The error to report instead of connecting, if any. */
   readonly #refusal: unknown;
 
   constructor(server: HttpServer, options: RouteOptions) {
@@ -47,7 +47,7 @@ export class HttpRoute {
     return this.#proxy !== undefined && this.#proxy.protocol !== 'socks5' && !this.server.secure;
   }
 
-  /** What stands for `path` in the first line of a request. */
+  /** Returns the target for the request line. It is an absolute URL if a proxy forwards the request. */
   target(path: string): string {
     return this.#isForwarded ? `http://${this.server.authority}${path}` : path;
   }
@@ -81,7 +81,7 @@ export interface RequestHead {
 /** As in Go's default transport. Most callers give up sooner. */
 const dialMsMax = 30_000;
 
-/** Sends requests along their routes. With `keepAlive`, it uses connections again. */
+/** Sends requests along their routes. With `keepAlive`, it reuses connections. */
 export class RouteAgent extends Agent {
   readonly #dials = new Set<AbortController>();
 
@@ -91,7 +91,7 @@ export class RouteAgent extends Agent {
     let dialing: AbortController | undefined;
     const options = {
       ...head,
-      // The agent keeps its connections under this name.
+      // The agent uses this as the key of its connection pool.
       host: `${secure ? 'tls' : 'tcp'} ${host} ${port} ${path}`,
       path: route.target(head.path),
       headers: { ...route.headers, ...head.headers },

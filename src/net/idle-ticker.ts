@@ -1,4 +1,4 @@
-/** A timer that is frequent only while there is something to watch, so that an idle process seldom wakes up. */
+/** A timer that slows down when there is no work, so that an idle process rarely wakes up. */
 export class IdleTicker {
   readonly #busyMs: number;
   readonly #idleMs: number;

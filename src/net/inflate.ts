@@ -20,8 +20,8 @@ const gunzip: Inflate = (bytes, start, end, limitBytes) => {
   const statedBytes = view.getUint32(end - start - isizeBytes, true);
   if (statedBytes > limitBytes) return 'tooLarge';
   const message = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
-  // If there is only one member, the result must not exceed its stated size. Of several members, only the last one's
-  // size is known here, so the general limit applies.
+  // With a single gzip member, the stated size is the limit. With several, only the last one's size is known, so the
+  // general limit applies.
   const single = message.indexOf(memberHead, 1) < 0;
   try {
     return plainBytes(gunzipSync(message, { maxOutputLength: single ? Math.max(statedBytes, 1) : limitBytes }));

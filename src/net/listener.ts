@@ -43,13 +43,13 @@ export interface ListenerOptions {
   readonly connections?: Connections;
   /** Shared between listeners whose members run in one process and should end their turns together. */
   readonly turn?: Turn;
-  /** Told of failed handshakes, and of certificates that a plain URL ignores or that cannot be read. */
+  /** Receives warnings about failed handshakes, unreadable certificates, and certificates set for a plaintext URL. */
   readonly warnings?: TlsWarnings;
-  /** The hosts in a client's certificate must fit its address, unless the TLS settings skip the check. */
+  /** The hosts in a client's certificate must match its address, unless the TLS settings skip the check. */
   readonly checksAddresses?: boolean;
   /** Other processes may listen on the same ports. */
   readonly reusePort?: boolean;
-  /** The process may end while this listens. */
+  /** If true, the listener does not keep the process alive. */
   readonly isBackground?: boolean;
 }
 
@@ -67,7 +67,7 @@ export type Serving =
   | { readonly grpc: GrpcServer; readonly http1?: Http1Server }
   | { readonly grpc?: undefined; readonly http1: Http1Server };
 
-/** An address that clients connect to. If it is that of a plain and of a secure URL, the first byte decides. */
+/** A listening address. If a plaintext and a TLS URL share it, each connection's first byte selects between them. */
 interface Door {
   isPlain: boolean;
   handshakes: Handshakes | undefined;
@@ -75,12 +75,12 @@ interface Door {
 
 const alpn = { http2: 'h2', http1: 'http/1.1' } as const;
 const tickMs = 25;
-/** For timeouts of seconds, while no call has a deadline and no client sends anything. */
+/** The tick interval while no call has a deadline and no client is sending. The remaining timeouts are seconds long. */
 const idleTickMs = 500;
-/** With more connections than this, a tick is only for a part of them, and each has its turn a few times a second. */
+/** Above this many connections, each tick checks only some of them. Each is still checked a few times a second. */
 const tickedAtOnce = 500;
 const ticksMax = 8;
-/** Time for the last replies of a server that is replaced. */
+/** How long a server that is being replaced has to send its last replies. */
 const dismissMs = 200;
 
 export class Listener {
@@ -89,13 +89,13 @@ export class Listener {
   readonly #turn: Turn;
   readonly #pool = new ChunkPool();
   readonly #servers = new Set<Server>();
-  /** By address. */
+  /** The listening sockets, by address. */
   readonly #doors = new Map<string, Door>();
   /** Connections that wait for `serve`. */
   readonly #held = new Map<Socket, Door>();
   readonly #firstBytes = new FirstBytes();
   readonly #sockets = new Set<MachineSocket<ServerCall>>();
-  /** Those that the next ticks are for. */
+  /** The position in the connection list at which the next tick continues. */
   #nextTicked: IterableIterator<MachineSocket<ServerCall>> = this.#sockets.values();
   readonly #http1Sockets = new Set<Socket>();
   #serving: Serving | undefined;
@@ -109,7 +109,10 @@ export class Listener {
     this.#turn = options.turn ?? new Turn();
   }
 
-  /** Starts serving the held connections and all later ones. Those of an earlier call are closed. */
+  /**
+   * Starts serving the held connections and all later ones. If it replaces a server, that server's connections are
+   * closed.
+   */
   serve(serving: Serving): void {
     if (this.#serving !== undefined) this.#dismiss(this.#serving);
     this.#serving = serving;
@@ -164,7 +167,7 @@ export class Listener {
       return isWildcard(address.host) ? { ...address, host: '' } : address;
     }
     const door: Door = { isPlain: handshakes === undefined, handshakes };
-    // TLS reads its connections by itself.
+    // Only plain sockets use the shared read buffer, because Node's TLS layer does its own reading.
     const accepted = (socket: Socket) => this.#arrived(door.handshakes === undefined ? takeOver(socket) : socket, door);
     const bound = await bind(address, accepted, this.#options);
     this.#doors.set(addressKey(bound.address), door);

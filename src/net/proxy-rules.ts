@@ -13,7 +13,7 @@ export interface ProxyServer extends HostPort {
   readonly login?: { readonly user: string; readonly password: string };
 }
 
-/** What a connection carries. gRPC uses `HTTPS_PROXY` also without TLS, and never `HTTP_PROXY`. */
+/** The protocol of a connection. gRPC uses `HTTPS_PROXY` even without TLS, and never `HTTP_PROXY`. */
 export type Traffic = 'http' | 'https' | 'grpc';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -23,14 +23,14 @@ export function proxyFor(target: HostPort, traffic: Traffic, env: Environment = 
   const text = traffic === 'http' ? env.HTTP_PROXY || env.http_proxy : env.HTTPS_PROXY || env.https_proxy;
   const proxy = text ? parseProxy(text, traffic) : undefined;
   if (proxy === undefined || isExempt(target, env.NO_PROXY || env.no_proxy || '')) return undefined;
-  // A web server passes the header `Proxy` of a request to its CGI programs in this variable.
+  // Under CGI, a remote client can set `HTTP_PROXY` by sending a `Proxy` header.
   if (traffic === 'http' && env.REQUEST_METHOD) throw new Error('refusing to use HTTP_PROXY value in CGI environment');
   return proxy;
 }
 
 const portsDefault = { http: 80, https: 443, socks5: 1080 } as const;
 
-/** Reads `[scheme://][user[:password]@]host[:port]`. As in Go, a text that is no such URL means no proxy. */
+/** Reads `[scheme://][user[:password]@]host[:port]`. As in Go, an invalid URL means no proxy. */
 export function parseProxy(text: string, traffic: Traffic): ProxyServer | undefined {
   const [, scheme = 'http', userInfo, authority = ''] =
     /^(?:([a-z][a-z\d+.-]*):\/\/)?(?:([^/?#]*)@)?([^/?#@]+)(?:[/?#][^@]*)?$/i.exec(text.trim()) ?? [];
@@ -52,7 +52,7 @@ function isExempt({ host, port }: HostPort, noProxy: string): boolean {
   return noProxy.split(',').some((entry) => matches(entry.trim().toLowerCase(), ip ?? name, port));
 }
 
-/** Names are not resolved for this: an address matches only addresses, and a domain only names. */
+/** Matches a host against a `NO_PROXY` entry, without DNS: addresses match only addresses, and domains only names. */
 function matches(entry: string, target: Ip | string, targetPort: number): boolean {
   if (entry === '*') return true;
   const subnet = parseSubnet(entry);
@@ -62,7 +62,7 @@ function matches(entry: string, target: Ip | string, targetPort: number): boolea
   const ip = parseIp(host);
   if (typeof target !== 'string') return ip?.zone === '' && ip.bits === target.bits;
   if (ip !== undefined) return false;
-  // `example.com` includes its subdomains. `.example.com` and `*.example.com` are only these.
+  // `example.com` includes its subdomains. `.example.com` and `*.example.com` match only the subdomains.
   const domain = asciiName(host.replace(/^\*?\./, ''));
   return target.endsWith(`.${domain}`) || (target === domain && !/^\*?\./.test(host));
 }

@@ -20,11 +20,11 @@ export interface ResolverOptions {
   readonly retryMs?: number;
   /** Looks up the address of a name, and rejects if it has none. The default is the system's resolver. */
   readonly find?: (host: string, signal: AbortSignal) => Promise<string>;
-  /** Is asked after each result. Once it is satisfied, the other names are not waited for. */
+  /** Called after each lookup. If it returns true, the remaining lookups are abandoned. */
   readonly isEnough?: (resolve: Resolve) => boolean;
 }
 
-/** Looks up all host names in `urls` at once. The function that it resolves to answers from these results. */
+/** Looks up all host names in `urls` in parallel. Returns a function that resolves URLs from those results. */
 export async function resolverFor(urls: readonly string[], options: ResolverOptions): Promise<Resolve> {
   const enough = new AbortController();
   setMaxListeners(0, enough.signal);
@@ -57,7 +57,7 @@ function resolveFrom(found: ReadonlyMap<string, Parsed<string>>): Resolve {
   };
 }
 
-/** Undefined for a URL that stays as it is: that of a unix socket, or of `localhost`. */
+/** Splits a URL. Returns undefined for unix sockets and `localhost`, which are not resolved. */
 function partsOf(url: string): { readonly scheme: string; readonly host: string; readonly port: number } | undefined {
   const [scheme, address] = [/^https?(?=:)/.exec(url)?.[0], urlAddress(url)];
   if (scheme === undefined || !address.ok) return undefined;
@@ -65,7 +65,7 @@ function partsOf(url: string): { readonly scheme: string; readonly host: string;
   return host === '' || host === 'localhost' ? undefined : { scheme, host, port };
 }
 
-/** An address is rewritten too, because it has many spellings. */
+/** Replaces a URL's host with its address. IP literals are normalized too, because they have many spellings. */
 function withAddress(url: string, found: ReadonlyMap<string, Parsed<string>>): Parsed<string> {
   const parts = partsOf(url);
   if (parts === undefined) return parsed(url);

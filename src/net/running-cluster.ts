@@ -1,4 +1,4 @@
-/** Asks members of a running cluster who its members are. */
+/** Fetches the member list from a running cluster. */
 import { faultText } from '../base/fault.js';
 import { type Parsed, parsed, refused } from '../base/go-text.js';
 import { idFromHex } from '../base/ids.js';

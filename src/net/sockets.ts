@@ -23,7 +23,7 @@ const unreadBytesMax = 1_048_576;
 const roundsMax = 4;
 /**
  * If a chunk takes longer than this to process, the connection is not read again in this turn, so that other clients
- * get theirs.
+ * are not starved.
  */
 const chunkMsMax = 2;
 /**
@@ -31,7 +31,7 @@ const chunkMsMax = 2;
  * bytes.
  */
 const lingerMs = 1_000;
-/** The same for a peer that violated the protocol. Its socket is no longer read. */
+/** Like `lingerMs`, for a peer that violated the protocol. Its socket is no longer read. */
 const cutMs = 300;
 
 /** The state machine behind a socket: `ServerConnection` or `ClientConnection`. */
@@ -41,7 +41,7 @@ export interface Machine<S extends Stream> {
   readonly hasDeadline?: boolean;
   receive(chunk: Bytes, nowMs: number): void;
   takeOutput(): Bytes[];
-  /** Begins calls that have waited for the client to read. Returns true if there were any. */
+  /** Starts the calls that were delayed by backpressure. Returns true if there were any. */
   resumeDelayed?(): boolean;
   tick(nowMs: number): void;
   lost(): void;
@@ -52,7 +52,7 @@ export interface Machine<S extends Stream> {
 export class MachineSocket<S extends Stream> implements Flushable {
   onReceived: (() => void) | undefined;
   #machine: Machine<S> | undefined;
-  /** When the number of bytes in the socket's queue last changed, and that number. */
+  /** When the length of the socket's write queue last changed, and its length then. */
   #movedMs = 0;
   #heldBytes = 0;
   #ended = false;
@@ -64,7 +64,7 @@ export class MachineSocket<S extends Stream> implements Flushable {
     readonly nowMs: () => number,
     readonly onClose: (socket: MachineSocket<S>) => void,
   ) {
-    // Only TLS sockets have this field. Asking for their class would load TLS into programs that need none.
+    // Only TLS sockets have this field. `instanceof` would load `node:tls` in programs that do not need it.
     this.#isSecure = (socket as Partial<TLSSocket>).encrypted === true;
   }
 
@@ -101,8 +101,8 @@ export class MachineSocket<S extends Stream> implements Flushable {
   };
 
   /**
-   * A client that keeps sending frames without reading the replies is not read until it does. Queued data does not count:
-   * the connection delays calls for that, and its keep-alives must still arrive.
+   * Whether to stop reading from a client that keeps sending frames without reading the replies. Queued response data
+   * does not count, because it already delays new calls, and keep-alives must still get through.
    *
    * Our own client always reads, because its queue holds requests. If both sides waited for the other one to read,
    * neither ever would.
@@ -133,8 +133,8 @@ export class MachineSocket<S extends Stream> implements Flushable {
     for (let round = 0; round < roundsMax; round++) {
       const wasIdle = this.#isSecure && this.socket.writableLength === 0;
       this.#write(machine.takeOutput());
-      // Usually the kernel takes everything immediately, and the next connection can reuse the same memory. TLS
-      // encrypts the bytes as it takes them, and does not need them afterwards.
+      // Usually the kernel takes everything immediately, and the next connection can reuse the same memory. TLS copies
+      // the bytes while encrypting them.
       if (wasIdle || this.socket.writableLength === 0) sender.output.written();
       if (this.socket.writableLength > socketQueueBytesMax) this.#block(machine);
       else if (sender.queuedBytes > 0) sender.pump();

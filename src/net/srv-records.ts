@@ -49,7 +49,7 @@ export const systemSrv: SrvResolver = {
     chosenByProgram()?.resolveSrv(name) ?? [...(await resolver().srvRecordsOf(name.replace(/\.?$/, '.')))],
 };
 
-/** The name servers that Node had found by itself when it was first asked. */
+/** Node's default name servers, recorded on first use. */
 let nodeServers: string | undefined;
 
 /** Returns Node's default resolver if the program has given it other name servers with `dns.setServers`. */

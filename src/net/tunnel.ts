@@ -1,4 +1,4 @@
-/** Asks a proxy to pass a connection on to a host: with HTTP's `CONNECT`, or with SOCKS 5. The proxy resolves the name. */
+/** Opens a tunnel through a proxy, with HTTP `CONNECT` or SOCKS 5. The proxy resolves the host name. */
 import type { Socket } from 'node:net';
 import { ipBytes, isIpv4, joinHostPort, parseIp } from '../base/ip.js';
 import type { HostPort } from '../base/urls.js';
@@ -7,7 +7,7 @@ import { loginHeader, type ProxyServer } from './proxy-rules.js';
 
 const headBytesMax = 65_536;
 
-/** `socket` is connected to the proxy. When this resolves, it carries the bytes of `target`. */
+/** `socket` must be connected to the proxy. Once this resolves, it is a tunnel to `target`. */
 export async function openTunnel(socket: Socket, proxy: ProxyServer, { host, port }: HostPort): Promise<void> {
   const ask = proxy.protocol === 'socks5' ? askSocks : askHttp;
   const refusal = await ask(socket, proxy, { host: asciiName(host), port }).catch((cause: unknown) => {
@@ -22,7 +22,7 @@ async function askHttp(socket: Socket, proxy: ProxyServer, { host, port }: HostP
   const authority = joinHostPort(host.replace('%', '%25'), port);
   const headers = Object.entries({ Host: authority, ...loginHeader(proxy) }).map((header) => header.join(': '));
   socket.write(`${[`CONNECT ${authority} HTTP/1.1`, ...headers].join('\r\n')}\r\n\r\n`);
-  // Byte by byte, because what follows the head belongs to the server.
+  // Read byte by byte, because any data after the proxy's headers comes from the target server.
   let head = (await take(socket, 5)).toString('latin1');
   if (head !== 'HTTP/') return 'malformed HTTP response';
   for (let end = ''; !/\n\r?\n$/.test(end); ) {
@@ -31,7 +31,7 @@ async function askHttp(socket: Socket, proxy: ProxyServer, { host, port }: HostP
     head += next;
     end = end.slice(-2) + next;
   }
-  // Only printable text of the proxy gets into logs.
+  // Accept only printable characters, because the status text is logged.
   const [, status, text] = /^HTTP\/\d\.\d +(\d{3}) *([ -~]{0,100})/.exec(head) ?? [];
   if (status === undefined) return 'malformed HTTP response';
   return status === '200' ? undefined : text || `status ${status}`;
@@ -88,7 +88,7 @@ class EndedEarly extends Error {
   override readonly name = 'EndedEarly';
 }
 
-/** Reads exactly so many bytes. */
+/** Reads exactly the given number of bytes. */
 async function take(socket: Socket, count: number): Promise<Buffer> {
   const bytes: Buffer[] = [];
   while (bytes.length < count) {

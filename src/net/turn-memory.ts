@@ -5,7 +5,7 @@
 const sizeBytes = 256 * 1024;
 
 export class TurnMemory {
-  /** Empty until it is needed, because many members serve only gRPC. */
+  /** Allocated lazily, because many members serve only gRPC. */
   #bytes = new Uint8Array(0);
   #at = 0;
 

@@ -11,11 +11,11 @@ export interface Flushable {
 }
 
 export class Turn {
-  /** For the output of connections that are marked as dirty. */
+  /** Scratch memory for the connections' output in this turn. */
   readonly memory = new TurnMemory();
   #dirty: Flushable[] = [];
   #scheduled: NodeJS.Immediate | undefined;
-  /** Output that the end of a turn produces is written in that same turn. */
+  /** True while the turn is ending. Output produced meanwhile is still written in this turn. */
   #isEnding = false;
   #endCallbacks: (() => void)[] = [];
 
@@ -40,7 +40,7 @@ export class Turn {
     this.#end();
   }
 
-  /** Called when a connection has output, after having had none. */
+  /** Schedules a connection to be flushed at the end of the turn. */
   markDirty(connection: Flushable): void {
     this.#dirty.push(connection);
     if (!this.#isEnding) this.begin();

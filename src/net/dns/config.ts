@@ -1,19 +1,19 @@
-/** Reads the files that say how names are looked up, by the rules of Go's resolver. */
+/** Parses the system's resolver configuration files as Go does. */
 import { canonicalHost, joinHostPort, parseIp } from '../../base/ip.js';
 
 /** From `resolv.conf`. */
 export interface DnsConfig {
-  /** `10.0.0.10:53` */
+  /** Name server addresses, such as `10.0.0.10:53`. */
   readonly servers: readonly string[];
   /** Domains that are appended to names. Each ends with a dot. */
   readonly search: readonly string[];
   /** A name with fewer dots is tried in the search domains first. */
   readonly ndots: number;
-  /** For one query to one server. */
+  /** The timeout for one query to one server. */
   readonly timeoutMs: number;
   /** How often the list of servers is tried. */
   readonly attempts: number;
-  /** Queries begin with each server in turn. */
+  /** Whether to rotate the server that is queried first. */
   readonly rotates: boolean;
   /** The query for IPv6 addresses waits for the answer to the one for IPv4. */
   readonly isSingleRequest: boolean;
@@ -21,7 +21,7 @@ export interface DnsConfig {
 
 const serversMax = 3;
 const ndotsMax = 15;
-/** Node's timers cannot wait longer. */
+/** The longest delay that Node's timers support. */
 const timeoutMsMax = 2 ** 31 - 1;
 const localServers = ['127.0.0.1:53', '[::1]:53'];
 
@@ -62,12 +62,12 @@ export function parseResolvConf(text: string, hostname: string): DnsConfig {
 
 const nameBytesMax = 254;
 
-/** The full names to ask for, in order. There are none for a text that is no domain name. */
+/** Returns the fully qualified names to query, in order. Returns none for an invalid domain name. */
 export function namesToTry(name: string, { search, ndots }: DnsConfig): readonly string[] {
   if (!isDomainName(name)) return [];
   const searched = name.endsWith('.') ? [] : search.map((domain) => `${name}.${domain}`);
   const names = name.split('.').length > ndots ? [rooted(name), ...searched] : [...searched, rooted(name)];
-  // RFC 7686 keeps the names of Tor out of DNS.
+  // RFC 7686 forbids DNS queries for `.onion` names.
   return names.filter((each) => each.length <= nameBytesMax && !/\.onion\.$/i.test(each));
 }
 
@@ -110,7 +110,7 @@ function append(lists: Map<string, string[]>, key: string, value: string): void 
 /** From the line `hosts:` of `nsswitch.conf`. */
 export interface Sources {
   readonly order: readonly ('files' | 'dns')[];
-  /** Those that only the C library can ask, such as `mdns4_minimal`. */
+  /** Sources that only the C library supports, such as `mdns4_minimal`. */
   readonly others: readonly string[];
 }
 
@@ -125,7 +125,7 @@ export function parseNsswitch(text: string): Sources {
   return { order: [...new Set(known)], others: sources.filter((source) => source !== 'files' && source !== 'dns') };
 }
 
-/** Whether a source that only the C library can ask may know this name. Go decides by the same rules when it has cgo. */
+/** Whether a source that only the C library supports may resolve this name. The rules match Go's with cgo. */
 export function othersMayKnow({ others }: Sources, name: string, hostname: string): boolean {
   const plain = name.toLowerCase().replace(/\.$/, '');
   return others.some((source) => {

@@ -1,4 +1,4 @@
-/** In which order the addresses of a host are dialled: the part of RFC 6724 that needs no routing table. */
+/** Orders a host's addresses for dialing, using the rules of RFC 6724 that need no routing table. */
 import { networkInterfaces } from 'node:os';
 
 const isIpv6 = (address: string) => address.includes(':');
@@ -7,8 +7,8 @@ const isLinkLocal = (address: string) => /^fe[89ab].:/.test(address);
 const isGlobalIpv6 = (address: string) => /^[23]...:/.test(address);
 
 /**
- * `own` returns the addresses of this machine. A family that it lacks is left out, if the host has the other one. Node
- * gives up on each address but the last after 250 ms, so one that cannot work must not follow one that is far away.
+ * Orders the addresses of a dual-stack host, omitting a family that this machine lacks. Node allows only 250 ms for
+ * each address but the last, so an unusable address must not follow a slow one. `own` returns the local addresses.
  */
 export function inDialOrder(addresses: readonly string[], own = ownAddresses): readonly string[] {
   if (addresses.every(isIpv6) || !addresses.some(isIpv6)) return addresses;
@@ -30,7 +30,7 @@ function ownAddresses(): readonly string[] {
   try {
     return Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address));
   } catch {
-    // Some sandboxes forbid the question.
+    // Some sandboxes forbid listing the network interfaces.
     return [];
   }
 }

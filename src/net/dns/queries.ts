@@ -11,7 +11,7 @@ import { type DnsConfig, namesToTry } from './config.js';
 export const noSuchHost = 'no such host';
 export const timedOut = 'i/o timeout';
 
-/** `lookup a.example on 10.0.0.10:53: no such host` */
+/** A DNS error in Go's format, such as `lookup a.example on 10.0.0.10:53: no such host`. */
 export class LookupError extends Error {
   override readonly name = 'LookupError';
   /** As in the errors of `dns.lookup`. */
@@ -70,7 +70,7 @@ export async function search<Found>(
     const answers = await Promise.all(asked);
     const records = answers.flatMap((answer) => (answer instanceof LookupError ? [] : answer));
     if (records.length > 0) return records;
-    // The error for the name as it was given says the most.
+    // Prefer the error for the original name, which is the most informative.
     for (const answer of answers)
       if (answer instanceof LookupError && (failure === undefined || fullName === `${name}.`)) failure = answer;
   }
@@ -101,7 +101,7 @@ async function askServers<Found>(
   return failure;
 }
 
-/** A resolver waits no longer for one try. During the next, it still accepts the answer to an earlier one. */
+/** Node's resolver caps each try at this timeout. It still accepts a late response during the next try. */
 const tryMsMax = 5000;
 
 async function askServer<Found>(
@@ -111,7 +111,7 @@ async function askServer<Found>(
   signal: AbortSignal,
 ): Promise<Found[]> {
   const resolver = new Resolver({ timeout: timeoutMs, tries: Math.ceil(timeoutMs / tryMsMax) });
-  // `setServers` drops the zone of an address. A resolver that is left alone reads it from `resolv.conf` itself.
+  // `setServers` drops IPv6 zones, so let the resolver read such a server from `resolv.conf` itself.
   if (!server.includes('%')) resolver.setServers([server]);
   const cancel = () => resolver.cancel();
   // The resolver checks its own timeout only once a second.

@@ -4,7 +4,7 @@
  * Node's `dns.lookup` calls `getaddrinfo` on the threads that also serve the disk. Only two such calls run at a time, and
  * none can be cancelled, so two lookups of a name that gets no answer would hold up all other names.
  *
- * Invariant: no answer that the hosts file or DNS has waits for a thread, or for another name.
+ * Invariant: a name that is in the hosts file or in DNS never waits for a thread, or for another lookup.
  */
 import type { SrvRecord } from 'node:dns';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,7 +14,7 @@ import { addressQueries, LookupError, nameQuery, noSuchHost, search, srvQuery, t
 import { SharedLookups } from './shared-lookups.js';
 import { type NameSystem, thisSystem } from './system.js';
 
-/** Where the C library comes first, it has this long before the hosts file and DNS are asked too. */
+/** On systems that prefer the C library, how long to wait for it before also trying the hosts file and DNS. */
 const libraryHeadStartMs = 300;
 
 type Texts = readonly string[];
@@ -25,14 +25,14 @@ export class NameResolver {
   readonly #addresses = new SharedLookups((name, signal) => this.#findAddresses(name, signal));
   readonly #names = new SharedLookups((address, signal) => this.#findNames(address, signal));
   readonly #services = new SharedLookups((name, signal) => search(name, [srvQuery], this.#system.dns(), signal));
-  /** Calls of the C library outlive their callers. Each name gets only one at a time. */
+  /** Pending `getaddrinfo` calls. They cannot be canceled, so there is at most one per name. */
   readonly #inLibrary = new Map<string, Promise<Texts>>();
 
   constructor(system: NameSystem) {
     this.#system = system;
   }
 
-  /** The addresses of a host, as Go prints them. An address stands for itself. */
+  /** The addresses of a host, as Go prints them. An IP address resolves to itself. */
   async addressesOf(host: string, signal?: AbortSignal): Promise<Texts> {
     const ip = parseIp(host);
     return ip === undefined ? this.#addresses.get(asciiName(host), signal) : [printIp(ip)];
@@ -56,7 +56,7 @@ export class NameResolver {
   async #findAddresses(name: string, signal: AbortSignal): Promise<Texts> {
     const system = this.#system;
     if (/^localhost\.?$/i.test(name)) {
-      // RFC 6761: it is this machine, also in a container that has no hosts file.
+      // RFC 6761: `localhost` is loopback, even in a container without a hosts file.
       const listed = system.hosts().addressesOf(name);
       return listed.length > 0 ? [...new Set(listed)] : ['127.0.0.1', '::1'];
     }
@@ -70,13 +70,13 @@ export class NameResolver {
         return own();
       case 'last':
         return own().catch((error: unknown) => {
-          // The library would wait for the same silent servers.
+          // Skip the C library, which would wait for the same unresponsive servers.
           if (error instanceof LookupError && error.reason === timedOut) throw error;
           return this.#askLibrary(name).catch(() => Promise.reject(error));
         });
       case 'first': {
         const library = this.#askLibrary(name);
-        // A refusal of the library is final. That of DNS is not, because the library has more sources.
+        // An error from the C library is final. A DNS error is not, because the library has more sources.
         const later = sleep(libraryHeadStartMs, undefined, { signal }).then(own);
         return Promise.race([library, later.catch(() => library)]);
       }

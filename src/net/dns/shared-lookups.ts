@@ -5,7 +5,10 @@
  * A lookup is cancelled soon after its last caller has left, so that it does not keep the process running.
  */
 
-/** Longer than the pause before a peer is dialled again. So a name that is slower than the dial timeout still resolves. */
+/**
+ * How long a lookup outlives its callers. It exceeds the redial delay, so a lookup slower than the dial timeout still
+ * completes.
+ */
 const lingerMs = 250;
 
 interface Lookup<Found> {

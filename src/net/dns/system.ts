@@ -1,4 +1,4 @@
-/** What this machine knows about names: its files, which are read again when they change, and its C library. */
+/** The system's name resolution: its configuration files, which are reloaded when they change, and its C library. */
 import { lookup, Resolver } from 'node:dns/promises';
 import { readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -20,7 +20,7 @@ export interface NameSystem {
 
 const recheckMs = 1000;
 
-/** Returns a function for the parsed content of a file. A missing file counts as empty. */
+/** Returns a getter for the current parsed content of a file. A missing file counts as empty. */
 export function followFile<Content>(
   path: string,
   parse: (text: string) => Content,
@@ -37,7 +37,7 @@ export function followFile<Content>(
       if (known?.version !== version) known = { content: parse(readFileSync(path, 'utf8')), version };
       return known.content;
     } catch (cause) {
-      // After another error, such as a lack of descriptors, the last content is the best guess.
+      // Keep the previous content unless the file is gone, because errors such as EMFILE are temporary.
       const isGone = cause instanceof Error && 'code' in cause && ['ENOENT', 'EACCES'].includes(String(cause.code));
       if (known === undefined || isGone) known = { content: parse(''), version: '' };
       return known.content;

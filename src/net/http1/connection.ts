@@ -1,8 +1,8 @@
 /**
  * An HTTP/1 connection: requests go in, and the responses of a turn leave in one write.
  *
- * Requests are served one after the other. What a client sends before it has its response waits here, and the socket is
- * not read if that is much. No request is begun while the client leaves much of its responses unread.
+ * Requests are served one at a time. Pipelined requests are buffered, and the socket is paused if the buffer grows too
+ * large. No new request starts while too much output is waiting for the client.
  *
  * Rule: a request never begins within the call that answers the one before it, because endpoints reuse their memory.
  */
@@ -21,11 +21,11 @@ import type { ResponseHeads } from './response-head.js';
 import type { Http1Parts } from './server.js';
 
 const headBytesMax = 64 * 1024;
-/** Shorter heads are remembered, because most clients repeat theirs. */
+/** Request heads up to this size are cached, because most clients repeat them. */
 const repeatedBytesMax = 1024;
-/** More than this is not read before the current response is complete. */
+/** The limit on input that is buffered while a response is in progress. */
 const heldBytesMax = 64 * 1024;
-/** Endpoints pause while more than this waits for the client. */
+/** Endpoints are paused while more output than this is queued. */
 const unsentBytesMax = 128 * 1024;
 /** Longer parts are sent without copying them. */
 const copiedBytesMax = 8 * 1024;
@@ -44,7 +44,7 @@ const carriageReturn = 0x0d;
 const tooSlow = errorResponse(408, 'Request Timeout', { Connection: 'close' });
 const nothing: Buffer = Buffer.alloc(0);
 
-/** What the connection waits for. Each but the response has a timeout. */
+/** What the connection is waiting for. Every state except `response` has a timeout. */
 type Awaited = 'request' | 'head' | 'body' | 'response' | 'end';
 
 export class Http1Connection implements Flushable, Carrier {
@@ -55,10 +55,10 @@ export class Http1Connection implements Flushable, Carrier {
   #exchange: Http1Exchange | undefined;
   #awaited: Awaited = 'request';
   #sinceMs: number;
-  /** What has arrived and cannot be served yet. */
+  /** Buffered input that cannot be processed yet. */
   #held = nothing;
   #isReading = false;
-  /** A request waits for the end of this turn. */
+  /** True if the next request is deferred to the end of this turn. */
   #hasNext = false;
   #last: KnownHead | undefined;
   #unsent: Uint8Array[] = [];
@@ -90,7 +90,7 @@ export class Http1Connection implements Flushable, Carrier {
   leave(): void {
     this.isLeaving = true;
     if (this.#exchange === undefined) return this.#finish();
-    // The rest of a request gets a little time from now on.
+    // Restart the timer, so that the client gets a grace period to finish sending the body.
     if (this.#awaited === 'body') this.#await('body');
     this.#exchange.receiver.stopping?.();
   }
@@ -108,7 +108,7 @@ export class Http1Connection implements Flushable, Carrier {
     else if (this.#awaited === 'end' && waitedMs >= lingerMs) this.destroy();
   }
 
-  /** A request that has its response, but does not end, ends the connection. */
+  /** Handles a request that arrives too slowly: responds with an error, or closes the connection if it cannot. */
   #endSlow(): void {
     if (this.#exchange?.ended === false) this.#exchange.answer(tooSlow);
     else this.#finish();
@@ -125,12 +125,12 @@ export class Http1Connection implements Flushable, Carrier {
     this.#held = this.#held.length === 0 ? chunk : Buffer.concat([this.#held, chunk]);
     if (this.#awaited === 'body' && this.#parts.limits.renewsTimeout) this.#await('body');
     this.#read();
-    // The memory of the chunk is reused.
+    // Copy the leftover bytes, because the chunk's buffer will be reused.
     if (this.#held.length > 0 && this.#held.buffer === chunk.buffer) this.#held = Buffer.from(this.#held);
     this.#parts.turn.begin();
   }
 
-  /** Serves what has arrived, as far as possible before the current response is complete. */
+  /** Processes buffered input until it runs out or has to wait for the current response. */
   #read(): void {
     if (this.#isReading) return;
     this.#isReading = true;
@@ -221,13 +221,13 @@ export class Http1Connection implements Flushable, Carrier {
 
   #inputEnded(): void {
     const exchange = this.#exchange;
-    // Requests that wait for room, or for the end of the turn, are still served.
+    // Stay open if buffered requests are waiting for the output to drain or for the turn to end.
     if (exchange === undefined) return this.hasRoom && !this.#hasNext ? this.#finish() : undefined;
     exchange.inputEnded();
     this.#parts.turn.begin();
   }
 
-  /** Refuses what is not a request. Go's server writes the same. */
+  /** Rejects a malformed request with the same response as Go's server. */
   #refuse(refusal: string): void {
     const head = `HTTP/1.1 ${refusal}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n`;
     this.send(head + refusal, noBytes, '');
@@ -250,7 +250,7 @@ export class Http1Connection implements Flushable, Carrier {
     this.#exchange = undefined;
     this.#await('request');
     if (this.#held.length === 0 || this.#isReading) return;
-    // The endpoint is still in the call that answers, and may share its memory with the next request's.
+    // Defer the next request, because the endpoint is still on the stack and may reuse its buffers.
     this.#hasNext = true;
     if (this.#unsentBytes === 0) this.#parts.turn.markDirty(this);
   }
@@ -263,7 +263,7 @@ export class Http1Connection implements Flushable, Carrier {
     this.#read();
   }
 
-  /** Stops reading the socket while its data could not be used. */
+  /** Pauses the socket while its input cannot be processed, and resumes it afterwards. */
   #steer(): void {
     const isStopped =
       this.#awaited !== 'end' && (this.#exchange?.isPaused === true || this.#held.length > heldBytesMax);

@@ -24,15 +24,15 @@ export interface Carrier {
   /** No further request will be served on the connection. */
   readonly isLeaving: boolean;
   readonly responseHeads: ResponseHeads;
-  /** The current time, as the header `Date` has it. */
+  /** The current time, formatted for the `Date` header. */
   date(): string;
-  /** Takes over the bytes: the caller must not change them afterwards. */
+  /** Takes ownership of the bytes: the caller must not change them afterwards. */
   send(before: string, bytes: Bytes, after: string): void;
   /** Sends a response in one piece, and copies its body. `rest` completes the head. */
   sendWhole(head: Uint8Array, rest: Writer, body: Bytes): void;
-  /** The response is complete. */
+  /** Called when the response is complete. */
   answered(): void;
-  /** Reads no more of the request. */
+  /** Stops reading the request. */
   pause(): void;
   resume(): void;
   flush(): void;
@@ -43,7 +43,7 @@ export interface Carrier {
 type Framing = 'length' | 'chunks' | 'close' | 'nothing';
 
 const switching = 101;
-/** If this much or less of a refused request is missing, it is read, so that the connection can be kept. */
+/** Up to this much of a rejected request's body is read and discarded, so that the connection can be reused. */
 const restBytesMax = 256 * 1024;
 
 export class Http1Exchange extends Exchange {
@@ -62,10 +62,10 @@ export class Http1Exchange extends Exchange {
   readonly #chunks: ChunkedBody | undefined;
   readonly #bodyBytes: number;
   #bytesLeft: number;
-  /** The head of the response, until the first part of the body follows. */
+  /** The response head, held back until the first part of the body is written. */
   #head: string | undefined;
   #framing: Framing | undefined;
-  /** What is still to be written of a chunk that `beginChunk` has announced. */
+  /** The unwritten bytes of the chunk started by `beginChunk`. */
   #chunkBytesLeft = 0;
 
   constructor(carrier: Carrier, known: KnownHead, head: HttpHead, bodyBytesMax: number) {
@@ -109,7 +109,7 @@ export class Http1Exchange extends Exchange {
     return after;
   }
 
-  /** Whether the body has arrived in one piece, and the receiver wants it like that. */
+  /** Whether the entire body is in this chunk and can be passed to the receiver's `whole` callback. */
   #isWhole(length: number): boolean {
     const left = this.#bytesLeft;
     return left > 0 && left <= length && left === this.#bodyBytes && this.receiver.whole !== undefined;
@@ -146,13 +146,13 @@ export class Http1Exchange extends Exchange {
     else this.receiver.received?.();
   }
 
-  /** Whether another request can follow on the connection. */
+  /** Whether the connection must close after this exchange. */
   get isLast(): boolean {
     if (!this.keepsOpen || this.isSwitched) return true;
     return !this.isReceived && (this.#chunks !== undefined || this.#bytesLeft > restBytesMax);
   }
 
-  /** The rest of the request will not arrive. The client may still read. */
+  /** Called when the request is truncated. The client may still read a response. */
   breakOff(reason: string): void {
     this.keepsOpen = false;
     if (this.ended) return;
@@ -160,7 +160,7 @@ export class Http1Exchange extends Exchange {
     else this.receiver.brokenOff(reason);
   }
 
-  /** The client has ended its side of the connection. */
+  /** Called when the client half-closes the connection. */
   inputEnded(): void {
     if (this.isSwitched) this.#carrier.destroy();
     else if (!this.isReceived) this.breakOff('unexpected EOF');
@@ -170,12 +170,12 @@ export class Http1Exchange extends Exchange {
     }
   }
 
-  /** There is room for more of the response. */
+  /** Called when the output buffer has room again. */
   drained(): void {
     if (!this.ended) this.receiver.drained?.();
   }
 
-  /** The client has left. */
+  /** Called when the client disconnects. */
   leave(): void {
     if (this.ended) return;
     this.ended = true;
@@ -190,7 +190,7 @@ export class Http1Exchange extends Exchange {
     this.#head = head.text;
     if (head.closes) this.keepsOpen = false;
     this.#framing = this.#framingOf(status, head.hasLength || this.isSwitched);
-    // What follows may come from the client first.
+    // Send the head now, because after a protocol switch the client may speak first.
     if (this.isSwitched) this.#send('', noBytes, '');
   }
 
@@ -288,7 +288,7 @@ export class Http1Exchange extends Exchange {
 
 const rest = new Writer();
 
-/** What follows `Content-Length: `. The result is valid until the next call. */
+/** Encodes the part of the head after `Content-Length: `. The result is valid until the next call. */
 function restOfHead(length: number, counter: string | undefined, count: number): Writer {
   rest.reset();
   writeInteger(rest, length);

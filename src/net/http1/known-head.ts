@@ -1,5 +1,5 @@
 /**
- * The head of a request, and what became of it.
+ * Caches a request head with the results of parsing and routing it.
  *
  * Most clients repeat their heads byte for byte, apart from the length of the body. Such a head is neither parsed nor
  * routed again. If only the first line differs, the headers are not parsed again.
@@ -9,13 +9,13 @@ import type { HttpHead } from '../../http/message.js';
 import type { RequestHead } from '../../wire/http1/request-head.js';
 import { hasText } from '../../wire/http1/usual-line.js';
 
-/** Finds the length. A line feed cannot be part of a header's value. */
+/** Matches the `Content-Length` header. It cannot match inside a value, because values contain no line feeds. */
 const lengthHeader = /\ncontent-length:[ \t]*(\d+)/gi;
 const digitZero = 0x30;
-/** A safe integer has more digits. */
+/** Any number with this many digits is a safe integer. */
 const digitsMax = 15;
 
-/** How an endpoint wants all requests with the same head to be served: see `Exchange.keep`. */
+/** The cached handler for requests with the same head. See `Exchange.keep`. */
 export interface Kept {
   readonly serve: Serve;
   readonly head: HttpHead;
@@ -27,7 +27,7 @@ export class KnownHead {
   /** Undefined if the path cannot be decoded. */
   readonly head: HttpHead | undefined;
   kept: Kept | undefined;
-  /** The body of the latest request with this head. */
+  /** The body length or encoding of the latest request with this head. */
   body: RequestHead['body'];
   readonly headers: KnownHeaders;
   readonly #lineEnd: string;
@@ -64,15 +64,15 @@ export class KnownHead {
 
 /** Everything after the first line of a head. Many clients repeat this for all of their requests. */
 export class KnownHeaders {
-  /** The body of the latest request with these headers. */
+  /** The body length or encoding of the latest request with these headers. */
   body: RequestHead['body'];
-  /** The bytes around the digits of the length. Without a length, the second part is empty. */
+  /** The bytes before and after the `Content-Length` value. `#after` is empty if there is no such header. */
   readonly #before: Buffer;
   readonly #after: Buffer;
 
   constructor(bytes: Buffer, body: RequestHead['body']) {
     this.body = body;
-    // Each header begins after a line end.
+    // Prepend a line feed, so that the pattern can also match the first header.
     const [length, second] = `\n${bytes.toString('latin1')}`.matchAll(lengthHeader);
     const isVariable = length !== undefined && second === undefined && body !== 'chunked';
     const end = isVariable ? length.index + length[0].length - 1 : bytes.length;

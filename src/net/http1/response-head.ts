@@ -1,4 +1,4 @@
-/** The head of a response as text. The last one of each status is kept, because nearly all responses repeat it. */
+/** Formats response heads. The last head for each status is cached, because nearly all responses repeat it. */
 import type { ResponseHeaders } from '../../http/exchange.js';
 import { statusText } from '../../wire/http1/status-text.js';
 
@@ -6,7 +6,7 @@ export class ResponseHead {
   /** The first line, and a line for each header. */
   readonly text: string;
   readonly hasLength: boolean;
-  /** An endpoint has asked for the end of the connection. */
+  /** True if the endpoint asked to close the connection. */
   readonly closes: boolean;
   #date = '';
   #untilLength = Buffer.alloc(0);
@@ -29,7 +29,7 @@ export class ResponseHead {
     return name === 'Connection' && this.closes ? '' : `${name}: ${oneLine(value)}\r\n`;
   }
 
-  /** Everything up to the length, for a response in one piece. */
+  /** The encoded head up to the `Content-Length` value, for unchunked responses. */
   untilLength(date: string): Uint8Array {
     if (date !== this.#date) {
       this.#date = date;
@@ -39,7 +39,7 @@ export class ResponseHead {
   }
 }
 
-/** A line end in a value would begin another header. */
+/** Sanitizes a header value, because a line break would inject another header. */
 const oneLine = (value: string) => (lineEnds.test(value) ? value.replace(/[\r\n]+/g, ' ') : value);
 const lineEnds = /[\r\n]/;
 

@@ -19,7 +19,7 @@ export type Http1Limits = {
   readonly bodyBytesMax: number;
   /** Timeout for the headers of a request. It keeps slow senders from holding connections open. */
   readonly headersTimeoutMs: number;
-  /** Timeout for a whole request to arrive, unless it may last. */
+  /** Timeout for receiving a whole request. Long-lived requests are exempt. */
   readonly requestTimeoutMs: number;
   /** Each part of a request renews its timeout. Snapshots may take long, but a sender must not stall. */
   readonly renewsTimeout?: boolean;
@@ -37,7 +37,7 @@ export function http1Limits(requestBytesMax: number): Http1Limits {
   return { bodyBytesMax, headersTimeoutMs: 10_000, requestTimeoutMs: 60_000, idleMs: 300_000 };
 }
 
-/** A `Serve` may be used here. Endpoints for HTTP/1 only can do more with their exchange. */
+/** Like `Serve`, but with access to the HTTP/1-specific methods of the exchange. */
 export type Http1Serve = (exchange: Http1Exchange) => Receiver;
 
 /** What the connections of a server share. */
@@ -47,7 +47,7 @@ export interface Http1Parts {
   readonly turn: Turn;
   /** The time of the last tick. */
   readonly nowMs: number;
-  /** The same time, as the header `Date` has it. */
+  /** The time of the last tick, formatted for the `Date` header. */
   readonly date: string;
   readonly responseHeads: ResponseHeads;
   closed(connection: Http1Connection): void;

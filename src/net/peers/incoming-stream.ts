@@ -23,9 +23,9 @@ const redialMs = 100;
  */
 const silenceMs = 20;
 const gapMsMax = 200;
-/** How much of a refusal's body is kept. */
+/** The size limit for the body of an error response. */
 const refusalBytesMax = 4096;
-/** Connections without TLS or a proxy are read into this, which saves a stream and an allocation for each chunk. */
+/** The shared read buffer of connections without TLS or a proxy. It avoids a stream and an allocation per chunk. */
 const input = new Uint8Array(256 * 1024);
 
 export interface IncomingOptions {
@@ -141,7 +141,7 @@ class Attempt {
     this.#timer = setTimeout(() => this.#end(`dial tcp ${address.authority}: i/o timeout`), setup.dialTimeoutMs);
     const route = new HttpRoute(address, { dialing: setup.dialing });
     const callback = (length: number) => {
-      // Entries keep referring to their chunk.
+      // Copy out of the shared buffer, because decoded entries keep references to their chunk.
       if (this.#socket !== undefined) this.#receive(this.#chunks.copy(input, 0, length));
       return true;
     };
@@ -197,7 +197,7 @@ class Attempt {
     while (reader.nextPiece()) {
       decoder.add(reader.bytes, reader.start, reader.end);
       for (let message = decoder.next(); message !== undefined; message = decoder.next()) {
-        // Snapshots must be posted, because their database would be missing here.
+        // Reject snapshots on a stream. They must be sent by POST, together with their database.
         if (message.type === messageType.snap) return this.#end('unexpected Raft message type');
         if (message.type === messageType.app) this.#order.add(message);
         else events.received(message);
@@ -231,8 +231,8 @@ class Attempt {
   }
 
   /**
-   * For the end of a timer. Node runs timers before it reads sockets, and this one may be late. So everything received in
-   * the meantime is read first.
+   * Runs a timeout action unless data is waiting on the socket. Node runs timers before it reads sockets, so the
+   * decision is deferred until after the next read.
    */
   #unlessHeard(act: () => void): void {
     const bytesRead = this.#socket?.bytesRead;
@@ -251,7 +251,7 @@ class Attempt {
     }
   }
 
-  /** The reason of a refusal, or undefined if the peer did not refuse us. */
+  /** Returns why the peer rejected the stream, or undefined if it did not. */
   #refused(): string | undefined {
     const { head } = this.#reader;
     if (this.established || head === undefined) return undefined;

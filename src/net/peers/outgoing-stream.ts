@@ -146,12 +146,12 @@ export class OutgoingStream implements Flushable {
     writer.byte(0x0d);
     writer.byte(0x0a);
     writeSizeLine(writer, length);
-    // TLS encrypts the bytes as it takes them, and does not need them afterwards.
+    // TLS copies the bytes while encrypting them, so the buffer can be reused.
     const isCopied = socket.writableLength === 0 && socket instanceof TLSSocket;
     if (socket.writableLength === 0) this.#movedMs = performance.now();
     writeChunk(socket, writer.bytes.subarray(0, writer.at));
     this.#status.count.sentBytes += length;
-    // Bytes that the kernel has not taken yet are still read from the buffer.
+    // The socket still references the buffer until the kernel has accepted all of it.
     const isRead = socket.writableLength > 0 && !isCopied;
     if (isRead) this.#noteProgress(socket);
     if (isRead || writer.bytes.length > bufferBytesMax) this.#writer = new Writer(16 * 1024);

@@ -1,4 +1,4 @@
-/** Single HTTP requests to peers over kept connections: posted messages, probes, and requests between members. */
+/** Single HTTP requests to peers over keep-alive connections: posted messages, probes, and requests between members. */
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
@@ -61,7 +61,7 @@ export class PeerHttp {
       const sent = this.open(address, ask, (message) => gather(message, answerBytesMax, done));
       request = sent;
       sent.on('error', (error) => {
-        // The peer may have closed a kept connection just as we reused it. If it did not, it may have seen the request.
+        // The peer may have closed a keep-alive connection just as we reused it. Retry only if that is safe.
         if (sent.reusedSocket && again && !over && isUnseen(ask, error)) return begin(false);
         failed(dialErrorText(error));
       });

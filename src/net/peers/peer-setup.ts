@@ -13,7 +13,7 @@ import type { Message } from '../../wire/raftpb/types.js';
 import type { SecureDialing } from '../tls/secure-dialing.js';
 import type { Turn } from '../turn.js';
 
-/** Events of the transport, and what it asks of the member. */
+/** The callbacks from the transport to the member. */
 export interface PeerEvents {
   received(message: Message): void;
   /** The last messages to `id` have probably not arrived. */
@@ -22,9 +22,9 @@ export interface PeerEvents {
   removedByPeer(): void;
   /** Stores the database of the snapshot at `index`. */
   receiveDatabase(index: number, transfer?: string): DatabaseIntake;
-  /** Undefined if this member takes no files now. */
+  /** Returns undefined if this member cannot accept snapshot files now. */
   receiveFiles?(): FileIntake | undefined;
-  /** The values of this moment, if they are worth sending as files. */
+  /** Exports the current value files, if they are large enough to send as files. */
   exportFiles?(): ExportedFiles | undefined;
   /** Whether the member `id` was removed from the cluster. */
   isRemoved(id: MemberId): boolean;
@@ -38,25 +38,25 @@ export interface PeerSetup {
   /** Timeout for establishing a connection. */
   readonly dialTimeoutMs: number;
   readonly timeouts: StreamTimeouts;
-  /** For each snapshot that is sent. By default, there is no limit. */
+  /** The rate limit for each outgoing snapshot. Default: none. */
   readonly snapshotBytesPerSecond?: number | undefined;
   readonly log: Logger;
   readonly counters: PeerCounters;
   readonly turn: Turn;
   readonly events: PeerEvents;
-  /** For `https` and `unixs` URLs. */
+  /** TLS settings for `https` and `unixs` URLs. */
   readonly dialing: SecureDialing;
 }
 
-/** A stream is closed after so much silence, and if the peer takes none of the waiting bytes for so long. */
+/** A stream is closed if nothing arrives for `readMs`, or if a write makes no progress for `writeMs`. */
 export interface StreamTimeouts {
   readonly readMs: number;
   readonly writeMs: number;
 }
 
-/** etcd allows no shorter ones. */
+/** etcd's minimum stream timeout. */
 export const streamTimeoutMsMin = 5000;
-/** Peers may have shorter timeouts than this member, so this does not depend on ours. */
+/** The heartbeat interval of streams. It ignores our configured timeouts, because peers may have shorter ones. */
 export const linkHeartbeatMs = streamTimeoutMsMin / 3;
 
 /**

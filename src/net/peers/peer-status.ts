@@ -4,15 +4,18 @@ import type { PeerCount } from '../../base/counters.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 
-/** etcd's names for the ways that messages take, used in its log lines. */
+/** etcd's names for the message transports, as used in its log lines. */
 export type Carrier = 'stream MsgApp v2' | 'stream Message' | 'pipeline' | 'sendMsgSnap';
 
 export class PeerStatus {
-  /** On the clock of `World.nowMs`. */
+  /** When the peer became active, by the clock of `World.nowMs`. */
   activeSinceMs: number | undefined;
-  /** What the peer announced when the newest stream was opened. */
+  /** The features that the peer announced on its most recent stream. */
   features: readonly string[] = [];
-  /** The next snapshot is then sent in etcd's format, which has no dropped rows. */
+  /**
+   * True if the peer had no space for our value files. The next snapshot then uses etcd's format, which omits dropped
+   * rows.
+   */
   lackedRoomForFiles = false;
 
   constructor(

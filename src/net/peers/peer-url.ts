@@ -11,7 +11,7 @@ export interface PeerAddress extends NetAddress {
 
 export function peerAddress(url: string): PeerAddress {
   const address = addressOfUrl(url);
-  // The zone of an address means nothing on another machine.
+  // Strip the IPv6 zone, which is meaningful only on this machine.
   const authority = url.replace(/^[a-z]+:\/\/(?:[^/]*@)?|[/?#].*$/gi, '').replace(/%.*\]/, ']') || 'localhost';
   return { ...address, url, authority: authority.replace(/^[^:]+/, asciiName) };
 }

@@ -1,6 +1,6 @@
 /**
- * All connections to one peer: two streams that it opened to receive from us, two that we open to receive from it,
- * posts in place of a missing stream, and probes of its latency and clock.
+ * All connections to one peer: two streams that it opened to receive from us, two that we open to receive from it, POST
+ * requests while a stream is down, and probes of its latency and clock.
  */
 import type { Socket } from 'node:net';
 import type { PeerCount } from '../../base/counters.js';
@@ -74,8 +74,8 @@ export class Peer {
   }
 
   /**
-   * Both streams take the same path, so they time out together, and posts take over. Otherwise the second one would
-   * swallow messages until its socket's buffer was full too.
+   * Closes both streams if either is stuck, because they share a network path. Messages then go by POST. Otherwise the
+   * other stream would lose messages until its socket buffer filled up too.
    */
   #checkStreams(): void {
     const streams = [this.#appends, this.#messages];
@@ -84,7 +84,7 @@ export class Peer {
       if (isStuck) stream.timeOut();
       else stream.sendHeartbeat();
     }
-    // A post to the peer's old address may fail after its streams are back. Nothing else would undo that.
+    // Reactivate the peer, because a POST to its old address may have failed after its streams reconnected.
     if (streams.every(({ attached }) => attached) && this.#incoming.every(({ isOpen }) => isOpen))
       this.status.activate();
   }

@@ -1,4 +1,7 @@
-/** Posts messages one by one to a peer that has not opened its streams. At most four are in flight, and a few wait. */
+/**
+ * Posts messages one by one to a peer that has not opened its streams. At most four are in flight, and a few more are
+ * queued.
+ */
 import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import { Writer } from '../../wire/proto/writer.js';

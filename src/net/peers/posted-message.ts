@@ -6,7 +6,7 @@ import { bodyTooLarge } from './peer-http.js';
 /** Messages are a few megabytes at most, unless the limit for requests is set extremely high. */
 const messageBytesMax = 64 * 1024 * 1024;
 
-/** One of the two is called, once. */
+/** Exactly one of these callbacks is called, once. */
 export interface Outcomes {
   read(body: Bytes): void;
   failed(error: string, isTooLarge: boolean): void;

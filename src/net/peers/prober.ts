@@ -1,4 +1,4 @@
-/** Probes a peer every few seconds to measure the round-trip time and the difference of the clocks. */
+/** Probes a peer every few seconds to measure the round-trip time and the clock skew. */
 import { performance } from 'node:perf_hooks';
 import { text } from '../../base/bytes.js';
 import type { PeerCount } from '../../base/counters.js';
@@ -10,7 +10,7 @@ import { type PeerSetup, streamTimeoutMsMin } from './peer-setup.js';
 import type { UrlPicker } from './peer-url.js';
 
 /**
- * Must be shorter than a peer's read timeout, because the connection would be closed between probes. Source: etcd
+ * Must be shorter than a peer's read timeout, or the connection would be closed between probes. Source: etcd
  * `proberInterval`.
  */
 const probeEveryMs = streamTimeoutMsMin - 1000;

@@ -41,7 +41,7 @@ export class RaftEndpoints {
     this.#known = known;
   }
 
-  /** Returns undefined if the path is not one of these. */
+  /** Serves a Raft endpoint. Returns undefined for any other path. */
   serve(exchange: Http1Exchange): Receiver | undefined {
     const { path } = exchange.head;
     if (path === '/raft') return this.#serveMessage(exchange);
@@ -128,8 +128,8 @@ export class RaftEndpoints {
     const reason = this.#refusalOf(message);
     if (reason !== undefined) {
       log.warn('failed to process Raft message', { ...this.#own, error: reason });
-      // Not 403, because a sender that gets 403 stops for good. If a member has taken over another one's URL, it would
-      // stop all senders that still look for the old one.
+      // Do not respond with 403, which shuts the sender down permanently. A member that reuses another's URL would then
+      // stop every peer that still sends to the old member.
       exchange.addHeaders(closing);
       refuse(exchange, 500, 'error processing raft message');
       return;
@@ -190,7 +190,7 @@ export class RaftEndpoints {
     this.#setup.turn.begin();
   }
 
-  /** Field of every log line. */
+  /** The log field that identifies this member. */
   get #own() {
     return { 'local-member-id': idToHex(this.#setup.memberId) };
   }

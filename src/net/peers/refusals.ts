@@ -1,4 +1,4 @@
-/** Interprets refusals from peers, logs them and words them as etcd does. */
+/** Interprets and logs error responses from peers, with etcd's wording. */
 import { quote } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { ResponseHead } from '../../wire/peer/response-reader.js';

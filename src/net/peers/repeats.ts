@@ -1,4 +1,4 @@
-/** Peers retry ten times a second, so a refusal that lasts would fill the log. */
+/** Suppresses repeated log lines. Peers retry ten times a second, so a persistent error would flood the log. */
 import { performance } from 'node:perf_hooks';
 import type { Fields } from '../../base/logger.js';
 import type { PeerSetup } from './peer-setup.js';

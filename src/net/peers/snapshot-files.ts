@@ -50,7 +50,7 @@ const sumOf = (bytes: Bytes): string => checksum(bytes, 0, bytes.length, 0).toSt
 export interface FileLink {
   /** Resolves to the body of a successful response. */
   post(path: string, headers: Record<string, string>, body: Bytes | undefined): Promise<Bytes>;
-  /** Resolves when so many more bytes may be sent. */
+  /** Resolves when the rate limit allows sending this many bytes. */
   pace(bytes: number): Promise<void>;
 }
 
@@ -67,7 +67,7 @@ export async function sendFiles(files: ExportedFiles, { post, pace }: FileLink):
     await pace(bytes.length);
     if (!(await offer(sumOf(bytes), bytes))) throw new Error('the peer did not confirm a chunk');
   };
-  // The lanes share one generator. A lane that fails ends it for all.
+  // The parallel senders share one generator, so a failure in one stops them all.
   const chunks = files.chunks();
   const lane = async () => {
     for await (const chunk of chunks) await send(chunk);

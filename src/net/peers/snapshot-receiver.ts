@@ -52,7 +52,7 @@ export class SnapshotReceiver implements Receiver {
     if (this.#over) return;
     this.#checksum = checksum(bytes, start, end, this.#checksum);
     const before = this.#reader.message;
-    // The piece is written to disk after this call.
+    // Copy the bytes, because they are written to disk asynchronously.
     const piece = this.#reader.add(bytes.slice(start, end));
     const { fault, message } = this.#reader;
     if (fault !== undefined) return this.#undecoded(faults[fault]);
@@ -99,7 +99,10 @@ export class SnapshotReceiver implements Receiver {
     });
   }
 
-  /** The body is complete, but its last piece may still be being written: `pause` does not delay what has arrived. */
+  /**
+   * Called at the end of the body. The last piece may still be being written, because `pause` does not hold back data
+   * already received.
+   */
   received(): void {
     if (this.#over) return;
     if (this.#reader.message === undefined) return this.#undecoded(this.#reader.midway ? cutShort : 'EOF');

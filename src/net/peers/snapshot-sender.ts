@@ -24,11 +24,11 @@ import type { PeerAddress, UrlPicker } from './peer-url.js';
 import { postRefusal } from './refusals.js';
 import { type FileLink, filePaths, sendFiles, tokenHeader } from './snapshot-files.js';
 
-/** Size of one slice of the work and of one write. */
+/** The number of bytes to produce and write at a time. */
 const pieceBytes = 256 * 1024;
 /**
- * Timeout for a peer that takes nothing. Once it has everything, it gets `savingMs` to answer, because it may have to
- * sync and check gigabytes first.
+ * The timeout for a peer that stops reading. Once it has everything, it gets `savingMs` to answer, because it may have
+ * to sync and check gigabytes first.
  */
 const stalledMs = 60_000;
 const savingMs = 10 * 60_000;
@@ -119,7 +119,7 @@ class Sending {
     this.#message = message;
     this.#dump = dump;
     this.#over = over;
-    // The dump has begun in this call, so both show the same state.
+    // Export the files in the same turn as the dump was opened, so that both show the same state.
     this.#files =
       status.features.includes('format-4') && !status.lackedRoomForFiles ? setup.events.exportFiles?.() : undefined;
     if (this.#files !== undefined) dump.omitRevisions();
@@ -212,7 +212,7 @@ class Sending {
     this.#pump(request);
   }
 
-  /** Writes one piece per turn while the peer takes them. */
+  /** Writes one piece per turn for as long as the peer keeps reading. */
   #pump(request: ClientRequest): void {
     if (this.#ended || request.writableEnded) return;
     const piece = this.#dump.next(pieceBytes);

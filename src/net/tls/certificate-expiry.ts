@@ -1,4 +1,4 @@
-/** When certificates expire, in seconds since 1970: those in a program's files, and those that a server presents. */
+/** Reads the expiry times, in Unix seconds, of local certificate files and of certificates that a server presents. */
 import type { TLSSocket } from 'node:tls';
 import { silentLogger } from '../../base/logger.js';
 import { FileBacked } from '../file-backed.js';
@@ -10,16 +10,16 @@ import type { TlsSettings } from './tls-settings.js';
 import { type Certificate, parseCertificate } from './x509/parse.js';
 import { readPem } from './x509/pem.js';
 
-/** Undefined if there is no such file. */
+/** Expiry times. A field is undefined if its file is not configured. */
 export interface Expiry {
-  /** The first of the certificate and its intermediate ones to expire. */
+  /** The earliest expiry of the certificate and its intermediates. */
   readonly cert: number | undefined;
   readonly ca: number | undefined;
 }
 
 /**
- * Follows the files by the same rule as connections do: until a new certificate fits its key, the previous one counts.
- * Throws if the files cannot be used at first.
+ * Tracks expiry times as the files change. As with connections, the old certificate counts until the new one matches
+ * its key. Throws if the files are invalid initially.
  */
 export function followExpiry({ cert, key, ca }: Pick<TlsSettings, 'cert' | 'key' | 'ca'>): FileBacked<Expiry> {
   const named = (content: Uint8Array) => ({ name: 'the given file', content });
@@ -31,15 +31,15 @@ export function followExpiry({ cert, key, ca }: Pick<TlsSettings, 'cert' | 'key'
       ca: bundle && caExpiry(readCas(named(bundle)), chain),
     };
   };
-  // Whoever makes connections with these files logs what is wrong with them.
+  // Ignore reload errors, because the code that uses these files for connections logs them.
   return new FileBacked([cert, key, ca], read, () => {});
 }
 
 const expiresAt = ({ notAfterMs }: Certificate): number => notAfterMs / 1000;
 
 /**
- * A bundle may keep CAs that are no longer used, or already have the next one. So those count that have signed our
- * own chain. If none has, it is not known which are used, and the last to expire counts.
+ * Returns the expiry of the CAs that signed our own chain, because a bundle may also hold retired or future CAs. If
+ * none signed it, returns the latest expiry in the bundle.
  */
 function caExpiry(cas: readonly Certificate[], chain: readonly Certificate[]): number {
   const issuers = cas.filter(({ subject, key }) =>
@@ -49,8 +49,8 @@ function caExpiry(cas: readonly Certificate[], chain: readonly Certificate[]): n
 }
 
 /**
- * Makes a handshake and sends nothing. The server is not verified, because an expired certificate must be seen too.
- * Undefined if the handshake does not get as far.
+ * Reads a server's certificate expiry from a TLS handshake. Verification is off, so that expired certificates are
+ * reported too. Returns undefined if no certificate arrives.
  */
 export async function presentedExpiry(url: string, tls: TlsSettings, timeoutMs: number): Promise<number | undefined> {
   try {

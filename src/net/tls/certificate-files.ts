@@ -1,16 +1,16 @@
-/** Reads the files with certificates and keys, and says what is wrong with them. Where Go has an error, it is Go's. */
+/** Reads and validates certificate and key files, using Go's error messages where they exist. */
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { faultText } from '../../base/fault.js';
 import { type Certificate, parseCertificate } from './x509/parse.js';
 import { type PemBlock, readPem, writePem } from './x509/pem.js';
 
 export interface NamedFile {
-  /** For messages. */
+  /** The file's name in error messages. */
   readonly name: string;
   readonly content: Uint8Array;
 }
 
-/** Returns a certificate with its intermediate ones, and its key, in clean PEM. Throws if they cannot be used. */
+/** Returns a certificate with its intermediates and its key, as normalized PEM. Throws if they cannot be used. */
 export function readKeyPair(cert: NamedFile, key: NamedFile): { readonly cert: string; readonly key: string } {
   const [first, ...others] = certificateBlocks(cert);
   const privateKey = readPrivateKey(key);
@@ -45,7 +45,7 @@ function certificateBlocks({ name, content }: NamedFile): readonly [PemBlock, ..
   return [first, ...others];
 }
 
-/** Says what a file holds instead, such as a signing request or a public key. */
+/** Lists a file's unexpected PEM blocks, such as a signing request or a public key. */
 const skipped = (blocks: readonly PemBlock[], name: string): string =>
   `after skipping PEM blocks of the following types: [${blocks.map(({ label }) => label).join(' ')}] (in ${name})`;
 
@@ -61,7 +61,7 @@ function readPrivateKey({ name, content }: NamedFile): KeyObject {
     );
   }
   if (block.isEncrypted) throw new Error(`tls: failed to parse private key: ${name} ${encryptedKeyText}`);
-  // As in Go, the label need not fit the format.
+  // As in Go, try every key format regardless of the PEM label.
   for (const type of ['pkcs8', 'pkcs1', 'sec1'] as const) {
     try {
       return createPrivateKey({ key: block.bytes, format: 'der', type });
@@ -72,7 +72,7 @@ function readPrivateKey({ name, content }: NamedFile): KeyObject {
 
 export const encryptedKeyText = 'is encrypted with a passphrase; decrypt it with "openssl pkey -in FILE -out NEW_FILE"';
 
-/** Throws unless the file holds certificates and nothing else, so that half of a file never counts as all of it. */
+/** Reads a CA bundle. Throws unless it holds only complete certificates, so that a half-written file is never used. */
 export function readCas(file: NamedFile): readonly Certificate[] {
   const { blocks, isWhole } = readPem(file.content);
   if (blocks.length === 0 || !isWhole || !blocks.every(({ label }) => label.endsWith('CERTIFICATE')))
@@ -92,6 +92,6 @@ function certificateIn({ bytes }: PemBlock, { name }: NamedFile): Certificate {
 
 const isKey = ({ label }: PemBlock): boolean => label.endsWith('PRIVATE KEY');
 
-/** Both formats begin with a sequence. */
+/** Returns a hint if the file looks like DER or PKCS #12. Both begin with an ASN.1 SEQUENCE. */
 const ifBinary = ([first, second = 0]: Uint8Array): string =>
   first === 0x30 && second >= 0x80 ? ': the file seems to be in DER or PKCS #12; convert it to PEM' : '';

@@ -14,7 +14,10 @@ export interface CertificateHosts {
   readonly names: readonly string[];
 }
 
-/** Node puts a value in quotes if it contains a comma, so that it cannot pass for several values. */
+/**
+ * Matches the subject alternative names. Node quotes a value that contains a comma, so it cannot be mistaken for
+ * several.
+ */
 const alternativeNames = /(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,]*)/g;
 
 export function hostsOf({ subjectAltName = '' }: Pick<X509Certificate, 'subjectAltName'>): CertificateHosts {

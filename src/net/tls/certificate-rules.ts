@@ -18,7 +18,7 @@ export interface Refusal {
   readonly ok: false;
   readonly error: string;
   readonly alert: Alert;
-  /** The certificate, if a CA vouches for it and it is refused all the same. */
+  /** The rejected certificate, if it was signed by a trusted CA. */
   readonly leaf?: Certificate;
 }
 
@@ -59,7 +59,10 @@ export function checkChain(chain: Chain, { trusted, host, isAllowed, revocations
   return unwanted === undefined ? { ok: true, leaf } : { ...refusal(unwanted), leaf };
 }
 
-/** Throws etcd's error if both lists are set. Returns a function that tells whether a certificate is allowed by them. */
+/**
+ * Returns a predicate that checks a certificate against the allowed common names or hosts. Throws etcd's error if both
+ * lists are set.
+ */
 export function allowanceOf({ allowedCommonNames: names = [], allowedHosts: hosts = [] }: TlsSettings) {
   const shown = (texts: readonly string[]) => `[${texts.map(quote).join(' ')}]`;
   if (names.length > 0 && hosts.length > 0) {
@@ -72,7 +75,7 @@ export function allowanceOf({ allowedCommonNames: names = [], allowedHosts: host
   };
 }
 
-/** Follows a file with revoked certificates. */
+/** A certificate revocation list, reloaded when its file changes. */
 export class Revocations {
   readonly #serials: FileBacked<ReadonlySet<string>> | undefined;
 

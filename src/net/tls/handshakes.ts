@@ -1,8 +1,8 @@
 /**
  * TLS handshakes of one listen URL. Connections that succeed are handed to the listener.
  *
- * Each handshake has its own timeout, so one that stalls or fails does not delay other clients. If a crowd arrives at
- * once, only a few handshakes start in each turn, because each takes up to a millisecond of this thread.
+ * Each handshake has its own timeout, so one that stalls or fails does not delay other clients. If many clients connect
+ * at once, only a few handshakes start in each turn, because each takes up to a millisecond of this thread.
  */
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -20,11 +20,11 @@ import { requiresCertificates, type TlsSettings } from './tls-settings.js';
 import type { UnreadableFiles } from './tls-warnings.js';
 
 export interface FailedHandshake {
-  /** `127.0.0.1:51312` */
+  /** The client's address, such as `127.0.0.1:51312`. */
   readonly peer: string;
   /** The host name that the client asked for (SNI). Empty if it named none. */
   readonly serverName: string;
-  /** The client's certificate, if its signatures were verified and it was refused all the same. */
+  /** The client's certificate, if it was rejected despite having valid signatures. */
   readonly certificate?: X509Certificate;
   readonly error: string;
 }
@@ -34,13 +34,13 @@ export interface HandshakeEvents {
   protocols(): readonly string[];
   secured(socket: TLSSocket): void;
   failed(handshake: FailedHandshake): void;
-  /** Files have changed and cannot be used. The previous content stays in use. */
+  /** Called when changed files cannot be loaded. The previous content stays in use. */
   unreadable(files: UnreadableFiles): void;
 }
 
 export interface HandshakeOptions {
   readonly timeoutMs: number;
-  /** The hosts in a client's certificate must fit its address. */
+  /** Whether the hosts in a client's certificate must match its address. */
   readonly checksAddresses: boolean;
 }
 
@@ -71,7 +71,7 @@ export class Handshakes {
     this.#context = followedContext(tls, { cert, key, ca, verifies: requestCert }, (cause) =>
       events.unreadable({ use: 'peer', cert, key, cause }),
     );
-    // What this member presents to others is not needed here, but a mistake in it must be noticed at the start.
+    // The outgoing client certificate is not used here, but loading it reveals errors at startup.
     if (clientCert !== undefined) followedContext(tls, { cert: clientCert, key: clientKey, verifies: false }, () => {});
     this.#isAllowed = allowanceOf(tls);
     this.#revocations = new Revocations(tls, (cause) => events.unreadable({ use: 'revocation', crl, cause }));
@@ -117,14 +117,14 @@ export class Handshakes {
   }
 
   #start(socket: Socket): void {
-    // Node's `setSecureContext` takes no finished context.
+    // Set the context directly, because Node's `setSecureContext` accepts only options.
     Reflect.set(this.#server, '_sharedCreds', this.#context.value.secureContext);
     this.#server.emit('connection', socket);
   }
 
   /**
-   * The handshake is complete, so the client has the key of its certificate, if it has one. Nothing else is verified yet,
-   * and nothing reads from the socket until it is passed to `secured`.
+   * Verifies the client after the handshake, which proved only that it holds its certificate's key. Nothing reads from
+   * the socket until it is passed to `secured`.
    */
   async #secured(socket: TLSSocket): Promise<void> {
     const beneath = socketBeneath(socket);
@@ -135,7 +135,8 @@ export class Handshakes {
     socket.on('error', lost).on('close', lost);
     const verdict = this.#requiresCertificates ? this.#verifyPeer(socket) : undefined;
     const { leaf } = verdict ?? {};
-    // An alert must not wait, so nothing is awaited before a refusal. etcd sends none for a wrong address either.
+    // Reject before any `await`, because the TLS alert must be sent synchronously. As in etcd, an address mismatch gets
+    // no alert.
     const error = verdict?.ok === false ? verdict.error : leaf && (await this.#originFault(leaf.raw, beneath));
     if (!this.#underWay.delete(beneath)) return void socket.destroy();
     if (error !== undefined)

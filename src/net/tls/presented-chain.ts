@@ -1,10 +1,11 @@
 /**
  * The certificates that the other side of a handshake has presented.
  *
- * Only `getPeerX509Certificate` returns all of them, but in older versions of Node it leaks the memory of all but the first.
- * `getPeerCertificate` does not leak, but returns only those that OpenSSL takes for the leaf's issuers. On those
- * versions, the complete list is therefore read once for each owner, and refused connections may leak only a
- * fixed amount. After that, a new owner gets in only if the issuers that OpenSSL has found are enough.
+ * Only `getPeerX509Certificate` returns all of them, but in older versions of Node it leaks the memory of all but the
+ * first. `getPeerCertificate` does not leak, but returns only those that OpenSSL identifies as the leaf's issuers. On
+ * those versions, the complete list is therefore read once per leaf certificate, and refused connections may leak only
+ * a fixed amount. Beyond that amount, a new certificate is accepted only if the issuers that OpenSSL has found are
+ * enough.
  */
 import { createHash } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
@@ -16,11 +17,11 @@ const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 /** Node 20.20 and 24.0 leak. 24.24 and 26.15 do not. */
 const nodeLeaks = !(major > 26 || (major === 26 && minor >= 15) || (major === 24 && minor >= 24));
 const rememberedMax = 4096;
-/** OpenSSL needs about this much for a certificate, and twice its size. */
+/** OpenSSL's memory use per certificate is about this much, plus twice the certificate's size. */
 const overheadBytes = 4096;
 
 export class PresentedChains {
-  /** The complete lists, by a hash of the linked ones. The most recently used is the last. */
+  /** An LRU cache of complete chains, keyed by a hash of the partial chain from `getPeerCertificate`. */
   readonly #remembered = new Map<string, Chain>();
   #spareBytes: number;
 
@@ -31,7 +32,9 @@ export class PresentedChains {
     this.#spareBytes = spareBytes;
   }
 
-  /** Returns what `verifyPeer` says of the socket's chain. Call it once for a socket, because Node hands the list out once. */
+  /**
+   * Runs `verifyPeer` on the socket's chain. Call it only once per socket, because Node returns the chain only once.
+   */
   verify<Verdict extends { readonly ok: boolean }>(socket: TLSSocket, verifyPeer: (chain: Chain) => Verdict): Verdict {
     if (!this.leaks) return verifyPeer(orEmpty(() => completeChain(socket)));
     const linked = orEmpty(() => linkedChain(socket.getPeerCertificate(true)));
@@ -57,10 +60,10 @@ export class PresentedChains {
   }
 }
 
-/** All connections share one, because the memory is that of the process. */
+/** Shared by all connections, because the leak limit applies to the whole process. */
 export const presentedChains = new PresentedChains();
 
-/** A stranger chooses these certificates. If Node cannot read them, none count as presented. */
+/** Returns an empty chain if Node cannot parse the certificates, which are untrusted input. */
 function orEmpty(read: () => Chain): Chain {
   try {
     return read();
@@ -76,7 +79,7 @@ function completeChain(socket: TLSSocket): Chain {
   return chain;
 }
 
-/** Takes what `getPeerCertificate(true)` returns. It may end with certificates that we trust, and that were not sent. */
+/** Flattens the result of `getPeerCertificate(true)`. The chain may end with trusted CAs that the peer did not send. */
 export function linkedChain(leaf: DetailedPeerCertificate): Chain {
   const chain = new Set<DetailedPeerCertificate>();
   for (let each = leaf; each?.raw !== undefined && !chain.has(each); each = each.issuerCertificate) chain.add(each);

@@ -28,7 +28,7 @@ export function revokedSerials(file: Bytes): ReadonlySet<string> {
   return serials;
 }
 
-/** Removes leading zeros, which a number has or has not depending on who writes it. */
+/** Normalizes a serial number by removing leading zeros. */
 export const serialText = (hex: string): string => hex.replace(/^0+/, '').toUpperCase();
 
 function listsIn(file: Bytes): readonly Bytes[] {
@@ -39,7 +39,7 @@ function listsIn(file: Bytes): readonly Bytes[] {
   return blocks.map(({ bytes }) => plainBytes(bytes));
 }
 
-/** Returns the entries for the single certificates: the sequence that follows the dates, if there is one. */
+/** Returns the list's revocation entries: the sequence that follows the dates, if there is one. */
 function entriesOf(list: Bytes): readonly Element[] {
   const [outer] = elementsOf(list);
   const [toBeSigned] = elementsOf(outer?.content ?? list);

@@ -1,4 +1,4 @@
-/** Makes what connections need from the files with certificates, and makes it again when those have been replaced. */
+/** Builds a TLS context from certificate files, and rebuilds it when they change. */
 import { constants, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { FileBacked, type FileOrContent, pathOf } from '../file-backed.js';
@@ -32,7 +32,7 @@ export interface TlsContext {
 const secureOptions = () => constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
 /**
- * Throws if the settings or the files are wrong. Later mistakes in the files are passed to `failed`, and the previous
+ * Throws if the settings or the files are invalid. Errors from later reloads are passed to `failed`, and the previous
  * context stays in use.
  */
 export function followedContext(
@@ -57,7 +57,7 @@ export function followedContext(
         const secureContext = createSecureContext({
           ...own,
           ...versions,
-          // OpenSSL names these to clients, and completes our own chain from them. Its verdict on others is not used.
+          // OpenSSL advertises these CAs to clients and completes our own chain with them. We verify peers ourselves.
           ca: withoutLoops(cas).map(({ raw }) => writePem({ label: 'CERTIFICATE', bytes: raw })),
           secureOptions: secureOptions(),
           honorCipherOrder: true,
@@ -72,7 +72,10 @@ export function followedContext(
   );
 }
 
-/** Level 1 allows RSA keys from 1024 bits on, as Go does. Node 24 has level 2. OpenSSL takes it with TLS 1.2's suites. */
+/**
+ * Sets OpenSSL's security level to 1 through the TLS 1.2 cipher list, to allow 1024-bit RSA keys as Go does. Node 24
+ * defaults to level 2.
+ */
 function atGoLevel(ciphers: string): string {
   // Bun has BoringSSL, which has no levels and refuses the setting.
   if ('bun' in process.versions) return ciphers;
@@ -81,7 +84,7 @@ function atGoLevel(ciphers: string): string {
 
 /** Leaves out CAs that have signed each other, because `getPeerCertificate` would follow them forever. */
 function withoutLoops(cas: readonly Certificate[]): readonly Certificate[] {
-  // Most are roots that share their name with no other, and need no closer look.
+  // Check signatures only for CAs that another CA in the list could have issued. Most are plain roots.
   const signed = new Map(
     cas
       .filter((each) => cas.some((other) => other !== each && other.subject.id === each.issuer.id))
@@ -98,7 +101,7 @@ function withoutLoops(cas: readonly Certificate[]): readonly Certificate[] {
   });
 }
 
-/** The errors are etcd's. */
+/** Checks that certificates and keys are given in pairs, with etcd's error messages. */
 function checkPairs({ cert, key, clientCert, clientKey }: TlsSettings): void {
   const shown = (file: FileOrContent | undefined) => (file === undefined ? '' : (pathOf(file) ?? 'given as text'));
   if ((cert === undefined) !== (key === undefined))

@@ -1,7 +1,4 @@
-/**
- * How this member connects to others: from which address, and over TLS. It presents its certificate, and verifies theirs
- * as etcd does.
- */
+/** The source address and TLS settings of outgoing connections. Server certificates are verified as in etcd. */
 import { isIP } from 'node:net';
 import type { DetailedPeerCertificate } from 'node:tls';
 import type { Logger } from '../../base/logger.js';
@@ -28,14 +25,14 @@ export class SecureDialing {
     this.#tls = tls;
     this.#log = log;
     this.#isAllowed = allowanceOf(tls);
-    // Otherwise, all that may be needed are the system's CAs, which take milliseconds to read.
+    // Load configured files now. The system's CAs are loaded lazily, because that takes milliseconds.
     if (hasCertificate(tls) || tls.ca !== undefined) this.#context = this.#followed();
   }
 
   /**
-   * From now on, certificates must be valid for this domain instead of the host. Members that were found in DNS need
-   * this: whoever forges the records can have a certificate for the hosts in them, but not for the domain. With
-   * CAs of its own, the cluster is safe without it.
+   * Requires certificates to be valid for this domain instead of the host. This protects DNS discovery: an attacker who
+   * forges the records can get certificates for the listed hosts, but not for the domain. A cluster with its own CA
+   * does not need it.
    */
   requireDomain(domain: string): void {
     if (this.#tls.ca === undefined) this.#domain = domain;
@@ -53,7 +50,7 @@ export class SecureDialing {
     return {
       ...options,
       verifyPeer: (socket) => presentedChains.verify(socket, (chain) => checkChain(chain, rules)),
-      // Node's own functions ignore `verifyPeer`. With them, a certificate must pass OpenSSL's rules and then ours.
+      // Node's own `connect` ignores `verifyPeer`. In that case, a certificate must pass OpenSSL's rules and then ours.
       rejectUnauthorized: true,
       checkServerIdentity: (_, leaf) => {
         const verdict = checkChain(linkedChain(leaf as DetailedPeerCertificate), rules);

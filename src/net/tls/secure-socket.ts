@@ -1,5 +1,5 @@
 /**
- * Opens TLS connections on which our own rules decide about the server's certificate, instead of OpenSSL's.
+ * Opens TLS connections that verify the server's certificate by our rules instead of OpenSSL's.
  *
  * Node still enforces the verdict: after a refusal, it destroys the socket before `secureConnect`, and sends nothing that
  * was written to it.
@@ -13,10 +13,10 @@ export interface SecureOptions extends ConnectionOptions {
   readonly verifyPeer?: (socket: TLSSocket) => Verdict;
 }
 
-/** Replaces `connect` of `node:tls`. It resumes no session, because that would skip the certificate. */
+/** Replaces `connect` of `node:tls`. Sessions are never resumed, because that would skip certificate verification. */
 export function connectSecurely({ verifyPeer, ...options }: SecureOptions): TLSSocket {
   if (verifyPeer === undefined) return connect(options);
-  // Bun has decided before it emits `secure`. There, a certificate must pass Bun's rules and `checkServerIdentity`.
+  // Bun verifies before it emits `secure`, so a certificate must pass both Bun's rules and `checkServerIdentity`.
   if ('bun' in process.versions) return connect({ ...options, session: undefined, rejectUnauthorized: true });
   let error: Error | undefined = new Error('tls: the certificate was not verified');
   const socket = connect({
@@ -31,8 +31,9 @@ export function connectSecurely({ verifyPeer, ...options }: SecureOptions): TLSS
     error = verdict.ok ? undefined : new Error(verdict.error);
     if (!verdict.ok) sendAlert(socket, 'client', verdict.alert);
     forgetSecret(socket);
-    // Node asks this for OpenSSL's verdict next, and has no public way to overrule it. Should Node ever stop asking,
-    // a certificate has to pass both sets of rules, because `checkServerIdentity` returns our verdict too.
+    // Override the internal method from which Node gets OpenSSL's verdict, because there is no public API. If Node
+    // stops calling it, a certificate has to pass both sets of rules, because `checkServerIdentity` returns our verdict
+    // too.
     Reflect.get(socket, '_handle').verifyError = () => error;
   });
   return socket;

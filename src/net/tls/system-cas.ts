@@ -35,7 +35,7 @@ export function systemCas(bundle: Uint8Array | undefined): readonly Certificate[
 }
 
 function ofNode(): readonly Uint8Array[] {
-  // Since Node 22.15, this also has what `--use-system-ca` adds.
+  // Since Node 22.15, this list includes the CAs that `--use-system-ca` adds.
   const listed: readonly string[] = Reflect.get(tls, 'getCACertificates')?.() ?? tls.rootCertificates;
   return [Buffer.from(listed.join('\n')), ...contentOf(process.env.NODE_EXTRA_CA_CERTS ?? '')];
 }

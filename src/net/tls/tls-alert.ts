@@ -25,7 +25,10 @@ const descriptions = {
 export type Alert = keyof typeof descriptions;
 export type Side = 'server' | 'client';
 
-/** The secret that the other side expects next. A server has sent its `Finished` by then, and a client has not. */
+/**
+ * The traffic secret with which each side must encrypt an alert. A server has already sent `Finished`, but a client has
+ * not.
+ */
 const secretLabels = { server: 'SERVER_TRAFFIC_SECRET_0', client: 'CLIENT_HANDSHAKE_TRAFFIC_SECRET' } as const;
 const secrets = new WeakMap<TLSSocket, Buffer>();
 
@@ -45,7 +48,7 @@ export function sendAlert(socket: TLSSocket, side: Side, alert: Alert): void {
   const secret = secrets.get(socket);
   const suite = suites[socket.getCipher().standardName];
   if (secret !== undefined && suite !== undefined) writeBeneath(socket, encrypted(alert, secret, suite));
-  // In TLS 1.2, a server still speaks in plain text. A client does not, and sends no alert.
+  // In TLS 1.2, the server's records are still unencrypted at this point. The client's are not, so it sends no alert.
   else if (side === 'server' && socket.getProtocol() === 'TLSv1.2') {
     const description = descriptions[alert === 'certificateRequired' ? 'handshakeFailure' : alert];
     writeBeneath(socket, Buffer.of(recordType.alert, 3, 3, 0, 2, fatal, description));
@@ -87,7 +90,7 @@ function writeBeneath(socket: TLSSocket, record: Buffer): void {
   try {
     writeSync(Reflect.get(socket, '_handle').fd, record);
   } catch {
-    // The other side has left, or this is Windows, where sockets have no descriptors.
+    // The peer has disconnected, or this is Windows, where sockets have no descriptors.
   }
 }
 

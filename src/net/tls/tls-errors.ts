@@ -52,7 +52,7 @@ export function dialErrorText(error: TlsError): string {
   return textOf(code) ?? faultText(error);
 }
 
-/** Formats the error of certificates that OpenSSL will not present. */
+/** Formats the error for a local certificate that OpenSSL refuses to use. */
 export function contextErrorText(cause: unknown): string {
   const { code = '', message }: TlsError = cause instanceof Error ? cause : new Error(String(cause));
   return ofContext[code] ?? message;

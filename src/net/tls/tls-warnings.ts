@@ -9,14 +9,14 @@ import { hasCertificate, type TlsSettings } from './tls-settings.js';
 export interface TlsWarnings {
   /** A client's handshake failed. */
   rejected(handshake: FailedHandshake): void;
-  /** A plain URL ignores what is set. */
+  /** Called when TLS settings are ignored because the URL is plaintext. */
   ignored(url: string, tls: TlsSettings): void;
-  /** Files have changed and cannot be used. The previous content stays in use. */
+  /** Called when changed files cannot be loaded. The previous content stays in use. */
   unreadable(files: UnreadableFiles): void;
 }
 
 export interface UnreadableFiles {
-  /** `peer` is etcd's word for a certificate that is presented to whoever connects. */
+  /** The purpose of the files. etcd's log calls any server-side certificate `peer`. */
   readonly use: 'peer' | 'client' | 'revocation';
   readonly cert?: FileOrContent | undefined;
   readonly key?: FileOrContent | undefined;
@@ -30,7 +30,7 @@ export function tlsWarnings(log: Logger, traffic: 'client' | 'peer'): TlsWarning
   return {
     rejected({ peer, serverName, certificate, error }) {
       const hosts = certificate && hostsOf(certificate);
-      // Port scanners and health checks connect and leave again.
+      // Log EOF at debug level, because port scanners and health checks disconnect without a handshake.
       log[error === 'EOF' ? 'debug' : 'warn'](`rejected connection on ${traffic} endpoint`, {
         'remote-addr': peer,
         'server-name': serverName,
@@ -49,7 +49,7 @@ export function tlsWarnings(log: Logger, traffic: 'client' | 'peer'): TlsWarning
   };
 }
 
-/** The messages are etcd's, but etcd refuses connections until the files are in order. */
+/** Logs a failed reload with etcd's messages. Unlike etcd, we keep accepting connections with the previous files. */
 export function warnOfFiles(log: Logger, { use, cert, key, crl, cause }: UnreadableFiles): void {
   const error = faultText(cause);
   const fields = { 'cert-file': pathOf(cert), 'key-file': pathOf(key), 'crl-file': pathOf(crl), error };

@@ -117,7 +117,7 @@ export class GrpcProxy {
     this.#timer = setInterval(() => this.#tick(performance.now()), tickMs).unref();
   }
 
-  /** How many watches there are, and how many of them the cluster sees. */
+  /** The number of client watches and upstream watches. */
   get watches(): WatchStats {
     return this.#services.watch.stats();
   }

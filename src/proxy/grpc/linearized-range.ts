@@ -1,5 +1,6 @@
 /**
- * `--experimental-serializable-ordering`: no read shows an older state than one before it, whichever member answers.
+ * `--experimental-serializable-ordering`: a read never returns older state than an earlier read, whichever member
+ * answers.
  *
  * The proxy guarantees this by making every read linearizable. (etcd's proxy compares revisions instead, and asks other
  * members until one is recent enough.)

@@ -24,7 +24,7 @@ export interface ServiceOptions extends Upstream {
   readonly advertised: string;
   /** Clients see only the keys that begin with this. Empty: all keys. */
   readonly namespace: string;
-  /** No read shows an older state than one before it. */
+  /** Guarantees that a read never returns older state than an earlier read. */
   readonly isOrdered?: boolean;
   /** Memory for events that clients may still need. Default: 64 MiB. */
   readonly windowBytesMax?: number;

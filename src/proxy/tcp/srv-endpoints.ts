@@ -9,7 +9,7 @@ import type { Endpoint } from './remotes.js';
 
 export interface SrvEndpointsOptions {
   readonly domain: string;
-  /** Appended to the names of the services. */
+  /** A suffix for the SRV service names. */
   readonly srvName: string;
   /** Accepts plaintext endpoints, and skips certificate verification. */
   readonly isInsecure: boolean;

@@ -1,5 +1,6 @@
 /**
- * Reads DER, the encoding of certificates. It is as strict as Go's reader: each length and number has only one spelling.
+ * Reads DER, the encoding of certificates. It is as strict as Go's reader: each length and number has only one valid
+ * encoding.
  *
  * Source: ITU-T X.690, sections 8 and 10.
  */
@@ -24,7 +25,7 @@ export const nestedField = (number: number): number => 0xa0 | number;
 export interface Element {
   readonly tag: number;
   readonly content: Buffer;
-  /** With tag and length. */
+  /** The full encoding, including the tag and length. */
   readonly whole: Buffer;
 }
 
@@ -111,7 +112,7 @@ export class DerReader {
     return Number(value);
   }
 
-  /** Returns `2.5.4.3`. */
+  /** Reads an object identifier, such as `2.5.4.3`. */
   objectId(): string {
     const numbers: number[] = [];
     let [number, isOpen] = [0, false];

@@ -4,10 +4,10 @@ import { type DerReader, field, nestedField, tag } from './der.js';
 import { type NameConstraints, readNameConstraints } from './name-constraints.js';
 import { type GeneralNames, readAlternativeNames } from './names.js';
 
-/** What is absent from the certificate is absent here. */
+/** The parsed extensions. A field is unset if the certificate lacks that extension. */
 export interface Extensions {
   readonly basicConstraints?: { readonly isCa: boolean; readonly intermediatesMax: number };
-  /** The key usage is limited, and signing certificates is not part of it. */
+  /** True if the key usage extension is present and does not allow signing certificates. */
   readonly mayNotSignCertificates?: boolean;
   /** The extended key usages. */
   readonly purposes?: readonly string[];
@@ -17,7 +17,7 @@ export interface Extensions {
   readonly issuerKeyId?: string;
   readonly policies?: readonly string[];
   readonly policyMappings?: readonly (readonly [issuer: string, subject: string])[];
-  /** These three say how many further certificates may follow before the rule applies. */
+  /** Each of these three fields is the number of certificates that may follow before its constraint applies. */
   readonly requireExplicitPolicy?: number;
   readonly inhibitPolicyMapping?: number;
   readonly inhibitAnyPolicy?: number;

@@ -27,14 +27,14 @@ export function hostFault({ alternativeNames, subject }: Certificate, host: stri
 
 function validForOthers(valid: readonly string[], kind: string, host: string): string {
   if (valid.length >= 100) return `x509: certificate is valid for ${valid.length} ${kind}, but none matched ${host}`;
-  // The other side has chosen these names, and the text may reach a terminal.
+  // Sanitize the names, because they are untrusted and may be printed to a terminal.
   return `x509: certificate is valid for ${valid.join(', ').replace(/[^ -~]/g, '?')}, not ${host}`;
 }
 
 const lowerCase = (text: string): string => text.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
 const isHostName = (name: string): boolean => name.split('.').every((label) => /^\w[\w-]*$/.test(label));
 
-/** A wildcard stands for exactly one label, the first. What is not a host name must be equal. */
+/** Matches a host against a pattern. A wildcard covers only the first label. Invalid host names must match exactly. */
 function matches(anyCase: string, host: string): boolean {
   const [pattern, wanted] = [lowerCase(anyCase), lowerCase(host)];
   const name = wanted.replace(/\.$/, '');

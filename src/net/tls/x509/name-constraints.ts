@@ -11,7 +11,7 @@ import { type GeneralNames, generalNames, hostOfUri, isDomain } from './names.js
 export interface NameConstraints {
   readonly permitted: GeneralNames;
   readonly excluded: GeneralNames;
-  /** False if a constraint is on a kind of name that is ignored. */
+  /** False if a constraint applies to an unsupported type of name. */
   readonly isUnderstood: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The names in a certificate: that of its subject or issuer, and its alternative names. Source: RFC 5280, section 4. */
+/** Parses a certificate's subject, issuer and alternative names. Source: RFC 5280, section 4. */
 import { isUtf8 } from 'node:buffer';
 import { quote } from '../../../base/go-text.js';
 import { type DerReader, type Element, field, tag } from './der.js';
@@ -6,7 +6,7 @@ import { type DerReader, type Element, field, tag } from './der.js';
 export interface Name {
   /** The encoded name. Two names are the same only if all their bytes are. */
   readonly id: string;
-  /** If there are several, the last one counts. Empty if there is none. */
+  /** The last common name, or an empty string if there is none. */
   readonly commonName: string;
 }
 

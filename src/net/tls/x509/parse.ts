@@ -17,7 +17,7 @@ export interface Certificate extends Extensions {
   readonly signature: Signature;
 }
 
-/** Takes DER. Throws an error that begins with `x509:`. */
+/** Parses a DER certificate. Error messages begin with `x509:`. */
 export function parseCertificate(raw: Buffer): Certificate {
   const input = new DerReader(raw, 'certificate');
   const outer = input.enter();

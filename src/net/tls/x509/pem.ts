@@ -4,7 +4,7 @@
  */
 
 export interface PemBlock {
-  /** `CERTIFICATE`, `EC PRIVATE KEY` */
+  /** The block type, such as `CERTIFICATE` or `EC PRIVATE KEY`. */
   readonly label: string;
   readonly bytes: Buffer;
   readonly isEncrypted: boolean;
@@ -16,7 +16,10 @@ export interface PemFile {
   readonly isWhole: boolean;
 }
 
-/** Nothing but blanks, a quote or the end of a block may come first in the line: `# -----BEGIN` is commented out. */
+/**
+ * Matches the start of a block. Only whitespace, a quote or the previous block's end may precede it on its line, so
+ * `# -----BEGIN` is ignored.
+ */
 const blockStart = /-----BEGIN (?<=(?:^|-----END [^-\n]+-----)(?:[^\S\n]|["'])*-----BEGIN )/m;
 const block = /^([^-\n]+)-----(.*?)-----END \1-----/s;
 const header = /^[^\S\n]*[\w-]+:.*$/gm;
@@ -39,7 +42,7 @@ function blockIn(part: string): PemBlock | undefined {
 }
 
 function textOf(file: Uint8Array): string {
-  // All that matters is ASCII. Without byte order marks and zeros, it reads the same in UTF-8 and in UTF-16.
+  // PEM is ASCII, so stripping byte order marks and zero bytes decodes both UTF-8 and UTF-16.
   return Buffer.from(file)
     .toString('latin1')
     .replaceAll('\0', '')

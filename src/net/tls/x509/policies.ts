@@ -1,17 +1,17 @@
 /**
  * Certificate policies. They matter only if a CA requires that one policy holds for the whole chain.
  *
- * Source: RFC 5280, section 6.1. Any policy will do for us, so only the lowest level of its tree of policies is kept.
+ * Source: RFC 5280, section 6.1. We accept any policy, so only the deepest level of the policy tree is kept.
  */
 import type { Certificate } from './parse.js';
 
-/** 2.5.29.32.0 */
+/** The `anyPolicy` OID, 2.5.29.32.0. */
 const anyPolicy = '551d2000';
 
-/** The policies that hold so far, each with those that continue it in the next certificate. */
+/** Maps each policy that is valid so far to the policies expected in the next certificate. */
 type Level = Map<string, readonly string[]>;
 
-/** `chain` begins with the leaf. Its last certificate is trusted, and what that says of policies is ignored. */
+/** `chain` begins with the leaf and ends with the trust anchor, whose policies are ignored. */
 export function hasValidPolicies(chain: readonly Certificate[]): boolean {
   const [leaf, ...intermediates] = chain.slice(0, -1);
   if (leaf === undefined) return true;

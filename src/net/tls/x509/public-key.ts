@@ -1,4 +1,4 @@
-/** The keys and signature algorithms that Go accepts in certificates. Node does the arithmetic. */
+/** The keys and signature algorithms that Go accepts in certificates. `node:crypto` verifies the signatures. */
 import { constants, createPublicKey, ECDH, type KeyObject, verify } from 'node:crypto';
 import { DerReader, nestedField, tag } from './der.js';
 
@@ -21,15 +21,15 @@ const curves: Readonly<Record<string, string>> = {
 type KeyType = 'RSA' | 'ECDSA' | 'Ed25519';
 
 export class PublicKey {
-  /** Undefined for the other algorithms, which can sign nothing. */
+  /** Undefined for an unsupported algorithm. */
   readonly type: KeyType | undefined;
-  /** 0 for other keys than RSA. */
+  /** The RSA key size, or 0 for other key types. */
   readonly rsaBits: number = 0;
   readonly encoded: Buffer;
   readonly #hasUsableExponent: boolean = true;
   #key: KeyObject | undefined;
 
-  /** Reads a `SubjectPublicKeyInfo`. Throws if Go cannot. */
+  /** Reads a `SubjectPublicKeyInfo`. Throws if Go would reject it. */
   constructor(reader: DerReader) {
     this.encoded = reader.peek().whole;
     const info = reader.enter(tag.sequence, 'public key');
@@ -50,7 +50,7 @@ export class PublicKey {
     } else if (this.type === 'Ed25519' && (!algorithm.isEmpty || bytes.length !== 32)) throw info.malformed();
   }
 
-  /** Why no signature of this key counts, or undefined. */
+  /** Why this key cannot be used to verify signatures, or undefined if it can. */
   get fault(): string | undefined {
     if (this.type === undefined) return 'unsupported type of key: use RSA, ECDSA or Ed25519';
     if (this.type === 'RSA' && this.rsaBits < rsaBitsMin)
@@ -58,7 +58,7 @@ export class PublicKey {
     return this.#hasUsableExponent ? undefined : 'unsupported public exponent of an RSA key';
   }
 
-  /** Returns why this key has not made the signature, or undefined if it has. */
+  /** Verifies a signature with this key. Returns the error, or undefined if the signature is valid. */
   signatureFault({ algorithm, signed, value }: Signature): string | undefined {
     if (algorithm === undefined) return 'x509: cannot verify signature: algorithm unimplemented';
     const { type, hash, saltLength } = algorithm;
@@ -88,7 +88,7 @@ function checkPoint(point: Buffer, curve: string | undefined): void {
 }
 
 export interface Signature {
-  /** Undefined if Go does not know it. */
+  /** Undefined if Go does not support the algorithm. */
   readonly algorithm: SignatureAlgorithm | undefined;
   readonly signed: Buffer;
   readonly value: Buffer;
@@ -112,7 +112,7 @@ const algorithms: Readonly<Record<string, SignatureAlgorithm>> = {
   '1.2.840.10045.4.3.3': { type: 'ECDSA', hash: 'SHA384' },
   '1.2.840.10045.4.3.4': { type: 'ECDSA', hash: 'SHA512' },
 };
-/** By the id of the hash. The salt must be as long as the hash. */
+/** The RSA-PSS algorithms, by hash OID. The salt must be as long as the hash. */
 const pssAlgorithms: Readonly<Record<string, SignatureAlgorithm>> = {
   '2.16.840.1.101.3.4.2.1': { type: 'RSA', hash: 'SHA256', saltLength: 32 },
   '2.16.840.1.101.3.4.2.2': { type: 'RSA', hash: 'SHA384', saltLength: 48 },
@@ -128,7 +128,7 @@ export function readSignatureAlgorithm(fields: DerReader): SignatureAlgorithm | 
   try {
     return pssAlgorithm(fields.enter());
   } catch {
-    // Parameters that are left out stand for SHA-1.
+    // Omitted parameters imply SHA-1, which is not supported.
     return undefined;
   }
 }

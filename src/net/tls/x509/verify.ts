@@ -25,7 +25,7 @@ export class CertificatePool {
     return this.#named(subject.id).some((each) => each.raw.equals(raw));
   }
 
-  /** Returns all that have the issuer's name. Key identifiers only decide the order. */
+  /** Returns the certificates whose subject matches the issuer's name. Key identifiers affect only the order. */
   issuersOf({ issuer, issuerKeyId = '' }: Certificate): readonly Certificate[] {
     const rank = ({ keyId = '' }: Certificate) => (keyId === issuerKeyId ? 0 : keyId && issuerKeyId ? 2 : 1);
     return this.#named(issuer.id).toSorted((a, b) => rank(a) - rank(b));
@@ -38,7 +38,7 @@ export class CertificatePool {
 
 export interface VerifyOptions {
   readonly trusted: CertificatePool;
-  /** What the owner of the leaf has sent with it. */
+  /** The other certificates that the peer sent with the leaf. */
   readonly intermediates: CertificatePool;
   readonly purpose: keyof typeof purposeIds;
   readonly nowMs: number;
@@ -46,18 +46,18 @@ export interface VerifyOptions {
 
 export interface ChainFault {
   readonly kind: 'unknownCa' | 'expired' | 'invalid';
-  /** Go's text. */
+  /** The error, in Go's wording. */
   readonly error: string;
 }
 
 const purposeIds = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
 const anyPurpose = '2.5.29.37.0';
-/** Limits the work that a stranger's certificates can cause. */
+/** Limits the work that untrusted certificates can cause. */
 const issuersTriedMax = 100;
 
 const invalid = (what: string): ChainFault => ({ kind: 'invalid', error: `x509: ${what}` });
 
-/** Returns undefined if the leaf is valid. Its hosts are not looked at. */
+/** Verifies the leaf's chain, but not its host names. Returns undefined if it is valid. */
 export function chainFault(leaf: Certificate, options: VerifyOptions): ChainFault | undefined {
   const own = ownFault(leaf, options.nowMs);
   if (own !== undefined) return own;
@@ -69,7 +69,7 @@ export function chainFault(leaf: Certificate, options: VerifyOptions): ChainFaul
 }
 
 class PathSearch {
-  /** Each begins with the leaf and ends with a trusted certificate. */
+  /** The paths found so far, each from the leaf to a trusted certificate. */
   readonly paths: (readonly Certificate[])[] = [];
   /** Why the last attempt has failed. */
   fault: ChainFault = { kind: 'unknownCa', error: unknownCa };
@@ -77,7 +77,7 @@ class PathSearch {
 
   constructor(readonly options: VerifyOptions) {}
 
-  /** Finds all ways in which `path`, which ends with `child`, can go on. */
+  /** Extends `path`, which ends with `child`, with every possible issuer. */
   extend(child: Certificate, path: readonly Certificate[]): void {
     const { trusted, intermediates, nowMs } = this.options;
     const candidates = [
@@ -111,20 +111,20 @@ function unknownBecause(why: string, { subject, serial }: Certificate): ChainFau
   return { kind: 'unknownCa', error };
 }
 
-/** CAs that have signed each other would form a loop. */
+/** Whether two certificates identify the same entity. This detects loops among cross-signed CAs. */
 const isSameEntity = (a: Certificate, b: Certificate): boolean =>
   a.subject.id === b.subject.id &&
   a.key.encoded.equals(b.key.encoded) &&
   a.alternativeNames?.id === b.alternativeNames?.id;
 
 function signingFault(child: Certificate, issuer: Certificate): string | undefined {
-  // Older versions have no way to say that they are CAs.
+  // Certificates before X.509 v3 have no basic constraints, so they count as CAs.
   const isCa = issuer.basicConstraints?.isCa ?? issuer.version < 3;
   if (isCa && issuer.mayNotSignCertificates !== true) return issuer.key.signatureFault(child.signature);
   return 'x509: invalid signature: parent certificate cannot sign this kind of certificate';
 }
 
-/** The rules for every certificate of a path, also for the trusted one. */
+/** Checks the rules that apply to each certificate in a path, including the trust anchor. */
 function ownFault(certificate: Certificate, nowMs: number): ChainFault | undefined {
   const { hasUnknownCritical, notBeforeMs, notAfterMs } = certificate;
   if (hasUnknownCritical) return invalid('unhandled critical extension');

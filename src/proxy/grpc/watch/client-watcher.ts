@@ -15,9 +15,9 @@ import type { Feed } from './feed.js';
 export interface WatcherStream {
   readonly writable: boolean;
   send(response: Bytes): void;
-  /** The watcher waits until the client reads again. */
+  /** Called when a watcher must wait for the client to resume reading. */
   fellBehind(watcher: ClientWatcher): void;
-  /** The cluster will send no more events. */
+  /** Called when the cluster cancels the watch. */
   canceled(watcher: ClientWatcher, why: { readonly cancelReason: string } | { readonly compactRevision: number }): void;
   /** Ends the stream like a member that is shutting down, so that the client resumes its watches on a new one. */
   interrupt(reason: string): void;
@@ -85,7 +85,7 @@ export class ClientWatcher implements EventFilter {
     }
   }
 
-  /** Whether it has been sent everything up to this revision, and nothing later. */
+  /** Whether the watcher has been sent everything up to this revision, and nothing later. */
   isCurrentAt(revision: number): boolean {
     return !this.isBehind && this.feed?.isDelivering === false && this.next <= revision + 1;
   }

@@ -8,7 +8,7 @@ import type { EventBatch } from './event-batch.js';
 export class Windows {
   readonly #bytesMax: number;
   #sizeBytes = 0;
-  /** Responses that were sent to clients beyond the first one for each event. */
+  /** The number of client responses that reused an upstream response. */
   joinedResponses = 0;
   /** Non-empty windows, least recently active first. */
   readonly #all = new Set<Window>();
@@ -56,7 +56,7 @@ export class Windows {
 export class Window {
   readonly #windows: Windows;
   readonly #batches: EventBatch[] = [];
-  /** All events from this revision on are here. */
+  /** The window holds all events from this revision on. */
   #from: number;
   /** True while the latest events are being delivered, and so cannot be evicted. */
   #isHeld = false;
@@ -82,7 +82,7 @@ export class Window {
 
   /** The batches with events at `revision` or later. */
   since(revision: number): readonly EventBatch[] {
-    // Most watchers need only the last ones.
+    // Search from the end, because most watchers need only the latest batches.
     let at = this.#batches.length;
     while (at > 0 && (this.#batches[at - 1] as EventBatch).last >= revision) at--;
     return this.#batches.slice(at);

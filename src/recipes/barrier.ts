@@ -41,7 +41,7 @@ export function barrier(etcd: Namespace, name: string): Barrier {
       const [pair] = pairs;
       if (pair === undefined) return;
       await untilDeleted(etcd, { key: name, createRevision: pair.createRevision, revision }, signal);
-      // A restore may have replaced the key by an older one. Then the barrier is still up.
+      // A restore may have replaced the key with an older one, in which case the barrier is still held.
       if (!restore.signal.aborted) return;
     }
   };

@@ -1,10 +1,13 @@
-/** Cleaning up after a wait must not take the caller far beyond its time limit. */
+/** Limits how long cleanup can delay a caller that has timed out or aborted. */
 import { abortable } from '../client/index.js';
 
-/** Enough for a cluster that answers. What is left in one that does not, ends with its lease. */
+/** Long enough for a healthy cluster. Anything that is not cleaned up expires with its lease. */
 const graceMs = 500;
 
-/** Waits for `cleanup`, but only a moment longer once the signal is aborted. Then it goes on in the background. Never rejects. */
+/**
+ * Waits for `cleanup`, but for at most `graceMs` after the signal aborts. The cleanup then continues in the background.
+ * Never rejects.
+ */
 export async function awaitCleanup(cleanup: Promise<unknown>, signal: AbortSignal | undefined): Promise<void> {
   const settled = cleanup.catch(() => {});
   try {

@@ -56,7 +56,7 @@ export class BarrierEntry extends LockHandle {
     return super.release(options);
   }
 
-  /** The first that entered leaves last, and the others wait for it. So do Go's. */
+  /** As in the Go client, the first participant to enter leaves last, and the others wait for it. */
   async #leave(signal: AbortSignal | undefined): Promise<void> {
     for (;;) {
       const { keys, revision } = await this.#group.members(signal);
@@ -74,13 +74,13 @@ export class BarrierEntry extends LockHandle {
   }
 }
 
-/** Those who have entered before the barrier opened. */
+/** The participants that entered before the barrier opened. */
 class Group {
   readonly etcd: Namespace;
   readonly what: string;
   readonly #name: string;
   readonly #size: number;
-  /** When the barrier opened. Those who come later belong to the next group. */
+  /** The revision at which the barrier opened. Later participants belong to the next group. */
   #opened = 0;
 
   constructor(etcd: Namespace, name: string, size: number) {
@@ -118,13 +118,13 @@ class Group {
     const options = { sortBy: 'createRevision', keysOnly: true, maxCreateRevision, signal } as const;
     const prefix = `${this.#name}/waiters/`;
     const { pairs, revision } = await retry(() => this.etcd.list({ prefix }, options), signal);
-    // The other keys belong to a barrier whose name is this prefix.
+    // Skip the keys of a nested barrier that is named after this prefix.
     const members = pairs.filter(({ key }) => childOf(prefix)(key) && key !== `${prefix}ready`);
     const keys = members.map(({ keyBytes: key, createRevision }) => ({ key, createRevision }));
     return { keys, revision };
   }
 
-  /** Removes the sign that the barrier is open, unless it belongs to the next group already. */
+  /** Deletes the `ready` key, unless it already belongs to the next group. */
   async end(signal: AbortSignal | undefined): Promise<void> {
     const ready = this.etcd.at(this.#ready);
     const txn = this.etcd

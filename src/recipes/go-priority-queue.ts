@@ -1,7 +1,7 @@
 /**
- * The priority queues of Go's package `recipe`. The items of a priority are numbered. A key of their own changes with each
- * of them, so that two who add at the same time do not choose the same number. Go leaves its value empty. We keep the last
- * number there, so that we need not list all items to find it.
+ * Priority queues compatible with Go's `recipe` package. Items are numbered within each priority. Every addition also
+ * updates a counter key, so that concurrent producers cannot pick the same number. Go leaves that key's value empty. We
+ * store the last number in it, to avoid listing the items.
  */
 import { randomUUID } from 'node:crypto';
 import { type Limits, type LockOptions, type Namespace, type Pair, retry, signalOf } from '../client/index.js';
@@ -56,12 +56,12 @@ async function addLast(
     const done = await retry(() => txn.commit({ signal }), signal);
     if (done.succeeded) return;
     [seen] = done.results;
-    // The answer to an attempt was lost that has succeeded.
+    // An earlier attempt succeeded, but its response was lost.
     if (seen?.text().endsWith(id)) return;
   }
 }
 
-/** Undefined if a Go program was the last to add. */
+/** Returns the last item number, or undefined if a Go client added the last item. */
 function numberIn(counter: Pair | undefined): number | undefined {
   return counter?.text() ? Number.parseInt(counter.text(), 10) : undefined;
 }
@@ -74,6 +74,6 @@ async function lastNumber(etcd: Namespace, items: string, signal: AbortSignal | 
   };
   const isNumber = (rest: string) => /^\d{16}$/.test(rest);
   const found = await last(1);
-  // The keys of a longer name may hide ours. Then all are read.
+  // If the last key belongs to a nested queue, read all keys to find ours.
   return Number((found.every(isNumber) ? found : await last(0)).find(isNumber) ?? -1);
 }

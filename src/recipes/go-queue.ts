@@ -1,6 +1,6 @@
 /**
- * The queues of Go's package `recipe`, for programs that share one with Go programs. Taking an item deletes it, so it is
- * lost if its worker dies. Ours, in `queue/`, hands it to somebody else then.
+ * Queues compatible with Go's `recipe` package. Taking an item deletes it, so it is lost if its worker dies. The queue
+ * in `queue/` redelivers such items instead.
  */
 import { randomInt, randomUUID } from 'node:crypto';
 import { anyOf } from '../base/any-of.js';
@@ -29,7 +29,7 @@ export interface GoQueue {
   take(options?: LockOptions): Promise<Pair>;
 }
 
-/** Workers that are in each other's way choose among so many items at most. */
+/** Under contention, a worker picks from up to this many items. */
 const choiceMax = 32;
 
 /**
@@ -56,7 +56,7 @@ export function goQueue(etcd: Namespace, name: string): GoQueue {
 
 let last = 0n;
 
-/** The time as Go writes it. It rises with each call. */
+/** Returns a strictly increasing Unix time in nanoseconds, the unit that Go uses in item keys. */
 function nanoseconds(): bigint {
   const now = BigInt(Math.trunc((performance.timeOrigin + performance.now()) * 1000)) * 1000n;
   last = now > last ? now : last + 1n;
@@ -77,9 +77,9 @@ export async function takeFirst(etcd: Namespace, name: string, options: LockOpti
   }
 }
 
-/** Only the first of all who wait watches the queue. */
+/** Waits behind the other idle workers, so that only the first of them watches the queue. */
 async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): Promise<Pair> {
-  // Go takes each key that begins with the name, so this one must not.
+  // Keep this key outside the queue's prefix, because Go clients treat every key there as an item.
   const idle = `__${name}/idle`;
   const waiters = new WaitQueue(etcd, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
   const { entry, leave } = await waiters.wait('', options);
@@ -95,12 +95,15 @@ async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): 
   }
 }
 
-/** What follows the name in the key of an item: one segment, or a priority and a number. Others belong to longer names. */
+/**
+ * Matches an item's key after the queue name: one segment, or a priority and a number. Other keys belong to nested
+ * queues.
+ */
 const itemShape = /^(?:[^/]*|\d{5}\/\d{16})$/;
 
-/** Resolves to the revision in which the queue was empty, if there is nothing to take. */
+/** Takes an item without waiting. If the queue is empty, resolves to the revision of that read. */
 async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | undefined): Promise<Pair | number> {
-  // A zero follows the slash in ASCII.
+  // `0` follows `/` in ASCII, so this range covers the prefix.
   const all = { from: `${name}/`, to: `${name}0` };
   const isOwn = (key: string) => itemShape.test(key.slice(all.from.length));
   for (let limit = 1; ; limit = Math.min(limit * 2, choiceMax)) {
@@ -111,10 +114,13 @@ async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | unde
   }
 }
 
-/** Resolves to false if somebody else was faster. If the caller gives up meanwhile, the item is put back. */
+/**
+ * Deletes an item, or resolves to false if another worker took it first. If the caller aborts meanwhile, the item is
+ * put back.
+ */
 async function remove(etcd: Namespace, pair: Pair, signal: AbortSignal | undefined): Promise<boolean> {
   const item = etcd.at(pair.keyBytes);
-  // This is not repeated: if an answer was lost, nobody could tell whether the item is ours.
+  // Do not retry, because after a lost response we cannot tell which worker deleted the item.
   const removal = etcd.txn().if(item.modRevision.equals(pair.modRevision)).then(item.delete()).commit();
   const putBack = async ({ succeeded }: { readonly succeeded: boolean }) => {
     if (succeeded) await etcd.txn().if(item.version.equals(0)).then(item.put(pair.valueBytes)).commit();

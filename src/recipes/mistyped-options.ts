@@ -1,4 +1,4 @@
-/** Refuses options with which work would be done at the wrong time if they were ignored. */
+/** Rejects mistyped options that would make work run at the wrong time if they were ignored. */
 import { checkOf } from '../base/option-checks.js';
 
 const delayMs = ['delay', 'delaySeconds'];

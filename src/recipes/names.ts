@@ -1,15 +1,18 @@
 /**
- * Names inside keys.
+ * Validates recipe names, and distinguishes a recipe's keys from those of nested names.
  *
  * Names go into keys unchanged, as Go programs and earlier versions expect. So the keys of `jobs/42` lie among those of
  * `jobs`, and a recipe that reads a range must recognize its own keys by their shape.
  */
 import { type Namespace, type Pair, retry } from '../client/index.js';
 
-/** Half of a surrogate pair has no UTF-8, so names that differ only there would have the same key. */
+/** A lone surrogate cannot be encoded in UTF-8, so different names could map to the same key. */
 const loneSurrogate = /\p{Surrogate}/u;
 
-/** Returns the name, or throws if it cannot be part of a key. Numbers pass, because JavaScript programs use them as ids. */
+/**
+ * Returns the name, or throws if it cannot be part of a key. Numbers are allowed, because JavaScript programs use them
+ * as ids.
+ */
 export function checkedName(name: string, what: string): string {
   if (typeof name === 'number' || typeof name === 'bigint') return String(name);
   if (typeof name !== 'string')
@@ -41,12 +44,12 @@ export interface OwnKeysOptions {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Pages with values are small, because a value may have a megabyte. */
+/** Pages with values are small, because each value may be a megabyte in size. */
 const pageSizeMax = { keys: 1_024, values: 64 };
 
 /**
- * Returns the first keys of a range that are a recipe's own, and reads past all others. Without others, this is one call.
- * A watch that begins after `revision` misses nothing.
+ * Returns the first keys in a range that belong to the recipe, skipping all others. This takes one call if nothing is
+ * skipped. A watch that starts after `revision` misses nothing.
  */
 export async function firstOwn(
   keys: Namespace,

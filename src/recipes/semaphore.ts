@@ -1,9 +1,9 @@
 /**
- * Semaphores: locks that a fixed number of holders have at a time.
+ * Semaphores: locks that allow a fixed number of concurrent holders.
  *
- * All stand in one line of keys, and the first `size` of it are in. The next one waits until any of them leaves. Each of
- * the others waits only for a change of the key before its own: whoever comes in writes its key again, and so wakes the
- * next. A holder that leaves therefore wakes two others, however many wait.
+ * All clients join one wait queue, whose first `size` entries hold permits. The first waiter watches all holders. Every
+ * other waiter watches only the key before its own, which its owner rewrites on acquiring a permit. A release therefore
+ * wakes only two waiters, however long the queue is.
  */
 import { randomUUID } from 'node:crypto';
 import {
@@ -52,9 +52,9 @@ interface Waiting {
   readonly entry: WaitQueueEntry;
 }
 
-/** Where a waiter stands. */
+/** A waiter's position in the queue. */
 interface Position {
-  /** The number of those before it, counted up to `size + 1` at least. */
+  /** The number of entries ahead of the waiter. Counting may stop at `size + 1`. */
   readonly ahead: number;
   readonly predecessor: Pair | undefined;
   readonly isLast: boolean;
@@ -87,7 +87,7 @@ async function positionOf(etcd: Namespace, { name, size, entry }: Waiting, signa
     return done;
   };
   let found = await look({ first: size + 1, last: 1 });
-  // The keys of a longer name may hide ours. Then all are read.
+  // If keys of a nested name are mixed in, read all keys to find ours.
   if (!found.results.every(({ pairs }) => pairs.every(({ key }) => isOwn(key))))
     found = await look({ first: 0, last: 0 });
   const [first, last] = found.results;

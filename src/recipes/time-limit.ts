@@ -2,8 +2,8 @@ import { anyOf } from '../base/any-of.js';
 import { type EtcdError, type Limits, type Namespace, signalOf } from '../client/index.js';
 
 /**
- * Like `signalOf`, for a wait whose calls are made elsewhere and so cannot say why they fail. When the time is over, the
- * error names what keeps the client from working, such as a certificate that it does not trust.
+ * Like `signalOf`, for a wait that cannot see the errors of its underlying calls. The timeout error includes the
+ * client's last error, such as an untrusted certificate.
  */
 export function limitOf(etcd: Namespace, { signal, timeoutMs }: Limits): AbortSignal | undefined {
   const late = signalOf({ timeoutMs });

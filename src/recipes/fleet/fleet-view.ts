@@ -38,7 +38,7 @@ export class FleetView<State> extends Roster<Machine<State>> {
 
 function machineOf<State>(id: string, pair: Pair, isSilent: boolean): Machine<State> | undefined {
   const report = jsonOf<Report<State>>(pair);
-  // A fleet called `machines/reports` has its keys among the reports of `machines`.
+  // Skip the keys of a nested fleet such as `machines/reports`, which lie among the reports of `machines`.
   if (typeof report?.atMs !== 'number' || (report.id ?? id) !== id) return undefined;
   return { id, state: report.state, reportedAt: new Date(report.atMs), isSilent };
 }

@@ -1,10 +1,10 @@
 /**
- * A fleet: many machines or processes that report how they are, and a view of all of them that shows who is silent.
+ * A fleet is a group of machines or processes that report their state. Its view shows which ones have gone silent.
  *
  *     machines/reports/web-1   {"state":{"load":0.2},"atMs":1766563200000,"id":"web-1"}
  *     machines/alive/web-1     with a lease, so it disappears when the machine does
  *
- * The report stays, so that everybody can see who is missing.
+ * A report outlives its machine, so that missing machines remain visible.
  */
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import { checkedName } from '../names.js';

@@ -14,14 +14,14 @@ export interface HeartbeatEvents {
 export interface Report<State> {
   readonly state: State;
   readonly atMs: number;
-  /** Earlier versions left it out. */
+  /** Missing in reports from earlier releases. */
   readonly id?: string;
 }
 
 export interface HeartbeatParts<State> {
   readonly id: string;
   readonly reports: Namespace;
-  /** Tells others that the machine is there, between its reports too. */
+  /** The leased key that shows that the machine is alive between reports. */
   readonly presence: Presence<string>;
   readonly everyMs: number;
   state(): State | Promise<State>;
@@ -30,7 +30,7 @@ export interface HeartbeatParts<State> {
 export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements AsyncDisposable {
   readonly #parts: HeartbeatParts<State>;
   readonly #timer: NodeJS.Timeout;
-  /** The latest report, and all before it. */
+  /** Resolves when all reports so far have completed. */
   #reported: Promise<unknown> = Promise.resolve();
 
   constructor(parts: HeartbeatParts<State>) {
@@ -66,7 +66,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
   async #leave(): Promise<void> {
     clearInterval(this.#timer);
     const { id, reports, presence } = this.#parts;
-    // A report that comes after the goodbye would stay for ever.
+    // Wait for pending reports, because one that arrives after the deletion would remain forever.
     await this.#reported;
     await reports.delete(id).finally(() => presence.leave());
   }

@@ -11,7 +11,7 @@ export class Bookmark {
     this.#key = key;
   }
 
-  /** Returns undefined if nobody has read under this name. */
+  /** Returns the stored position, or undefined for a new subscription. */
   async read(signal: AbortSignal): Promise<number | undefined> {
     const pair = await retry(() => this.#keys.get(this.#key, { signal }), signal);
     return pair && Number(pair.text());

@@ -1,14 +1,14 @@
 /**
- * How far a subscriber has read, and where it goes on after the cluster was restored from a backup.
+ * Tracks a subscriber's position, and rewinds it after the cluster is restored from a backup.
  *
- * A position is a revision. After a restore, new messages get revisions that the subscriber has passed already, and nobody
- * tells it where the backup ended. So the key of a message also says when it was published: the subscriber goes back to
- * the first message that is younger than all that it has seen.
+ * A position is a revision. After a restore, new messages reuse revisions that the subscriber has already passed, and
+ * it cannot tell where the backup ended. Message keys therefore include the publication time, and the subscriber
+ * rewinds to the first message that is newer than any it has seen.
  */
 import type { HistoryResetError, Namespace } from '../../client/index.js';
 import { publishedUsOf } from './message-key.js';
 
-/** What a cursor must know of a message. */
+/** The fields of a message that a cursor needs. */
 interface Stored {
   readonly key: string;
   readonly createRevision: number;
@@ -18,12 +18,12 @@ export class Cursor implements Disposable {
   position = 0;
   readonly #keys: Namespace;
   readonly #signal: AbortSignal;
-  /** Messages that were published until then have been read, or came before the subscription. */
+  /** Messages published up to this time have been read, or predate the subscription. */
   #seenUs = (Date.now() + 1) * 1000;
   /** Restores that `rewind` has not dealt with. */
   readonly #resets: HistoryResetError[] = [];
 
-  /** It listens for restores until it is disposed, or the signal is aborted. */
+  /** The cursor listens for restores until it is disposed, or the signal is aborted. */
   constructor(keys: Namespace, signal: AbortSignal) {
     this.#keys = keys;
     this.#signal = signal;
@@ -34,7 +34,7 @@ export class Cursor implements Disposable {
   readonly #reset = (error: HistoryResetError) => void this.#resets.push(error);
   readonly #dispose = () => this[Symbol.dispose]();
 
-  /** The position is from before a restore. */
+  /** Whether the position predates a restore. */
   get isStale(): boolean {
     return this.#resets.length > 0;
   }
@@ -46,7 +46,7 @@ export class Cursor implements Disposable {
 
   /** `list` returns the messages up to a position, the oldest first. */
   async rewind(newest: number, list: (until: number) => Promise<readonly Stored[]>): Promise<void> {
-    // Whatever was published after the client noticed the restore is new, whatever the clocks say.
+    // Messages published after the client detected the restore are new, regardless of their timestamps.
     const noticed = this.#resets.map(({ revision }) => revision || newest);
     const until = Math.min(this.position, newest, ...noticed);
     const unseen = (await list(until)).find(({ key }) => publishedUsOf(key) > this.#seenUs);

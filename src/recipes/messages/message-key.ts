@@ -4,13 +4,13 @@
  */
 let lastUs = 0;
 
-/** No other process has this lease, and the time rises with each call. So the key is unique. */
+/** Returns a unique key. The lease belongs to this process, and the timestamp increases with each call. */
 export function newMessageKey(lease: bigint): string {
   lastUs = Math.max(lastUs + 1, Date.now() * 1000);
   return `${BigInt.asUintN(64, lease).toString(16)}/${lastUs}`;
 }
 
-/** Keys of another shape belong to a longer name, such as `orders/messages`. */
+/** Whether a key is one of this topic's messages. Other keys belong to nested topics, such as `orders/messages`. */
 export const isMessageKey = (key: string): boolean => /^[0-9a-f]+\/\d+$/.test(key);
 
 export const publishedUsOf = (key: string): number => Number(key.slice(key.indexOf('/') + 1));

@@ -1,4 +1,4 @@
-/** Reads the messages of a topic: first those that are kept, and then those that come. */
+/** Reads a topic's retained messages, followed by new ones as they arrive. */
 import {
   type Collection,
   HistoryResetError,
@@ -33,23 +33,23 @@ export class Message<Value> {
 }
 
 export interface Reading<Value> {
-  /** For transactions. */
+  /** The namespace in which transactions run. */
   readonly keys: Namespace;
   readonly messages: Collection<Value, Value>;
   readonly cursor: Cursor;
-  /** Only subscribers with a name have one. */
+  /** Set only for named subscriptions. */
   readonly bookmark: Bookmark | undefined;
   readonly signal: AbortSignal;
 }
 
-/** A transaction may have 128 operations. */
+/** The number of messages to read per transaction, below the default limit of 128 operations. */
 const readTogether = 100;
 
 /** Watches for messages from now on. */
 export const watchFor = <Value>({ messages, signal }: Reading<Value>): Watch<Value> =>
   messages.watch({ prefix: '' }, { only: 'put', signal });
 
-/** `watch` has begun already, so that new messages are not missed even if they end before they are read. */
+/** `watch` must already be running, so that new messages are delivered even if they expire before they are read. */
 export async function* messagesOf<Value>(
   reading: Reading<Value>,
   watch: Watch<Value>,
@@ -68,12 +68,12 @@ export async function* messagesOf<Value>(
         yield new Message(pair);
         cursor.pass(pair);
         if (cursor.isStale) break;
-        // The next message waits for this, so that a subscriber that is killed repeats one message at most.
+        // Save before delivering the next message, so that at most one is repeated after a crash.
         await bookmark?.save(cursor.position, signal);
       }
       if (!cursor.isStale) return;
     } catch (cause) {
-      // After a compaction, the reader was slow or cut off. What it has not read is still kept, or too old.
+      // After a compaction or a restore, list the unread messages again. Only expired ones are lost.
       if (!(cause instanceof WatchCompactedError || cause instanceof HistoryResetError)) throw cause;
     } finally {
       present.close();
@@ -97,7 +97,7 @@ async function keysBetween<Value>({ messages, signal }: Reading<Value>, after: n
   return pairs.filter(({ key }) => isMessageKey(key));
 }
 
-/** Reads only a few values at a time, because a topic may be larger than the memory. */
+/** Reads only a few values at a time, because a topic may not fit in memory. */
 async function* withValues<Value>(
   { keys, messages, signal }: Reading<Value>,
   pairs: readonly Pair<Value>[],
@@ -112,7 +112,7 @@ async function* withValues<Value>(
           .commit({ signal }),
       signal,
     );
-    // Some may have ended meanwhile.
+    // Some messages may have expired since they were listed.
     for (const pair of results) if (pair !== undefined) yield pair as Pair<Value>;
   }
 }

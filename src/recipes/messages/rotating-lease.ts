@@ -5,13 +5,13 @@
  */
 import { abortable, EtcdError, type Leases, retry } from '../../client/index.js';
 
-/** The share of a key's time that its period may last. Keys live longer by that much at most. */
+/** The rotation period, as a fraction of the retention. Keys outlive their retention by at most this fraction. */
 const periodShare = 0.1;
 
 export class RotatingLease {
   readonly #leases: Leases;
   readonly #keepSeconds: number;
-  /** That of the present period. */
+  /** The lease of the current period. */
   #id: Promise<bigint> | undefined;
   #endMs = 0;
 
@@ -23,8 +23,8 @@ export class RotatingLease {
   }
 
   /**
-   * Calls `put` with the id of a lease that lasts as long as a key should, or a little longer. If that has ended early, for
-   * example because this machine has slept, it calls `put` again with another one.
+   * Calls `put` with a lease that lasts for at least the retention time. If the lease has already expired, for example
+   * because this machine was asleep, it retries with a new one.
    */
   async use<Result>(put: (lease: bigint) => Promise<Result>, signal?: AbortSignal): Promise<Result> {
     for (;;) {

@@ -1,10 +1,10 @@
 /**
- * Topics: messages for everybody who subscribes, in one order, kept for a while.
+ * Topics deliver messages to all subscribers in the same order, and retain them for a while.
  *
  *     orders/messages/LEASE/TIME   {"id":7}   a key for each message; their order is that of the revisions
  *     orders/readers/mailer        1042       how far a named subscriber has read
  *
- * Nobody has to clean up, because messages end with their leases.
+ * Messages expire with their leases, so no cleanup is needed.
  */
 import { anyOf } from '../../base/any-of.js';
 import {
@@ -109,7 +109,7 @@ export class Topic<Value> {
     }
   }
 
-  /** Sets the cursor, and returns a watch that has begun. */
+  /** Positions the cursor, and returns a running watch. */
   async #begin(reading: Reading<Value>, after: number | undefined, signal: AbortSignal): Promise<Watch<Value>> {
     const { keys, cursor, bookmark } = reading;
     const known = (await bookmark?.read(signal)) ?? after;
@@ -119,7 +119,7 @@ export class Topic<Value> {
     try {
       const newest = (await abortable(watch.ready, signal)) - 1;
       cursor.position = known === undefined ? newest : Math.min(known, revision);
-      // If this process dies before its first message, the next one still begins here.
+      // Save the start position, so that the subscription resumes here if this process dies before its first message.
       await bookmark?.save(cursor.position, signal);
       return watch;
     } catch (cause) {

@@ -1,6 +1,6 @@
 import type { Pair } from '../../client/index.js';
 
-/** What a value says, or undefined if it is not JSON. Other programs may write to the same keys. */
+/** Parses a value, or returns undefined if it is not JSON. Other programs may write to the same keys. */
 export function jsonOf<Value>(pair: Pair): Value | undefined {
   try {
     return pair.json<Value>();

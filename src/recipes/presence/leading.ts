@@ -47,7 +47,7 @@ export async function whileLeading(
       await leadOnce(leadership, signal, lead);
     } catch (cause) {
       if (signal.aborted || isClientClosed(cause)) return;
-      // A candidate that was cut off has lost its place in the line.
+      // A disconnected candidate loses its position in the queue, and campaigns again.
       if (!(cause instanceof LockEndedError || cause instanceof LeaseEndedError)) throw cause;
     }
   }
@@ -60,7 +60,7 @@ async function leadOnce(leadership: Leadership, signal: AbortSignal, lead: Leade
   } catch (cause) {
     if (!over.aborted) throw cause;
   } finally {
-    // If this fails, the next one leads when the lease has ended.
+    // If resigning fails, the next candidate takes over when the lease expires.
     await awaitCleanup(leadership.resign(), signal);
   }
 }

@@ -1,8 +1,8 @@
 /**
- * A key that says that a process is there: an instance of a service, a worker, a machine.
+ * A key that shows that a process is alive, such as a service instance, a worker or a machine.
  *
- * The key belongs to a lease, so it disappears when the process dies or is cut off. If the process is still there then, it
- * puts the key again as soon as it can. It also does that if somebody has deleted the key.
+ * The key has a lease, so it disappears when the process dies or is disconnected. A process that is still running
+ * recreates the key as soon as it can, including after another client deletes it.
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -44,11 +44,11 @@ export interface PresenceEvents {
   returned: [];
 }
 
-/** One life of the key. */
+/** One registration of the key, from its put until it is lost. */
 interface Incarnation {
   readonly lease: Lease;
   readonly createRevision: number;
-  /** The key is known to have existed then. */
+  /** A revision at which the key is known to have existed. */
   readonly revision: number;
 }
 
@@ -59,7 +59,7 @@ const pauseMsMax = 5_000;
 export class Presence<Value> extends EventEmitter<PresenceEvents> implements AsyncDisposable {
   readonly #keys: Namespace;
   readonly #terms: PresenceSpec<Value>;
-  /** What others should see. */
+  /** The value to publish. */
   #value: Value;
   /** Undefined while the key is lost. */
   #stay: Incarnation | undefined;
@@ -80,7 +80,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     signal?.throwIfAborted();
     const first = await retry(() => presence.#enter(signal), signal);
     presence.#over = presence.#remain(first);
-    // Whoever calls `leave` hears of a failure.
+    // `leave` reports this failure to its caller.
     presence.#over.catch(() => {});
     return presence;
   }
@@ -121,7 +121,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     return this.leave();
   }
 
-  /** An abort of `signal` ends this attempt, and nobody sees the key. */
+  /** Makes one attempt to register. If `signal` aborts, the key is not left behind. */
   async #enter(signal?: AbortSignal): Promise<Incarnation> {
     const { key, encode } = this.#terms;
     const lease = await this.#freshLease(signal ?? this.#left.signal);
@@ -129,7 +129,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     try {
       const ref = this.#keys.at(key);
       const put = ref.put(encode(value), { lease });
-      // The key may be left from a process that has died. Then it was created earlier.
+      // Read the creation revision back, because the key may be left over from a dead process.
       const { results, revision } = await this.#keys.txn().then(put, ref.get()).commit({ signal });
       this.#stay = { lease, createRevision: results[1]?.createRevision ?? revision, revision };
       if (value !== this.#value) await this.set(this.#value, { signal });
@@ -142,8 +142,8 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /**
-   * If the cluster was stopped for longer than the lease lives, the lease may end as soon as it is granted. A key that was
-   * put with it would come and go.
+   * Grants leases until one is still alive. A grant that was delayed by an outage may already have expired, which would
+   * make the key flap.
    */
   async #freshLease(signal: AbortSignal): Promise<Lease> {
     for (;;) {
@@ -153,12 +153,14 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     }
   }
 
-  /** What a listener throws becomes a rejection that nobody handles. It must not keep the key from returning. */
+  /**
+   * Emits an event. A listener's exception becomes an unhandled rejection, so that it cannot prevent re-registration.
+   */
   async #tell(emit: () => void): Promise<void> {
     emit();
   }
 
-  /** Resolves after the process has left. */
+  /** Keeps the key registered until the process leaves. */
   async #remain(first: Incarnation): Promise<void> {
     for (let stay: Incarnation | undefined = first; stay !== undefined; stay = await this.#return()) {
       if (stay !== first) void this.#tell(() => this.emit('returned'));
@@ -171,7 +173,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     }
   }
 
-  /** Resolves to the reason when the key is gone, or should go. */
+  /** Resolves to the reason when the key is lost or the process leaves. */
   async #loss({ lease, createRevision, revision }: Incarnation): Promise<unknown> {
     const { key } = this.#terms;
     const signal = anyOf(lease.signal, this.#left.signal);
@@ -183,7 +185,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     }
   }
 
-  /** Tries until it succeeds. Resolves to undefined if the process leaves before that. */
+  /** Registers again, retrying until it succeeds. Resolves to undefined if the process leaves first. */
   async #return(): Promise<Incarnation | undefined> {
     const { signal } = this.#left;
     for (let pauseMs = pauseMsMin; !signal.aborted; pauseMs = Math.min(pauseMs * 2, pauseMsMax)) {
@@ -193,14 +195,14 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
         if (signal.aborted || isClosing(cause)) return undefined;
         void this.#tell(() => this.emit('failed', cause));
       }
-      // All that were cut off together should not return in the same moment.
+      // Add jitter, so that processes that were disconnected together do not retry together.
       await sleep(pauseMs * (0.5 + Math.random()), undefined, { signal }).catch(() => {});
     }
     return undefined;
   }
 }
 
-/** Nobody can return with a closed client. */
+/** Whether the error means that the client was closed, so that retrying cannot succeed. */
 function isClosing(cause: unknown): boolean {
   return isClientClosed(cause) || (cause instanceof LeaseEndedError && cause.reason === 'closed');
 }

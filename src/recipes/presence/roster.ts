@@ -1,4 +1,4 @@
-/** A live view of those who are there, with events for those that come, change and go. */
+/** A live view of registered processes, with events when they join, change or leave. */
 import { EventEmitter, once, setMaxListeners } from 'node:events';
 import { anyOf } from '../../base/any-of.js';
 import type { Change, Limits, Mirror, Namespace } from '../../client/index.js';
@@ -47,7 +47,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
   /** Calls `update` for each item that a change concerns. */
   protected abstract learn(change: Change): void;
 
-  /** Sets what is known under a name. Undefined means that it is gone. */
+  /** Sets the item with this name, or removes it if `item` is undefined. */
   protected update(name: string, item: Item | undefined): void {
     const old = this.#items.get(name);
     if (item !== undefined) {
@@ -59,7 +59,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
     }
   }
 
-  /** Whether a key exists, as far as is known. */
+  /** Whether a key exists in the local mirror. */
   protected hasKey(key: string): boolean {
     return this.#mirror.has(key);
   }

@@ -1,11 +1,11 @@
-/** How long items stay away, and when they are due. The clock of this machine decides. */
+/** Computes the delays and due times of items, by the local clock. */
 
 /** Keys have room for 15 digits. */
 const dueMsMax = 1e15 - 1;
 
 export function dueAfter(delayMs: number): number {
   const dueMs = Math.ceil(Date.now() + Math.max(delayMs, 0));
-  // JavaScript would append a text to the time.
+  // Check the type, because untyped callers may pass a string.
   if (typeof delayMs !== 'number' || !(dueMs <= dueMsMax))
     throw new TypeError(
       `delayMs must be a number of milliseconds, not ${typeof delayMs === 'string' ? JSON.stringify(delayMs) : delayMs}`,
@@ -16,5 +16,5 @@ export function dueAfter(delayMs: number): number {
 const restMsMin = 1_000;
 const restMsMax = 60_000;
 
-/** How long an item rests whose work seems to have failed, so that others have their turn. */
+/** The redelivery delay for an unfinished item, which lets other items proceed. */
 export const restMs = (attempt: number): number => Math.min(restMsMin * 2 ** (attempt - 1), restMsMax);

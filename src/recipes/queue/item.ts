@@ -16,14 +16,13 @@ import { checkReleaseOptions } from '../mistyped-options.js';
 import { limitOf } from '../time-limit.js';
 import { dueAfter } from './delay.js';
 
-/** An item that was taken. */
 export interface Taken {
   readonly entry: WaitQueueEntry;
   readonly pair: Pair;
   readonly attempt: number;
 }
 
-/** With `also`, the item is finished. Without, it goes back to its place in the queue, at once or when it is due. */
+/** How to settle an item. With `also`, it is done. Otherwise it returns to the queue, immediately or at `dueMs`. */
 export type ItemOutcome = { readonly also: readonly Operation<unknown>[] } | { readonly dueMs?: number | undefined };
 
 export interface ReleaseOptions extends CallOptions {
@@ -31,7 +30,10 @@ export interface ReleaseOptions extends CallOptions {
   readonly delayMs?: number | undefined;
 }
 
-/** Carries out the end of an item. That goes on when a caller stops waiting, and the next caller waits for the same. */
+/**
+ * Completes or releases an item. The operation continues if its caller aborts, and later callers wait for the same
+ * result.
+ */
 class Settlement {
   ending: ItemOutcome = {};
   readonly #keys: Namespace;
@@ -139,7 +141,10 @@ export class Item<Value = Uint8Array> extends LockHandle {
 const isOperation = (argument: Operation<unknown> | Limits): argument is Operation<unknown> =>
   typeof argument === 'object' && argument !== null && 'request' in argument;
 
-/** A promise or an array is not taken for limits, because then the item would be done without its result. */
+/**
+ * Accepts only plain objects. Mistaking a promise or an array for limits would complete the item without writing its
+ * result.
+ */
 const isLimits = (argument: Operation<unknown> | Limits): argument is Limits =>
   argument?.constructor?.name === 'Object' && !isOperation(argument);
 

@@ -29,9 +29,9 @@ import { type ItemOutcome, itemLost, type Taken } from './item.js';
 
 export const priorityMin = -50_000;
 export const priorityMax = 49_999;
-/** So many items are added or moved in one transaction. It may have 128 operations, and a move takes two. */
+/** The number of items to add or move per transaction. The default limit is 128 operations, and a move takes two. */
 export const togetherMax = 60;
-/** By default, a request may have 1.5 MiB. A single item may be larger if the cluster allows it. */
+/** Stays below the default request limit of 1.5 MiB. A single item may be larger if the cluster allows it. */
 const togetherBytesMax = 1 << 20;
 
 /** Returns how many of the first values fit into one transaction. It is at least one. */
@@ -45,12 +45,14 @@ export function fitting(values: readonly (string | Uint8Array)[]): number {
 }
 
 const itemShape = String.raw`\d{5}/\d{16}/\d{3}-[^/]+`;
-/** What follows the name in the key of an item. Keys of another shape belong to a longer name, such as `jobs/ready`. */
+/** Matches an item's key after the queue name. Other keys belong to nested queues, such as `jobs/ready`. */
 const keyShape = new RegExp(String.raw`^(?:ready|taken|worker|later/\d{15})/${itemShape}$`);
 
 const digits = (value: number, length: number) => String(value).padStart(length, '0');
 
-/** The key of a worker. It ends with the lease, which knows that by itself, so nobody has to watch each item. */
+/**
+ * A worker's claim on an item. It needs no watch, because it is lost only with the lease, which reports that itself.
+ */
 class ItemEntry extends WaitQueueEntry {
   override untilDeleted(signal: AbortSignal): Promise<void> {
     return abortable(new Promise(() => {}), signal);
@@ -66,7 +68,7 @@ export class QueueLayout {
     this.#name = name;
   }
 
-  /** Without an item, the keys of this and the other sections are prefixes. */
+  /** Returns an item's key, or the section's prefix if `item` is omitted. The other sections work the same way. */
   ready(item = ''): string {
     return `${this.#name}/ready/${item}`;
   }
@@ -83,10 +85,10 @@ export class QueueLayout {
     return `${this.#name}/later/${dueMs === undefined ? '' : `${digits(dueMs, 15)}/`}${item}`;
   }
 
-  /** Whether a key that begins with the name is that of an item of this queue. */
+  /** Whether a key under the queue's name is one of its items. */
   readonly isOwn = (key: string): boolean => keyShape.test(key.slice(this.#name.length + 1));
 
-  /** Where an item is that nobody works on. */
+  /** Returns the key of an unclaimed item. */
   #open(item: string, dueMs: number | undefined): string {
     return dueMs === undefined ? this.ready(item) : this.later(dueMs, item);
   }
@@ -95,23 +97,23 @@ export class QueueLayout {
     return this.#keys.at(`${this.#name}/attempts/${item}`);
   }
 
-  /** The name of a new item. Those of one call are told apart by `index`. */
+  /** Names a new item. `index` orders the items that are added together. */
   itemAt(priority: number, revision: number, index: number): string {
     const order = `${digits(priority - priorityMin, 5)}/${digits(revision, 16)}`;
     return `${order}/${digits(index, 3)}-${randomUUID()}`;
   }
 
-  /** The item of a key on any section. */
+  /** Extracts the item's name from a key in any section. */
   itemOf(key: string): string {
     return key.split('/').slice(-3).join('/');
   }
 
-  /** Adds items, all at once. With `dueMs`, nobody gets them before that time. */
+  /** Adds items atomically. With `dueMs`, they are not delivered before that time. */
   async add(items: ReadonlyMap<string, string | Uint8Array>, dueMs: number | undefined, signal?: AbortSignal) {
     const keys = this.#keys;
     const keyOf = (item: string) => this.#open(item, dueMs);
     const [first = ''] = items.keys();
-    // If the answer to an attempt is lost, the next one must not add the items again, not even if a worker has them.
+    // A retry after a lost response must not add the items again, even if a worker has already taken them.
     const isNew = [keyOf(first), this.ready(first), this.taken(first)].map((key) => keys.at(key).version.equals(0));
     const puts = [...items].map(([item, value]) => keys.at(keyOf(item)).put(value));
     const txn = keys
@@ -121,7 +123,7 @@ export class QueueLayout {
     await retry(() => txn.commit({ signal }), signal);
   }
 
-  /** Resolves to undefined if somebody else was faster. */
+  /** Claims an item. Resolves to undefined if another worker took it first. */
   async take(pair: Pair, lease: Lease): Promise<Taken | undefined> {
     const { signal } = lease;
     const item = this.itemOf(pair.key);
@@ -134,7 +136,7 @@ export class QueueLayout {
       .then(earlier, worker.put(id, { lease }), ...this.#move(pair, this.taken(item)))
       .else(earlier, worker.get());
     const done = await retry(() => txn.commit({ signal }), signal);
-    // Another attempt may have succeeded whose answer was lost.
+    // An earlier attempt may have succeeded, and its response been lost.
     const found = done.succeeded ? undefined : done.results[1];
     if (!done.succeeded && found?.text() !== id) return undefined;
     const entry = new ItemEntry(this.#keys, this.worker(item), lease, found?.createRevision ?? done.revision);
@@ -145,7 +147,7 @@ export class QueueLayout {
     try {
       await this.#settle(taken, ending);
     } catch (cause) {
-      // The cluster may refuse what should happen with it, for example because that is too large.
+      // Release the item if the cluster rejected the caller's operations, for example because they are too large.
       if ('also' in ending && cause instanceof EtcdError)
         await this.#settle(taken, { dueMs: dueAfter(restMs(taken.attempt)) }).catch(() => {});
       throw cause;
@@ -163,7 +165,7 @@ export class QueueLayout {
     const txn = this.#keys
       .txn()
       .if(exists)
-      // In this order, so that `untilNews` can tell that the item has moved with its worker.
+      // Delete the item before its worker key, so that `untilNews` does not mistake it for an orphan.
       .then(this.#keys.at(this.taken(item)).delete(), this.#keys.at(key).delete(), ...next);
     let commits = 0;
     const commit = () => {
@@ -172,18 +174,18 @@ export class QueueLayout {
     };
     const { succeeded } = await retry(commit, lease.signal);
     if (succeeded) return;
-    // While the lease exists, nobody else ends the work. So an attempt has succeeded whose answer was lost.
+    // No other client settles the item while our lease exists, so an earlier attempt must have succeeded.
     const isOurs = commits > 1 && (await this.#exists(lease));
     if (!isOurs) throw itemLost(key);
   }
 
-  /** Asks the cluster, because our own clock cannot tell whether somebody has revoked the lease. */
+  /** Checks with the cluster that the lease exists, because another client may have revoked it. */
   async #exists(lease: Lease): Promise<boolean> {
     const { remainingSeconds } = await retry(() => this.#keys.leases.status(lease.id), lease.signal);
     return remainingSeconds !== undefined;
   }
 
-  /** Items whose time has come are ready. If somebody else moves them, there is nothing to do. */
+  /** Moves due items to `ready`. Does nothing if another worker has already moved them. */
   async moveDue(all: readonly Pair[], signal: AbortSignal): Promise<void> {
     const due = all.slice(0, fitting(all.map(({ valueBytes }) => valueBytes)));
     const txn = this.#keys
@@ -193,7 +195,7 @@ export class QueueLayout {
     await retry(() => txn.commit({ signal }), signal);
   }
 
-  /** Items that have lost their workers are ready again. Resolves to false if there were none. */
+  /** Moves items whose workers are gone back to `ready`. Resolves to false if there were none. */
   async moveOrphans(signal: AbortSignal): Promise<boolean> {
     const keysOf = (section: string) => this.#keys.at(numbered(section)).list({ keysOnly: true });
     const txn = this.#keys.txn().then(keysOf(this.taken()), keysOf(this.worker()));

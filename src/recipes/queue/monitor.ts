@@ -1,4 +1,4 @@
-/** What a worker sees of a queue: its next items, and whether there is something new. */
+/** Scans a queue for its next items, and waits for new ones. */
 import { check } from '../../base/check.js';
 import { timerMsMax } from '../../base/timer-limit.js';
 import {
@@ -13,30 +13,30 @@ import {
 import { firstOwn, numbered, type Range } from '../names.js';
 import { type QueueLayout, togetherMax } from './layout.js';
 
-/** The keys of the next items. */
+/** The key range that holds the next items. */
 export type Window = Range;
 
-/** What one look at a queue has found. */
+/** The result of scanning for ready items. */
 export interface Scan {
   readonly ready: readonly Pair[];
   readonly revision: number;
 }
 
-/** What a look at the whole queue has found. */
+/** The result of scanning all sections of the queue. */
 export interface FullScan extends Scan {
   readonly window: Window | undefined;
-  /** Items whose time has come. */
+  /** Delayed items that are now due. */
   readonly due: readonly Pair[];
   /** Some items may have lost their workers. */
   readonly mayHaveOrphans: boolean;
 }
 
 /**
- * To answer with the first key of a range, etcd visits all of them, and also those that were deleted since the last
- * compaction. So a worker looks only where this many items were, until it has found all of them taken.
+ * The number of items in a scan window. To return the first key of a range, etcd visits all its keys, including those
+ * deleted since the last compaction. A worker therefore scans only its window until that is empty.
  */
 const windowItems = 1_000;
-/** A count is trusted if so many of the counted keys are all the queue's own. */
+/** A count is trusted if a sample of this many keys all belong to the queue. */
 const sampleKeys = 32;
 
 export class QueueMonitor {
@@ -53,7 +53,7 @@ export class QueueMonitor {
     return { ready: pairs, revision };
   }
 
-  /** Looks at everything that can come before `end`. Without it, looks at the whole queue, and finds a new window. */
+  /** Scans for items that could precede `end`. Without `end`, scans the whole queue and picks a new window. */
   async lookAround(limit: number, nowMs: number, signal: AbortSignal, end?: string): Promise<FullScan> {
     const [keys, layout] = [this.#keys, this.#layout];
     const ready = { ...numbered(layout.ready()), ...(end !== undefined && { to: end }) };
@@ -98,17 +98,20 @@ export class QueueMonitor {
     return pairs.every(({ key }) => this.#layout.isOwn(key));
   }
 
-  /** The pairs of a listing. If it has keys of a longer name, these may hide ours, so the range is read again. */
+  /**
+   * Returns this queue's pairs from a listing. Rereads the range if keys of a nested queue may have crowded them out.
+   */
   async #own(listing: Listing<Uint8Array>, range: Range, signal: AbortSignal): Promise<readonly Pair[]> {
     if (this.#areOwn(listing)) return listing.pairs;
     const options = { isOwn: this.#layout.isOwn, limit: listing.pairs.length, signal };
     return (await firstOwn(this.#keys, range, options)).pairs;
   }
 
-  /** Resolves when there may be something to take that was not there at `revision`. */
+  /** Resolves when an item may have become available since `revision`. */
   async untilNews(revision: number, signal: AbortSignal): Promise<void> {
     const dueMs = await this.#nextDue(signal);
-    // The sections stand in this order. What comes before them, such as the line of workers, is no news.
+    // This range spans the sections from `later` to `worker`. It excludes irrelevant keys, such as those of idle
+    // workers.
     const watch = this.#keys.watch(
       { from: this.#layout.later(), to: this.#layout.worker('~') },
       { revision: revision + 1, signal },
@@ -121,7 +124,8 @@ export class QueueMonitor {
         if (!this.#layout.isOwn(key)) continue;
         const item = this.#layout.itemOf(key);
         const isAdded = type === 'put' && (key === this.#layout.ready(item) || key.startsWith(this.#layout.later()));
-        // An item that leaves together with its worker is done, or on its way to another section.
+        // An item that is deleted together with its worker key is not orphaned: it is done, or has moved to another
+        // section.
         const isOrphaned = type === 'delete' && key === this.#layout.worker(item) && item !== moved;
         if (isAdded || isOrphaned) return;
         if (type === 'delete' && key === this.#layout.taken(item)) moved = item;

@@ -77,10 +77,10 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
         `queue '${name}': the priority must be a whole number from ${priorityMin} to ${priorityMax}, not ${priority}`,
       );
     const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
-    // One invalid value keeps all of them out.
+    // Encode all values first, so that nothing is added if one is invalid.
     const all = Array.from(values, (value) => this.#codec.encode(value));
     const addSome = async (rest: typeof all) => {
-      // Whatever was added before has made an earlier revision, so the order needs no clock and no counter.
+      // Order items by the current revision, which every earlier addition has raised. This needs no clock or counter.
       const { revision } = await retry(() => keys.list(`${name}/`, { keysOnly: true, signal }), signal);
       const count = fitting(rest);
       const items = rest.slice(0, count).map((value, i) => [layout.itemAt(priority, revision, i), value] as const);
@@ -144,7 +144,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
       try {
         yield* this.#itemsOf(worker, signal);
       } catch (cause) {
-        // A worker that was cut off for long can go on with another lease.
+        // If the lease expired during a disconnection, continue with a new one.
         if (options.lease !== undefined || !worker.hasLostLease(cause)) throw cause;
       } finally {
         await awaitCleanup(worker.leave(), signal);
@@ -160,7 +160,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
         yield item;
         delayMs = restMs(item.attempt);
       } finally {
-        // Whoever has called `done` or `release` was told if it has failed.
+        // Ignore errors, because an explicit `done` or `release` has already reported its own.
         await awaitCleanup(item.release({ delayMs }), signal);
       }
     }

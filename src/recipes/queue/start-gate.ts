@@ -27,7 +27,7 @@ export class StartGate {
     this.#condition = condition;
   }
 
-  /** Whether the queue has started. Only a restore of the cluster takes that back. */
+  /** Whether the queue has started. Only a restore of the cluster can undo that. */
   async isOpen(signal: AbortSignal): Promise<boolean> {
     return this.#condition === undefined || (await retry(() => this.#keys.count(this.#key, { signal }), signal)) > 0;
   }
@@ -36,7 +36,9 @@ export class StartGate {
     await retry(() => this.#keys.put(this.#key, '', { signal }), signal);
   }
 
-  /** Resolves when the queue has started. One worker waits here for all, and starts it if the condition holds. */
+  /**
+   * Resolves when the queue has started. Only one worker waits here, and it starts the queue once the condition is met.
+   */
   async waitUntilOpen(signal: AbortSignal): Promise<void> {
     while (!(await this.isOpen(signal))) if (await this.#isReached(signal)) await this.open(signal);
   }

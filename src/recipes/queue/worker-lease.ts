@@ -1,4 +1,7 @@
-/** The lease of a worker. If it serves nothing else, it ends with the last item that was taken with it. */
+/**
+ * A worker's reference-counted lease. Unless the caller supplied it, it is revoked once the worker and its items are
+ * finished.
+ */
 import { defaultTtlSeconds, type Lease, type LockOptions, type Namespace, retry } from '../../client/index.js';
 
 export class WorkerLease {
@@ -16,7 +19,7 @@ export class WorkerLease {
     return new WorkerLease(await retry(() => etcd.lease(ttlSeconds ?? defaultTtlSeconds, { signal }), signal), true);
   }
 
-  /** Returns a function for leaving again, which counts once however often it is called. */
+  /** Adds a reference to the lease. Returns an idempotent function that releases it. */
   join(): () => Promise<void> {
     this.#users++;
     let left: Promise<void> | undefined;
@@ -27,7 +30,7 @@ export class WorkerLease {
   }
 
   async leave(): Promise<void> {
-    // If it cannot be revoked, it ends by itself, and nothing depends on it any more.
+    // Ignore a failed revocation, because the lease is unused and will expire.
     if (--this.#users === 0 && this.#isOwn) await this.lease.finishBeforeClose(this.lease.revoke()).catch(() => {});
   }
 }

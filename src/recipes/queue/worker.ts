@@ -18,7 +18,7 @@ import type { QueueMonitor, Window } from './monitor.js';
 import type { StartGate } from './start-gate.js';
 import { WorkerLease } from './worker-lease.js';
 
-/** What a worker needs to know of its queue. */
+/** The parts of a queue that its workers use. */
 export interface WorkerContext<Value> {
   readonly codec: Codec<never, Value>;
   readonly keys: Namespace;
@@ -28,24 +28,24 @@ export interface WorkerContext<Value> {
   readonly start: StartGate;
 }
 
-/** Workers that are in each other's way choose among so many items at most. */
+/** Under contention, a worker picks from up to this many items. */
 const choiceMax = 32;
-/** How long a busy worker may overlook items that came back, or are more urgent than those before it. */
+/** The interval between full scans. Until the next one, a busy worker may miss returned or higher-priority items. */
 const overlookedMs = 1_000;
-/** If a look around takes long, this part of the time is spent on it at most. */
+/** The largest fraction of time to spend on full scans. */
 const lookingShare = 1 / 20;
 
 export class Worker<Value> {
   readonly #place: WorkerContext<Value>;
   readonly #workerLease: WorkerLease;
-  /** One for all items: Node keeps a little of each signal that was made of a lasting one. */
+  /** Shared by all items, because Node leaks a little memory for each signal derived from a long-lived one. */
   readonly #ended: AbortSignal;
-  /** A restore may take the start back, but that also ends this worker's lease. */
+  /** Whether the queue has started. Caching this is safe, because a restore also ends this worker's lease. */
   #hasStarted = false;
   #window: Window | undefined;
-  /** When to look around again. */
+  /** When the next full scan is due. */
   #lookMs = 0;
-  /** A worker that is alone takes the first item. The more often others are faster, the more items it chooses among. */
+  /** The number of items to pick from. It is 1 without contention, and grows as this worker loses races. */
   #choice = 1;
 
   private constructor(place: WorkerContext<Value>, workerLease: WorkerLease, signal: AbortSignal | undefined) {
@@ -65,7 +65,7 @@ export class Worker<Value> {
     return cause instanceof LockEndedError || (cause instanceof EtcdError && cause.is('leaseNotFound'));
   }
 
-  /** The lease ends with the last item. */
+  /** Stops the worker. Its lease is kept until its last item is settled. */
   leave(): Promise<void> {
     return this.#workerLease.leave();
   }
@@ -80,7 +80,7 @@ export class Worker<Value> {
     return found instanceof Item ? found : this.#waitInLine(ended);
   }
 
-  /** Of all workers without work, only the first in a line watches the queue. */
+  /** Waits behind the other idle workers, so that only the first of them watches the queue. */
   async #waitInLine(signal: AbortSignal): Promise<Item<Value>> {
     const { keys, name, monitor, start } = this.#place;
     const { lease } = this.#workerLease;
@@ -100,7 +100,7 @@ export class Worker<Value> {
     }
   }
 
-  /** Resolves to the revision in which the queue was empty, if there is nothing to take. */
+  /** Takes an item without waiting. If the queue is empty, resolves to the revision of that read. */
   async #takeFirst(signal: AbortSignal): Promise<Item<Value> | number> {
     for (;;) {
       const { ready, revision } = (await this.#lookAhead(signal)) ?? (await this.#lookAround(signal));
@@ -110,7 +110,7 @@ export class Worker<Value> {
     }
   }
 
-  /** Looks only where the next items were. Resolves to undefined if that is not enough. */
+  /** Scans only the current window. Resolves to undefined if a full scan is needed. */
   async #lookAhead(signal: AbortSignal) {
     if (this.#window === undefined || performance.now() > this.#lookMs) return undefined;
     const ahead = await this.#place.monitor.lookAhead(this.#window, this.#choice, signal);
@@ -137,7 +137,7 @@ export class Worker<Value> {
   async #take(pair: Pair, signal: AbortSignal): Promise<Item<Value> | undefined> {
     const { layout } = this.#place;
     const workerLease = this.#workerLease;
-    // The lease may live long, so an item that nobody wants any more is given back.
+    // Release an item that was claimed after the caller aborted, because the lease may be long-lived.
     const giveBack = (unwanted: Taken | undefined) => unwanted && layout.settle(unwanted, {});
     const taken = await abortable(layout.take(pair, workerLease.lease), signal, giveBack);
     this.#choice = taken === undefined ? Math.min(this.#choice * 2, choiceMax) : Math.max(this.#choice - 1, 1);

@@ -1,8 +1,9 @@
 /**
- * The times that a cron expression names, in any time zone: `30 3 * * MON-FRI` is 3:30 on all working days.
+ * Evaluates cron expressions in any time zone. For example, `30 3 * * MON-FRI` is 3:30 on weekdays.
  *
- * If both a day of the month and one of the week are given, either suffices, as in cron. A time that clocks skip when they
- * are put forward comes as much later. One that they repeat when they are put back comes once, unless it comes every hour.
+ * As in cron, if both the day of the month and the day of the week are given, either may match. A time that daylight
+ * saving skips is shifted forward by the skipped amount. A repeated time matches only once, unless the expression
+ * matches every hour.
  */
 import { LocalClock } from './local-clock.js';
 
@@ -10,7 +11,7 @@ interface Field {
   readonly name: string;
   readonly min: number;
   readonly max: number;
-  /** The names of the values from `min` on. Their first three letters do too. */
+  /** The names of the values, starting at `min`. Three-letter abbreviations are accepted too. */
   readonly words?: readonly string[];
 }
 
@@ -39,9 +40,9 @@ const shorthands = new Map([
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
-/** No clock is put forward or back by more at once, except when a country moves across the date line. */
+/** The largest change of a zone's UTC offset, except when a country moves across the date line. */
 const shiftMsMax = 2 * hourMs;
-/** 29 February may be eight years away. */
+/** How far ahead to search. The next 29 February may be eight years away. */
 const daysMax = 8 * 366;
 
 export class Cron {
@@ -51,7 +52,7 @@ export class Cron {
   readonly #days: ReadonlySet<number>;
   readonly #months: ReadonlySet<number>;
   readonly #weekdays: ReadonlySet<number>;
-  /** One of the two kinds of days suffices, because both are given. */
+  /** True if both day fields are restricted, so that either may match. */
   readonly #isEither: boolean;
 
   /** Throws if the expression or the time zone is invalid, or the expression never matches a date. */
@@ -69,7 +70,7 @@ export class Cron {
     if (this.next(0) === Number.POSITIVE_INFINITY) throw new TypeError(`'${expression}' never matches a date`);
   }
 
-  /** The first time after the given one, both in milliseconds since 1970. */
+  /** Returns the first matching time after the given one, in Unix milliseconds. */
   next(afterMs: number): number {
     const fromMs = afterMs + this.#clock.offsetMs(afterMs) - shiftMsMax;
     const firstDay = Math.floor(fromMs / dayMs);
@@ -120,14 +121,14 @@ function partsOf(expression: string): readonly string[] {
     throw new TypeError(`'${text}' is not supported: use ${[...shorthands.keys()].join(', ')}, or { everySeconds }`);
   if (parts.length !== fields.length)
     throw new TypeError(`'${text}' must have five fields: ${fields.map(({ name }) => name).join(', ')}`);
-  // Quartz and Kubernetes write `?` for a kind of day that does not matter.
+  // Quartz and Kubernetes accept `?` as a wildcard in the day fields.
   return parts.map((part) => (part === '?' ? '*' : part));
 }
 
-/** Reads `*`, `5`, `MON`, `1-5`, `*\/15`, `10-30/5`, and several of them between commas. */
+/** Reads `*`, `5`, `MON`, `1-5`, `*\/15`, `10-30/5`, and comma-separated lists of these. */
 function valuesOf(field: Field, text: string): ReadonlySet<number> {
   const values = new Set<number>();
-  // Weeks and years go round, so `FRI-MON` is a range, and Sunday is both 0 and 7.
+  // Weekdays and months wrap around, so `FRI-MON` is a range, and Sunday is both 0 and 7.
   const period = field.words?.length ?? Number.POSITIVE_INFINITY;
   for (const part of text.split(',')) {
     const [, first = '', last, step = '1'] = /^(\*|\w+)(?:-(\w+))?(?:\/([1-9]\d*))?$/.exec(part) ?? [];

@@ -13,7 +13,7 @@ export class LocalClock {
     });
   }
 
-  /** How far the clocks are ahead of UTC. */
+  /** The zone's offset from UTC at an instant. */
   offsetMs(timeMs: number): number {
     const { year, month, day, hour, minute, second } = Object.fromEntries(
       this.#format.formatToParts(timeMs).map(({ type, value }) => [type, Number(value)]),
@@ -22,8 +22,8 @@ export class LocalClock {
   }
 
   /**
-   * When the clocks show a local time. That is twice if they are put back over it, and never if they are put forward: then
-   * `skipped` is when they would have shown it.
+   * Returns the instants that have this local time: two if daylight saving repeats it, and none if it is skipped. In
+   * that case, `skipped` is when it would have occurred.
    */
   when(localMs: number): { readonly times: readonly number[]; readonly skipped?: number } {
     const before = this.offsetMs(localMs - dayMs);

@@ -1,8 +1,8 @@
 /**
  * Scheduled jobs that run in one of many processes.
  *
- *     reports/last         2026-12-24T03:00:00.000Z   the latest time that is dealt with
- *     reports/leader/...   an election: whose turn it is
+ *     reports/last         2026-12-24T03:00:00.000Z   runs up to this time have been handled
+ *     reports/leader/...   elects the process that runs the job
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -46,7 +46,7 @@ export interface ScheduleEvents {
   error: [cause: unknown];
 }
 
-/** Computers may sleep, and clocks may be set. So nobody waits longer without looking at the clock. */
+/** The longest wait between clock checks, because the machine may sleep or its clock may be adjusted. */
 const waitMsMax = 60_000;
 
 export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDisposable {
@@ -90,7 +90,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     for (;;) {
       const dueMs = this.#next(this.#skips ? Math.max(lastMs, Date.now()) : lastMs);
       await waitUntil(dueMs, over);
-      // Those that were missed are dealt with by one run.
+      // One run covers all missed times.
       const doneMs = Math.max(dueMs, Date.now());
       if (this.#skips) await this.#remember(doneMs, leadership);
       await this.#run({ due: new Date(dueMs), signal: leadership.signal });
@@ -107,7 +107,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     }
   }
 
-  /** The latest time that is dealt with. A new schedule begins now. */
+  /** Returns the time up to which runs have been handled. For a new schedule, that is now. */
   async #last(leadership: Leadership, signal: AbortSignal): Promise<number> {
     const pair = await retry(() => this.#keys.get('last', { signal }), signal);
     if (pair !== undefined) return Date.parse(pair.text());
@@ -135,7 +135,7 @@ function timesOf(when: ScheduleSpec, timeZone: string | undefined): (afterMs: nu
     throw new TypeError(`a schedule must be a cron expression or { everySeconds }, not ${when}`);
   const everyMs = when.everySeconds * 1000;
   if (!(everyMs >= 1)) throw new TypeError(`everySeconds must be 0.001 or more, not ${when.everySeconds}`);
-  // All processes agree on these times.
+  // Align runs to multiples of the interval, so that all processes compute the same times.
   return (afterMs) => (Math.floor(afterMs / everyMs) + 1) * everyMs;
 }
 

@@ -42,7 +42,10 @@ const weightInMetadata = (instance: Instance) => {
 export function weighted<Metadata = unknown>(
   weightOf: (instance: Instance<Metadata>) => number = weightInMetadata,
 ): Balance<Metadata> {
-  /** What each instance is owed. Every round it earns its weight, and the one that is chosen pays for all. */
+  /**
+   * Credits for smooth weighted round-robin. Each pick adds every instance's weight, and subtracts the total from the
+   * chosen one.
+   */
   const credits = new WeakMap<Instance<Metadata>, number>();
   return <One extends Instance<Metadata>>(instances: readonly One[]) => {
     let total = 0;

@@ -71,7 +71,10 @@ export function resolveGrpc(grpc: GrpcModule, etcd: Namespace): void {
       this.#config = options['grpc.service_config'] === undefined ? roundRobin : null;
     }
 
-    /** What certificates must be valid for. gRPC cannot connect if it is not a host name, such as `shop/payments`. */
+    /**
+     * Returns the name to verify certificates against: the service name if it is a valid host name, and `etcd`
+     * otherwise.
+     */
     static getDefaultAuthority({ path }: GrpcTarget): string {
       return /^[\w.-]+$/.test(path) && URL.canParse(`http://${path}`) ? path : 'etcd';
     }
@@ -94,7 +97,7 @@ export function resolveGrpc(grpc: GrpcModule, etcd: Namespace): void {
       this.#instances = undefined;
     }
 
-    /** Changes that come together are reported together. */
+    /** Reports changes to gRPC, batching those that arrive together. */
     #changed(instances: Instances): void {
       if (this.#isReporting) return;
       this.#isReporting = true;
@@ -116,7 +119,7 @@ export function resolveGrpc(grpc: GrpcModule, etcd: Namespace): void {
       }
     }
 
-    /** The next attempt to connect begins again. */
+    /** Reports an error. Resolution restarts at the next connection attempt. */
     #fail(instances: Instances, cause: unknown): void {
       if (instances !== this.#instances) return;
       this.#instances = undefined;

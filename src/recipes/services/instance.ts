@@ -16,7 +16,7 @@ export interface Instance<Metadata = unknown> {
   readonly calls: number;
 }
 
-/** The same while it is in a registry, which changes it. */
+/** The mutable form of an instance, used internally. */
 export interface LiveInstance<Metadata> extends Instance<Metadata> {
   metadata: Metadata | undefined;
   calls: number;
@@ -26,7 +26,7 @@ export function endpointText(address: string, metadata: unknown): string {
   return JSON.stringify({ Op: 0, Addr: address, Metadata: metadata ?? null });
 }
 
-/** Returns undefined if the value is not an endpoint. An instance that is known already keeps its calls. */
+/** Returns undefined if the value is not an endpoint. A known instance keeps its count of calls in flight. */
 export function readInstance<Metadata>(
   pair: Pair,
   old: LiveInstance<Metadata> | undefined,

@@ -30,7 +30,7 @@ export interface UseOptions {
 
 export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
   readonly #balance: Balance<Metadata>;
-  /** Undefined after a change. */
+  /** The cached list of instances. Any change clears it. */
   #list: readonly Instance<Metadata>[] | undefined;
 
   constructor(keys: Namespace, { balance = roundRobin(), ...options }: InstancesOptions<Metadata>) {

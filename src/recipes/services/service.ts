@@ -1,4 +1,4 @@
-/** A service by its name: its instances register, and its callers find them. */
+/** Service registration and discovery by name. */
 import type { Namespace } from '../../client/index.js';
 import { checkedName } from '../names.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';

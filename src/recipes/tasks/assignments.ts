@@ -1,7 +1,7 @@
 /**
- * Who should do what: gives waiting tasks to the workers that have the most time.
+ * Plans the assignment of waiting tasks to the least busy workers.
  *
- * This is only a plan, made of what is known. A transaction decides whether it is carried out.
+ * The plan may be based on stale state, so each assignment must be confirmed by a transaction.
  */
 export interface Assignment {
   readonly task: string;
@@ -14,19 +14,19 @@ interface Workload {
 }
 
 export class Assignments {
-  /** Tasks that nobody works on, the oldest first. */
+  /** Unassigned tasks, oldest first. */
   readonly #waiting = new Set<string>();
-  /** Those among them whose worker was lost. They have waited longest. */
+  /** Unassigned tasks whose worker was lost. They go first, because they have waited longest. */
   readonly #returned = new Set<string>();
   readonly #workers = new Map<string, Workload>();
-  /** Who has each task that is being worked on. */
+  /** Maps each assigned task to its worker. */
   readonly #claims = new Map<string, string>();
 
   wait(task: string): void {
     if (!this.#claims.has(task)) this.#waiting.add(task);
   }
 
-  /** The task is done or cancelled. */
+  /** Removes a task that is done or cancelled. */
   end(task: string): void {
     this.#waiting.delete(task);
     this.#returned.delete(task);
@@ -39,7 +39,7 @@ export class Assignments {
     this.#workloadOf(worker).tasks.add(task);
   }
 
-  /** The worker no longer has the task. Others may get it if it `isLeft`. */
+  /** Removes a task's claim. If `isLeft`, the task is unfinished and is queued again. */
   release(task: string, isLeft = false): void {
     const worker = this.#claims.get(task);
     this.#claims.delete(task);
@@ -49,7 +49,7 @@ export class Assignments {
     this.#forgetIfGone(worker);
   }
 
-  /** The worker takes so many tasks at a time. 0 means that it gets no more. */
+  /** Sets a worker's concurrency. With 0, it gets no more tasks. */
   offer(worker: string, slots: number): void {
     this.#workloadOf(worker).slots = slots;
     this.#forgetIfGone(worker);
@@ -69,7 +69,7 @@ export class Assignments {
     return workload;
   }
 
-  /** Makes the next assignment. Returns undefined if nothing is to be done, or nobody has time. */
+  /** Makes the next assignment. Returns undefined if no task is waiting, or all workers are busy. */
   next(): Assignment | undefined {
     const [task] = this.#returned.size > 0 ? this.#returned : this.#waiting;
     const worker = task === undefined ? undefined : this.#idlest();

@@ -1,6 +1,6 @@
 /**
- * Gives tasks to workers. One process does it at a time, but nothing depends on that: a task has one claim at most, and
- * that belongs to the lease of a worker that lives.
+ * Assigns tasks to workers. Normally only one process dispatches, but several would be safe: a task has at most one
+ * claim, which is attached to a live worker's lease.
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,11 +8,13 @@ import type { Change, Mirror, Namespace } from '../../client/index.js';
 import { type Assignment, Assignments } from './assignments.js';
 import { inboxKey, taskRefs } from './task-keys.js';
 
-/** Transactions that are under way at a time. */
+/** The maximum number of transactions in flight. */
 const sendingMax = 64;
-/** A member that still believes in a dead leader answers late. The conditions make it safe to try again before that. */
+/**
+ * Short, because a member that still follows a dead leader responds late. Claims are conditional, so retrying is safe.
+ */
 const timeoutMs = 2_000;
-/** After a refusal. By then, the board usually shows the reason. */
+/** The pause after a failed claim, which lets the mirror catch up. */
 const pauseMs = 100;
 
 export class Dispatcher {
@@ -22,7 +24,7 @@ export class Dispatcher {
   readonly #plan = new Assignments();
   #sending = 0;
 
-  /** It works until the signal is aborted. */
+  /** The dispatcher runs until the signal aborts. */
   constructor(keys: Namespace, signal: AbortSignal) {
     this.#keys = keys;
     this.#signal = signal;
@@ -50,11 +52,11 @@ export class Dispatcher {
         else this.#plan.claim({ task: name, worker: pair.text() });
         break;
       case 'workers':
-        // A key with a further slash belongs to a longer name.
+        // A key with a further slash belongs to a nested task pool.
         if (!name.includes('/')) this.#plan.offer(name, Number(pair?.text() ?? 0));
         break;
     }
-    // All that is known at this moment should be learned first.
+    // Defer assigning until the whole batch of changes has been processed.
     setImmediate(() => this.#assign());
   }
 

@@ -1,4 +1,4 @@
-/** Ends tasks, whoever works on them. */
+/** Ends a task, regardless of which worker has claimed it. */
 import { type Namespace, retry } from '../../client/index.js';
 import { endTask, taskRefs } from './task-keys.js';
 
@@ -7,7 +7,7 @@ export interface Ended {
   /** Ends only the task that was submitted in this revision. Default: any with this id. */
   readonly submitted?: number;
   readonly outcome: string;
-  /** For the outcome. */
+  /** The lease for the result key. */
   readonly lease: bigint;
 }
 
@@ -19,7 +19,7 @@ export async function endTasks(keys: Namespace, ended: Ended, signal: AbortSigna
   for (;;) {
     const [pair, claimed] = (await retry(() => look.commit({ signal }), signal)).results;
     if (pair === undefined || pair.createRevision !== (submitted ?? pair.createRevision)) return;
-    // Somebody may begin to work on it, or stop, at the same time.
+    // Guard against a worker claiming or releasing the task concurrently.
     const isSame = [
       task.createRevision.equals(pair.createRevision),
       claim.createRevision.equals(claimed?.createRevision ?? 0),

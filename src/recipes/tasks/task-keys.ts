@@ -1,13 +1,13 @@
 /**
- * The keys of tasks and workers. What a worker has belongs to its lease, so it disappears with the worker.
+ * The key layout of a task pool. A worker's keys are attached to its lease, so they disappear with it.
  *
- *     board/tasks/ID        what is to be done, until it is done
+ *     board/tasks/ID        the input of an unfinished task
  *     board/workers/WORKER  how many tasks it takes at a time     (with the lease of the worker)
  *     board/claims/ID       who works on the task                 (with the lease of the worker)
  *     inboxes/WORKER/ID     the same, for the worker to watch     (with the lease of the worker)
  *     tries/ID              put for each attempt, so that its version counts them
  *     reports/ID/progress   the latest report of the worker       (with the lease of the worker)
- *     reports/ID/result     what came of it                       (with a lease that passes)
+ *     reports/ID/result     the outcome of the task               (with a lease that expires)
  *     dispatcher/...        an election: who gives tasks to workers
  */
 import type { KeyRef, Namespace, Operation, Pair } from '../../client/index.js';
@@ -49,7 +49,7 @@ export type Outcome = { readonly value?: unknown } | { readonly error: string };
 
 export const failure = (error: string) => JSON.stringify({ error } satisfies Outcome);
 
-/** The end of a task, for a transaction: only its result stays. `worker` is undefined if nobody works on it. */
+/** Returns the operations that end a task, leaving only its result. `worker` is undefined if the task is unassigned. */
 export function endTask(
   keys: Namespace,
   { id, worker }: { readonly id: string; readonly worker: string | undefined },

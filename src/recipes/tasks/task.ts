@@ -39,7 +39,7 @@ export class Task<Result, Progress> {
   async result({ onProgress, ...limits }: ResultOptions<Progress> = {}): Promise<Result> {
     const signal = signalOf(limits);
     const reports = this.#keys.namespace(`reports/${this.id}/`);
-    // This range leaves out most keys of longer ids, such as `order-7/mail` below `order-7`, but not all.
+    // This range leaves out most keys of nested IDs, such as `order-7/mail` below `order-7`, but not all.
     for await (const step of reports.follow({ from: 'progress', to: 'result\0' }, signal && { signal })) {
       // After a restore, the task may be gone.
       if (step.type === 'current') await this.#checkKnown(signal);
@@ -55,7 +55,7 @@ export class Task<Result, Progress> {
     return outcome.value as Result;
   }
 
-  /** Nobody should wait for a result that was there once, or never will be. */
+  /** Throws if neither the task nor its result exists, because the caller would wait forever. */
   async #checkKnown(signal: AbortSignal | undefined): Promise<void> {
     const { task, result } = taskRefs(this.#keys, this.id);
     const txn = this.#keys.txn().then(task.get(), result.get());

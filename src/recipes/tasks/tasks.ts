@@ -1,4 +1,4 @@
-/** Tasks that are given to workers, wherever they run. The tasks of a worker that dies go to others. */
+/** Distributes tasks to workers in any process. If a worker dies, its tasks are reassigned. */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';

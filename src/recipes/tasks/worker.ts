@@ -1,4 +1,4 @@
-/** Works on the tasks that are given to this process. */
+/** Runs the tasks that are assigned to this process. */
 import { EventEmitter } from 'node:events';
 import { anyOf } from '../../base/any-of.js';
 import {
@@ -42,16 +42,15 @@ export interface WorkerEvents {
 export interface WorkerParts<Input, Result, Progress> {
   readonly keys: Namespace;
   readonly name: string;
-  /** Its value is the number of tasks that the worker takes at a time. */
+  /** The worker's registration, whose value is its concurrency. */
   readonly presence: Presence<number>;
   readonly resultLease: RotatingLease;
   readonly attemptsMax: number;
   readonly work: TaskHandler<Input, Result, Progress>;
-  /** Takes part in giving tasks to workers, until the signal is aborted. */
+  /** Campaigns to be the dispatcher, and assigns tasks while elected, until the signal aborts. */
   dispatch(signal: AbortSignal): Promise<void>;
 }
 
-/** What came of the work. */
 interface HandlerResult {
   /** An `Outcome` as JSON. */
   readonly outcome: string;
@@ -60,7 +59,6 @@ interface HandlerResult {
 
 const failed = (error: string): HandlerResult => ({ outcome: failure(error), hasFailed: true });
 
-/** A task that is being worked on. */
 interface Running {
   readonly stop: AbortController;
   readonly over: Promise<void>;
@@ -70,7 +68,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   readonly #parts: WorkerParts<Input, Result, Progress>;
   readonly #inbox: Mirror;
   readonly #running = new Map<string, Running>();
-  /** Results that are on their way to the cluster. */
+  /** Pending writes of results, by task ID. */
   readonly #storing = new Map<string, Promise<void>>();
   readonly #gone = new AbortController();
   #leaving: Promise<void> | undefined;
@@ -87,7 +85,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     this.#inbox.on('error', fail);
     this.#inbox.ready.catch(fail);
     parts.dispatch(this.#gone.signal).catch(fail);
-    // Others get the tasks then, even if this process cannot see it.
+    // Stop all tasks when the registration is lost, because they will be reassigned.
     parts.presence.on('lost', () => {
       for (const id of this.#running.keys()) this.#stop(id);
     });
@@ -109,7 +107,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   }
 
   async #leave(): Promise<void> {
-    // If nobody hears this, the tasks that still come go to others in the end.
+    // If this write fails, tasks assigned in the meantime are reassigned after this worker leaves.
     await this.#parts.presence.set(0).catch(() => {});
     while (this.#running.size > 0) await Promise.all([...this.#running.values()].map(({ over }) => over));
     this.#gone.abort();
@@ -133,7 +131,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     this.#running.set(id, { stop, over });
   }
 
-  /** Somebody else may have the task, or nobody needs it. */
+  /** Aborts a task that was reassigned or cancelled. */
   #stop(id: string): void {
     this.#running.get(id)?.stop.abort(new Error(`task '${id}' is no longer assigned to this worker`));
     this.#running.delete(id);
@@ -142,7 +140,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   async #complete(id: string, claimed: Pair, signal: AbortSignal): Promise<void> {
     const { keys } = this.#parts;
     const { task, tries, claim, progress } = taskRefs(keys, id);
-    // We may have done it already, but so slowly that it was given to somebody again.
+    // This worker may still be storing the result of an earlier attempt at the same task.
     await this.#storing.get(id);
     const look = keys.txn().then(task.get(), tries.get());
     const [pair, { version: attempt } = { version: 1 }] = (await retry(() => look.commit({ signal }), signal)).results;
@@ -164,8 +162,8 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   }
 
   /**
-   * Work that computes for long keeps this process from renewing its lease, so others may have the task by now. A result
-   * counts nevertheless, and theirs is no longer needed.
+   * Stores a result. A CPU-bound handler can block lease renewal, so the task may have been reassigned. A successful
+   * result still counts, and ends the other worker's attempt.
    */
   #store({ outcome, hasFailed }: HandlerResult, submitted: number, { id, claimed }: { id: string; claimed: number }) {
     const { keys, name: worker, resultLease } = this.#parts;

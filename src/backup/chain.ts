@@ -70,7 +70,7 @@ export class Run {
     return isNeeded;
   }
 
-  /** Whether neither this file nor a later one can continue the run. */
+  /** Whether the run ends before this file, so that no later file can continue it either. */
   endsBefore(file: StoredChanges): boolean {
     return this.gap !== undefined && file.index > this.end.index + fileEntriesMax;
   }
@@ -108,7 +108,7 @@ async function readEnd(repository: Repository, chain: NamedChain, foreign?: Fore
   let heads = await newestFiles(repository.changes(chain, newest?.index), tail);
   let back = 1;
   const fromEarlier = () => newestFiles(repository.changes(chain, snapshots.at(-++back)?.index));
-  // The changes may not have reached the newest snapshots yet.
+  // The newest snapshots may have no change files after them yet, so search from earlier ones.
   while (heads.length === 0 && back <= snapshots.length) heads = await fromEarlier();
   const end = { ...chain, snapshots, head: heads[0], tail };
   if (chain.info?.format === 1) return { ...end, coverage: undefined };
@@ -145,7 +145,7 @@ export async function coverageIn(repository: Repository, heads: readonly StoredC
 export const newestRevisionOf = ({ snapshots, head }: Pick<Chain, 'snapshots' | 'head'>): number =>
   Math.max(snapshots.at(-1)?.revision ?? 0, head?.revision ?? 0);
 
-/** Appears in a new chain's stored reason if verification found that the previous chain had different data. */
+/** The phrase in a new chain's `reason` that marks the previous chain as having failed verification. */
 export const differsText = 'it differs from this member';
 
 export const gapText = ({ first, last, before }: Gap): string =>
@@ -165,7 +165,7 @@ export function historiesOf<Linked extends NamedChain>(chains: readonly Linked[]
     return line;
   };
   const histories = new Map<string, Linked[]>();
-  // The links decide the order, because the clocks of members may differ.
+  // Order chains by their `follows` links instead of by time, because members' clocks may differ.
   for (const line of chains.map(ancestry).sort((a, b) => a.length - b.length)) {
     const [root, chain] = [line[0], line.at(-1)];
     if (root === undefined || chain === undefined) continue;

@@ -13,7 +13,7 @@ export const lagMsMax = 1000;
 export const clockDifferenceMsMax = 1000;
 /** A clock comparison counts only if its round trip took at most this long. */
 export const roundTripMsMax = 500;
-/** A larger step of the clock is a jump. */
+/** A clock adjustment larger than this counts as a jump. */
 export const clockStepMsMax = 250;
 /** A restore to time T has every write acknowledged before T - skew, and none begun after T + skew. */
 export const skewMs = lagMsMax + clockDifferenceMsMax + roundTripMsMax / 2 + clockStepMsMax;
@@ -47,7 +47,7 @@ export function extendCoverage(before: readonly Span[], marks: readonly TimedMar
   const added = new Set<TimedMark>();
   const timed = marks.filter(isTimed);
   const newest = spans.at(-1)?.from;
-  // Marks are offered again until the member learns that they are stored.
+  // Skip marks that are already stored. The member resends them until it learns of that.
   const resumed = timed.findLastIndex(({ index, timeMs }) => index === newest?.index && timeMs === newest.timeMs);
   let previous: TimedMark | undefined;
   for (const mark of timed.slice(Math.max(0, resumed))) {

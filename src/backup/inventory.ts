@@ -50,7 +50,7 @@ export async function inventoryOf(
   return { ranges: distinct(runs), files, sizeBytes };
 }
 
-/** Leaves out the runs that are part of an earlier one. */
+/** Omits runs that an earlier run already covers. */
 function distinct(runs: readonly Run[]): Run[] {
   const kept: Run[] = [];
   for (const run of runs) if (run.snapshot.index > (kept.at(-1)?.end.index ?? -1)) kept.push(run);

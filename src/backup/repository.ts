@@ -38,7 +38,7 @@ import { type ObjectStore, type Pieces, wholeOf } from './store/object-store.js'
 import { S3Client } from './store/s3-client.js';
 import { S3Store } from './store/s3-store.js';
 
-/** All that is needed to open a repository. It can be sent to another thread or process. */
+/** The settings for opening a repository. They can be sent to another thread or process. */
 export interface Access {
   readonly place: string;
   readonly s3: S3Options;

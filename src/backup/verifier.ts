@@ -31,7 +31,7 @@ function begin(request: VerifyRequest): void {
   try {
     setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
   } catch {
-    // A sandbox may forbid it.
+    // A sandbox may forbid changing the priority.
   }
   // Set the new thread's heap limit through V8 flags. The release executable ignores NODE_OPTIONS, and its own flags
   // would override `resourceLimits`.

@@ -67,7 +67,7 @@ function step(event: UploaderEvent): void {
     if (action.kind === 'upload' || action.kind === 'maintain') void operations.run(action).then(step);
     else if (action.kind === 'setTimer') {
       clearTimeout(timer);
-      // The less time this round has left, the less the next one may pause.
+      // The less time is left in this round, the less the next round may be throttled.
       pacer.allow(action.afterMs + Math.min(2 * action.afterMs, 0.75 * settings.schedule.intervalMs, pacedMsMax));
       timer = setTimeout(step, action.afterMs, { kind: 'wake' });
     } else send(action);

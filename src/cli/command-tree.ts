@@ -97,7 +97,7 @@ interface Found {
   readonly path: readonly Command[];
   /** The command line without the names of the commands. */
   readonly words: readonly string[];
-  /** The first argument, if any. */
+  /** The first positional argument, if any. */
   readonly stray: string | undefined;
 }
 

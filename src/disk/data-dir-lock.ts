@@ -21,7 +21,7 @@ export interface DataDirLock {
   release(): void;
 }
 
-/** The owner's name if it is a member in this process. */
+/** The lock holder's name in messages, if the holder is a member in this process. */
 export const heldByUs = 'this process already';
 
 export const pidFileOf = (dataDir: string): string => join(dataDir, 'member', 'pid');
@@ -148,7 +148,7 @@ function ownerOf(dataDir: string): string {
       const [, pid, host = hostname()] = /^(\d+)(?: ([\w.-]+))?\n/.exec(readFileSync(path, 'utf8')) ?? [];
       if (pid !== undefined) return host === hostname() ? `process ${pid}` : `process ${pid} on ${host}`;
     } catch {
-      // A directory has only one of the two files.
+      // Try the next file. Which one exists depends on the data format.
     }
   }
   return 'another process';

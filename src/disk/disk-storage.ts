@@ -296,7 +296,7 @@ class DiskStorage implements Storage {
 
   restore(index: number, done: () => void): void {
     const { values, faults, snapFolder: path } = this.#parts;
-    // The old values may be half closed.
+    // A failed restore may leave the old value store half closed, so it cannot be closed again.
     const failed = (cause: unknown) =>
       faults.failed({ message: 'failed to open snapshot backend', path, cause, canClose: false });
     values.restore(index, this.#indexSaver.forget()).then(done, failed);

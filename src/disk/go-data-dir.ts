@@ -15,7 +15,7 @@ import { UnfinishedFile } from './unfinished-file.js';
 import { catalogIn } from './values/catalog-entries.js';
 import { folderInUse } from './values/replacement.js';
 
-/** The folder does not exist, so nothing can be created through the link. */
+/** The link points into a missing folder, so that no file can be created through it. */
 const linkTarget = 'converted-by-quorate/back-up-with-etcdctl-snapshot-save';
 const firstWords = 'This is not a database';
 const notice = `${firstWords}: Quorate has converted this data directory, and etcd cannot use it.

@@ -119,7 +119,7 @@ interface LockLibrary {
   tryLock(descriptor: number, offset: number, length: number, options: { readonly shared: boolean }): boolean;
 }
 
-/** No file that we lock gets this long. */
+/** The offset to lock on Windows. It lies beyond the end of any file that we lock. */
 const lockedByteOnWindows = 2 ** 31 - 1;
 
 /** The library, or why it cannot be loaded. */

@@ -161,7 +161,7 @@ export class ReceivedDatabase implements DatabaseIntake {
 
   async #discard(): Promise<void> {
     await this.#close().catch(() => {});
-    // The next start removes what is left.
+    // The next start removes any leftovers.
     await rm(this.#unfinished, { force: true }).catch(() => {});
   }
 

@@ -1,4 +1,4 @@
-/** Repairs on this machine's disk: where the files are, and which errors mean that one is damaged. */
+/** Connects the repair logic to the local disk: locates the files, and recognizes errors that indicate damage. */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Logger } from '../base/logger.js';

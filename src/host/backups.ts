@@ -1,4 +1,4 @@
-/** Loads the backup code on demand, so that a member without backups does not pay for it. */
+/** Loads the backup code on demand, so that a member without backups never loads it. */
 
 import { BackupError } from '../backup/errors.js';
 import type { CreateBackups } from '../backup/member/service.js';

@@ -10,7 +10,7 @@ import { defaultClientUrls, type EmbedOptions, readOptions } from './embed-optio
 import { startHost } from './host.js';
 import { type HostSettings, hostOptionsOf } from './host-options.js';
 
-/** Advertised by a member that runs alone. Nothing listens there. */
+/** The placeholder peer URL of a standalone member. Nothing listens on it. */
 const somePeerUrl = 'http://localhost:2380';
 
 /** Starts a member. Also returns its `server`, so that tests can inject faults. */

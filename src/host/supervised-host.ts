@@ -218,7 +218,7 @@ function deferred() {
   const promise = new Promise<void>((resolved, rejected) => {
     [resolve, reject] = [resolved, rejected];
   });
-  // It may be rejected before a caller awaits it.
+  // The promise may be rejected before a caller awaits it.
   promise.catch(() => {});
   return { promise, resolve, reject };
 }

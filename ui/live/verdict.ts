@@ -84,7 +84,7 @@ function presentFinding(finding: Detailed, facts: Facts): Verdict | undefined {
       return nearlyFull(finding, facts);
     case 'filling':
       return filling(finding, facts);
-    // The verdict on a silent member says how many more may fail.
+    // The verdict on an unresponsive member already reports the remaining fault tolerance.
     case 'noSpare':
     // Only a client that connects to each member directly can detect these.
     case 'splitClusters':

@@ -88,7 +88,7 @@ export class LiveSource implements MemberSource {
     if (typeof term !== 'number') throw new BackupError(receiving);
     const mark = { index: this.#marked, revision: this.#markedRevision, timeMs: this.clock.latestMs };
     if (this.#isOnlyVoter) this.timeline.clockChecked(mark.index, this.clock.isTrusted);
-    // One answer is enough, and another member may hang.
+    // Wait only for the first response, because another member may hang.
     else await new Promise<void>((heard) => void Promise.all(this.#askAll(heard)).then(() => heard()));
     return { ...mark, term, marks: this.timeline.copy(readClocks()), confirmedMs: isConfirmed ? askedMs : 0 };
   }
@@ -117,7 +117,7 @@ export class LiveSource implements MemberSource {
         const { nowMs, wantedIndex, snapshotRequests } = basicsIn(answer);
         if (answer !== undefined && answer.status < 500) {
           this.#clocks.heard(idToHex(id), askedMs, performance.now(), nowMs);
-          // An answer without a time does not show whether this machine was frozen since the last comparison.
+          // A response without a timestamp cannot reveal whether this machine was suspended since the last comparison.
           if (nowMs !== undefined || !this.#clocks.knowsAny(askedIds)) {
             this.timeline.clockChecked(index, this.clock.isTrusted);
             heard();
@@ -192,7 +192,7 @@ export class LiveSource implements MemberSource {
     });
   }
 
-  /** A linearizable read. */
+  /** Performs a linearizable read. */
   #read(done: (isConfirmed: boolean) => void): void {
     const { member } = this.#assembled;
     if (member.leader === noMember) return done(false);

@@ -14,7 +14,10 @@ export interface ClockVerdict {
 const rememberMs = 3_600_000;
 
 export class PeerClocks {
-  /** Each clock is kept as its offset from the monotonic one, so a jump of this member's clock shows at once. */
+  /**
+   * Peer clocks, stored as offsets from the local monotonic clock, so that a jump of the local wall clock shows
+   * immediately.
+   */
   readonly #clocks = new Map<string, { readonly offsetMs: number; readonly askedMs: number }>();
   #isInformed = false;
 
@@ -32,7 +35,7 @@ export class PeerClocks {
     for (const [other, clock] of this.#clocks) if (heardMs - clock.askedMs > rememberMs) this.#clocks.delete(other);
     if (wallMs === undefined) this.#clocks.delete(id);
     else {
-      // If this machine was frozen, both of its clocks have stopped, and all that it knows of the others is out of date.
+      // If a peer's clock leaps ahead, this machine may have been suspended, which invalidates all earlier offsets.
       const hasLeapt = wallMs - heardMs > (this.#clocks.get(id)?.offsetMs ?? Infinity) + clockStepMsMax;
       if (hasLeapt) for (const [other, clock] of this.#clocks) if (clock.askedMs < askedMs) this.#clocks.delete(other);
       if (heardMs - askedMs > roundTripMsMax && !hasLeapt) return;

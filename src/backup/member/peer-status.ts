@@ -12,7 +12,7 @@ const fieldsOf = (answer: PeerAnswer | undefined): Readonly<Record<string, unkno
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && isTime(Number(value));
 const countOr = (value: unknown, fallback: number): number => (isCount(value) ? value : fallback);
 
-/** The fields that members without backups send too. */
+/** Parses the fields that every member sends, even with backups disabled. */
 export function basicsIn(answer: PeerAnswer | undefined) {
   const { nowMs, wantedIndex, snapshotRequests } = fieldsOf(answer);
   return {

@@ -166,7 +166,7 @@ export class BackupService {
     };
   }
 
-  /** Whether the uploader is about to read the log up to `index`. If so, it is told to do that at once. */
+  /** Whether the uploader still needs the log up to `index`. If so, this also wakes the uploader. */
   readonly holdsLog = (index: number): boolean => {
     const { isActive, savedIndex } = this.#report;
     if (!isActive || savedIndex >= index || !this.#isWorking) return false;

@@ -8,7 +8,7 @@ import type { Access } from '../repository.js';
 import type { Notice } from '../uploader/protocol.js';
 import type { ClockVerdict } from './peer-clocks.js';
 
-/** Both clocks, read together. Only the wall clock can jump. */
+/** The wall clock and the monotonic clock, read together. Only the wall clock can jump. */
 export interface ClockReading {
   readonly wallMs: number;
   readonly monotonicMs: number;

@@ -53,8 +53,8 @@ export class Timeline {
   }
 
   /**
-   * The clock was compared with another member's after `index` had been applied. Later marks do not count yet: a machine that
-   * was frozen applies its backlog before it can notice that its clock is behind.
+   * Records a clock comparison with a peer, made after `index` was applied. Later marks are not trusted yet, because a
+   * machine that was suspended applies its backlog before it can notice that its clock is behind.
    */
   clockChecked(index: number, isTrusted: boolean): void {
     if (isTrusted) this.#checkedIndex = Math.max(this.#checkedIndex, index);
@@ -112,7 +112,7 @@ export class Timeline {
     const [index, revision] = [this.#newest(indexAt), this.#newest(revisionAt)];
     this.#numbers[this.#end - width + untilAt] = Math.min(this.#newest(untilAt), lastMs);
     this.#validUntilMs = never;
-    // A mark ends where the next begins, and `nextMs` may be earlier.
+    // Push an extra mark to end the previous one at `lastMs`, because `nextMs` may be earlier.
     this.#push(index, revision, lastMs + 1);
     this.#push(index, revision, nextMs);
   }

@@ -1,4 +1,4 @@
-/** The files that lead to a revision or a log entry: a snapshot, and the changes after it. Only these are listed. */
+/** Selects the snapshot and change files needed to reach a revision or log entry, without listing the whole chain. */
 import type { Entry } from '../../wire/raftpb/types.js';
 import { type Chain, Run } from '../chain.js';
 import { Damage, onlyDamage } from '../errors.js';

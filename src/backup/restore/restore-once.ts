@@ -13,7 +13,10 @@ export interface Volume {
   readonly isMarked: boolean;
 }
 
-/** What all members must agree on. The first member's record fixes it, because the location changes once they run. */
+/**
+ * The restore parameters that all members must share. The first member records them, because the backup changes once
+ * members are running.
+ */
 export interface RestoreRecord {
   readonly member: string;
   readonly chain: string;

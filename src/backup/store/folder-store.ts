@@ -35,7 +35,7 @@ const syncBytes = 8 << 20;
  * would start a new chain.
  */
 const recreateAfterMs = 120_000;
-/** A folder of format 1 may have millions of names. It is read once for each batch. */
+/** The number of names per listing batch. A format 1 folder may hold millions, so it is reread for each batch. */
 const batchNames = 100_000;
 const unfinished = /^\.quorate-[0-9a-f]{16}\.part$/;
 

@@ -104,7 +104,7 @@ export class LogReader {
 
 const request = new InternalRaftRequest();
 
-/** The anchor after `entries`, if `before` was the one before them. */
+/** Returns the anchor after `entries`, given the previous anchor `before`. */
 export function anchorAfter(before: Anchor, entries: readonly Entry[]): Anchor {
   const hasId = ({ type, data }: Entry) => {
     if (type !== entryType.normal) return false;

@@ -110,7 +110,7 @@ export class Operations {
       this.#writer.oldestIndex = chain.snapshots[0]?.index ?? 0;
       this.#writer.info = chain.info ?? this.#writer.info;
     }
-    // The chain still ends here, but rewriting `chain.json` restores its link to earlier chains.
+    // The chain cannot be continued, but rewriting `chain.json` restores its link to earlier chains.
     if (chain.info === undefined && chain.head !== undefined) await this.#rewriteInfo(name);
     let isSuperseded = false;
     for (const other of await repository.chainNames())

@@ -1,6 +1,6 @@
 /**
- * Finds the coverage that other members have stored in a chain. Readers take it from the newest file, so an uploader
- * must not hide what another has recorded while this one hung, or before it noticed that both were writing.
+ * Finds the coverage that other members have stored in a chain. Readers use only the newest file's coverage, so an
+ * uploader must include what another one recorded while it was hung, or while both were writing.
  *
  * That can happen only around a takeover or a gap. At other times nothing is listed.
  */

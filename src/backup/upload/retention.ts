@@ -17,8 +17,8 @@ import { type RetentionPeriod, retentionBase } from '../uploader/retention-plan.
 
 const removalsAtOnce = 8;
 /**
- * Limits on consecutive failures. At the first, the rest of the folder is skipped. At the second, the store is assumed
- * to refuse all deletions.
+ * Limits on consecutive failures. The first limit skips the rest of the folder. The second gives up, on the assumption
+ * that the store refuses all deletions.
  */
 const folderFailuresMax = 16;
 const failuresMax = 4096;
@@ -53,10 +53,10 @@ export class Retention {
     const chain = base && lineage.find(({ snapshots }) => snapshots.includes(base));
     if (base === undefined || chain === undefined) return 0;
     const isFirst = chain === lineage.find(({ snapshots }) => snapshots.length > 0) && base === chain.snapshots[0];
-    // Older snapshots stay until one that can be read replaces them.
+    // Keep the older snapshots unless the one that replaces them is intact.
     if (!isFirst && !(await this.#isIntact(chain, base))) return 0;
     const removal = new Removal(repository);
-    // The oldest goes first, so that an interruption leaves the links intact.
+    // Delete the oldest chain first, so that an interruption leaves the links intact.
     for (const older of lineage.slice(0, lineage.indexOf(chain)))
       await removal.chain(older).catch((cause: unknown) => removal.failed(cause));
     await removal.snapshots(chain.snapshots.slice(0, chain.snapshots.indexOf(base)));
@@ -91,7 +91,8 @@ export class Retention {
 }
 
 /**
- * Yields the leading files that are old. The newest file of a chain stays, because it has the anchor and the coverage.
+ * Yields files up to the first one that has not expired. The newest file of a chain stays, because it has the anchor
+ * and the coverage.
  */
 async function* allButLast(files: AsyncIterable<StoredChanges>, isOld: (file: StoredChanges) => boolean) {
   let previous: StoredChanges | undefined;

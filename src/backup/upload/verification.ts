@@ -28,7 +28,7 @@ export type VerifyResult =
   | { readonly kind: 'damaged' | 'failed'; readonly why: string };
 
 const timeoutMs = 6 * 3_600_000;
-/** Memory that a verification leaves for the member to grow, and what it needs for an empty database. */
+/** The memory to leave free for the member to grow, and the minimum that a verification needs. */
 const spareBytes = 64 << 20;
 const startBytes = 64 << 20;
 const updateEveryMs = 50;

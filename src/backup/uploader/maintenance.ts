@@ -21,7 +21,7 @@ import type { Peers } from './peers.js';
 import type { Failed, Inspection, LiveState, MaintenanceOperation, MaintenanceResult } from './protocol.js';
 import type { Status, Task } from './status.js';
 
-/** The work on one chain, from a takeover until this member stands down. */
+/** The work on one chain, from a takeover until this member stops being the uploader. */
 export interface Session {
   readonly chain: string;
   savedIndex: number;
@@ -44,7 +44,7 @@ type Step =
   | { readonly kind: 'inspection'; readonly savedIndex: number }
   | { readonly kind: 'retention' | 'snapshot'; readonly found: Inspection }
   | { readonly kind: 'fingerprint' }
-  /** `catchingUp` has no operation: it waits until the changes have reached `live`. */
+  /** `catchingUp` runs no operation. It waits until the uploaded changes reach `live`. */
   | { readonly kind: 'catchingUp' | 'restoring' | 'marking'; readonly live: LiveState };
 
 interface Running {
@@ -196,7 +196,7 @@ export class Maintenance {
 
   #snapshotIfDue(session: Session, found: Inspection, now: ClockReading): void {
     const isDue = isSnapshotDue(found, session.savedIndex, this.#schedule);
-    // An upload whose reply was lost has succeeded after all.
+    // Clear any snapshot error, because an upload whose response was lost may have succeeded.
     if (!isDue) this.#status.succeeded('snapshot');
     if (!isDue || !this.#mayTry('snapshot', now)) return this.#verifyIfDue(session, found, now);
     this.#start(
@@ -262,7 +262,7 @@ export class Maintenance {
     this.#status.failed(task, error, now.monotonicMs);
   }
 
-  /** The pause doubles, because each attempt may move the whole database. */
+  /** Backs off exponentially, because each attempt may transfer the whole database. */
   #backOff(task: Task, now: ClockReading): void {
     const doubledMs = 2 * (this.#retries.get(task)?.delayMs ?? this.#everyMs / 4);
     const delayMs = Math.min(doubledMs, task === 'verification' ? retryMsMax : retryMsMax / 6);
@@ -298,7 +298,7 @@ function isSnapshotDue(found: Inspection, savedIndex: number, { snapshotInterval
   const { suspectIndex, wantedIndex } = found.demands;
   if (tail === undefined || tail.snapshot.index < wantedIndex) return true;
   const { index, timeMs } = tail.snapshot;
-  // An idle cluster renews its snapshot before a lifecycle rule can reach it.
+  // An idle cluster renews its snapshot before a lifecycle rule can delete it.
   if (savedIndex <= index)
     return found.demands.clock.earliestMs - timeMs >= Math.max(retentionMs || Infinity, snapshotIntervalMs);
   if (index < suspectIndex && suspectIndex <= savedIndex) return true;

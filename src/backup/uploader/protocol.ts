@@ -20,7 +20,7 @@ export interface NoChain {
   readonly previous: string;
   readonly isOurs: boolean;
   readonly reason: string;
-  /** Another member may still have the entries that this one lacks. */
+  /** True if this member's log lacks entries that the chain needs. Another member may still have them. */
   readonly lacksLog: boolean;
 }
 

@@ -33,7 +33,7 @@ export function retentionBase(snapshots: readonly StoredFile[], period: Retentio
 
 /**
  * Extends the retention period by any time without coverage or snapshots. Either the cluster was down, or it has
- * started with a clock that is ahead, and neither should cost it its older backups.
+ * started with a clock that is ahead, and neither is a reason to delete older backups.
  */
 function extendedStart(
   snapshots: readonly StoredFile[],

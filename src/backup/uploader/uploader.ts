@@ -18,7 +18,7 @@ import { Status } from './status.js';
 
 type Role =
   | { readonly kind: 'standby' }
-  /** Recording that the chain of `uploader` replaces the one that this member knew. */
+  /** This member is recording that the chain of `uploader` supersedes its own. */
   | { readonly kind: 'linking'; readonly uploader: PeerStatus }
   | { readonly kind: 'searching' }
   /**
@@ -38,7 +38,7 @@ interface Active {
   ending: Ending | undefined;
 }
 
-/** A round is one poll of a standby, or one pass of saving. */
+/** A round is one poll while on standby, or one upload pass while active. */
 type Round =
   | { readonly kind: 'paused' | 'over' }
   | { readonly kind: 'running'; readonly beganMs: number; readonly isLast: boolean; isHurried: boolean };
@@ -53,9 +53,9 @@ interface Attempts {
 
 /** The longest pause after failures, in polls. */
 const backoffMax = 4;
-/** Polls that a member waits for one whose log reaches back further, before it gives up a chain. */
+/** How many polls to wait for a member with a longer log before abandoning a chain. */
 const deferredPolls = 15;
-/** Polls that a member waits before it takes over from a less capable uploader. */
+/** How many polls to wait before taking over from a less capable uploader. */
 const reliefPolls = 3;
 /** A member that begins a chain keeps its claim this much longer, so that a slow store does not get two chains. */
 const beginningMs = 30_000;

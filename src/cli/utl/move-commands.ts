@@ -72,7 +72,7 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
         output.out(
           `${to} has member ${idToHex(identity.memberId)} with ${isV2Left ? 'its v3' : 'all its'} data${rest}\n`,
         );
-        // Half-empty pages make etcd's file larger.
+        // Allow 50% extra, because etcd's file has partly empty pages.
         if (program === 'etcd') output.out(quotaAdvice(1.5 * sizeBytes));
         if (isV2Left)
           output.out(

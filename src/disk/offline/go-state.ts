@@ -68,7 +68,8 @@ export async function importGoState(
   progress?: Progress,
 ): Promise<void> {
   await importDatabase(databaseIn(dataDir), values, progress);
-  // The first entry only adds a member. etcd 3.4 records no index before its first v3 request.
+  // etcd 3.4 records no applied index before its first v3 request. Entry 1 only adds a member, so it can count as
+  // applied.
   const isFirstCommitted = log.snapshot.index === 0 && (log.hardState?.commit ?? 0) > 0;
   const applied = Math.max(readRecordedNumber(values, appliedKey), isFirstCommitted ? 1 : 0);
   // A database that was received with the snapshot replaces this one.

@@ -18,7 +18,7 @@ import { BlockWriter, blockHeaderBytes, packBlock, rowHeaderBytes } from '../val
 const checksumBytes = 4;
 
 export interface BlockShape {
-  /** From the block's first revision up to the next block's. */
+  /** The revision range from the block's first row up to the next block's first row. */
   readonly range: RevisionRange;
   readonly sizeBytes: number;
   readonly isDense: boolean;
@@ -34,13 +34,14 @@ export function candidateFor(shape: BlockShape, revisions: Revisions): Candidate
   const { range, dropped, remains } = shape;
   const exact = blockOf(shape, revisions.rows.slice(0, dropped.length));
   if (exact !== undefined) {
-    // Either the checksum or the rows may have survived.
+    // The rebuilt block is proven correct if its checksum or its rows match what is left on disk.
     const matches = (from: number, to?: number) => equalBytes(exact.subarray(from, to), remains.subarray(from, to));
     if (matches(0, checksumBytes) || matches(blockHeaderBytes)) return { bytes: exact, isProven: true };
   }
   const { rows, isComplete } = revisions;
   if (compareRevisions(range.to, endOfRevisions) === 0) {
-    // No later block limits the range, so a row that the peer has compacted could be replaced with a later one.
+    // The last block's range has no end, so check for gaps. Otherwise a later row could replace one that the peer has
+    // compacted.
     const follows = (row: Row, at: number) => {
       const before = rows[at - 1];
       return !before || compareRevisions(row, successorOf(before)) === 0 || (row.main === before.main + 1 && !row.sub);
@@ -53,7 +54,7 @@ export function candidateFor(shape: BlockShape, revisions: Revisions): Candidate
   const hasRange = isComplete && (revisions.revision === 0 || revisions.revision >= range.to.main);
   const fits = hasRange && live.length === dropped.filter((isDropped) => !isDropped).length;
   const paddedAs = (form: BlockShape) => blockOf(form, withPadding(form, live), form.sizeBytes);
-  // A compressed file stores a block that does not shrink as it is.
+  // Even in a compressed file, an incompressible block is stored uncompressed.
   const padded = fits ? (paddedAs(shape) ?? paddedAs({ ...shape, compressor: undefined })) : undefined;
   return padded && { bytes: padded, isProven: false };
 }

@@ -33,7 +33,7 @@ import { damageCodes } from './file-check.js';
 /** The limit on damaged blocks. This many take about 10 MB to track, and minutes to rewrite. */
 const damagedBlocksMax = 32_768;
 const windowBytes = 1 << 20;
-/** No request is that large, so a longer block has a damaged header. */
+/** The size limit of a block. It exceeds any request, so a larger length means that the header is damaged. */
 const blockBytesLimit = 64 << 20;
 
 interface Place {

@@ -210,7 +210,7 @@ export class MemberSpace implements DiskSpace {
   #update(wantedBytes = 0): void {
     const { counters } = this.#options;
     const fullest = this.log.headroomBytes < this.data.headroomBytes ? this.log : this.data;
-    // A follower admits nothing, and learns of requests when they reach its log.
+    // Count pending log writes too, because a follower sees requests only when they reach its log.
     const logged = Math.max(0, (this.#users?.writer.unwrittenBytes ?? 0) - this.#inFlightBytes);
     this.#headroomBytes = fullest.headroomBytes - 2 * logged - (this.#users?.values.unwrittenBytes ?? 0);
     this.#shortage = this.#fits(wantedBytes) ? undefined : shortageOf(fullest);

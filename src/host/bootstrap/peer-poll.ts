@@ -68,7 +68,10 @@ class PeerPoll {
     this.#others = start.members.filter((member) => member !== start.own);
   }
 
-  /** Decides only after all have answered or timed out, so that a quick "no" cannot overtake a slow "yes". */
+  /**
+   * Polls all peers once. It waits for every response or timeout, because a slow peer may be the only one that knows
+   * that this member has run before.
+   */
   async round(ask: RequestOptions): Promise<Verdict> {
     await this.#askEach(this.#others, (member) => stateOf(member, ask));
     const verdict = checkFirstStart(this.#start, this.#answers);

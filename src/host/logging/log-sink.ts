@@ -30,7 +30,7 @@ export class DroppedLines {
     this.#error = error ?? this.#error;
   }
 
-  /** Called when lines were written. */
+  /** Called after a successful write. */
   ended(): void {
     if (this.#lines === 0) return;
     const loss = { lines: this.#lines, error: this.#error };

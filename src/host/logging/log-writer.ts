@@ -59,7 +59,7 @@ export class LogWriter implements Sink {
     try {
       writeSync(this.#file.fd, bytes);
     } catch {
-      // There is no log left to report it to.
+      // The log itself has failed, so the error cannot be reported.
     }
   }
 

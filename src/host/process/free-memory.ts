@@ -4,7 +4,7 @@ import { getHeapStatistics } from 'node:v8';
 
 const intervalMs = 5000;
 const freedBytesMin = 8 << 20;
-/** A busier process would soon need the memory again. */
+/** Memory is not returned above this utilization, because a busy process would soon need it again. */
 const utilizationMax = 0.1;
 
 export function returnFreedMemory(): void {
@@ -22,7 +22,9 @@ export function returnFreedMemory(): void {
   }, intervalMs).unref();
 }
 
-/** Returns false if the C library or the platform cannot do it. */
+/**
+ * Returns free heap pages to the system. The result is false if the C library or the platform does not support that.
+ */
 function trimHeaps(): boolean {
   try {
     const koffi: typeof import('koffi') = createRequire(import.meta.url)('koffi');

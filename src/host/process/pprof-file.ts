@@ -17,7 +17,7 @@ const idleName = '(idle)';
 
 export function cpuPprof({ nodes, samples, timeDeltas, startTime, endTime }: CpuProfile): Bytes {
   const spent = new Map<number, { count: number; micros: number }>();
-  // The first sample stands for the start of the recording.
+  // Skip the first sample, which only marks the start of the recording.
   for (let i = 1; i < samples.length; i++) {
     const id = samples[i] as number;
     const node = spent.get(id) ?? { count: 0, micros: 0 };

@@ -78,7 +78,7 @@ class Rows {
       if (from === 0) break;
       length = from;
     }
-    // A key in no folder has a row of its own.
+    // A key outside any folder gets its own row.
     length = Math.min(length || key.length, this.under.length + prefixBytesMax);
     for (let row = this.#open.at(-1); row !== undefined; row = this.#open.at(-1)) {
       const { prefix } = row;

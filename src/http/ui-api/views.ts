@@ -84,7 +84,7 @@ export type Member = {
   readonly peerUrls: readonly string[];
   /** `withoutMetrics` means that the member runs Go etcd, which does not report these metrics. */
   readonly state: 'answers' | 'silent' | 'withoutMetrics';
-  /** A silent member that is connected may only be busy. */
+  /** Whether the peer connection is up. If so, a silent member may just be busy. */
   readonly isConnected: boolean;
   /** Set if the member is silent because it is rebuilding its data. */
   readonly repair?: RepairProgress;

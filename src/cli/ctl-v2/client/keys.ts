@@ -54,7 +54,7 @@ export const addInOrder = (session: Session, directory: string, form: Parameters
 export const deleteKey = (session: Session, key: string, parameters: Parameters): Promise<KeyEvent> =>
   send(session, 'DELETE', key, { parameters, isOnce: true });
 
-/** Yields the changes of a key after an index, or from now on if that is 0. */
+/** Yields the changes of a key after an index, or from now on if the index is 0. */
 export async function* changesOf(
   session: Session,
   key: string,

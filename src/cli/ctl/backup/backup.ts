@@ -55,7 +55,7 @@ async function restorePrefix(session: Session): Promise<void> {
   if (!choice.ok) throw badArguments(choice.why);
   session.output.err(localTimeNote(session.text('time')));
   const prefix = argumentBytes(session.text('prefix'));
-  // This fails before the download if the cluster cannot be reached.
+  // Read from the cluster first, so that an unreachable cluster is detected before the download.
   const key = prefix.length > 0 ? prefix : Uint8Array.of(0);
   const { header } = await session.call(kvService.range, { key, countOnly: true });
   const chains = choice.value.chain ? [] : await new BackupApi(session).chains();

@@ -21,7 +21,7 @@ export async function snapshotSource(session: Session, endpoints: readonly strin
   const silent = endpoints.filter((_, i) => statuses[i] === undefined);
   for (const { endpoint, isLearner, leader, errors } of answers) {
     if (isLearner || leader === 0n || errors.some((error) => error.includes('CORRUPT'))) continue;
-    // The member answers this only after it has caught up with the leader.
+    // A linearizable request proves that the member has caught up with the leader.
     const listed = await session
       .call(clusterService.memberList, { linearizable: true }, { endpoint })
       .catch(() => undefined);

@@ -29,7 +29,7 @@ export const historyCommand: Command = {
   }),
 };
 
-/** `revision 12  config/a  {"port":1}`. */
+/** Formats an event, such as `revision 12  config/a  {"port":1}`. */
 function eventLine({ type, kv }: Event, withKey: boolean): string {
   const key = kv === undefined || !withKey ? '' : `${visibleText(kv.key)}  `;
   const value = kv === undefined || type === EventEventType.DELETE ? '(deleted)' : briefValue(kv);

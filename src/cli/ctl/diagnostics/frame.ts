@@ -91,7 +91,7 @@ export function renderFrame(samples: readonly Sample[], width = 80): readonly Li
     { text: '' },
     ...(findings.length === 0 ? [{ text: 'All is well.', color: 'green' } as const] : findings.flatMap(findingLines)),
     ...(backups === undefined ? [] : [{ text: backupLine(backups) }]),
-    // A small terminal cuts off the end, so these come after the findings.
+    // Print usage after the findings, because a small terminal cuts off the last lines.
     ...(now.usage === undefined ? [] : usageLines(now.usage)),
     ...resourceLines(now, before),
   ];

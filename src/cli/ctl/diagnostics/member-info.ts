@@ -33,7 +33,7 @@ import type { CounterSample } from './counter-sample.js';
 
 export interface MemberInfo {
   readonly id: bigint;
-  /** Its name, or its id if it has none yet. */
+  /** The member's name, or its ID if it has no name yet. */
   readonly name: string;
   readonly isLearner: boolean;
   /** Whether the member has ever started. */
@@ -49,7 +49,7 @@ export interface MemberInfo {
   readonly isLoginSlow?: boolean;
   /** The member's cluster ID, if it responds on its client or peer port. */
   readonly clusterId: bigint | undefined;
-  /** `MetricsCollector` adds these. */
+  /** The fields from here on are filled in by `MetricsCollector`. */
   readonly repair?: RepairProgress | undefined;
   readonly vitals?: Vitals;
   readonly counters?: CounterSample;

@@ -97,7 +97,7 @@ export const uint = integer('uint', 0n, 2n ** 64n - 1n);
 export const uint64 = integer('uint64', 0n, 2n ** 64n - 1n);
 
 const uint32Strict = integer('uint32', 0n, 2n ** 32n - 1n);
-/** The only integer flag whose errors carry `strconv`'s own text. */
+/** The type of the only integer flag whose errors include the message from Go's `strconv`. */
 export const uint32: ValueType<number> = {
   ...uint32Strict,
   parse: (text, fallback) => {

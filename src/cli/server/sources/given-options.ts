@@ -52,7 +52,7 @@ export class GivenOptions {
     return [...this.#old.values()];
   }
 
-  /** The texts that the option's value was parsed from. */
+  /** The raw strings from which the option's value was parsed. */
   textsOf(name: OptionName): readonly string[] {
     return this.#texts.get(name) ?? [];
   }

@@ -35,7 +35,7 @@ function limitYoungGeneration(): void {
   let factor = 2;
   new PerformanceObserver(() => {
     const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
-    // V8 shrinks it when the process is idle, so growth must be re-enabled then.
+    // V8 shrinks the young generation when the process is idle, so growth must be re-enabled then.
     const wanted = (young?.space_size ?? 0) > youngBytesMax * 0.75 ? 1 : 2;
     if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
     factor = wanted;

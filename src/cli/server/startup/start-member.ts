@@ -225,7 +225,7 @@ function memberOptions(config: Config) {
     snapshotCount: config.snapshotCount || memberDefaults.snapshotCount,
     catchUpEntries: config.snapshotCatchupEntries || memberDefaults.catchUpEntries,
     commitIntervalMs: config.backendBatchIntervalMs || memberDefaults.commitIntervalMs,
-    // An interval that the operator has chosen grows only on a slow disk.
+    // Keep to an explicitly configured commit interval, unless the disk is slow.
     commitShareMax: config.backendBatchIntervalMs ? 0.1 : memberDefaults.commitShareMax,
     commitEntries: config.backendBatchLimit || memberDefaults.commitEntries,
     compactionBatchLimit: config.compactionBatchLimit || memberDefaults.compactionBatchLimit,

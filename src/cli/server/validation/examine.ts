@@ -137,7 +137,7 @@ function examineFile(inputs: Inputs, path: string, found: Findings): void {
 const fileProblem = ({ why, meant, stderrOnly, exitCode = 1 }: FileRefusal): Problem =>
   stderrOnly === true ? { report: 'stderr', why, exitCode } : { report: 'failedToVerify', why, meant };
 
-/** Returns the given options, including those that have an old name. */
+/** Returns the configuration after translating old option names. */
 function translated(given: GivenOptions, found: Findings): Config {
   const { translations, errors } = translate(given);
   found.translations = translations;
@@ -145,7 +145,7 @@ function translated(given: GivenOptions, found: Findings): Config {
   const notes: Note[] = [];
   const config = raiseRaftTimeouts(given.config, notes);
   found.note('early', notes);
-  // With `--discovery`, the default is that of the versions of etcd that had it.
+  // With `--discovery`, the fallback defaults to `proxy`, as in the etcd versions that supported that flag.
   const hasOldDefault = config.discovery !== '' && !given.has('discoveryFallback');
   return hasOldDefault ? { ...config, discoveryFallback: 'proxy' } : config;
 }
@@ -171,7 +171,7 @@ function checkConfig(inputs: Inputs, config: Config, { given, keys, loaded }: Re
   checkRelations(config, given, found);
   found.note('late', [...loaded, ...oldOptionsWarning(found.translations)]);
   const deprecated = deprecations(keys);
-  // etcd names deprecated flags even if it refuses their values.
+  // etcd warns about deprecated flags even if their values are invalid.
   if (isFirst && loaded.length === 0 && found.problems.length > 0) found.late.push(...deprecated);
   found.note('late', deprecated);
   const missing = unsupportedOptionError(config, given.origins);

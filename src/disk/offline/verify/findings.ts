@@ -6,7 +6,7 @@
  */
 export type Severity = 'damage' | 'harmless';
 
-/** The parts of a data directory, because each is repaired in its own way. */
+/** The part of the data directory that a finding concerns. Each part is repaired differently. */
 export type Part = 'log' | 'snapshots' | 'values' | 'database';
 
 export interface Finding {

@@ -16,7 +16,7 @@ import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } 
 export interface SrvDiscovery {
   /** The domain that has the records. */
   readonly srv: string;
-  /** Appended to the names of the services, for a domain with several clusters. */
+  /** A suffix for the SRV service names, for a domain with several clusters. */
   readonly srvName?: string | undefined;
 }
 

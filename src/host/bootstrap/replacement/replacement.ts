@@ -93,7 +93,8 @@ export class Replacement {
     const { log } = this.#parts;
     const old = entryOf(own, cluster.members, true);
     if (old === undefined) {
-      // Raft takes one change at a time, so a request that is bound to fail could displace that learner's promotion.
+      // Check the limit first. Raft allows one membership change at a time, so a doomed request could block another
+      // learner's promotion.
       if (cluster.members.filter(({ isLearner }) => isLearner).length >= learnersMax)
         throw new Error('the cluster has as many learners as --max-learners allows: one must be promoted or removed');
       this.#added = await changes.addLearner(own.peerUrls);

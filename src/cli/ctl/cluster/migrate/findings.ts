@@ -27,11 +27,11 @@ export const note = findingOf('note');
 
 export interface MigratingMember {
   readonly id: bigint;
-  /** Its name, or its id if it has none yet. */
+  /** The member's name, or its ID if it has no name yet. */
   readonly name: string;
   readonly isLearner: boolean;
   readonly isLeader: boolean;
-  /** Whether it is known to run Quorate. */
+  /** Whether the member is known to run Quorate. */
   readonly isMoved: boolean;
 }
 

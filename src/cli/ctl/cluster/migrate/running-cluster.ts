@@ -135,7 +135,7 @@ function fieldOf({ body }: HttpReply, ...path: string[]): unknown {
 async function v2DataAt(page: (path: string) => Promise<HttpReply>): Promise<Pages['v2']> {
   const keys = await page('/v2/keys/');
   if (keys.status === 404) return 'hidden';
-  // Only a store with users asks for a password.
+  // The v2 API asks for a password only if it has users.
   if (keys.status === 401 || fieldOf(keys, 'node', 'nodes') !== undefined) return 'some';
   if (keys.status !== 200) throw new Error(`/v2/keys/ has status ${keys.status}`);
   const users = await page('/v2/auth/users');

@@ -140,7 +140,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     const error = repairConfState(store);
     if (error !== undefined) log.warn('repaired the recorded membership', { error });
     if (existsSync(etcdOriginalDir(dir)))
-      log.info('the files that etcd left are still kept; delete this folder to free their space', {
+      log.info('the original etcd files are still on disk; delete this folder to free their space', {
         path: etcdOriginalDir(dir),
       });
     await defragmentAtStart({ values: store, path, log }, options.defragThresholdMegabytes ?? 0);

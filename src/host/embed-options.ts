@@ -146,7 +146,7 @@ function checkRelations(options: EmbedOptions): void {
   if (initialCluster !== undefined && discovery !== undefined)
     refuse('cannot use discovery: initialCluster already names the members');
   if (discovery !== undefined && listenPeerUrls === '')
-    refuse('needs listenPeerUrls, because discovery finds other members, which connect there');
+    refuse('needs listenPeerUrls, because discovered members must be able to connect to this one');
 }
 
 export const defaultClientUrls = ({ tls }: EmbedOptions): string =>

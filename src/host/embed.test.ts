@@ -115,7 +115,10 @@ test('an invalid option is named in the error', async () => {
     [{ tls: { certFile: 'a' } }, 'cannot use tls: it has no setting "certFile"'],
     [{ tls: { cert: 5 } }, 'cannot use tls: cert: it must be a path or PEM, not 5'],
     [{ tls: { minVersion: 'TLS1.2' } }, 'cannot use tls: minVersion: it must be "TLSv1.2" or "TLSv1.3", not "TLS1.2"'],
-    [{ discovery: { srv: 'a' } }, 'needs listenPeerUrls, because discovery finds other members, which connect there'],
+    [
+      { discovery: { srv: 'a' } },
+      'needs listenPeerUrls, because discovered members must be able to connect to this one',
+    ],
     [
       { discovery: { token: 'a' } },
       'cannot use discovery: it needs either "srv", or "url", or "token" and "endpoints"',

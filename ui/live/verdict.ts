@@ -112,7 +112,7 @@ function healthy({ cluster, leader, latency }: Facts): Verdict {
       ms(latency?.p50 ?? null),
       latency === undefined ? '' : 'ms',
       leader?.view === null
-        ? t('{name} runs etcd, which does not report it', { name: nameOf(leader) })
+        ? t('{name} runs etcd, which does not report latency', { name: nameOf(leader) })
         : latency === undefined
           ? t('no writes in the last 10 min')
           : latency.ageSeconds > 2

@@ -48,7 +48,7 @@ function coverageRows({ name, place, isActive, savedMs, contents }: Report): Row
     ...rows,
     [t('Current chain covers'), [periodText(oldest.timeMs, Math.max(savedMs, snapshot.timeMs))]],
     [
-      t('Recent gaps in its times'),
+      t('Recent gaps in coverage'),
       gaps.length === 0 ? ['–'] : gaps.map(({ fromMs, toMs }) => periodText(fromMs, toMs)),
     ],
     [

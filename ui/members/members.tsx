@@ -72,8 +72,8 @@ export function Members() {
         <h1>{t('Members')}</h1>
         <span class="quiet">
           {up < quorum
-            ? t('A quorum is {quorum} of {n}, but only {up} can be reached from this member.', counts)
-            : t('A quorum is {quorum} of {n}, so {spare} can fail right now.', counts)}
+            ? t('A quorum needs {quorum} of {n} members, but only {up} can be reached from this member.', counts)
+            : t('A quorum needs {quorum} of {n} members. {spare} more can fail.', counts)}
         </span>
       </header>
       <div class="scroll">

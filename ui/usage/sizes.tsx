@@ -32,7 +32,7 @@ export function SizesByPrefix() {
         <table class="sheet">
           <thead>
             <tr>
-              {[t('Prefix'), t('Keys'), t('Live data'), t('History'), t('Share: live data, then history')].map(
+              {[t('Prefix'), t('Keys'), t('Live data'), t('History'), t('Share of total (live data and history)')].map(
                 (head) => (
                   <th key={head} scope="col">
                     {head}

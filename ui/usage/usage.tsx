@@ -35,7 +35,9 @@ export function Usage() {
       </header>
       {refusal !== '' && <Refusal reason={refusal} />}
       {uncounted.length > 0 && (
-        <p class="quiet">{t('Not counted: the clients of {names}.', { names: visibleText(uncounted.join(', ')) })}</p>
+        <p class="quiet">
+          {t('Not included: clients connected to {names}.', { names: visibleText(uncounted.join(', ')) })}
+        </p>
       )}
       {refusal === '' && clients.length === 0 && <p class="quiet">{t('No client is active.')}</p>}
       <RateTable rows={clients} columns={ofClients} />

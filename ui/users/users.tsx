@@ -93,7 +93,9 @@ function AccessCheck({ found }: { found: Accounts }) {
       {key !== '' && (
         <p role="status">
           <b>{role === undefined ? t('No.') : t('Yes.')}</b>{' '}
-          {role === undefined ? t('No role of {name} allows it.', { name }) : t('The role {role} allows it.', { role })}
+          {role === undefined
+            ? t('{name} has no role that allows this access.', { name })
+            : t('The role {role} allows this access.', { role })}
         </p>
       )}
     </section>

@@ -101,7 +101,7 @@ export function applyChanges(
     if (mark?.index === entry.index && mark.revision !== state.revision)
       throw new Damage(
         file.path,
-        `does not replay as it was applied: entry ${entry.index} gives revision ${state.revision}, not ${mark.revision}`,
+        `gives a different result when replayed: entry ${entry.index} gives revision ${state.revision}, not ${mark.revision}`,
       );
     if (distanceTo(target, state) <= 0) return true;
   }

@@ -88,12 +88,12 @@ export async function choosePoint(
   const where =
     chains.length === all.length
       ? 'the backup'
-      : `the backup of ${choice.chain ? 'that chain' : 'this cluster, and others are used only with --chain'}`;
+      : `the backup of ${choice.chain ? 'that chain' : 'this cluster (use --chain to select another backup)'}`;
   if (target.kind === 'revision') throw await refusal(`revision ${target.revision} is not in ${where}`);
   const missing = `the time ${timeText(target.timeMs)} is not in ${where}`;
   if (chains.some(({ tail }) => tail !== undefined && target.timeMs <= tail.end.timeMs))
     throw await refusal(`${missing}: choose another time, or use --revision`);
-  throw await refusal(`${missing}: it ends before that. For its newest state, leave out --time`, NotSavedYet);
+  throw await refusal(`${missing}: the backup ends earlier. For its newest state, leave out --time`, NotSavedYet);
 }
 
 /** Whether we have the chain's key. This is assumed if `chain.json` is missing. */
@@ -169,7 +169,7 @@ async function latestPoint(
   }
   return (
     (await pointAt(repository, chain, { kind: 'index', index: endOf(chain) })) ??
-    'files were deleted just now: try again'
+    'backup files were deleted while they were being read: try again'
   );
 }
 

@@ -33,7 +33,7 @@ test('a chain that grows between the restores of two members changes nothing', (
 
 test('a member that may be late for a restore is told both amounts', () => {
   const started = (cluster: string) => [original, chain(billion + 503, billion + 600, cluster)];
-  throws(() => defaultBump(started('b1'), 500, three), /again.* 2000000000\n.*run already.* 1000000000$/);
+  throws(() => defaultBump(started('b1'), 500, three), /again.* 2000000000\n.*are already running.* 1000000000$/);
   equal(defaultBump(started('c2'), 500, three), 2 * billion);
   equal(defaultBump(started('b1'), 500, { ...three, members: 1 }), 2 * billion);
 });

@@ -41,9 +41,9 @@ export function defaultBump(chains: readonly Chain[], revision: number, cluster:
     const chain = chains.find(({ name }) => clusterOf(name) === id);
     if (chain === undefined) continue;
     throw new BackupError(
-      `these members were restored to this point before, and have begun chain ${chain.name}. Choose:
+      `these members were already restored to this point, and have started chain ${chain.name}. Choose:
   to restore all members again, give each of them --bump-revision ${bump}
-  to add this member to those that run already, give it --bump-revision ${earlier}`,
+  to join the members that are already running, give it --bump-revision ${earlier}`,
     );
   }
   return bump;

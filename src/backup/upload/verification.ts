@@ -35,7 +35,7 @@ const updateEveryMs = 50;
 
 export const lackOfMemory = (leftBytes: number): VerifyResult => ({
   kind: 'failed',
-  why: `not enough memory to verify: the limit leaves ${printBytes(Math.max(0, leftBytes))} beside the member`,
+  why: `not enough memory to verify: the limit leaves ${printBytes(Math.max(0, leftBytes))} after the member's own usage`,
 });
 
 /** `memoryLimitBytes` is for the member and the child together. */

@@ -59,7 +59,7 @@ export const commands: Readonly<Record<string, Command>> = {
     await member.stop();
     return 'stopped';
   }),
-  restart: eachMember('restart N', 'start member N again on its data', async (member) => {
+  restart: eachMember('restart N', 'restart member N with its existing data', async (member) => {
     await member.stop();
     member.start();
     return 'started';

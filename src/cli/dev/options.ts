@@ -69,7 +69,10 @@ export function parseDevArguments(argv: readonly string[]): DevArguments {
   const basePort = Number(values['base-port']);
   const lastPort = basePort + 2 * members - 1;
   if (!Number.isInteger(basePort) || basePort < 1 || lastPort > portMax) {
-    return { kind: 'wrong', why: `--base-port leaves no room for ${members} members: '${values['base-port']}'` };
+    return {
+      kind: 'wrong',
+      why: `--base-port must be a port number low enough for ${members} members: '${values['base-port']}'`,
+    };
   }
   const logs = logsShown.find((each) => each === values.logs);
   if (logs === undefined) return { kind: 'wrong', why: `--logs must be one of ${logsShown.join(', ')}` };

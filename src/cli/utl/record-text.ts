@@ -64,7 +64,7 @@ function contentOf(entry: Entry): string {
     const change = decodeConfChange(entry);
     return change === undefined || isV2(change) ? 'a membership change' : changeText(change);
   }
-  if (entry.data.length === 0) return 'a leader begins its term';
+  if (entry.data.length === 0) return 'empty entry from a new leader';
   const request = new InternalRaftRequest();
   if (request.decode(entry.data, 0, entry.data.length) !== decodeFailure.none) return 'a request that cannot be read';
   const { field, bytes, start, end } = request;

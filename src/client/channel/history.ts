@@ -134,7 +134,7 @@ export class History {
     else if (header.memberId === term?.memberId && header.raftTerm < term.raftTerm)
       difference = `its Raft term has gone back from ${term.raftTerm} to ${header.raftTerm}`;
     else if (write !== undefined && (await this.#hasLost(write)))
-      difference = `its revision ${write.modRevision} is not the one that this client has seen`;
+      difference = `its revision ${write.modRevision} differs from the write that this client saw`;
     return { header, difference };
   }
 

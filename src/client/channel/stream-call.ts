@@ -87,7 +87,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
   #losesToken(reason: string): boolean {
     if (!this.#needsLogin(reason)) return false;
     this.dispatcher.credentials.refused(this.token);
-    this.#end(this.errorOf(grpcCode.unavailable, `the stream has lost its token: ${reason}`));
+    this.#end(this.errorOf(grpcCode.unavailable, `the stream's auth token was rejected: ${reason}`));
     return true;
   }
 

@@ -27,7 +27,7 @@ export class UnaryCall<Response> extends RequestCall {
   /** True while the last attempt may still take effect. */
   #isOpen = false;
   #response: Response | undefined = undefined;
-  #fault = 'the server has sent no response';
+  #fault = 'the server ended the call without a response';
 
   constructor(
     dispatcher: Dispatcher,

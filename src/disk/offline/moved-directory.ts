@@ -132,7 +132,7 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
     const last = lastOf(log);
     if (done < log.snapshot.index || done > last)
       throw new Error(
-        `the state has entries up to ${done}, but the log has those after ${log.snapshot.index} up to ${last}`,
+        `the database is at entry ${done}, which is outside the log's range of ${log.snapshot.index} to ${last}`,
       );
     copyFiles(directory, folders.wal, (name) => parseSegmentName(name) !== undefined);
     copyFiles(snapFolderOf(from), folders.snap, (name) => name.endsWith('.snap'));

@@ -85,7 +85,7 @@ async function decompress(dataDir: string): Promise<number> {
   try {
     values.deleteRecord(buckets.local, savedIndexKey);
     const failure = await new Promise<string | undefined>((resolve) => values.defragment(resolve));
-    if (failure !== undefined) throw new Error(`${failure}; this version still starts on the directory`);
+    if (failure !== undefined) throw new Error(`${failure}; this version can still use the directory`);
     return values.sizeBytes();
   } finally {
     await values.close();

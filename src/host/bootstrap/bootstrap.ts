@@ -90,7 +90,7 @@ async function hasNoQuota(
   };
   if (await Promise.any(urls.map(saysSo)).catch(() => false)) return true;
   if (!isAnswered)
-    throw new Error('cannot fetch cluster info from peer urls: no member has said whether the cluster has a quota');
+    throw new Error('cannot fetch cluster info from peer urls: no member reported whether the cluster has a quota');
   return false;
 }
 

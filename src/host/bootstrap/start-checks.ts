@@ -42,7 +42,7 @@ export async function refuseIfOthersRun(storage: Storage, dialing: SecureDialing
   if (names.length === 0) return;
   throw new Unservable(
     `--force-new-cluster would remove members that are still running: ${names.join(', ')}`,
-    'start without the flag if more than half of the members run; otherwise, stop those first, and never start them on their old data again',
+    'start without the flag if a majority of members is running; otherwise, stop the running members first, and never start them on their old data again',
   );
 }
 
@@ -86,7 +86,7 @@ export async function refuseLoneRestore(
     // acknowledged.
     if (id === clusterId && own !== undefined && hasRun(own))
       throw new Unservable(
-        `member ${idToHex(own.id)} has run in this cluster since the backup was restored, and would have forgotten what it acknowledged`,
+        `member ${idToHex(own.id)} has run in this cluster since the backup was restored, so starting it from the backup again would lose writes that it acknowledged`,
         replacing,
       );
     // A minority that was left running must not keep the restored members from starting.

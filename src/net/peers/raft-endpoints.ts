@@ -160,7 +160,9 @@ export class RaftEndpoints {
     if (sender !== undefined) this.#addRemote(sender, exchange);
     if (exchange.head.path === filePaths.list || exchange.head.path === filePaths.chunk) {
       const intake = this.#setup.events.receiveFiles?.();
-      return intake ? receiveFiles(exchange, intake) : refuse(exchange, 503, 'this member takes no files now');
+      return intake
+        ? receiveFiles(exchange, intake)
+        : refuse(exchange, 503, 'this member cannot accept snapshot files now');
     }
     return new SnapshotReceiver(this.#setup, exchange, (message) => this.process(message));
   }

@@ -116,7 +116,7 @@ export class SnapshotReceiver implements Receiver {
     const given = this.#exchange.trailers[checksumTrailer.toLowerCase()];
     if (given !== undefined && given !== this.#checksum.toString(16)) {
       this.#intake?.abort();
-      return this.#unsaved('it has not the checksum that its sender gave it');
+      return this.#unsaved('the snapshot does not match the checksum sent with it');
     }
     this.#over = true;
     this.#intake?.finish((failed) => {

@@ -161,7 +161,7 @@ test('a snapshot with a wrong checksum is refused', async () => {
   const answer = await call(`${left.url}/raft/snapshot`, 'POST', headers, sizedBody(sent.length, sent), {
     'X-Quorate-Crc32c': '12345678',
   });
-  const why = 'failed to save KV snapshot (it has not the checksum that its sender gave it)\n';
+  const why = 'failed to save KV snapshot (the snapshot does not match the checksum sent with it)\n';
   deepEqual([answer.status, answer.body], [500, why]);
   equal(left.intakes[0]?.aborted, true);
   equal(left.received.length, 0);

@@ -143,7 +143,7 @@ export class ForwardedCall extends RequestCall {
     this.#settle();
     if (this.#isAnswered || this.isStream) this.#client.end();
     else if (this.#answer !== undefined) this.#client.reply(this.#answer.bytes);
-    else this.#client.fail(grpcCode.internal, 'the server has sent no response');
+    else this.#client.fail(grpcCode.internal, 'the server ended the call without a response');
   }
 
   #refused(call: ClientCall, code: GrpcCode, text: string): void {

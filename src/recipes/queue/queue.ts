@@ -217,7 +217,7 @@ export function queue(
 ): Queue<never, unknown> {
   const { schema, json } = options;
   if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
-    throw new TypeError('schema must be a Standard Schema, such as one of Zod, Valibot or ArkType');
+    throw new TypeError('schema must be a Standard Schema, such as a Zod, Valibot or ArkType schema');
   const codec: Codec<never, unknown> = json || schema !== undefined ? jsonCodec(schema) : bytesCodec;
   return new Queue(etcd, checkedName(name, 'the name of a queue'), codec, options);
 }

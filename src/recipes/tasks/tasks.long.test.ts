@@ -155,7 +155,7 @@ test('a task that loses every worker fails', async () => {
   await etcd.delete('deadly/reports/x/result');
   for (const _ of upTo(2)) await etcd.put('deadly/tries/x', '');
   await deadly.submit('x', { id: 'x' });
-  await rejects(task.result(), /2 workers have died/);
+  await rejects(task.result(), /2 workers died/);
 });
 
 test('a result that is too large for etcd is a failure', async () => {

@@ -181,7 +181,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
 
   async #make(task: AssignedTask<Input, Progress>): Promise<HandlerResult> {
     const { work, attemptsMax } = this.#parts;
-    if (task.attempt > attemptsMax) return failed(`${attemptsMax} workers have died or were cut off while they had it`);
+    if (task.attempt > attemptsMax) return failed(`${attemptsMax} workers died or were disconnected while running it`);
     try {
       return { outcome: JSON.stringify({ value: await work(task) } satisfies Outcome), hasFailed: false };
     } catch (cause) {

@@ -90,7 +90,7 @@ export const pages = {
     await row('bob').getByRole('cell', { name: 'jobs', exact: true }).waitFor();
     await page.getByLabel('User', { exact: true }).selectOption('bob');
     await page.getByRole('textbox', { name: 'Key' }).fill('jobs/1');
-    await page.getByText('The role jobs allows it.').waitFor();
+    await page.getByText('The role jobs allows this access.').waitFor();
     const bob = await clientOf(given.cluster.url, 'bob');
     await bob.put('jobs/1', 'x');
     await rejects(bob.put('other', 'x'), /permission denied/);

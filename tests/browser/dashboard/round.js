@@ -154,11 +154,11 @@ const uses = {
     await operator.do('Roles… ada', 'grant-role ada app', { Role: 'app' });
     await operator.type(page.getByLabel('User', { exact: true }), 'ada');
     await operator.type(page.getByRole('textbox', { name: 'Key' }), limitsKey);
-    await operator.sees('The role app allows it.');
+    await operator.sees('The role app allows this access.');
     await look();
     await operator.do('Password… ada', 'user passwd ada', { 'New password': 'new' });
     await operator.do('Revoke… config/', 'revoke-permission app --prefix config/');
-    await operator.sees('No role of ada allows it.');
+    await operator.sees('ada has no role that allows this access.');
     await operator.do('Delete… app', 'role delete app');
     await operator.do('Delete… ada', 'user delete ada');
   },

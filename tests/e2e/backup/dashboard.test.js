@@ -23,7 +23,7 @@ test('coverage, a gap and the last error are shown', async (t) => {
   await page.goto(`${member.url}/ui/#/maintenance`);
   const panel = page.getByRole('region', { name: 'Continuous backup' });
   const shows = (hasText) => panel.filter({ hasText }).waitFor();
-  await shows(/Current chain covers\d{4}.*Z – .*Recent gaps in its times\d{4}/);
+  await shows(/Current chain covers\d{4}.*Z – .*Recent gaps in coverage\d{4}/);
 
   renameSync(place, `${place}.away`);
   await shows(/Failing nowdefault: the folder .*<i>backups does not exist/);

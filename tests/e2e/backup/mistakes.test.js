@@ -83,7 +83,7 @@ test('a member that restores after the others have started is asked which amount
   await Promise.all(early.map((member) => place.restoreInto(member, ['--revision=1'])));
   await Promise.all(early.map((member) => member.start().ready()));
   await untilSaved(early[0]);
-  await rejects(place.restoreInto(late, ['--revision=1']), /again.* 2000000000\n.*run already.* 1000000000\n/);
+  await rejects(place.restoreInto(late, ['--revision=1']), /again.* 2000000000\n.*are already running.* 1000000000\n/);
 });
 
 test('wrong options stop the start with their cause, and without a stack', async (t) => {

@@ -55,7 +55,11 @@ async function enableAuth({ auth }) {
 
 const restores = {
   'a lower revision': { writes: 0, more: [], detail: /revision has gone back/ },
-  'a revision that has passed the old one': { writes: 60, more: [], detail: /is not the one|term has gone back/ },
+  'a revision that has passed the old one': {
+    writes: 60,
+    more: [],
+    detail: /differs from the write that this client saw|term has gone back/,
+  },
   'another cluster id': { writes: 60, more: ['--initial-cluster-token=other'], detail: /id has changed/ },
 };
 

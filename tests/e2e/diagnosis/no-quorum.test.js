@@ -36,7 +36,7 @@ test('a login without a quorum shows the cluster, and a full one follows when th
   await picture(page, 'no-quorum');
   await page.goto(`${left.url}/ui/#/members`);
   await page.getByRole('row', { name: /^Memory [\d.]+ MiB/ }).waitFor();
-  await page.getByText('A quorum is 2 of 3, but only 1 can be reached from this member.').waitFor();
+  await page.getByText('A quorum needs 2 of 3 members, but only 1 can be reached from this member.').waitFor();
   equal(await page.getByRole('button', { name: /…/ }).count(), 0);
   await page.goto(`${left.url}/ui/#/keys/payroll`);
   await page.getByText('This session can only view the cluster status.').waitFor();

@@ -92,7 +92,7 @@ async function writeAll(session: Session, pairs: AsyncIterable<ReadPair>): Promi
     if (next === undefined) throw cause;
     const isUncertain = cause instanceof EtcdError && cause.is('outcomeUnknown');
     const doubt = isUncertain
-      ? ` From there, up to ${countText(pending.length, 'key')} may also have been written.`
+      ? ` Starting with that key, up to ${countText(pending.length, 'key')} may also have been written.`
       : '';
     throw withNote(cause, `The import stopped at key ${visibleText(next.key)}.${doubt} It is safe to run it again.`);
   } finally {

@@ -107,7 +107,7 @@ interface Target {
 async function dataOf(calls: MemberCalls, via: CallTarget, { revision, committed }: Target): Promise<Data> {
   const untilMs = performance.now() + via.timeoutMs;
   while ((await calls.call(maintenanceService.status, {}, via)).raftAppliedIndex < committed) {
-    if (performance.now() > untilMs) return { state: 'unknown', fault: 'it is behind' };
+    if (performance.now() > untilMs) return { state: 'unknown', fault: 'the member did not catch up in time' };
     await setTimeout(pauseMs);
   }
   // Fetch the status again: etcd reads the revision before the applied index, so the previous revision may be stale.

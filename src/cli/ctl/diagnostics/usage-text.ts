@@ -33,7 +33,7 @@ export function usageLines(usage: ClusterUsage | string): Line[] {
       count(requests),
       size(receivedBytes),
     ]),
-    ...(uncounted.length > 0 ? [{ text: `Not counted: the clients of ${uncounted.join(', ')}.` }] : []),
+    ...(uncounted.length > 0 ? [{ text: `Not included: clients connected to ${uncounted.join(', ')}.` }] : []),
   ];
 }
 

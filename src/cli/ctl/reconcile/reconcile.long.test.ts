@@ -77,7 +77,7 @@ test('a wrong file changes nothing', async (t) => {
     [{ user: [] }, /no field "user"/],
     [{ users: [{ name: 'root' }] }, /"root" is listed twice, or is built in/],
     [{ users: [{ name: 'a', passwordFile: 'missing' }] }, /missing: no such file/],
-    [fileWith([], ['typo']), /role "typo", which is not in roles/],
+    [fileWith([], ['typo']), /role "typo", which is not defined under "roles"/],
     [fileWith([{ access: 'read' }], []), /either a key or a prefix/],
     [fileWith([{ access: 'all', key: 'k' }], []), /access must be/],
   ];

@@ -31,7 +31,8 @@ export function readUsersFile(path: string): { readonly roles: DesiredRole[]; re
     for (const list of [roles, users]) checkNames(list.map(({ name }) => name));
     const known = ['root', ...roles.map(({ name }) => name)];
     const unknown = users.flatMap((user) => user.roles).find((role) => !known.includes(role));
-    if (unknown !== undefined) throw new Error(`a user has the role ${JSON.stringify(unknown)}, which is not in roles`);
+    if (unknown !== undefined)
+      throw new Error(`a user has the role ${JSON.stringify(unknown)}, which is not defined under "roles"`);
     return { roles, users };
   } catch (cause) {
     throw badArguments(`${path}: ${faultText(cause)}`);

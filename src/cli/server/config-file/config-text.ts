@@ -46,7 +46,7 @@ function lineOf(name: OptionName, config: Config, origins: Origins): Line {
   const option = anyOption(name);
   const value = yamlText(option, config[name]);
   const isDefault = value === yamlText(option, defaultConfig()[name]);
-  const origin = origins.get(name) ?? (isDefault ? 'default' : 'follows from other options');
+  const origin = origins.get(name) ?? (isDefault ? 'default' : 'derived from other options');
   return { value: isSecret(option, value) && !isDefault ? '# not shown' : value, origin };
 }
 

@@ -135,7 +135,7 @@ test('--check-config prints the configuration as a file, and where each value co
   if (outcome.kind !== 'print') throw new Error(outcome.kind);
   equal(outcome.exitCode, 0);
   match(outcome.stdout, /^name: "a" {2,}# --name\n/m);
-  match(outcome.stdout, /^data-dir: "a\.etcd" {2,}# follows from other options\n/m);
+  match(outcome.stdout, /^data-dir: "a\.etcd" {2,}# derived from other options\n/m);
   match(outcome.stdout, /^client-transport-security:\n {2}cert-file: "a\.crt" {2,}# ETCD_CERT_FILE\n/m);
   match(outcome.stdout, /^max-snapshots: 5 {2,}# default\n/m);
   equal(outcome.stdout.includes('secret'), false);

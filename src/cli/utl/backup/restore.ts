@@ -39,7 +39,7 @@ The revision is raised and marked compacted, so that watchers notice the restore
     const { dataDir, founders } = target.value;
     if (founders.length > 1 && choice.target.kind === 'time' && isRelativeTime(flags.get('time') ?? ''))
       throw new BadArguments(
-        `a relative time would differ from member to member: give each of them --time ${timeText(choice.target.timeMs)}`,
+        `a relative time would differ between members: run each restore with --time ${timeText(choice.target.timeMs)}`,
       );
     // The restore checks this too, but only after the download.
     if (!flags.get('wal-dir') && !isVacant(dataDir)) throw new BackupError(`data-dir ${quote(dataDir)} is not empty`);

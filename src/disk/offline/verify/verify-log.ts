@@ -157,7 +157,7 @@ class SegmentCheck {
     const reader = this.#reader;
     for (let at = 0, isFirst = true; reader.next(); at = reader.offset, isFirst = false) {
       if (isFirst && reader.type === recordType.crc && sumBefore !== undefined && reader.sum !== sumBefore) {
-        return this.#damaged(at, 'it does not continue the log file before it, whose end is missing');
+        return this.#damaged(at, 'its checksum does not continue from the previous log file, whose end is missing');
       }
       const fault = recordFault(reader, this.#sequence);
       if (fault !== undefined) return this.#damaged(at, fault);

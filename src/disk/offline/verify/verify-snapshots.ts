@@ -41,7 +41,7 @@ export function verifySnapshots(folder: string, findings: Findings): Snapshot | 
 
 function nameFault({ metadata }: Snapshot, name: string): string | undefined {
   const right = snapName(metadata.term, metadata.index);
-  return name === right ? undefined : `it is the snapshot ${right}`;
+  return name === right ? undefined : `the file name does not match its content, which is snapshot ${right}`;
 }
 
 /**

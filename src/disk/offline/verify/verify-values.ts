@@ -102,7 +102,8 @@ class ValueFileCheck {
     this.#reportDamaged();
     if (dropLists !== dropListsFound)
       this.#fault(`the catalog has ${dropListsFound} of ${dropLists} lists of its dropped revisions`);
-    if (dropped.some((row) => row >= rows)) this.#fault('the catalog lists dropped revisions that it never had');
+    if (dropped.some((row) => row >= rows))
+      this.#fault('the catalog lists dropped revisions that the file never contained');
   }
 
   #check({ offset, end, rowsBefore, block }: ListedBlock): void {

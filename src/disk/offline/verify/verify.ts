@@ -75,7 +75,7 @@ function comparePositions(
     findings.damage(
       'values',
       join(snap, 'values'),
-      `they stop at entry ${applied}, but the log begins after entry ${first}`,
+      `the values stop at entry ${applied}, but the log begins after entry ${first}`,
     );
 }
 

@@ -124,8 +124,8 @@ test('refusals change nothing', async () => {
   const failing = (name: 'noLeader' | 'permissionDenied') => () => Promise.reject(EtcdError.of(name));
   const running = { kind: 'running', cluster: { id: clusterId, members: [own] }, isCurrent: false } as const;
   const cases: readonly (readonly [Partial<Cluster>, Member, RegExp])[] = [
-    [{ states: { a: running } }, own, /still runs/],
-    [{}, { ...own, name: 'z' }, /has this member's peer URL, but not its name z/],
+    [{ states: { a: running } }, own, /is still running/],
+    [{}, { ...own, name: 'z' }, /has this member's peer URL, but is not named z/],
     [{ after: failing('permissionDenied') }, own, /may not change the members .*permission denied/],
     [{ after: failing('noLeader'), states: { b: { kind: 'empty', founds: undefined } } }, own, /without a and b/],
   ];

@@ -105,10 +105,10 @@ export class Replacement {
     if (old.isLearner ? old.id === this.#added || old.id === loggedId : !hasRun(old)) return old;
     const shown = `member ${idToHex(old.id)} (${old.name}, ${old.peerUrls.join(', ')})`;
     if (old.name !== '' && old.name !== own.name)
-      throw new Refused(`${shown} has this member's peer URL, but not its name ${own.name}; nothing was changed`);
+      throw new Refused(`${shown} has this member's peer URL, but is not named ${own.name}; nothing was changed`);
     const state = await stateOf(old);
     if (typeof state !== 'string' && state.kind === 'running')
-      throw new Refused(`${shown} still runs, so this is a second server with its name or URL; nothing was changed`);
+      throw new Refused(`${shown} is still running, so this server duplicates its name or URL; nothing was changed`);
     await changes.remove(old.id);
     log.info('removed the member that has lost its data', { 'removed-member-id': idToHex(old.id) });
     this.#parts.counters.replacements++;

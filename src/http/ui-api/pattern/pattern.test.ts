@@ -106,24 +106,24 @@ test('a long key is read in several turns, even if it leads to no new state', ()
   equal(pattern.isIn(key, noPause), true);
 });
 
-test('a pattern that is not understood says why', () => {
+test('a pattern that is not a supported escape says why', () => {
   const faults: readonly (readonly [string, RegExp])[] = [
     ['(a', /unmatched \(/],
     ['a)', /unmatched \)/],
     ['*', /nothing before \*/],
-    ['[a', /it ends where \] should follow/],
+    ['[a', /it ends unexpectedly: expected \]/],
     ['a\\', /a letter after/],
-    ['\\b', /\\b is not understood/],
-    ['(a)\\1', /\\1 is not understood/],
+    ['\\b', /\\b is not a supported escape/],
+    ['(a)\\1', /\\1 is not a supported escape/],
     ['(?=a)', /only supported as \(\?:/],
-    ['a{3,2}', /ends before it begins/],
+    ['a{3,2}', /has a maximum below its minimum/],
     ['[z-a]', /z-a is not a range/],
     ['a**', /nothing before \*/],
     ['a++', /nothing before \+/],
     ['{2}', /nothing before \{2\}/],
     ['[a-\\d]', /is not a range/],
     ['[\\x80-é]', /is not a range/],
-    ['[[:letter:]]', /is not understood/],
+    ['[[:letter:]]', /is not a supported character class/],
     ['a{10000}', /too long/],
     [`a{1,${'9'.repeat(400)}}`, /too long/],
     ['('.repeat(100_000), /nested groups/],

@@ -157,7 +157,7 @@ class PatternReader {
   #take(wanted: string): string {
     if (this.#at > charactersMax) throw new Fault('it is too long');
     const letter = this.#tookAll(/./suy)?.[0];
-    if (letter === undefined) throw new Fault(`it ends where ${wanted} should follow`);
+    if (letter === undefined) throw new Fault(`it ends unexpectedly: expected ${wanted}`);
     return letter;
   }
 
@@ -224,7 +224,7 @@ class PatternReader {
     const octal = letter === '0' ? this.#tookAll(/[0-7]{1,2}/y)?.[0] : undefined;
     const code = octal === undefined ? controls.get(letter) : Number.parseInt(octal, 8);
     if (code !== undefined) return { code, isByte: false };
-    if (/[a-z\d]/i.test(letter)) throw new Fault(`\\${letter} is not understood`);
+    if (/[a-z\d]/i.test(letter)) throw new Fault(`\\${letter} is not a supported escape`);
     return singleOf(letter);
   }
 
@@ -252,7 +252,7 @@ class PatternReader {
     const [whole, not, name = ''] = this.#tookAll(/\[:(\^?)(.*?):\]/sy) ?? [];
     if (whole !== undefined) {
       const ends = namedClasses.get(name);
-      if (ends === undefined) throw new Fault(`${whole} is not understood`);
+      if (ends === undefined) throw new Fault(`${whole} is not a supported character class`);
       return classOf(ends, not === '^');
     }
     const first = this.#rangeEnd();
@@ -274,7 +274,7 @@ class PatternReader {
     const least = Number(from);
     if (Math.max(least, Number(to ?? 0)) > countMax) throw new Fault('it is too long');
     const most = comma === undefined ? least : Number(to ?? Number.POSITIVE_INFINITY);
-    if (most < least) throw new Fault(`${whole} ends before it begins`);
+    if (most < least) throw new Fault(`${whole} has a maximum below its minimum`);
     return { least, most };
   }
 }

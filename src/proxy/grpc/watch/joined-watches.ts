@@ -210,7 +210,7 @@ export class JoinedWatches implements FeedEvents, Shared {
     const needsLogin = !feed.isServed && requiresLogin(cause);
     for (const watcher of watchers) {
       const isSame = watcher.span.name === feed.span.name;
-      if (needsLogin) watcher.interrupt('the watches have to be resumed after a new login');
+      if (needsLogin) watcher.interrupt('the auth token is no longer valid: log in again to resume the watches');
       else if (cause instanceof WatchCompactedError && watcher.next < cause.revision)
         watcher.cancel({ compactRevision: cause.revision });
       else if (cause instanceof WatchCompactedError || !isSame) this.add(watcher);

@@ -140,7 +140,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     const error = repairConfState(store);
     if (error !== undefined) log.warn('repaired the recorded membership', { error });
     if (existsSync(etcdOriginalDir(dir)))
-      log.info('the files that etcd left are still kept; delete this folder to free their space', {
+      log.info('the original etcd files are still on disk; delete this folder to free their space', {
         path: etcdOriginalDir(dir),
       });
     await defragmentAtStart({ values: store, path, log }, options.defragThresholdMegabytes ?? 0);
@@ -296,7 +296,7 @@ class DiskStorage implements Storage {
 
   restore(index: number, done: () => void): void {
     const { values, faults, snapFolder: path } = this.#parts;
-    // The old values may be half closed.
+    // A failed restore may leave the old value store half closed, so it cannot be closed again.
     const failed = (cause: unknown) =>
       faults.failed({ message: 'failed to open snapshot backend', path, cause, canClose: false });
     values.restore(index, this.#indexSaver.forget()).then(done, failed);

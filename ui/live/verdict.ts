@@ -84,7 +84,7 @@ function presentFinding(finding: Detailed, facts: Facts): Verdict | undefined {
       return nearlyFull(finding, facts);
     case 'filling':
       return filling(finding, facts);
-    // The verdict on a silent member says how many more may fail.
+    // The verdict on an unresponsive member already reports the remaining fault tolerance.
     case 'noSpare':
     // Only a client that connects to each member directly can detect these.
     case 'splitClusters':
@@ -112,7 +112,7 @@ function healthy({ cluster, leader, latency }: Facts): Verdict {
       ms(latency?.p50 ?? null),
       latency === undefined ? '' : 'ms',
       leader?.view === null
-        ? t('{name} runs etcd, which does not report it', { name: nameOf(leader) })
+        ? t('{name} runs etcd, which does not report latency', { name: nameOf(leader) })
         : latency === undefined
           ? t('no writes in the last 10 min')
           : latency.ageSeconds > 2

@@ -1,4 +1,4 @@
-/** The files that lead to a revision or a log entry: a snapshot, and the changes after it. Only these are listed. */
+/** Selects the snapshot and change files needed to reach a revision or log entry, without listing the whole chain. */
 import type { Entry } from '../../wire/raftpb/types.js';
 import { type Chain, Run } from '../chain.js';
 import { Damage, onlyDamage } from '../errors.js';
@@ -101,7 +101,7 @@ export function applyChanges(
     if (mark?.index === entry.index && mark.revision !== state.revision)
       throw new Damage(
         file.path,
-        `does not replay as it was applied: entry ${entry.index} gives revision ${state.revision}, not ${mark.revision}`,
+        `gives a different result when replayed: entry ${entry.index} gives revision ${state.revision}, not ${mark.revision}`,
       );
     if (distanceTo(target, state) <= 0) return true;
   }

@@ -28,14 +28,14 @@ export type VerifyResult =
   | { readonly kind: 'damaged' | 'failed'; readonly why: string };
 
 const timeoutMs = 6 * 3_600_000;
-/** Memory that a verification leaves for the member to grow, and what it needs for an empty database. */
+/** The memory to leave free for the member to grow, and the minimum that a verification needs. */
 const spareBytes = 64 << 20;
 const startBytes = 64 << 20;
 const updateEveryMs = 50;
 
 export const lackOfMemory = (leftBytes: number): VerifyResult => ({
   kind: 'failed',
-  why: `not enough memory to verify: the limit leaves ${printBytes(Math.max(0, leftBytes))} beside the member`,
+  why: `not enough memory to verify: the limit leaves ${printBytes(Math.max(0, leftBytes))} after the member's own usage`,
 });
 
 /** `memoryLimitBytes` is for the member and the child together. */

@@ -6,7 +6,9 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { committed, openStoredValues } from '../../disk/values/stored-values.js';
 import { startMember } from '../../host/embed.js';
+import { appliedKey } from '../../mvcc/buckets.js';
 import { base64, call, fillDirectory, putKeys, shortenSegments } from '../fixtures/filled-directory.js';
 import { serveAndKill } from '../fixtures/killed-member.js';
 import { runUtility } from '../fixtures/run-utility.js';
@@ -129,6 +131,31 @@ test('with a shortened log, only the damaged values are left out', async () => {
   match(out, /could not be read:\n {2}bytes \d+ to \d+ of .*0001.values\n$/);
   const { value, count } = await restored('leased');
   ok(value === 'x' && count > allKeys - 100 && count < allKeys, `${count} of ${allKeys} keys`);
+});
+
+test('a log that is damaged before its snapshot does not stand in for damaged values', async () => {
+  const dir = damaged('both.etcd', 'snap/values', '.values', (bytes) => bytes.fill(0, 150_000, 150_010));
+  await shortenSegments(dir, 20_000);
+  const first = join(dir, 'member', 'wal', '0000000000000000-0000000000000000.wal');
+  writeFileSync(first, readFileSync(first).fill(1, 15_000, 15_010));
+  const { code, out, err } = await save(dir, '--despite-damage');
+  equal(code, 0, err);
+  match(out, /may be wrong:\n {2}keys changed in revisions \d+ to \d+ .*\ncould not be read:\n.*0001.values\n$/);
+  ok((await restored('leased')).count > allKeys - 100);
+});
+
+test('values that end before the log begins are saved without it', async () => {
+  const dir = damaged('gap.etcd', 'snap/values', 'catalog', () => {});
+  await shortenSegments(dir, 20_000);
+  rmSync(join(dir, 'member', 'wal', '0000000000000000-0000000000000000.wal'));
+  const values = openStoredValues(join(dir, 'member', 'snap', 'values'), { onFatal: () => ok(false) });
+  values.setRecord('meta', appliedKey, Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 9));
+  await committed(values);
+  await values.close();
+  equal((await save(dir)).code, 1);
+  const { code, out, err } = await save(dir, '--despite-damage');
+  equal(code, 0, err);
+  match(out, /could not be read:\n {2}all changes after entry 9:/);
 });
 
 test('a damaged commit of the catalog that later ones have outdated costs no key', async () => {

@@ -27,7 +27,8 @@ import { type SavedSnapshot, saveSnapshotFile } from '../snapshot-file.js';
 import { openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { logExists } from '../wal.js';
 import { hashOf } from './database-hash.js';
-import { copyReadableValues, copyValues } from './scratch-values.js';
+import { salvageValues } from './salvage.js';
+import { copyValues } from './scratch-values.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
 import { onFatal, rejectOnWriteFailure } from './tool-failure.js';
 import type { Progress } from './verify/findings.js';
@@ -45,6 +46,8 @@ export interface RescueOptions {
 export interface RescueResult extends SavedSnapshot {
   /** One line for each part that could not be read. */
   readonly lost: readonly string[];
+  /** One line for each way in which the snapshot may be wrong as a result. */
+  readonly risks: readonly string[];
   /** Entries at the end of the log that the member did not know to be committed. */
   readonly uncommitted: number;
 }
@@ -87,6 +90,7 @@ class Rescue {
   readonly #snapFolder: string;
   readonly #directory: string;
   readonly #lost: string[] = [];
+  #risks: readonly string[] = [];
 
   constructor(options: RescueOptions, scratch: string) {
     this.#options = options;
@@ -100,7 +104,7 @@ class Rescue {
     return this.replay(async (state, _values, last) => {
       const saved = await saveSnapshotFile(state.dump(), file, progress);
       const uncommitted = state.fault === undefined ? Math.max(0, last - state.applied) : 0;
-      return { ...saved, lost: this.#lost, uncommitted };
+      return { ...saved, lost: this.#lost, risks: this.#risks, uncommitted };
     });
   }
 
@@ -157,8 +161,12 @@ class Rescue {
   #beyond(values: StoredValues, log: RecoveredLog): RecoveredLog {
     const applied = readRecordedNumber(values, appliedKey);
     const last = log.entries.at(-1)?.index ?? log.snapshot.index;
-    if (applied <= last) return log;
-    if (log !== emptyLog)
+    if (applied > 0 && applied < log.snapshot.index)
+      this.#lose(
+        `all changes after entry ${applied}: the values end there, and the log continues after ${log.snapshot.index}`,
+      );
+    else if (applied <= last) return log;
+    else if (log !== emptyLog)
       this.#lose(`the end of the log: it stops at entry ${last}, but the values have entry ${applied}`);
     const term = readRecordedNumber(values, termKey);
     const snapshot = { index: applied, term, confState: undefined };
@@ -172,11 +180,14 @@ class Rescue {
   async #readAround(log: RecoveredLog, cause: unknown): Promise<Source> {
     const whole = openStoppedLog(this.#directory, { index: 0, term: 0 }, true);
     const hasAll = typeof whole !== 'string' && whole.entries[0]?.index === 1 && !isRestoredLog(this.#directory);
-    if (!hasAll || this.#lost.length > 0) {
+    // Damage before the newest snapshot shows only now that the log is read from its start.
+    const isCut = hasAll && whole.tail.lastIndex < (log.entries.at(-1)?.index ?? log.snapshot.index);
+    if (!hasAll || isCut || this.#lost.length > 0) {
       const around = await this.#readableValues(log).catch(() => undefined);
       if (around !== undefined) return around;
     }
     if (!hasAll) throw cause;
+    if (isCut) this.#lose(`the values, and the log after entry ${whole.tail.lastIndex}`);
     return {
       values: openStoredValues(join(this.#scratch, 'replayed'), { onFatal }),
       recovered: recoveredOf(whole),
@@ -186,7 +197,9 @@ class Rescue {
   /** Copies the readable values. Rejects if the catalog cannot be read. */
   async #readableValues(log: RecoveredLog): Promise<Source> {
     const place = { dataDir: this.#options.dataDir, scratch: this.#scratch };
-    const values = await copyReadableValues(place, (path, from, to) => this.#lose(`bytes ${from} to ${to} of ${path}`));
+    const { values, lost, risks } = await salvageValues(place);
+    for (const what of lost) this.#lose(what);
+    this.#risks = risks;
     return { values, recovered: this.#beyond(values, log) };
   }
 

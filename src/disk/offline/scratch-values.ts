@@ -5,7 +5,7 @@
  * Full value files are immutable, so the copy links to them. The catalog and the active file are copied.
  */
 
-import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, statSync, symlinkSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
@@ -16,10 +16,9 @@ import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
 import { restoreValues } from '../restore-values.js';
 import { catalogIn } from '../values/catalog-entries.js';
 import type { Compression } from '../values/collector.js';
-import { listedBlocks } from '../values/listed-blocks.js';
 import { folderInUse, settleReplacement } from '../values/replacement.js';
-import { checkCatalog, type ListedFile, readCatalog } from '../values/stopped-catalog.js';
-import { committed, openStoredValues, type StoredValues } from '../values/stored-values.js';
+import { checkCatalog, readCatalog } from '../values/stopped-catalog.js';
+import { openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { valueFileName } from '../values/value-file.js';
 import { importGoState } from './go-state.js';
 import { onFatal } from './tool-failure.js';
@@ -90,53 +89,5 @@ function link(from: string, to: string): void {
   } catch {
     // On Windows, creating links requires a privilege.
     copyFileSync(from, to);
-  }
-}
-
-/** Called for each part of a value file that cannot be read. */
-export type LossVisitor = (path: string, from: number, to: number) => void;
-
-/** Copies every value that can still be read into a store of its own. Rejects if the catalog cannot be read at all. */
-export async function copyReadableValues({ dataDir, scratch }: ValuesPaths, lost: LossVisitor): Promise<StoredValues> {
-  const folder = folderInUse(valuesFolderOf(dataDir));
-  const values = openStoredValues(scratch, { onFatal });
-  try {
-    let hasSkipped = false;
-    const skipped = (from: number, to: number) => {
-      hasSkipped = true;
-      lost(catalogIn(folder), from, to);
-    };
-    const files = readCatalog(folder, (bucket, key, value) => values.setRecord(bucket, key, value), skipped);
-    if (hasSkipped) reportUnlisted(folder, files, lost);
-    for (const file of files) {
-      const path = join(folder, valueFileName(file.number));
-      if (!existsSync(path)) {
-        lost(path, 0, file.length);
-        continue;
-      }
-      const dropped = new Set(file.dropped);
-      for (const { offset, end, rowsBefore, block } of listedBlocks(path, file)) {
-        if (block === undefined) lost(path, offset, end);
-        for (; block?.hasRow; block.next()) {
-          if (dropped.has(rowsBefore + block.position)) continue;
-          values.append(block.main, block.sub, block.isTombstone, block.value().slice());
-        }
-      }
-      await committed(values);
-    }
-    await committed(values);
-    return values;
-  } catch (cause) {
-    await values.close();
-    throw cause;
-  }
-}
-
-/** Reports the files, or leading parts of files, that were listed only in unreadable parts of the catalog. */
-function reportUnlisted(folder: string, files: readonly ListedFile[], lost: LossVisitor): void {
-  for (const name of readdirSync(folder).filter((each) => each.endsWith('.values'))) {
-    const index = files.find(({ number }) => valueFileName(number) === name)?.index;
-    const end = index?.count ? index.offsetOf(0) - index.dictionaryBytes : statSync(join(folder, name)).size;
-    if (end > 0) lost(join(folder, name), 0, end);
   }
 }

@@ -21,6 +21,9 @@ export interface ListedFile extends StoredFile {
   readonly dropListsFound: number;
 }
 
+export const byFirstRevision = (a: ListedFile, b: ListedFile): number =>
+  a.index.mainOf(0) - b.index.mainOf(0) || a.index.subOf(0) - b.index.subOf(0);
+
 /**
  * Checks that the catalog in a folder of values is complete, and that no value file is shorter than it says. Returns
  * the applied index, which is 0 if there is no catalog yet. Throws `DamagedFile`, or a system error.
@@ -111,7 +114,7 @@ export class StoppedCatalog {
         eachRow(value, (row) => file.dropped.push(row));
       }
     }, skipped);
-    return files.sort((a, b) => a.index.mainOf(0) - b.index.mainOf(0) || a.index.subOf(0) - b.index.subOf(0));
+    return files.sort(byFirstRevision);
   }
 }
 

@@ -1,0 +1,143 @@
+/**
+ * Copies what can still be read of damaged values into a new store.
+ *
+ * A key is deleted by a tombstone, and after a compaction by a drop list. Losing either can bring the key back.
+ *
+ * Rule: every loss is reported together with what it may have done to the data.
+ */
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { compareRevisions, type Position } from '../../member/repair/revisions.js';
+import { buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
+import { readCompactions, scheduleCompaction } from '../../mvcc/compaction.js';
+import { valuesFolderOf } from '../member-folders.js';
+import { catalogIn } from '../values/catalog-entries.js';
+import { listedBlocks } from '../values/listed-blocks.js';
+import { folderInUse } from '../values/replacement.js';
+import { type ListedFile, readCatalog } from '../values/stopped-catalog.js';
+import { committed, openStoredValues, type StoredValues } from '../values/stored-values.js';
+import { valueFileName } from '../values/value-file.js';
+import { salvagedFiles, valueFilesIn } from './salvaged-files.js';
+import type { ValuesPaths } from './scratch-values.js';
+import { onFatal } from './tool-failure.js';
+
+export interface Salvaged {
+  readonly values: StoredValues;
+  /** One line for each part that could not be read. */
+  readonly lost: readonly string[];
+  /** One line for each way in which the values may be wrong as a result. */
+  readonly risks: readonly string[];
+}
+
+const ofLostChanges = 'may be missing, have an older value, or be back after a deletion';
+
+/** Rejects if the catalog cannot be read at all. */
+export async function salvageValues({ dataDir, scratch }: ValuesPaths): Promise<Salvaged> {
+  const salvage = new Salvage(folderInUse(valuesFolderOf(dataDir)), openStoredValues(scratch, { onFatal }));
+  try {
+    await salvage.run();
+    return salvage;
+  } catch (cause) {
+    await salvage.values.close();
+    throw cause;
+  }
+}
+
+class Salvage implements Salvaged {
+  readonly lost: string[] = [];
+  readonly risks: string[] = [];
+  #isCatalogWhole = true;
+  /** The last row that was read, and whether anything after it was lost. */
+  #last: Position = { main: 0, sub: 0 };
+  #isInGap = false;
+
+  constructor(
+    readonly folder: string,
+    readonly values: StoredValues,
+  ) {}
+
+  async run(): Promise<void> {
+    const { folder, values } = this;
+    let files = readCatalog(
+      folder,
+      (bucket, key, value) => values.setRecord(bucket, key, value),
+      (from, to) => this.#lose(catalogIn(folder), from, to),
+    );
+    this.#isCatalogWhole = this.lost.length === 0 && files.every((file) => file.dropLists === file.dropListsFound);
+    if (!this.#isCatalogWhole) {
+      files = salvagedFiles(folder, files);
+      this.risks.push(
+        `leases, users, roles, alarms and v2 keys ${ofLostChanges}`,
+        'keys that were deleted and then compacted may be back, and compacted revisions may be readable in part',
+        'the requests of the last commit may have been applied twice, if the catalog lost a part of it',
+      );
+      this.#reportUnlisted(files);
+      this.#repeatCompaction();
+    }
+    for (const file of files) {
+      this.#copy(file);
+      await committed(values);
+    }
+    if (this.#isInGap)
+      this.risks.push(
+        `keys changed from revision ${Math.max(1, this.#last.main)} on ${ofLostChanges}, and these revisions may be used again`,
+      );
+    await committed(values);
+  }
+
+  #copy(file: ListedFile): void {
+    const path = join(this.folder, valueFileName(file.number));
+    if (!existsSync(path)) return this.#loseRows(path, 0, file.length);
+    const dropped = new Set(file.dropped);
+    for (const { offset, end, rowsBefore, block } of listedBlocks(path, file)) {
+      if (block === undefined) this.#loseRows(path, offset, end);
+      for (; block?.hasRow; block.next()) {
+        const { main, sub, isTombstone } = block;
+        if (!this.#advance({ main, sub })) continue;
+        // A dropped tombstone still has to delete the puts whose own drop was lost.
+        const isKept = !dropped.has(rowsBefore + block.position) || (isTombstone && !this.#isCatalogWhole);
+        if (isKept) this.values.append(main, sub, isTombstone, block.value().slice());
+      }
+    }
+  }
+
+  /** Returns false if an overlapping file has already covered this revision. */
+  #advance(row: Position): boolean {
+    if (compareRevisions(row, this.#last) <= 0) return false;
+    const [from, to] = [Math.max(1, this.#last.main), row.main];
+    if (this.#isInGap) this.risks.push(`keys changed in revisions ${from} to ${to} ${ofLostChanges}`);
+    this.#isInGap = false;
+    this.#last = row;
+    return true;
+  }
+
+  /** Marks the last compaction as unfinished, so that the restored member drops its rows again. */
+  #repeatCompaction(): void {
+    const { scheduled, finished } = readCompactions(this);
+    if (finished <= 0) return;
+    scheduleCompaction(this.values, Math.max(scheduled, finished));
+    this.values.deleteRecord(buckets.meta, finishedCompactionKey);
+  }
+
+  /** Reports the parts of files that only the lost commits may have listed. */
+  #reportUnlisted(files: readonly ListedFile[]): void {
+    for (const number of valueFilesIn(this.folder)) {
+      const path = join(this.folder, valueFileName(number));
+      const { index, length = 0 } = files.find((file) => file.number === number) ?? {};
+      const start = index?.count ? index.offsetOf(0) - index.dictionaryBytes : 0;
+      const { size } = statSync(path);
+      if (start > 0) this.#lose(path, 0, start);
+      if (size > length) this.#lose(path, length, size);
+      if (start > 0 || size > length) this.risks.push(`keys in the unread parts of ${path} ${ofLostChanges}`);
+    }
+  }
+
+  #loseRows(path: string, from: number, to: number): void {
+    this.#lose(path, from, to);
+    this.#isInGap = true;
+  }
+
+  #lose(path: string, from: number, to: number): void {
+    this.lost.push(`bytes ${from} to ${to} of ${path}`);
+  }
+}

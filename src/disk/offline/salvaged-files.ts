@@ -1,0 +1,61 @@
+/** Rebuilds the list of value files from the files themselves, after commits of the catalog were lost. */
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { noBytes } from '../../base/bytes.js';
+import { viewed } from '../../wire/lz.js';
+import { DatabaseFile } from '../database-file.js';
+import { Block, blockHeaderBytes, dictionaryIn, storedBytesAt } from '../values/block.js';
+import { BlockIndex } from '../values/block-index.js';
+import { byFirstRevision, type ListedFile } from '../values/stopped-catalog.js';
+import { valueFileName } from '../values/value-file.js';
+
+export const valueFilesIn = (folder: string): number[] =>
+  readdirSync(folder)
+    .filter((name) => /^[\da-f]{16}\.values$/.test(name))
+    .map((name) => Number.parseInt(name, 16));
+
+/** Returns the files in the order of their first revisions. A copy may overlap its sources. */
+export function salvagedFiles(folder: string, listed: readonly ListedFile[]): ListedFile[] {
+  const pathOf = (number: number) => join(folder, valueFileName(number));
+  const missing = listed.filter(({ number }) => !existsSync(pathOf(number)));
+  const files = listed.map((file) => {
+    if (missing.includes(file)) return file;
+    // Only the newest file can end in uncommitted rows, which the log would add a second time.
+    const mayBeNewest = file === listed.at(-1) || file.index.count === 0;
+    const found = findBlocks(pathOf(file.number), mayBeNewest ? file.length : Infinity);
+    return found.length >= file.length || file.index.count === 0 ? { ...file, ...found } : file;
+  });
+  for (const number of valueFilesIn(folder)) {
+    if (listed.some((file) => file.number === number)) continue;
+    const found = findBlocks(pathOf(number), Infinity);
+    const main = found.index.mainOf(0);
+    // A file is deleted only after its copy is committed. Other unlisted files may be uncommitted or outdated.
+    const source = missing.find(
+      (file) => file.number < number && file.index.mainOf(0) <= main && main <= file.index.mainOf(file.index.count - 1),
+    );
+    if (source !== undefined) files.push({ ...source, ...found, number, dropped: [] });
+  }
+  return files.sort(byFirstRevision);
+}
+
+/** Follows the lengths in the blocks' headers, up to the first damaged block. */
+function findBlocks(path: string, lengthMax: number): Pick<ListedFile, 'index' | 'length' | 'rows'> {
+  const source = new DatabaseFile(path);
+  try {
+    const end = Math.min(lengthMax, source.sizeBytes);
+    const read = (at: number, length: number) => (length > 0 && at + length <= end ? source.read(at, length) : noBytes);
+    const sizeAt = (at: number) =>
+      at + blockHeaderBytes > end ? 0 : storedBytesAt(viewed(read(at, blockHeaderBytes)).view, 0);
+    const dictionary = dictionaryIn(read(0, 2 * sizeAt(0)));
+    const found = { index: new BlockIndex(), length: dictionary ? 2 * sizeAt(0) : 0, rows: 0 };
+    for (const block = new Block(); ; ) {
+      const bytes = read(found.length, sizeAt(found.length));
+      if (!block.openStored(viewed(bytes), 0, bytes.length, dictionary)) return found;
+      found.index.add(block.main, block.sub, found.length, found.rows, false);
+      for (; block.hasRow; block.next()) found.rows++;
+      found.length += bytes.length;
+    }
+  } finally {
+    source.close();
+  }
+}

@@ -44,6 +44,8 @@ export const fileNumberIn = (name: Bytes): number => Number(viewed(name).view.ge
 export const indexChunkIn = (name: Bytes): number | undefined =>
   name[0] === 0 && name[1] === 0x49 ? viewed(name).view.getUint32(10) : undefined;
 
+export const isDropList = (name: Bytes): boolean => name[0] === 0 && name[1] === 0x44;
+
 /** What a start needs to know about a value file. See `ValueFile`. */
 export interface StoredFile {
   readonly number: number;

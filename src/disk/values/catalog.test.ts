@@ -171,3 +171,59 @@ test('a damaged block index is rewritten from memory', async (t) => {
   await store.close();
   equal(readCatalog(folder)[0]?.index.count, 300);
 });
+
+test('damaged drop lists are rewritten from memory, without the drops that are not committed', async (t) => {
+  const folder = newFolder(t);
+  const { store, commit } = openStore(folder);
+  for (let main = 1; main <= 700; main++) store.append(main, 0, false, new Uint8Array(10));
+  for (let main = 1; main <= 601; main++) {
+    store.drop(main, 0, false);
+    if (main % 300 === 0) await commit();
+  }
+  const damaged = store.manifest;
+  writeFileSync(catalogIn(folder), readFileSync(catalogIn(folder)).fill(1));
+  const failed = t.mock.fn();
+  store.rewriteCatalog(failed);
+  while ((store.manifest ?? damaged) === damaged && failed.mock.callCount() === 0) await new Promise(setImmediate);
+  await store.close();
+  const [file] = readCatalog(folder);
+  deepEqual([file?.dropped, file?.dropListsFound], [[...Array(600).keys()], file?.dropLists]);
+});
+
+for (const kind of ['drop list', 'record']) {
+  test(`a damaged ${kind} does not let the catalog grow without end`, async (t) => {
+    const folder = newFolder(t);
+    const { store, commit } = openStore(folder);
+    for (let main = 1; main <= 300; main++) store.append(main, 0, false, new Uint8Array(10));
+    if (kind === 'record') store.setRecord('lease', utf8('a'), new Uint8Array(2000));
+    else for (let main = 1; main < 300; main++) store.drop(main, 0, false);
+    await commit();
+    const damaged = store.manifest;
+    writeFileSync(catalogIn(folder), readFileSync(catalogIn(folder)).fill(1));
+    let failure: unknown;
+    for (let left = 500; left > 0 && !failure && (store.manifest ?? damaged) === damaged; left--) {
+      store.setRecord('lease', utf8('b'), new Uint8Array(50_000));
+      failure = await commit().catch((cause: unknown) => cause);
+    }
+    await store.close();
+    if (kind === 'record') equal(failure instanceof DamagedFile && failure.path, catalogIn(folder));
+    else deepEqual([failure, readCatalog(folder)[0]?.dropped.length], [undefined, 299]);
+  });
+}
+
+test('the header counts a commit only after its sync, so a volume that loses unsynced frames is not damaged', async (t) => {
+  const folder = newFolder(t);
+  const [before = Buffer.of()] = await commits(folder, 'old');
+  const { store, commit } = openStore(folder);
+  const { manifest } = store;
+  ok(manifest !== undefined);
+  const unsynced: Buffer[] = [];
+  t.mock.method(manifest, 'sync', async () => void unsynced.push(readFileSync(catalogIn(folder))));
+  store.setRecord('lease', utf8('a'), utf8('new'));
+  await commit();
+  await store.close();
+  ok(unsynced[0] !== undefined);
+  writeFileSync(catalogIn(folder), unsynced[0].fill(0, before.length));
+  checkCatalog(folder);
+  deepEqual([...(await storedIn(folder)).values()], ['old', 'old']);
+});

@@ -12,15 +12,17 @@ import { isBug } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
 import type { RecordVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
+import { DamagedFile } from '../damage.js';
 import { DatabaseFile } from '../database-file.js';
-import { syncFolder, syncFolderNow } from '../platform.js';
+import { codeOf, syncFolder, syncFolderNow } from '../platform.js';
 import type { DiskReserve } from '../space/room.js';
-import { packedEntryBytes } from './block-index.js';
+import { hasBit, packedEntryBytes } from './block-index.js';
 import {
   eachRow,
   fileEntryName,
   fileNumberIn,
   indexChunkIn,
+  isDropList,
   lmdbCatalogIn,
   manifestIn,
   readStoredFile,
@@ -56,6 +58,10 @@ export interface RecordsView {
 export interface CatalogParts {
   readonly room?: DiskReserve | undefined;
   readonly valueFile: (number: number) => ValueFile | undefined;
+  /** The committed drops of a file, one bit per row. Undefined while a commit is waiting. */
+  readonly committedDrops: (valueFile: ValueFile) => Uint32Array | undefined;
+  /** Called when no checkpoint can succeed, because a value that only the file holds is damaged. */
+  readonly damaged: (cause: DamagedFile) => void;
   /** Requests a call to `maintain`. */
   readonly wake: () => void;
   /** Called when a checkpoint has failed. */
@@ -82,6 +88,10 @@ export class Catalog {
   #failedAtBytes = 0;
   /** Set while a checkpoint is wanted because of damage. */
   #rewriteFailed: (() => void) | undefined;
+  /** The value file whose unreadable drop list has stopped a checkpoint. */
+  #toRelist: number | undefined;
+  /** Each file is relisted once per manifest, so that a disk that damages every write causes no loop. */
+  readonly #relisted = new Set<number>();
 
   /** Creates the catalog if there is none, and migrates one of an older format. */
   constructor(folder: string, parts: CatalogParts) {
@@ -192,7 +202,7 @@ export class Catalog {
     this.#checkpoint?.commits.push(changes);
   }
 
-  /** Replaces a damaged file from memory. That fails if the damage is in a large value that is still in use. */
+  /** Replaces a damaged file from memory. That fails if the damage is in a large record that is still in use. */
   rewrite(failed: () => void): void {
     this.#rewriteFailed = failed;
     this.#parts.wake();
@@ -211,9 +221,12 @@ export class Catalog {
           this.manifest = next;
           this.#checkpoint = this.#rewriteFailed = undefined;
           this.#failedAtBytes = 0;
+          this.#relisted.clear();
         });
       });
       if (this.manifest === next) await syncFolder(this.#folder);
+    } else if (running === undefined && this.#toRelist !== undefined) {
+      await this.#relist(this.#toRelist);
     } else if (running === undefined && this.#isCheckpointDue) {
       const pages = [...this.#files.snapshot(), ...this.#committedRecords];
       const checkpoint: Checkpoint = { next: undefined, isWritten: false, commits: [] };
@@ -228,13 +241,36 @@ export class Catalog {
     }
   }
 
+  /** Replaces a file's drop lists from memory. The first gets all rows, and the others remain as empty lists. */
+  async #relist(number: number): Promise<void> {
+    const valueFile = this.#parts.valueFile(number);
+    if (valueFile !== undefined) {
+      const bits = this.#parts.committedDrops(valueFile);
+      if (bits === undefined) return;
+      const rows: number[] = [];
+      for (let row = 0; row < valueFile.rows; row++) if (hasBit(bits, row)) rows.push(row);
+      for (let sequence = 0; sequence < valueFile.dropLists; sequence++)
+        this.#files.change(fileEntryName('D', number, sequence), entryValueOf(dropListOf(sequence === 0 ? rows : [])));
+      await this.commit();
+    }
+    this.#relisted.add(number);
+    this.#toRelist = undefined;
+    this.#parts.wake();
+  }
+
   /** Block indexes come from memory, so damage to them does not stop a checkpoint. */
   readonly #readLarge: ReadLarge = (large, name) => {
     const chunk = indexChunkIn(name);
     const from = (chunk ?? 0) * blocksPerChunk;
     const index = chunk === undefined ? undefined : this.#parts.valueFile(fileNumberIn(name))?.index;
     const packed = index?.pack(from, from + large.length / packedEntryBytes);
-    return packed && checksum(packed, 0, packed.length, 0) === large.sum ? packed : this.manifest.bytesOf(large);
+    if (packed && checksum(packed, 0, packed.length, 0) === large.sum) return packed;
+    try {
+      return this.manifest.bytesOf(large);
+    } catch (cause) {
+      if (isDropList(name) && !this.#relisted.has(fileNumberIn(name))) this.#toRelist = fileNumberIn(name);
+      throw codeOf(cause) === 'EIO' ? new DamagedFile(this.manifest.path, faultText(cause), { cause }) : cause;
+    }
   };
 
   get #isCheckpointDue(): boolean {
@@ -250,8 +286,10 @@ export class Catalog {
     } catch (cause) {
       if (isBug(cause)) throw cause;
       this.#dropCheckpoint();
-      this.#failedAtBytes = this.manifest.length;
       this.#parts.failed(faultText(cause));
+      if (this.#toRelist !== undefined) return this.#parts.wake();
+      this.#failedAtBytes = this.manifest.length;
+      if (cause instanceof DamagedFile && this.#rewriteFailed === undefined) this.#parts.damaged(cause);
       this.#rewriteFailed?.();
       this.#rewriteFailed = undefined;
     }
@@ -273,6 +311,8 @@ export class Catalog {
   }
 }
 
+const dropListOf = (rows: readonly number[]): Bytes => new Uint8Array(Uint32Array.from(rows).buffer);
+
 /** `dropLists` is the number of lists that the catalog has for the file so far. */
 export function entriesOfMark(mark: ValueFileMark, dropLists: number): [name: Bytes, value: Bytes][] {
   const { valueFile, fromBlock, blocks, dropped } = mark;
@@ -284,8 +324,7 @@ export function entriesOfMark(mark: ValueFileMark, dropLists: number): [name: By
       fileEntryName('I', number, from / blocksPerChunk),
       index.pack(from, Math.min(blocks, from + blocksPerChunk)),
     ]);
-  if (dropped.length > 0)
-    entries.push([fileEntryName('D', number, dropLists), new Uint8Array(Uint32Array.from(dropped).buffer)]);
+  if (dropped.length > 0) entries.push([fileEntryName('D', number, dropLists), dropListOf(dropped)]);
   entries.push([
     fileEntryName('S', number),
     storedFileBytes({ ...mark, dropLists: dropLists + Math.sign(dropped.length) }),

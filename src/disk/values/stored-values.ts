@@ -145,6 +145,8 @@ export class StoredValues implements ValueStore {
     const catalog: Catalog = new Catalog(folder, {
       room,
       valueFile: (number) => valueFiles.all.find((file) => file.number === number),
+      committedDrops: (file) => (committer.isAsked ? undefined : file.droppedBits(changes.droppedIn(file))),
+      damaged: (cause) => committer.fail(cause),
       wake: () => committer.wake(),
       failed: this.#onCollectFailed,
     });

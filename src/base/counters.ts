@@ -120,6 +120,7 @@ export class MvccCounters {
   openReads = 0;
   sizeBytes = 0;
   sizeInUseBytes = 0;
+  compressedBytes = 0;
   watchStreams = 0;
   watchers = 0;
   slowWatchers = 0;

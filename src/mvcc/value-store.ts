@@ -46,6 +46,8 @@ export interface ValueStore {
   readonly space?: DiskSpace | undefined;
   /** The memory that it takes to find the values on disk. */
   readonly memoryBytes?: number;
+  /** The size of the files as they are stored. `sizeBytes` counts uncompressed bytes. */
+  readonly diskBytes?: number;
   /** A faster CRC-32C than the core has, for hashing the values. */
   readonly checksum?: Checksum;
   /** Adds a revision, and copies its value. Revisions arrive in ascending order. */

@@ -27,6 +27,7 @@ export function readMetrics(
   mvcc.keys = store.index.liveKeys;
   mvcc.sizeBytes = store.values.sizeBytes();
   mvcc.sizeInUseBytes = store.values.sizeInUseBytes();
+  mvcc.compressedBytes = store.values.diskBytes ?? mvcc.sizeBytes;
   mvcc.openReads = store.pins.size;
   mvcc.watchStreams = hub.streams;
   mvcc.watchers = hub.watchers;

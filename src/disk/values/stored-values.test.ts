@@ -581,3 +581,18 @@ test('a large row that is dropped among small ones frees its own size', async ()
   );
   await store.close();
 });
+
+test('the size on disk is that of the files, including those that a view holds', async () => {
+  const folder = newFolder();
+  const store = openStoredValues(folder, { onFatal });
+  const filesBytes = () => readdirSync(folder).reduce((bytes, name) => bytes + statSync(join(folder, name)).size, 0);
+  for (let main = 1; main <= 100; main++) store.append(main, 0, false, new Uint8Array(4000));
+  store.drop(1, 0, false);
+  const view = store.view(() => {});
+  await defragmented(store);
+  equal(store.diskBytes, filesBytes());
+  view.close();
+  equal(store.diskBytes, filesBytes());
+  ok(store.diskBytes < store.sizeBytes() / 5);
+  await store.close();
+});

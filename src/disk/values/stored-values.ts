@@ -318,6 +318,14 @@ export class StoredValues implements ValueStore {
     return catalog.sizeBytes + valueFiles.bytes + this.#held.bytes;
   }
 
+  get diskBytes(): number {
+    const { valueFiles, catalog } = this.#content;
+    return valueFiles.all.reduce(
+      (bytes, file) => bytes + file.writtenBytes,
+      catalog.manifest.length + this.#counters.heldBytes,
+    );
+  }
+
   /** The size of finished blocks that are not written yet. */
   get unwrittenBytes(): number {
     return this.#content.changes.bytes;

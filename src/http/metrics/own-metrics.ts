@@ -58,6 +58,7 @@ const diskRows: Rows<DiskCounters> = [
 ];
 
 const mvccRows: Rows<MvccCounters> = [
+  ['quorate_db_compressed_size_bytes', 'gauge', 'compressedBytes', 'Size of the value files and the catalog on disk.'],
   ['quorate_quota_used_bytes', 'gauge', 'sizeInUseBytes', 'The part of the database that counts against the quota.'],
   ['quorate_compaction_running', 'gauge', 'compactionRunning', '1 while a compaction removes revisions, otherwise 0.'],
   ['quorate_hash_mismatches_total', 'counter', 'hashMismatches', 'Confirmed differences between the data of members.'],

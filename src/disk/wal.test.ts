@@ -164,10 +164,12 @@ test('released segments are purged at once, unless a backup may want them', asyn
     const directory = join(home, `released-${typeof hold}`);
     const options = { directory, metadata, log, unsafeNoFsync: true, walsMax: 1, counters: new Counters().disk };
     const memberLog = new MemberLog(options);
-    const purge = mock.method(memberLog.writer, 'purge');
+    const calls: string[] = [];
+    for (const name of ['release', 'purge'] as const)
+      mock.method(memberLog.writer, name, (first: number) => void calls.push(`${name} ${first}`));
     memberLog.trimmer.hold = hold;
-    memberLog.release(1);
-    equal(purge.mock.callCount(), hold === undefined ? 1 : 0);
+    memberLog.release(7);
+    deepEqual(calls, hold === undefined ? ['release 7', 'purge 1'] : ['release 7']);
     await memberLog.close(undefined);
   }
 });

@@ -145,6 +145,8 @@ export class StoredValues implements ValueStore {
     const catalog: Catalog = new Catalog(folder, {
       room,
       valueFile: (number) => valueFiles.all.find((file) => file.number === number),
+      committedDrops: (file) => (committer.isAsked ? undefined : file.droppedBits(changes.droppedIn(file))),
+      damaged: (cause) => committer.fail(cause),
       wake: () => committer.wake(),
       failed: this.#onCollectFailed,
     });
@@ -314,6 +316,14 @@ export class StoredValues implements ValueStore {
   sizeBytes(): number {
     const { catalog, valueFiles } = this.#content;
     return catalog.sizeBytes + valueFiles.bytes + this.#held.bytes;
+  }
+
+  get diskBytes(): number {
+    const { valueFiles, catalog } = this.#content;
+    return valueFiles.all.reduce(
+      (bytes, file) => bytes + file.writtenBytes,
+      catalog.manifest.length + this.#counters.heldBytes,
+    );
   }
 
   /** The size of finished blocks that are not written yet. */

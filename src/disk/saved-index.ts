@@ -27,7 +27,7 @@ import { reportProgress } from './progress-channel.js';
 import { noSpaceError } from './space/room.js';
 import type { StoredValues } from './values/stored-values.js';
 
-/** With fewer revisions, a start is fast without a saved index. */
+/** Below this many revisions, startup is fast enough without a saved index. */
 const revisionsMin = 10_000;
 const unusedBytesMax = 8 << 20;
 /** At startup, one revision costs as much time as this many bytes of values. */

@@ -28,7 +28,7 @@ export const rowHeaderBytes = 16;
 export const blockBytesMax = 4096;
 /** A block of a compressed file may be this large if it has few rows. Each block takes memory in the index. */
 const packedBlock = { bytesMax: 12 << 10, rowsMax: 4 };
-/** No request is that large, so a longer block has a damaged header. */
+/** The size limit of a block. It exceeds any request, so a larger length means that the header is damaged. */
 const blockBytesLimit = 1 << 30;
 const packedHeaderBytes = 12;
 const packedRowHeaderBytes = rowHeaderBytes + 4;

@@ -46,7 +46,7 @@ export const indexChunkIn = (name: Bytes): number | undefined =>
 
 export const isDropList = (name: Bytes): boolean => name[0] === 0 && name[1] === 0x44;
 
-/** What a start needs to know about a value file. See `ValueFile`. */
+/** The metadata of a value file that is needed at startup. See `ValueFile`. */
 export interface StoredFile {
   readonly number: number;
   readonly length: number;

@@ -177,7 +177,7 @@ export class Catalog {
       this.#files.change(fileEntryName('D', number, sequence), undefined);
   }
 
-  /** Calls `open` for each value file, and gives the result its blocks and its dropped rows. */
+  /** Calls `open` for each value file, and loads the file's block index and dropped rows. */
   loadValueFiles(open: (stored: StoredFile) => ValueFile): void {
     const pages = this.#files.snapshot();
     const each = (kind: 'S' | 'I' | 'D', from: number, to: number, visit: (value: Bytes, name: Bytes) => void) =>

@@ -40,7 +40,7 @@ export interface CollectorParts {
   readonly nowMs: () => number;
   readonly compression: Compression;
   readonly mayUseThread: boolean;
-  /** False if the disk is nearly full. */
+  /** Returns false if the disk is nearly full. */
   readonly isRoomy: () => boolean;
   /** Whether to copy files even if less than half of their data is dropped. */
   readonly isCrowded: () => boolean;
@@ -148,7 +148,7 @@ export class Collector {
     counters.commitRebalanceSeconds.observe((performance.now() - beganMs) / 1000);
   }
 
-  /** Starts to copy the next files that are worth it. */
+  /** Starts copying the next files that are worth reclaiming or compressing. */
   begin(): void {
     if (this.#copy !== undefined || this.#isStopped) return;
     const { valueFiles, changes, fileBytes } = this.#parts;

@@ -7,8 +7,8 @@
  * Numbers are little-endian. A frame's checksum is seeded with the salt and the frame's offset, so it is valid nowhere
  * else.
  *
- * Rule: the header's length is raised only after a sync. Anything wrong before it is damage. After it, whole commits
- * count, and the rest is a torn write.
+ * Rule: the header's length is raised only after a sync. Anything wrong before it is damage. Beyond that length,
+ * complete commits are valid, and the rest is a torn write.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { DatabaseSource } from '../../wire/database-source.js';

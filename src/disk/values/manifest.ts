@@ -19,7 +19,7 @@ import {
 } from './manifest-format.js';
 import { type RetryWrite, writeFully, writeWithReserve } from './write-blocks.js';
 
-/** A frame ends with the entry that reaches this size. */
+/** The target size of a frame. Its last entry may exceed it. */
 const frameBytes = 128 << 10;
 
 const unfinishedOf = (path: string): string => `${path}.tmp`;
@@ -205,7 +205,7 @@ export class Manifest {
     try {
       rmSync(unfinishedOf(this.path), { force: true });
     } catch {
-      // The next start deletes it.
+      // The next start deletes the leftover file.
     }
   }
 

@@ -68,7 +68,7 @@ function dictionaryFor(readers: readonly SourceReader[], liveBytes: number): Byt
   const sample = (wantedBytes: number) => {
     const samples: Bytes[] = [];
     for (let left = wantedBytes; left > 0 && blocks.length > 0; ) {
-      // Multiples of the golden ratio are spread evenly, however many there are.
+      // Sample at multiples of the golden ratio, which are evenly spread for any number of samples.
       const { reader, number } = blocks[Math.floor(((++step * 0.618_034) % 1) * blocks.length)] as (typeof blocks)[0];
       const rows: Bytes[] = [];
       reader.eachRow(number, 0, (block) => rows.push(block.rowBytes()));

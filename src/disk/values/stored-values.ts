@@ -308,7 +308,7 @@ export class StoredValues implements ValueStore {
     this.#content.catalog.rewrite(failed);
   }
 
-  /** One for each value file, including those that only views use. */
+  /** The number of open value files, including those that only views use. */
   get openFiles(): number {
     return this.#content.valueFiles.all.length + this.#held.count;
   }
@@ -388,7 +388,7 @@ export class StoredValues implements ValueStore {
     this.#cache = new BlockCache(this.#cacheBytes);
     this.#writer = new BlockWriter(slabBytes);
     this.#resume();
-    // The dropped revisions that these callers wanted to reclaim went with the old contents.
+    // Complete pending defragmentations, because the old contents have been discarded.
     collector.finish();
   }
 

@@ -21,7 +21,7 @@ export class ValueFile {
   /** Size of all finished blocks, and how much of it is in the file. */
   length = 0;
   writtenBytes = 0;
-  /** What `length` would be without compression. Quotas and `droppedBytes` count such bytes. */
+  /** What `length` would be without compression. Quotas and `droppedBytes` count uncompressed bytes. */
   plainBytes = 0;
   /** Set once this process has tried to compress its rows. */
   isRecoded = false;
@@ -154,7 +154,7 @@ export class ValueFile {
     try {
       rmSync(this.path);
     } catch {
-      // The next start deletes it.
+      // The next start deletes the leftover file.
     }
   }
 }

@@ -54,7 +54,7 @@ export class ValueFiles {
     return this.#all.at(-1) as ValueFile;
   }
 
-  /** Total size without compression. Every put checks it against the quota, so it is not summed up here. */
+  /** Total size without compression. It is kept as a running total, because every put checks it against the quota. */
   get bytes(): number {
     return this.#fullBytes + this.last.plainBytes;
   }

@@ -120,7 +120,9 @@ export class Compressor {
         }
         other = other >= start ? preset : (this.#earlier[other] as number);
       }
-      if (length < matchMin) {
+      // Where a single byte differs, it is cheaper to go on at the same distance than to jump away and back.
+      const isDetour = distance > 0 && at - from !== distance && length < goodLength;
+      if (length < matchMin || (isDetour && this.#lengthOf(at + 1 - distance, at + 1, end) > length - 3)) {
         // Steps grow in data that does not compress.
         at += 1 + Math.min(12, (at - written) >>> 5);
         continue;

@@ -72,6 +72,8 @@ test('a cluster of an incompatible version is refused', () => {
     versions.map((clusterVersion, i) => ({ id: BigInt(i + 1) as MemberId, clusterVersion }));
   equal(incompatibility(seen('3.7.0', undefined), false), undefined);
   equal(incompatibility(seen('3.5.0', 'not_decided'), false), undefined);
+  equal(incompatibility(seen('3.0.0', '3.7.0'), false), undefined);
+  deepEqual(incompatibility(seen('3.0.0'), false), { bound: 'unknown' });
   deepEqual(incompatibility(seen('not_decided', undefined), false), { bound: 'unknown' });
   deepEqual(incompatibility(seen('3.7.0', '3.8.0'), false), { bound: 'high', id: 2n, clusterVersion: '3.8.0' });
   deepEqual(incompatibility(seen('3.4.0'), false), { bound: 'low', id: 1n, clusterVersion: '3.4.0' });

@@ -1,7 +1,7 @@
 /** Matches the members named by the flags with those of a running cluster, by their peer URLs. */
 import { type Parsed, parsed, refused } from '../base/go-text.js';
 import { type ClusterId, idToHex } from '../base/ids.js';
-import { apiVersion, joinedVersionMin } from '../base/version.js';
+import { apiVersion, joinedVersionMin, minClusterVersion } from '../base/version.js';
 import type { Named } from './initial.js';
 import type { Member } from './member.js';
 import { differenceOf, type Resolve } from './same-urls.js';
@@ -58,7 +58,8 @@ export function incompatibility(seen: readonly SeenVersion[], downgrading: boole
   let compatible = false;
   for (const { id, clusterVersion } of seen) {
     const version = parseVersion(clusterVersion ?? '');
-    if (version === undefined) continue;
+    // The lowest version stands for "not decided yet". A new member also reports it while it replays the log.
+    if (version === undefined || clusterVersion === minClusterVersion) continue;
     const tooLow = compareVersions(version, lowest) < 0;
     if (tooLow || compareVersions(highest, version) < 0) return { id, clusterVersion, bound: tooLow ? 'low' : 'high' };
     compatible = true;

@@ -90,7 +90,8 @@ export class LogWriter {
     // The log already begins at a newer snapshot. If an older one were recorded after it, the next start would read the
     // log from the older one, and find a gap.
     if (snapshot.metadata.index < this.#receivedIndex) return durable();
-    const batch = { entries: [], hardState: undefined, snapshot, mustSync: true };
+    // A start ignores a snapshot beyond the commit index in the log.
+    const batch = { entries: [], hardState: this.takeUnwrittenHardState(), snapshot, mustSync: true };
     this.#persist({ batch, responses: [], received: undefined, durable });
   }
 

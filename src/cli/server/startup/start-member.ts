@@ -227,7 +227,11 @@ function memberOptions(config: Config) {
     commitIntervalMs: config.backendBatchIntervalMs || memberDefaults.commitIntervalMs,
     // Keep to an explicitly configured commit interval, unless the disk is slow.
     commitShareMax: config.backendBatchIntervalMs ? 0.1 : memberDefaults.commitShareMax,
-    commitEntries: config.backendBatchLimit || memberDefaults.commitEntries,
+    // A snapshot needs a commit first.
+    commitEntries: Math.min(
+      config.backendBatchLimit || memberDefaults.commitEntries,
+      config.snapshotCount || memberDefaults.snapshotCount,
+    ),
     compactionBatchLimit: config.compactionBatchLimit || memberDefaults.compactionBatchLimit,
     autoCompaction: autoCompaction.value,
     compactionSleepMs: config.compactionSleepIntervalMs || memberDefaults.compactionSleepMs,

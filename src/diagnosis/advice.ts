@@ -41,7 +41,7 @@ const freeingDisk = [
   otherFiles,
   {
     needs: 'setAsideBytes',
-    text: 'The exception is member/damaged, which you can delete. It holds {setAsideBytes} left over from a repair.',
+    text: 'member/damaged holds {setAsideBytes} left over from a repair. Move it to another disk, and keep it until you know that no data is missing.',
   },
   ...shrinkingData,
 ] as const;

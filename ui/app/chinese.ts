@@ -588,8 +588,8 @@ export const chinese = {
   'Your certificate in {flag} expires in {leftSeconds}.': '您在 {flag} 中的证书将在 {leftSeconds}后过期。',
   'Delete other files on that disk, or expand it. Do not delete files in the data directory.':
     '删除该磁盘上的其他文件，或扩容磁盘。不要删除数据目录中的文件。',
-  'The exception is member/damaged, which you can delete. It holds {setAsideBytes} left over from a repair.':
-    '目录 member/damaged 是例外，可以删除。其中是修复时移出的文件，共 {setAsideBytes}。',
+  'member/damaged holds {setAsideBytes} left over from a repair. Move it to another disk, and keep it until you know that no data is missing.':
+    '目录 member/damaged 中是修复时移出的文件，共 {setAsideBytes}。请将其移到另一块磁盘，并保留到确认没有数据丢失为止。',
   'Or shrink the database, which uses {dataBytes}. Delete keys that you no longer need:':
     '或者缩小数据库，它占用 {dataBytes}。删除不再需要的键：',
   'Deleting raises the revision, so check again for an updated command. Then compact:':

@@ -25,6 +25,7 @@ import type { RecodeSource } from './recode.js';
 import { Recoder } from './recoder.js';
 import type { ValueFile } from './value-file.js';
 import type { ValueFiles } from './value-files.js';
+import { burstWindowMs, WriteBurst } from './write-burst.js';
 
 export interface CollectorParts {
   readonly folder: string;
@@ -44,7 +45,7 @@ export interface CollectorParts {
   readonly isRoomy: () => boolean;
   /** Whether to copy files even if less than half of their data is dropped. */
   readonly isCrowded: () => boolean;
-  /** Called when a copy finishes, successfully or not. */
+  /** Asks for the next `place` and `begin`, usually because a copy has finished or failed. */
   readonly copied: () => void;
   /** Called when a background copy fails. */
   readonly failed: (why: string) => void;
@@ -83,6 +84,8 @@ const recodeSourceOf = ({ valueFile: { path, index, length, rows }, leftOut }: S
 export class Collector {
   readonly #parts: CollectorParts;
   readonly #recoder: Recoder;
+  readonly #burst = new WriteBurst();
+  #retry: NodeJS.Timeout | undefined;
   #copy: Copy | undefined;
   #copying: Promise<void> | undefined;
   #isStopped = false;
@@ -108,6 +111,7 @@ export class Collector {
   /** Starts no more copies, and gives up one that is not complete. */
   stop(): void {
     this.#isStopped = true;
+    clearTimeout(this.#retry);
   }
 
   /** Waits for the current copy and deletes it, when there will be no commit to place it. */
@@ -188,10 +192,23 @@ export class Collector {
    */
   #fileToCompress({ takes, fileBytes }: RunRules): ValueFile | undefined {
     const { valueFiles, compression, held, isRoomy } = this.#parts;
-    if (compression !== 'all' || held.anyView) return undefined;
+    if (compression !== 'all' || held.anyView || this.#waitsForBurst()) return undefined;
     const file = valueFiles.all.find((each) => !each.isCompressed && !each.isRecoded && takes(each));
     const isRecent = file === valueFiles.all.at(-2) && valueFiles.last.length < fileBytes / 4;
     return file !== undefined && !isRecent && isRoomy() ? file : undefined;
+  }
+
+  #waitsForBurst(): boolean {
+    const { valueFiles, nowMs, freeBytes, copied } = this.#parts;
+    const bytes = valueFiles.all.reduce(
+      (sum, file) => sum + (file.isCompressed || file.isRecoded ? 0 : file.length),
+      0,
+    );
+    const waits = this.#burst.postpones(nowMs(), bytes, freeBytes);
+    clearTimeout(this.#retry);
+    // No commit may follow the burst.
+    if (waits) this.#retry = setTimeout(copied, burstWindowMs).unref();
+    return waits;
   }
 
   #start(run: readonly ValueFile[], onlyCompresses: boolean): void {

@@ -46,6 +46,8 @@ export interface WriterOptions {
  * them. It is below a power of two, so that the last entry seldom doubles the buffer.
  */
 const regionBytesMax = 896 << 10;
+/** The size for a region that has others waiting before it. The disk's latency would limit its throughput otherwise. */
+const queuedRegionBytesMax = 1920 << 10;
 const regionBytes = 64 << 10;
 /** Number of regions kept for reuse. One is written while another fills. */
 const spareRegionsMax = 4;
@@ -239,7 +241,7 @@ export class WalWriter {
   /** The writer for the next record. */
   #room(): Writer {
     const { writer, offset } = this.#filling;
-    if (writer.at < regionBytesMax) return writer;
+    if (writer.at < (this.#sealed.length > 0 ? queuedRegionBytesMax : regionBytesMax)) return writer;
     this.#offset = offset + writer.at;
     this.#seal();
     return this.#filling.writer;

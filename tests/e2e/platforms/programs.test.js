@@ -1,11 +1,13 @@
 // Proves: on the system that runs this file, members lock their files, survive a kill, replace their values by a snapshot
 // and stop in order, and the tools work on what they leave. It needs only Node, so that it runs on Windows and macOS too.
+
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../../dist/net/fixtures/free-ports.js';
 import { npmCommand } from '../../../tools/run.js';
 import { Certificates } from '../../harness/certificates.js';
@@ -112,6 +114,9 @@ test('a follower that was down takes a snapshot from its leader', async (t) => {
   const follower = cluster.members.find((member) => member !== leader);
   await follower.stop('SIGKILL');
   const etcd = leader.connect();
+  // For two election timeouts, the leader keeps all that the follower lacks.
+  await etcd.put('key', 'unacknowledged');
+  await sleep(3000);
   for (let i = 0; i < 100; i++) await etcd.put('key', String(i));
   await waitFor('a shorter log', () => leader.process.stderr.split('saved snapshot to disk').length > 4);
   await cluster.start(follower).ready();

@@ -204,7 +204,8 @@ export class Collector {
       (sum, file) => sum + (file.isCompressed || file.isRecoded ? 0 : file.length),
       0,
     );
-    const waits = this.#burst.postpones(nowMs(), bytes, freeBytes);
+    const { last } = valueFiles;
+    const waits = this.#burst.postpones(nowMs(), last.number * this.#parts.fileBytes + last.length, bytes, freeBytes);
     clearTimeout(this.#retry);
     // No commit may follow the burst.
     if (waits) this.#retry = setTimeout(copied, burstWindowMs).unref();
@@ -225,8 +226,10 @@ export class Collector {
     }));
     const copy: Copy = { sources, into: valueFiles.create(), liveBytes, isWhole: false };
     this.#copy = copy;
-    const compression = this.#parts.compression === 'undo' ? 'none' : onlyCompresses ? 'required' : 'optional';
     const isUrgent = this.#asked.length > 0 || !isRoomy() || isCrowded();
+    const isPostponed = !isUrgent && !onlyCompresses && !run.some((file) => file.isCompressed) && this.#waitsForBurst();
+    const staysPlain = isPostponed || this.#parts.compression === 'undo';
+    const compression = staysPlain ? 'none' : onlyCompresses ? 'required' : 'optional';
     const pieces = this.#recoder.run({ sources: sources.map(recodeSourceOf), liveBytes, compression }, isUrgent);
     const goOn = () => {
       if (this.#isStopped) throw new Error('the store is closing');
@@ -234,6 +237,7 @@ export class Collector {
     };
     const ended = (isWhole: boolean) => {
       copy.isWhole = isWhole;
+      if (isPostponed) copy.into.isRecoded = false;
       if (!isWhole) this.#discard();
     };
     this.#copying = collect(folder, pieces, copy.into, { goOn, repeat: room?.repeatOptional.bind(room) })

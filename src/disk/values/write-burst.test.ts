@@ -8,12 +8,13 @@ const mib = 2 ** 20;
 /** Takes the backlog at each second. */
 function decisions(backlogsMiB: number[], freeMiB = 100_000) {
   const burst = new WriteBurst();
-  const postpones = (size: number, second: number) => burst.postpones(1000 * second, size * mib, () => freeMiB * mib);
+  const postpones = (size: number, second: number) =>
+    burst.postpones(1000 * second, size * mib, size * mib, () => freeMiB * mib);
   return backlogsMiB.map((size, second) => (postpones(size, second) ? 'wait' : 'go')).join(' ');
 }
 
 test('compression resumes when a burst ends', () => {
-  equal(decisions([100, 101, 150, 200, 201]), 'go go wait wait go');
+  equal(decisions([100, 100.5, 150, 200, 200.5]), 'go go wait wait go');
 });
 
 test('the backlog stays below 1 GiB and an eighth of the free space', () => {

@@ -1,23 +1,23 @@
-/** Postpones compression during a burst of writes, which needs the CPU and the disk more. The backlog is bounded. */
+/** Postpones compression during a burst of writes, which needs the CPU, and whose values may soon be compacted. The backlog is bounded. */
 
 export const burstWindowMs = 1000;
-const burstBytesPerMs = 4 << 10;
+const burstBytesPerMs = 1 << 10;
 const postponedBytesMax = 1 << 30;
 const freeShareMax = 1 / 8;
 
 export class WriteBurst {
   #sinceMs = Number.NEGATIVE_INFINITY;
-  #bytes = 0;
+  #position = 0;
   #isActive = false;
 
-  /** `plainBytes` is the size of all files that still wait for compression. */
-  postpones(nowMs: number, plainBytes: number, freeBytes: () => number): boolean {
+  /** `position` grows with each byte that is appended. `plainBytes` is the size of all files that wait for compression. */
+  postpones(nowMs: number, position: number, plainBytes: number, freeBytes: () => number): boolean {
     const passedMs = nowMs - this.#sinceMs;
     if (passedMs >= burstWindowMs) {
-      const isFast = plainBytes - this.#bytes >= burstBytesPerMs * passedMs;
+      const isFast = position - this.#position >= burstBytesPerMs * passedMs;
       this.#isActive = isFast && plainBytes < Math.min(postponedBytesMax, freeShareMax * freeBytes());
       this.#sinceMs = nowMs;
-      this.#bytes = plainBytes;
+      this.#position = position;
     }
     return this.#isActive;
   }

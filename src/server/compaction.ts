@@ -10,7 +10,7 @@ export interface Clock {
 }
 
 /** At this rate of writes, a compaction that can wait takes only this share of the time. */
-const busy = { revisionsPerMs: 2, share: 0.05, windowMs: 200 };
+const busy = { revisionsPerMs: 2, share: 0.03, windowMs: 200 };
 
 export class CompactionTask implements BackgroundTask {
   /** Start of the running compaction. Undefined if there is none. */

@@ -97,8 +97,9 @@ export function* attacks(victim, seed) {
   for (let i = 0; i < 50; i++)
     yield { name: 'a random message', run: () => victim.post('/raft', random.bytes(1 + random.below(200))) };
   for (let i = 0; i < 50; i++) {
+    // Beyond the committed entries, because a member stops following a leader that contradicts those.
     const bytes = Buffer.from(
-      from(messageType.app, { index: 3, term: 2, logTerm: 2, entries: [entry({ term: 2, index: 4 })] }),
+      from(messageType.app, { index: 63, term: 2, logTerm: 2, entries: [entry({ term: 2, index: 64 })] }),
     );
     bytes[random.below(bytes.length)] ^= 1 << random.below(8);
     yield { name: 'a message with a flipped bit', run: () => victim.post('/raft', bytes) };
@@ -123,7 +124,7 @@ export function* attacks(victim, seed) {
   );
   yield post(
     'entries of another type',
-    from(messageType.app, { term: 9, entries: [entry({ type: 2, index: 1 })] }),
+    from(messageType.app, { term: 9, logTerm: 1, index: 3, entries: [entry({ type: 2, index: 4 })] }),
     204,
   );
   yield post(

@@ -21,6 +21,7 @@ const chartPath = join(root, 'docs', 'images', 'performance.svg');
 const headlines = ['3-put-3k', '1-apiserver-write', '3-get', '3-put-one', '1-put-many'];
 /** With enough clients to keep a member's cores busy. */
 const saturating = ['3-put-3k', '3-put-many', '3-get', '1-put-many', '1-get'];
+const itemized = ['3-put-3k', '3-put-one', '3-get', '3-kubernetes', '3-cloud', '3-cloud-one'];
 const names = { quorate: 'Quorate', etcd: 'etcd', zookeeper: 'ZooKeeper', consul: 'Consul' };
 
 /** @param {Run} run */
@@ -112,6 +113,12 @@ function sectionsOf(run) {
           const [theirs, ours] = [(etcd?.cpuMicros ?? 0) / each.members, quorate?.mainThreadMicros ?? 0];
           return [titleOf(each), shown(theirs), shown(ours), (theirs / ours).toFixed(1)];
         }),
+    ),
+    costs: table(
+      ['work', 'reads and writes', 'thread switches', 'CPU of the clients, µs', 'CPU of the emulator, µs'],
+      scenarios
+        .filter(({ id }) => itemized.includes(id))
+        .map((each) => [each.title, ...compared(each, 'calls', 'switches', 'clientMicros', 'emulatorMicros')]),
     ),
     headlines: table(
       [`Quorate / etcd ${etcd} (ratio)`, 'requests/s', 'memory of a member, MiB'],

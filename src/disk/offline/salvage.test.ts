@@ -133,3 +133,18 @@ test('lost blocks are reported with their revisions', async (t) => {
     /^keys changed in revisions 3 to 5 .* back after a deletion\nkeys changed from revision 6 on .* used again$/,
   );
 });
+
+test('an unlisted copy is left out if a later copy has replaced it', async (t) => {
+  const member = stage(t);
+  await member.write('a', 'b', 'b', 'c', 'e', 'f', 'g');
+  await member.compact(3);
+  await member.defragment();
+  member.loseLastCommit();
+  const path = member.values.files?.all[0]?.path ?? '';
+  const outdated = readFileSync(path);
+  await member.write('-a', 'd');
+  await member.compact(2, 9);
+  await member.defragment();
+  writeFileSync(path, outdated);
+  equal((await member.salvage()).keys, 'bcdefg');
+});

@@ -69,7 +69,7 @@ class Salvage implements Salvaged {
       this.risks.push(
         `leases, users, roles, alarms and v2 keys ${ofLostChanges}`,
         'keys that were deleted and then compacted may be back, and compacted revisions may be readable in part',
-        'the requests of the last commit may have been applied twice, if the catalog lost a part of it',
+        'if the catalog lost its last commits, their requests may have been applied twice',
       );
       this.#reportUnlisted(files);
       this.#repeatCompaction();

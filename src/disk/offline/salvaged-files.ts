@@ -18,6 +18,9 @@ export const valueFilesIn = (folder: string): number[] =>
 export function salvagedFiles(folder: string, listed: readonly ListedFile[]): ListedFile[] {
   const pathOf = (number: number) => join(folder, valueFileName(number));
   const missing = listed.filter(({ number }) => !existsSync(pathOf(number)));
+  // The last block of a file can hold any revision up to the first of the next file.
+  const endOf = (file: ListedFile) =>
+    listed.slice(listed.indexOf(file) + 1).find(({ index }) => index.count > 0)?.index.mainOf(0) ?? file.index.mainOf(file.index.count - 1);
   const files = listed.map((file) => {
     if (missing.includes(file)) return file;
     // Only the newest file can end in uncommitted rows, which the log would add a second time.
@@ -25,17 +28,21 @@ export function salvagedFiles(folder: string, listed: readonly ListedFile[]): Li
     const found = findBlocks(pathOf(file.number), mayBeNewest ? file.length : Infinity);
     return found.length >= file.length || file.index.count === 0 ? { ...file, ...found } : file;
   });
-  for (const number of valueFilesIn(folder)) {
+  for (const number of valueFilesIn(folder).sort((a, b) => b - a)) {
     if (listed.some((file) => file.number === number)) continue;
     const found = findBlocks(pathOf(number), Infinity);
     const main = found.index.mainOf(0);
     // A file is deleted only after its copy is committed. Other unlisted files may be uncommitted or outdated.
-    const source = missing.find(
-      (file) => file.number < number && file.index.mainOf(0) <= main && main <= file.index.mainOf(file.index.count - 1),
-    );
-    if (source !== undefined) files.push({ ...source, ...found, number, dropped: [] });
+    const source = missing.find((file) => file.number < number && file.index.mainOf(0) <= main && main <= endOf(file));
+    const isOutdated = files.some((file) => file.number > number && !missing.includes(file) && beginsIn(file.index, found.index));
+    if (source !== undefined && !isOutdated) files.push({ ...source, ...found, number, dropped: [] });
   }
   return files.sort(byFirstRevision);
+}
+
+function beginsIn(file: BlockIndex, other: BlockIndex): boolean {
+  const order = (block: number) => file.mainOf(0) - other.mainOf(block) || file.subOf(0) - other.subOf(block);
+  return file.count > 0 && order(0) >= 0 && order(other.count - 1) <= 0;
 }
 
 /** Follows the lengths in the blocks' headers, up to the first damaged block. */

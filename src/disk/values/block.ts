@@ -26,7 +26,7 @@ export const blockHeaderBytes = 8;
 export const rowHeaderBytes = 16;
 /** Maximum size of a block. Only a block with a single row may be larger. */
 export const blockBytesMax = 4096;
-/** A block of a compressed file may be this large if it has few rows. Each block takes memory in the index. */
+/** Compressed files allow larger blocks if they have few rows, because fewer blocks need less index memory. */
 const packedBlock = { bytesMax: 12 << 10, rowsMax: 4 };
 /** The size limit of a block. It exceeds any request, so a larger length means that the header is damaged. */
 const blockBytesLimit = 1 << 30;

@@ -86,6 +86,7 @@ export class Catalog {
   #checkpoint: Checkpoint | undefined;
   #writing: Promise<void> | undefined;
   #failedAtBytes = 0;
+  #isRetrying = false;
   /** Set while a checkpoint is wanted because of damage. */
   #rewriteFailed: (() => void) | undefined;
   /** The value file whose unreadable drop list has stopped a checkpoint. */
@@ -221,6 +222,7 @@ export class Catalog {
           this.manifest = next;
           this.#checkpoint = this.#rewriteFailed = undefined;
           this.#failedAtBytes = 0;
+          this.#isRetrying = false;
           this.#relisted.clear();
         });
       });
@@ -288,8 +290,12 @@ export class Catalog {
       this.#dropCheckpoint();
       this.#parts.failed(faultText(cause));
       if (this.#toRelist !== undefined) return this.#parts.wake();
+      const isDamage = cause instanceof DamagedFile && this.#rewriteFailed === undefined;
+      // Try once more: the read may succeed, or the record may have been replaced meanwhile.
+      this.#isRetrying = isDamage && !this.#isRetrying;
+      if (this.#isRetrying) return this.#parts.wake();
       this.#failedAtBytes = this.manifest.length;
-      if (cause instanceof DamagedFile && this.#rewriteFailed === undefined) this.#parts.damaged(cause);
+      if (isDamage) this.#parts.damaged(cause);
       this.#rewriteFailed?.();
       this.#rewriteFailed = undefined;
     }

@@ -207,7 +207,7 @@ export class Collector {
     const { last } = valueFiles;
     const waits = this.#burst.postpones(nowMs(), last.number * this.#parts.fileBytes + last.length, bytes, freeBytes);
     clearTimeout(this.#retry);
-    // No commit may follow the burst.
+    // Check again later, in case no commit follows the burst.
     if (waits) this.#retry = setTimeout(copied, burstWindowMs).unref();
     return waits;
   }

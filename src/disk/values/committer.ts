@@ -94,7 +94,7 @@ export class Committer {
         if (commits.length > 0) await this.#commit(commits);
         for (const { done } of commits) done();
         if (!this.isAsked) await this.#parts.between();
-      } while (this.#isWoken);
+      } while (this.#isWoken && !this.#failed);
     } catch (error) {
       this.fail(error);
     }

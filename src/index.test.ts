@@ -70,7 +70,7 @@ describe('an embedded member', () => {
       await using first = await startMember({ dir: data });
       await putOne(first, 'a', '1');
       await rejects(startMember({ dir: data }), {
-        message: `data directory ${data} is in use by this process already: db file is flocked by another process`,
+        message: `data directory ${data} is in use by this process: db file is flocked by another process`,
       });
       equal(await get(first, 'a'), '1');
     }

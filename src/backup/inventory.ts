@@ -98,7 +98,7 @@ function gapBetween(before: Mark | undefined, after: Mark): TimeGap[] {
 }
 
 export const format1Warning =
-  'has backup format 1, in which writes from around a restart or an outage may be dated too late';
+  'has backup format 1, in which writes near a restart or an outage may have late timestamps';
 
 export type Row = readonly [label: string, text: string];
 

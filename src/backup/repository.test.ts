@@ -50,8 +50,8 @@ test('encryption keeps any length, and notices a cut between two chunks', async 
     const plain = randomBytes(length);
     const stored = await wholeOf(key.encrypt('a', [plain.subarray(0, 7), plain.subarray(7)]));
     ok((await wholeOf(key.decrypt('a', [stored.subarray(0, 5), stored.subarray(5)]))).equals(plain));
-    await rejects(wholeOf(key.decrypt('a', [stored.subarray(0, -16 - (length % chunk))])), /fails authentication/);
-    await rejects(wholeOf(new EncryptionKey('cd'.repeat(32)).decrypt('a', [stored])), /encrypted with another key/);
+    await rejects(wholeOf(key.decrypt('a', [stored.subarray(0, -16 - (length % chunk))])), /authentication failed/);
+    await rejects(wholeOf(new EncryptionKey('cd'.repeat(32)).decrypt('a', [stored])), /encrypted with a different key/);
   }
 });
 

@@ -197,10 +197,10 @@ export class Repository {
     const { body, coverage } = splitTrailer(path, await wholeOf(this.store.get(path)));
     const plain = await wholeOf(this.#decrypted(path, [body]));
     const changes = decodeChanges(plainPath, plain);
-    if (coverage === undefined && !isFormat1(plain)) throw new Damage(path, 'is damaged: its end is missing');
+    if (coverage === undefined && !isFormat1(plain)) throw new Damage(path, 'is damaged: it is truncated');
     const { entries } = changes;
     if (entries.length !== index - first + 1 || entries.some((entry, i) => entry.index !== first + i))
-      throw new Damage(path, `is damaged: it does not have the entries ${first} to ${index}`);
+      throw new Damage(path, `is damaged: it does not contain entries ${first} to ${index}`);
     return changes;
   }
 
@@ -247,10 +247,10 @@ export class Repository {
       tail = joined.subarray(-digestBytes);
       yield piece;
     }
-    if (!sum.copy().digest().equals(tail)) throw new Damage(path, 'is damaged: its checksum is wrong');
+    if (!sum.copy().digest().equals(tail)) throw new Damage(path, 'is damaged: checksum mismatch');
     const recorded = this.key === undefined ? await this.#text(checksumPath(path)) : undefined;
     if (recorded !== undefined && !recorded.startsWith(sum.update(tail).digest('hex')))
-      throw new Damage(path, `does not belong here: its checksum is not the one in ${basename(checksumPath(path))}`);
+      throw new Damage(path, `is the wrong file: its checksum does not match ${basename(checksumPath(path))}`);
   }
 
   close(): void {
@@ -265,7 +265,7 @@ export class Repository {
     const isEncrypted = path.endsWith(encryptedSuffix);
     if (isEncrypted && this.key === undefined)
       throw new Damage(path, 'is encrypted: pass its key with --encryption-key-file');
-    if (!isEncrypted && this.key !== undefined) throw new Damage(path, 'does not belong here: it is not encrypted');
+    if (!isEncrypted && this.key !== undefined) throw new Damage(path, 'is the wrong file: it is not encrypted');
     return this.key?.decrypt(path, stored) ?? stored;
   }
 

@@ -15,7 +15,7 @@ export interface BackupSource {
 
 export const sourceFlags: readonly CommandFlag[] = [
   text('chain', 'Use only chains whose name contains this text, such as a cluster ID'),
-  text('encryption-key-file', 'File with the key of an encrypted backup'),
+  text('encryption-key-file', 'File containing the backup encryption key'),
   text('s3-endpoint', 'URL of an S3 store other than AWS (or AWS_ENDPOINT_URL)'),
   text('s3-region', 'Region of the bucket (or AWS_REGION)'),
   {
@@ -30,10 +30,10 @@ export const sourceFlags: readonly CommandFlag[] = [
 ];
 
 export const pointFlags: readonly CommandFlag[] = [
-  text('revision', 'The state right after the write that created this revision (default: the newest state)'),
+  text('revision', 'Use the state as of this revision (default: latest)'),
   text(
     'time',
-    'The state at this time, such as 2026-03-01T14:30:00Z, "10m ago" or Unix seconds; without a zone, it is local time',
+    'Use the state as of this time, such as 2026-03-01T14:30:00Z, "10m ago" or Unix seconds (local time unless a zone is given)',
   ),
 ];
 

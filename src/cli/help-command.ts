@@ -5,7 +5,7 @@ import { type Command, findCommand } from './command-tree.js';
 export const helpCommand = (program: string, group?: string): Command => ({
   use: 'help [command]',
   short: 'Help about any command',
-  long: `Prints the help of a command: ${program} help COMMAND.`,
+  long: `Prints help for a command: ${program} help COMMAND.`,
   ...(group !== undefined && { group }),
   flags: [],
   async run(args, _flags, output, { path }) {

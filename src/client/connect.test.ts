@@ -31,10 +31,10 @@ test('a client with a namespace sees nothing else, and nobody else must know of 
 
 test('a password that is missing is no login without one', () => {
   const auth = (auth: unknown) => () => connect(member.clientUrl, { auth: auth as { token: string } });
-  throws(auth({ user: 'ada', password: undefined }), /^TypeError: auth has no password for the user 'ada'$/);
-  throws(auth({ user: 'ada', password: '' }), /no password/);
-  throws(auth({ user: '', password: 'secret' }), /auth has no user/);
-  throws(auth({ token: '' }), /empty token/);
+  throws(auth({ user: 'ada', password: undefined }), /^TypeError: auth\.password is missing or empty for user 'ada'$/);
+  throws(auth({ user: 'ada', password: '' }), /auth\.password is missing or empty/);
+  throws(auth({ user: '', password: 'secret' }), /auth\.user is missing or empty/);
+  throws(auth({ token: '' }), /auth\.token is empty/);
 });
 
 test('http and https that are mixed up are guessed', async () => {

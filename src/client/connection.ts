@@ -48,7 +48,7 @@ const tooLate = 'context deadline exceeded';
 const closedEarly = 'the server closed the connection before responding';
 const perhapsTls = '; it may require TLS: try https://';
 /** A hint for error messages, because the server's TLS alert can be lost and some servers send none. */
-const perhapsCertificate = '; it may not accept our certificate';
+const perhapsCertificate = '; it may have rejected the client certificate';
 
 export class Dialer {
   readonly turn: Turn;

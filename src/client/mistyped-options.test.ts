@@ -78,10 +78,7 @@ test('a number, a callback or a signal does not pass for options', async () => {
 });
 
 test('a lock needs a name', async () => {
-  await rejects(
-    async () => etcd.lock(untyped(undefined)),
-    /name of a lock or an election must be a string, not undefined/,
-  );
+  await rejects(async () => etcd.lock(untyped(undefined)), /lock or election name must be a string, not undefined/);
   await rejects(async () => etcd.election(untyped({})).campaign('a'), /must be a string, not object/);
 });
 

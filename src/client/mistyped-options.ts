@@ -11,7 +11,9 @@ const lease = ['leaseId'];
 
 export const checkPutOptions = checkOf('put', {
   names: { ttlSeconds, lease, ignoreLease: ['keepLease'], ignoreValue: ['keepValue'] },
-  absent: { 'use a transaction for a condition': ['ifNotExists', 'ifAbsent', 'prevExist', 'prevValue', 'prevIndex'] },
+  absent: {
+    'use a transaction for conditional writes': ['ifNotExists', 'ifAbsent', 'prevExist', 'prevValue', 'prevIndex'],
+  },
 });
 
 export const checkDeleteOptions = checkOf('delete', {
@@ -21,7 +23,7 @@ export const checkDeleteOptions = checkOf('delete', {
       ...['limit', 'dryRun', 'to', 'end', 'rangeEnd'],
       ...['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'],
     ],
-    'use a transaction for a condition': ['prevValue', 'prevIndex'],
+    'use a transaction for conditional writes': ['prevValue', 'prevIndex'],
   },
 });
 

@@ -24,7 +24,7 @@ export interface OldNode {
 
 export interface OldStore {
   readonly members: MembershipStore;
-  /** Whether it has keys or users of the v2 API. */
+  /** Whether it has v2 keys or users. */
   readonly hasClientData: boolean;
   /** The directories of those keys and users. */
   readonly clientNodes: readonly OldNode[];

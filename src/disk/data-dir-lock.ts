@@ -22,7 +22,7 @@ export interface DataDirLock {
 }
 
 /** The lock holder's name in messages, if the holder is a member in this process. */
-export const heldByUs = 'this process already';
+export const heldByUs = 'this process';
 
 export const pidFileOf = (dataDir: string): string => join(dataDir, 'member', 'pid');
 
@@ -71,7 +71,7 @@ async function lockAgainstOthers(
   try {
     if (!tryLock(file, 'exclusive')) return ownerOf(dataDir);
   } catch (cause) {
-    throw new Error(`cannot lock ${path}: ${faultText(cause)}; use a file system that has locks`, { cause });
+    throw new Error(`cannot lock ${path}: ${faultText(cause)}; use a file system that supports locking`, { cause });
   }
   ftruncateSync(file, 0);
   try {

@@ -20,7 +20,7 @@ test('a directory is created with private permissions, locked and released', asy
   const lock = await takeDataDir(dir, silentLogger, 0);
   if (process.platform !== 'win32') equal(statSync(dir).mode & 0o777, 0o700);
   ok(!existsSync(join(dir, '.touch')));
-  await rejects(takeDataDir(dir, silentLogger, 0), /is in use by this process already: db file is flocked/);
+  await rejects(takeDataDir(dir, silentLogger, 0), /is in use by this process: db file is flocked/);
   lock.release();
   (await takeDataDir(dir, silentLogger, 0)).release();
 });

@@ -44,7 +44,7 @@ export function checkFormat(dataDir: string): number | undefined {
   const format = Number(content);
   if (format <= dataFormat) return format;
   throw new Unservable(
-    `${path} names data format ${format}, but this version of Quorate reads formats up to ${dataFormat}; nothing was changed`,
+    `${path} specifies data format ${format}, but this version of Quorate reads formats up to ${dataFormat}; nothing was changed`,
     'start the newer version that wrote this directory, or restore a backup with `quorateutl snapshot restore`',
   );
 }

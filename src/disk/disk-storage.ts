@@ -169,7 +169,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
 const withoutLog = (directory: string): Unservable =>
   new Unservable(
     `the data directory has data, but there is no log in ${directory}`,
-    'start with the --wal-dir that the member had; if its log is lost, a member of a cluster repairs itself when it is started without --auto-repair=false; see docs/how-to/recovery.md',
+    'start with the same --wal-dir as before; if the log is lost, a cluster member repairs itself at startup unless --auto-repair=false is set; see docs/how-to/recovery.md',
   );
 
 /** The values must reach the snapshot at which the log starts, unless its database has yet to be installed. */
@@ -188,7 +188,7 @@ function refuseMigrationWithoutRoom(folder: string, spareBytes: number): void {
   if (catalogIn(folder) !== old || statSync(old).size <= spareBytes) return;
   throw new Unservable(
     `no space left on device: the new data format needs ${printBytes(statSync(old).size)} more in ${folder}`,
-    'make room on this disk, or start the older version again',
+    'free up space on this disk, or start the older version again',
   );
 }
 

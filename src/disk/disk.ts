@@ -176,7 +176,7 @@ class NodeFile implements DiskFile {
   }
 
   write(bytes: Uint8Array, length: number, offset: number, done: Done): void {
-    check(!this.#isWriting, 'a file has one write in flight at a time');
+    check(!this.#isWriting, 'a file has at most one write in flight');
     this.#isWriting = true;
     this.#bytes = bytes;
     this.#at = 0;

@@ -65,7 +65,7 @@ export class StorageFaults {
     }
     const advice = this.#isDeleted ? deletedAdvice : (this.handler?.advice() ?? damageAdvice);
     const fields = { path: damage.path, error: damage.what, 'what-to-do': advice };
-    this.#log.error(canClose ? 'a file of the data directory is damaged; stopping' : message, fields);
+    this.#log.error(canClose ? 'a file in the data directory is damaged; stopping' : message, fields);
     this.#exit(canClose ? damagedExitCode : diskFailedExitCode);
   }
 

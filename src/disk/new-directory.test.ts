@@ -75,7 +75,7 @@ test('a failure does not touch what another command has made next to it', async 
 test('no member starts where a directory was not completed, and another attempt replaces it', async () => {
   const dir = join(home, 'interrupted');
   mkdirSync(join(dir, 'unfinished', 'member', 'snap'), { recursive: true });
-  await rejects(takeDataDir(dir, silentLogger), /interrupted is not complete/);
+  await rejects(takeDataDir(dir, silentLogger), /interrupted is incomplete/);
   equal(isVacant(dir), true);
   await makeDirectory(dir, write);
   deepEqual(readdirSync(dir), ['member']);

@@ -78,7 +78,7 @@ export function removeEmpty(path: string, topmost: string): void {
 export function refuseUnfinished(dir: string): void {
   if (!isUnfinished(dir) || existsSync(join(dir, 'member'))) return;
   throw new Unservable(
-    `the data directory ${dir} is not complete, because the command that made it was interrupted`,
-    'run that command again, for example `quorateutl snapshot restore`; it replaces what is there',
+    `the data directory ${dir} is incomplete, because the command that created it was interrupted`,
+    'run that command again, for example `quorateutl snapshot restore`; it overwrites the incomplete directory',
   );
 }

@@ -65,15 +65,15 @@ export async function restoreValues({ values, folder, options, path, index }: Re
   const history = { image: snapshotAt(dirname(path), index)?.data, entries: [] };
   if (hasOldClientData(history)) {
     throw new Unservable(
-      'the cluster has keys or users of the v2 API, which a member that joins it would lose',
-      'remove this member again, and move the cluster as docs/reference/v2.md describes',
+      'the cluster has v2 keys or users, which a joining member would lose',
+      'remove this member, and migrate the cluster as described in docs/reference/v2.md',
     );
   }
   await options.room?.ensureInodes();
   const fill = async (next: ValueStore) => {
     await importDatabase(databaseOfReceived(path), next);
     const recorded = readRecordedNumber(next, appliedKey);
-    check(recorded <= index, 'the database of a snapshot holds nothing that comes after it');
+    check(recorded <= index, "a snapshot's database is not ahead of the snapshot's index");
     // An etcd leader's database may contain stale membership records.
     trustMembers(next, history);
     // The snapshot may include later entries that change no values. The next start must not wait for them.

@@ -142,7 +142,7 @@ export class IndexSaver {
 
   /** Writes a checkpoint. Its content is captured before the first `await`. */
   async #write(path: string, saved: SavedIndex): Promise<void> {
-    if (this.#parts.freeBytes() < 2 * saved.index.sizeBytes) throw noSpaceError(`${path} would not fit`);
+    if (this.#parts.freeBytes() < 2 * saved.index.sizeBytes) throw noSpaceError(`not enough room for ${path}`);
     const opened = open(path, 'w', 0o600);
     let syncing = Promise.resolve();
     let unsynced = 0;
@@ -151,7 +151,7 @@ export class IndexSaver {
         const file = await opened;
         const { bytesWritten } = await file.writev(parts);
         if (bytesWritten < parts.reduce((sum, { length }) => sum + length, 0))
-          throw noSpaceError(`${path} does not fit`);
+          throw noSpaceError(`short write to ${path}`);
         unsynced += bytesWritten;
         if (unsynced < syncBytes) continue;
         // One large sync at the end would hold up the log.

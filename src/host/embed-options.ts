@@ -170,7 +170,7 @@ function textFault(value: unknown): Fault {
 }
 
 function urlsFault(value: unknown): Fault {
-  if (typeof value !== 'string') return mustBe('a string with URLs, separated by commas', value);
+  if (typeof value !== 'string') return mustBe('a comma-separated string of URLs', value);
   const bad = value.split(',').find((url) => !URL.canParse(url));
   return bad === undefined || value === '' ? undefined : mustBe('a URL such as "http://127.0.0.1:2379"', bad);
 }

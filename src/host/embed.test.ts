@@ -102,7 +102,7 @@ test('an invalid option is named in the error', async () => {
     ],
     [
       { listenPeerUrls: ['http://a'] },
-      'cannot use listenPeerUrls: it must be a string with URLs, separated by commas, not ["http://a"]',
+      'cannot use listenPeerUrls: it must be a comma-separated string of URLs, not ["http://a"]',
     ],
     [{ initialClusterState: 'old' }, 'cannot use initialClusterState: it must be "new" or "existing", not "old"'],
     [{ dir: 5 }, 'cannot use dir: it must be a string, not 5'],

@@ -149,7 +149,7 @@ class HostMachine implements SupervisedMachine {
 
   connect(): PeerConnection {
     const { directory, counters, ports } = this.#parts;
-    check(directory?.identity !== undefined, 'only a member that has run has peers');
+    check(directory?.identity !== undefined, 'a member with peers has a stored identity');
     const transport = this.#parts.transport(directory.identity, {
       received: (message) => this.#attempt(() => this.supervisor.received(message)),
       unreachable() {},

@@ -79,7 +79,7 @@ export class ListenError extends Error {
 function listenText(address: NetAddress, cause: NodeJS.ErrnoException): string {
   if (cause instanceof LookupError) return `listen tcp: ${cause.message}`;
   if (address.path !== '' && process.platform === 'win32' && !address.path.startsWith('\\\\'))
-    return `listen unix ${address.path}: Node has no unix sockets on Windows; use an http or https URL`;
+    return `listen unix ${address.path}: Node does not support unix sockets on Windows; use an http or https URL`;
   // libuv reports EACCES if the directory of a unix socket is missing.
   const missing = address.path !== '' && cause.code === 'EACCES' && !existsSync(dirname(address.path));
   const reason = reasons[missing ? 'ENOENT' : (cause.code ?? '')] ?? cause.message;

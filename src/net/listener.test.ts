@@ -147,7 +147,7 @@ test("errors of listening have Go's texts", async () => {
     message: 'listen tcp 192.0.2.1:2379: bind: cannot assign requested address',
   });
   await rejects(second.listen({ url: `unix://${folder}/no/such` }), {
-    message: `listen unix ${folder}/no/such: ${process.platform === 'win32' ? 'Node has no unix sockets on Windows; use an http or https URL' : 'bind: no such file or directory'}`,
+    message: `listen unix ${folder}/no/such: ${process.platform === 'win32' ? 'Node does not support unix sockets on Windows; use an http or https URL' : 'bind: no such file or directory'}`,
   });
   await listener.close(0);
   await second.close(0);

@@ -66,7 +66,7 @@ export class ReceivedDatabases {
     const taking = new DatabaseImport(this.open(index), values);
     while (!taking.step(1 << 16));
     const recorded = readRecordedNumber(values, appliedKey);
-    check(recorded <= index, 'the database of a snapshot holds nothing that comes after it');
+    check(recorded <= index, "a snapshot's database is not ahead of the snapshot's index");
     const at = new Uint8Array(8);
     new DataView(at.buffer).setBigUint64(0, BigInt(index));
     values.setRecord(buckets.meta, appliedKey, at);

@@ -81,7 +81,7 @@ test('a running member repairs its missing folders in the same process', async (
   damageCatalog(victim.dataDir);
   victim.flags = ['--auto-repair=false'];
   equal(await cluster.start(victim).process.exited, 1);
-  match(victim.process.tail, /values\/catalog.*start without --auto-repair=false/);
+  match(victim.process.tail, /values\/catalog.*remove --auto-repair=false and restart/);
 });
 
 test('a damaged catalog is rewritten in the same process, or repaired after a crash, and nothing is lost', async (t) => {

@@ -222,7 +222,7 @@ test('damaged logs on a majority wait for a person, and any damage is refused wi
   await victims[0].stop();
   victims[0].flags = ['--auto-repair=false'];
   equal(await cluster.start(victims[0]).process.exited, 1);
-  match(victims[0].process.tail, /a file of the data directory is damaged/);
+  match(victims[0].process.tail, /a file in the data directory is damaged/);
   deepEqual(logsOf(), before);
   ok(intact.process.isRunning);
 });

@@ -123,7 +123,7 @@ test('with --auto-repair=false, damage is only reported', async (t) => {
   const member = await startMember(t, { flags: [...scrubbing, '--auto-repair=false'] });
   const etcd = await fill([member]);
   const path = damageLog(member, random);
-  await untilSaid(member, 'the damaged file is not repaired', 2);
+  await untilSaid(member, 'the damaged file was not repaired', 2);
   equal(await member.metric('quorate_scrub_damaged_files_total'), 1);
   ok(existsSync(path));
   await etcd.put('still', 'serving');
@@ -138,7 +138,7 @@ test('damage below the page cache is found', async (t) => {
   await fill([member]);
   await untilScrubbedClean(member);
   flipEach(disk.image, right);
-  await untilSaid(member, 'the damaged file is not repaired');
+  await untilSaid(member, 'the damaged file was not repaired');
   match(member.process.stderr, /scrub found a damaged file.*\.values.*are damaged/);
   equal(await ownValue(member), right);
 });

@@ -37,7 +37,7 @@ const flags = [
 const events = {
   repairs: 'repaired this member',
   'found by the scrub': 'scrub found a damaged file',
-  'logs renewed': 'replacing the damaged log by a snapshot',
+  'logs renewed': 'replacing the damaged log with a snapshot',
   'blocks rewritten': 'the damaged blocks are rewritten',
   'databases received': 'receiving the database of',
   replacements: 'promoted this member',

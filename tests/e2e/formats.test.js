@@ -67,7 +67,7 @@ for (const release of releases) {
       const before = hashesOf(member.dataDir);
       member.program = `quorate-${release}`;
       equal(await serves(member), false);
-      match(member.process.tail, release === '2b833e84' ? /names data format 4/ : /member\/lock/);
+      match(member.process.tail, release === '2b833e84' ? /specifies data format 4/ : /member\/lock/);
       deepEqual(hashesOf(member.dataDir), before);
       member.program = 'quorate';
       ok(await serves(member));
@@ -113,7 +113,7 @@ test('every program refuses a newer format by name, and changes nothing', async 
   const dir = member.dataDir;
   writeFileSync(join(dir, 'member', 'format'), '5\r\n');
   const before = hashesOf(dir);
-  const refusal = /member\/format names data format 5, but this version of Quorate reads formats up to 4/;
+  const refusal = /member\/format specifies data format 5, but this version of Quorate reads formats up to 4/;
   equal(await serves(member), false);
   match(member.process.tail, refusal);
   const out = join(tempDir(t), 'out');

@@ -208,7 +208,7 @@ for (const program of ['etcd-3.5', 'etcd-3.6']) {
     match((await ctl('migrate', 'finalize')).stderr, /cannot be finalized: m1 still runs etcd 3/);
     await untilAccepted('the member to be removed', () => etcd.cluster.remove(id));
     equal(await clusterVersionAt(first), versionOf(program));
-    match((await ctl('migrate', 'finalize')).stdout, /The migration is final/);
+    match((await ctl('migrate', 'finalize')).stdout, /Migration finalized/);
     equal(await clusterVersionAt(first), '3.7.0');
     match((await ctl('doctor')).stdout, /All is well/);
   });
@@ -260,8 +260,7 @@ for (const [where, puts] of [
     Object.assign(member, { program: 'quorate', flags: quick });
     equal(await serves(member), false);
     const adopted = await run(commandOf('quorateutl', 'adopt', member.dataDir, '--data-dir', join(tempDir(t), 'new')));
-    for (const said of [member.process.tail, adopted.stderr])
-      match(said, /keys or users of the v2 API.*docs\/reference\/v2.md/);
+    for (const said of [member.process.tail, adopted.stderr]) match(said, /v2 keys or users.*docs\/reference\/v2.md/);
     deepEqual(ofEtcd(member.dataDir), before);
   });
 }
@@ -371,7 +370,7 @@ test('a member that joins a cluster with v2 keys refuses its snapshot', async (t
   ours.initialCluster += `,${old.initialCluster}`;
   await etcd.cluster.add([ours.peerUrl], { isLearner: true });
   equal(await serves(ours), false);
-  match(ours.process.tail, /keys or users of the v2 API, which a member that joins it would lose/);
+  match(ours.process.tail, /v2 keys or users, which a joining member would lose/);
 });
 
 test('a disk without room is refused', async (t) => {

@@ -191,7 +191,7 @@ for (const program of ['quorate', 'etcd']) {
     writeFileSync(passwordFile, 'wrong');
     for (const flags of [replacing, withPassword]) {
       lost.flags = flags;
-      await checkRefused(lost.start(), /may not change the members of its cluster \(etcdserver: /);
+      await checkRefused(lost.start(), /is not authorized to change the cluster membership \(etcdserver: /);
     }
     deepEqual(await idsOf(first.connect(asRoot)), before);
 

@@ -78,13 +78,13 @@ export function decodeChanges(path: string, file: Buffer): Changes {
   if (found === null) throw new Damage(path, 'is damaged: it has no change file header');
   const summed = file.subarray(0, -digestBytes);
   if (!createHash('sha256').update(summed).digest().equals(file.subarray(-digestBytes)))
-    throw new Damage(path, 'is damaged: its checksum is wrong');
+    throw new Damage(path, 'is damaged: checksum mismatch');
   if (Number(found[1]) > version) throw newerFormat(path, Number(found[1]));
   const body = unpacked(path, summed.subarray(magic.length));
   const headEnd = body.indexOf('\n');
   const header = parseJson(body.toString('utf8', 0, Math.max(headEnd, 0)));
   if (!isHeader(header)) throw new Damage(path, 'is damaged: its header cannot be read');
-  if (header.path !== path) throw new Damage(path, `does not belong here: it was written as ${header.path}`);
+  if (header.path !== path) throw new Damage(path, `is the wrong file: it was written as ${header.path}`);
   return { settings: header.settings, marks: marksOf(header), entries: entriesIn(path, body, headEnd + 1) };
 }
 

@@ -43,7 +43,7 @@ export function splitTrailer(path: string, file: Buffer): { readonly body: Buffe
   if (end < 0 || !file.subarray(-magic.length).equals(magic)) return { body: file };
   const start = Math.max(0, end - file.readUInt32BE(end + digestBytes));
   const json = file.subarray(start, end);
-  if (!trailerAround(json).equals(file.subarray(start))) throw new Damage(path, 'is damaged: its checksum is wrong');
+  if (!trailerAround(json).equals(file.subarray(start))) throw new Damage(path, 'is damaged: checksum mismatch');
   const rows = parseJson(json.toString());
   if (!Array.isArray(rows) || !rows.every(isRow)) throw new Damage(path, 'is damaged: its coverage cannot be read');
   return { body: file.subarray(0, start), coverage: rows.map(spanOf) };

@@ -53,7 +53,7 @@ export class EncryptionKey {
     if (head.length < headBytes || !head.subarray(0, magic.length).equals(magic))
       throw new Damage(path, 'is damaged: it has no encryption header');
     const id = head.toString('hex', magic.length, magic.length + idBytes);
-    if (id !== this.id) throw new Damage(path, `is encrypted with another key: its id is ${id}, not ${this.id}`);
+    if (id !== this.id) throw new Damage(path, `is encrypted with a different key: key ID ${id}, not ${this.id}`);
     return this.#derive(head.subarray(-saltBytes), `file ${path}`, 32);
   }
 
@@ -82,7 +82,7 @@ function opened(path: string, key: Buffer, number: number, chunk: Buffer): Buffe
     decipher.final();
     return plain;
   } catch {
-    throw new Damage(path, 'is damaged, or does not belong here: it fails authentication');
+    throw new Damage(path, 'is damaged or misplaced: authentication failed');
   }
 }
 

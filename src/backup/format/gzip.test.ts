@@ -16,5 +16,5 @@ test('compression resumes 15 pieces after one that did not shrink', async () => 
 
 test('a file that unpacks to more than its limit is damaged', async () => {
   equal((await wholeOf(gunzip('file', gzip([zeros]), 1000))).length, 1000);
-  await rejects(wholeOf(gunzip('file', gzip([zeros]), 999)), /larger than its name says/);
+  await rejects(wholeOf(gunzip('file', gzip([zeros]), 999)), /exceeds the size in its file name/);
 });

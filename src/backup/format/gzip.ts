@@ -26,7 +26,7 @@ export async function* gunzip(path: string, stored: Pieces, bytesMax: number): A
   try {
     for await (const piece of pipeline(Readable.from(stored), createGunzip({ chunkSize }), () => {})) {
       bytes += piece.length;
-      if (bytes > bytesMax) throw new Damage(path, 'is damaged: it is larger than its name says');
+      if (bytes > bytesMax) throw new Damage(path, 'is damaged: it exceeds the size in its file name');
       yield piece;
     }
   } catch (cause) {

@@ -19,6 +19,6 @@ export function readKeyFile(path: string): string {
   const secret = isText ? Buffer.from(saved.value.trim()) : bytes;
   if (secret.length >= secretBytesMin) return secret.toString('hex');
   throw new BackupError(
-    `the encryption key in ${path} has ${secret.length} bytes, but needs ${secretBytesMin}: make one with "openssl rand -hex 32"`,
+    `the encryption key in ${path} has ${secret.length} bytes, but needs ${secretBytesMin}: generate one with "openssl rand -hex 32"`,
   );
 }

@@ -23,7 +23,7 @@ export interface LiveCluster {
 
 export type History = readonly Chain[];
 
-export const severalClusters = 'this location has the backups of several clusters: choose one with --chain';
+export const severalClusters = 'this location contains backups of several clusters: choose one with --chain';
 
 /** Returns the eligible histories, or an error message. It returns several only if they do not overlap in time. */
 export function eligibleHistories(all: readonly Chain[], { chain: part, cluster }: ClusterChoice): History[] | string {
@@ -38,7 +38,7 @@ export function eligibleHistories(all: readonly Chain[], { chain: part, cluster 
       cluster.chains.length > 0 ? cluster.chains.includes(name) : clusterOf(name) === cluster.id;
     histories = histories.filter((history) => history.some(isOwn));
     if (histories.length === 0)
-      return `this location has no backup of the connected cluster ${cluster.id}: to take keys from another backup, name it with --chain`;
+      return `this location has no backup of the connected cluster ${cluster.id}: to restore keys from another backup, select it with --chain`;
   }
   // An attempt to begin a chain may leave one behind that has no snapshot.
   const usable = histories.filter((history) => history.some(({ tail }) => tail !== undefined));

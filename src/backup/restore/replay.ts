@@ -122,7 +122,7 @@ class Replay {
   #load(snapshot: StoredFile, first: Changes | undefined): RestoredState {
     const state = new RestoredState(this.#values, first?.settings, snapshot.timeMs);
     if (state.index === snapshot.index && state.revision === snapshot.revision) return state;
-    throw new Damage(snapshot.path, `does not belong here: it has revision ${state.revision} at entry ${state.index}`);
+    throw new Damage(snapshot.path, `is the wrong file: it has revision ${state.revision} at entry ${state.index}`);
   }
 
   /** Commits in the background, while the next entries are applied. */

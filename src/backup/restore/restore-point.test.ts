@@ -161,7 +161,7 @@ test('a chain that failed its verification comes with a warning', async () => {
     reason: 'it differs from this member: hash',
   });
   const { warning } = await choosePoint(repository, await readChains(repository), { target: revision(15) });
-  ok(warning?.includes('had wrong data'));
+  ok(warning?.includes('had incorrect data'));
 });
 
 test('a chain that an earlier cluster only began does not hide the newest state', async () => {

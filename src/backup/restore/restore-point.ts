@@ -93,7 +93,7 @@ export async function choosePoint(
   const missing = `the time ${timeText(target.timeMs)} is not in ${where}`;
   if (chains.some(({ tail }) => tail !== undefined && target.timeMs <= tail.end.timeMs))
     throw await refusal(`${missing}: choose another time, or use --revision`);
-  throw await refusal(`${missing}: the backup ends earlier. For its newest state, leave out --time`, NotSavedYet);
+  throw await refusal(`${missing}: the backup ends earlier. To restore the latest state, omit --time`, NotSavedYet);
 }
 
 /** Whether we have the chain's key. This is assumed if `chain.json` is missing. */
@@ -125,7 +125,7 @@ function withVerdict(point: RestorePoint, all: readonly Chain[]): RestorePoint {
   const reason = all.find(({ info }) => info?.follows === point.chain.name && info.reason.includes(differsText))?.info
     ?.reason;
   if (reason === undefined) return point;
-  const warning = `either this chain or the member that verified it had wrong data (${visibleText(reason)})`;
+  const warning = `either this chain or the member that verified it had incorrect data (${visibleText(reason)})`;
   return { ...point, warning: point.warning === undefined ? warning : `${point.warning}. Also, ${warning}` };
 }
 

@@ -73,7 +73,7 @@ export class RestoredState {
 
   /** A compaction is only recorded. The member that starts on the restored data carries it out. */
   apply(entry: Entry): void {
-    check(entry.index === this.index + 1, 'entries are applied one after the other, none twice');
+    check(entry.index === this.index + 1, 'entries are applied in order, exactly once');
     if (entry.type !== entryType.normal) this.#changeMembers(entry);
     else if (entry.data.length > 0) {
       const { machine } = this.parts;

@@ -42,8 +42,8 @@ export function defaultBump(chains: readonly Chain[], revision: number, cluster:
     if (chain === undefined) continue;
     throw new BackupError(
       `these members were already restored to this point, and have started chain ${chain.name}. Choose:
-  to restore all members again, give each of them --bump-revision ${bump}
-  to join the members that are already running, give it --bump-revision ${earlier}`,
+  to restore all members again, restore each with --bump-revision ${bump}
+  to join the members that are already running, restore this one with --bump-revision ${earlier}`,
     );
   }
   return bump;

@@ -13,13 +13,13 @@ const expected = 'it must be a folder or s3://BUCKET/PREFIX';
 export function parseLocation(text: string): Parsed<BackupLocation> {
   if (text.trim() === '') return refused(expected);
   // Shells do not expand "~" after "=", and neither do configuration files or service managers.
-  if (/^~[\w.-]*([/\\]|$)/.test(text)) return refused('"~" is not expanded here: write the full path of the folder');
+  if (/^~[\w.-]*([/\\]|$)/.test(text)) return refused('"~" is not expanded here: use an absolute path');
   // A one-letter scheme is a Windows drive.
   const [, scheme, rest = ''] = /^\s*([a-z][a-z\d+.-]+):\/(.*)$/is.exec(text) ?? [];
   if (scheme === undefined) return parsed({ kind: 'folder', path: text });
   if (scheme.toLowerCase() !== 's3' || !rest.startsWith('/'))
     return refused(`${expected}, not a URL that begins with ${quote(`${scheme}:/`)}`);
-  if (/^[^@]*:[^@]*@/.test(rest)) return refused('credentials belong in variables or a file, not in the URL');
+  if (/^[^@]*:[^@]*@/.test(rest)) return refused('pass credentials in environment variables or a file, not in the URL');
   const [bucket = '', ...folders] = rest.slice(1).trimEnd().split('/');
   if (!/^[a-z\d][\w.-]{1,253}[a-z\d]$/i.test(bucket)) return refused(`${expected}, with a valid bucket name`);
   if (folders.some((name) => name === '.' || name === '..' || name.includes('?')))
@@ -32,5 +32,5 @@ export function endpointFault(endpoint: string): string | undefined {
   if (!/^https?:\/\//i.test(endpoint) || !URL.canParse(endpoint))
     return 'it must be a URL such as https://s3.example.com:9000';
   const { username, password, search } = new URL(endpoint);
-  return username || password || search ? 'it must have no user, password or query' : undefined;
+  return username || password || search ? 'it must not contain a user, password or query' : undefined;
 }

@@ -50,7 +50,7 @@ export class RoleCredentials {
     try {
       this.#provider ??= this.#createProvider();
       const timeout = new Promise<never>((_, reject) => {
-        late = setTimeout(() => reject(new Error(`no answer for ${timeoutMs / 1000}s`)), timeoutMs);
+        late = setTimeout(() => reject(new Error(`no response for ${timeoutMs / 1000}s`)), timeoutMs);
       });
       return await Promise.race([this.#provider(), timeout]);
     } catch (cause) {
@@ -58,7 +58,8 @@ export class RoleCredentials {
         (reason) => !notConfigured.test(reason),
       );
       const why =
-        visibleText([...new Set(reasons.map(withoutCommand))].join('; ').slice(0, 600)) || `${lastSource()} gave none`;
+        visibleText([...new Set(reasons.map(withoutCommand))].join('; ').slice(0, 600)) ||
+        `${lastSource()} returned none`;
       this.forget();
       throw new BackupError(
         `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or a role (${why})`,
@@ -124,7 +125,7 @@ function lastSource(): string {
 
 /** Redacts a `credential_process` error, because the command line and its output may contain secrets. */
 const withoutCommand = (reason: string): string =>
-  reason.replace(/Command failed:.*/s, "the profile's credential_process has failed");
+  reason.replace(/Command failed:.*/s, "the profile's credential_process failed");
 
 const notConfigured =
   /skipping|environment variable credentials|not specified|did not contain|could not be found|\[default\]|from any providers/i;

@@ -196,7 +196,7 @@ export class S3Client {
         },
       );
       const { idleMs } = this.#limits;
-      const giveUp = () => (response ?? sent).destroy(new Error(`no answer for ${idleMs / 1000}s`));
+      const giveUp = () => (response ?? sent).destroy(new Error(`no response for ${idleMs / 1000}s`));
       const dialing = setTimeout(giveUp, idleMs);
       sent.on('socket', () => clearTimeout(dialing)).setTimeout(idleMs, giveUp);
       sent.on('error', (cause) => {

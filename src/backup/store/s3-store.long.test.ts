@@ -64,7 +64,7 @@ test('an object that keeps failing is unreadable, but not one that fails with th
 
 test('a store that does not answer is given up', async (t) => {
   const { store } = await scripted(t, [], 50);
-  await rejects(store.remove('a'), /no answer/);
+  await rejects(store.remove('a'), /no response/);
 });
 
 test('without a configured region, that of the bucket is used', async (t) => {

@@ -78,7 +78,7 @@ export class LogReader {
     const { type, bytes, start, end } = records;
     if (type === recordType.entry) {
       const entry = decodeEntry(bytes, start, end);
-      if (typeof entry === 'number') throw new LogGap('the log has an entry that cannot be read');
+      if (typeof entry === 'number') throw new LogGap('the log contains an unreadable entry');
       this.#add(entry);
       if (entry.term === applied.term)
         this.#committed = Math.max(this.#committed, Math.min(entry.index, applied.index));

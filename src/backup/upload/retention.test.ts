@@ -43,7 +43,7 @@ test('a truncated snapshot does not replace a good one', async () => {
   const repository = new Repository(store, undefined);
   const chain = await putChain(repository, 'S10 11-20 S20 21-30');
   store.files.set((await repository.snapshots(chain))[1]?.path ?? '', Buffer.of(1));
-  await rejects(prune(repository, chain, 99_000), /checksum is wrong/);
+  await rejects(prune(repository, chain, 99_000), /checksum mismatch/);
   deepEqual(await contentOf(repository), ['S10 S20 11-20 21-30']);
 });
 

@@ -77,7 +77,7 @@ async function tryToContinue(parts: UploadParts, chain: Chain, isKnown: boolean)
   let isOurs = isKnown;
   try {
     if (!isKnown && head.anchor.index === 0)
-      return refusal('it records no request that would prove that it belongs to this cluster', false, true);
+      return refusal('it contains no request that ties it to this cluster', false, true);
     if (!isKnown && !hasAnchor(parts, position, head)) return refusal(otherHistory, false);
     isOurs = true;
     if (position.index > head.index) parts.readLog(head.index).read(position, head.index + 1, 1);

@@ -141,7 +141,7 @@ export class Maintenance {
   /** Handles a task's result. It is ignored unless it belongs to the `current` session. */
   completed(result: MaintenanceResult, current: Session | undefined, now: ClockReading): Ending | undefined {
     const running = this.#running;
-    check(running !== undefined, 'each result answers an operation');
+    check(running !== undefined, 'a result arrives only while an operation is running');
     this.#running = undefined;
     const { session, step } = running;
     if (session.failingSinceMs !== undefined) {
@@ -151,7 +151,7 @@ export class Maintenance {
     }
     if (session !== current) return undefined;
     if (step.kind === 'inspection') {
-      check(result.kind === 'inspected' || result.kind === 'failed', 'an inspection has its own result');
+      check(result.kind === 'inspected' || result.kind === 'failed', 'an inspection returns its result or fails');
       return result.kind === 'failed' ? result : this.#inspected(session, result, step.savedIndex, now);
     }
     if (result.kind === 'verified' && 'live' in step) return this.#compare(running, step.live, result.result, now);

@@ -82,7 +82,7 @@ export class Peers {
     const { keyId, allowUnencrypted } = this.#settings;
     const othersEncrypt = [...this.#known].some(([id, known]) => known.keyId !== '' && this.#mayShare(id));
     if (keyId === '' && !allowUnencrypted && (previousKeyId !== '' || othersEncrypt))
-      return 'the backup is encrypted, but this member has no key: set --backup-encryption-key-file, or --backup-allow-unencrypted to continue in clear text';
+      return 'the backup is encrypted, but this member has no key: set --backup-encryption-key-file, or --backup-allow-unencrypted to continue without encryption';
     if (previousKeyId === '' || previousKeyId === keyId) return undefined;
     const holder = this.all.find(({ id, settings }) => settings?.keyId === previousKeyId && this.#mayShare(id));
     return (

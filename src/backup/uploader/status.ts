@@ -54,7 +54,7 @@ export class Status {
 
   succeeded(task: Task): void {
     if (!this.#failing.delete(task)) return;
-    this.log('info', 'backup works again', { task });
+    this.log('info', 'backup has recovered', { task });
     this.update({});
   }
 

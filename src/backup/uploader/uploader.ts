@@ -127,7 +127,7 @@ export class Uploader {
 
   #endRound(now: ClockReading): void {
     const round = this.#round;
-    check(round.kind === 'running', 'only a running round ends');
+    check(round.kind === 'running', 'a round is running when it is ended');
     this.#round = { kind: round.isLast ? 'over' : 'paused' };
     const { intervalMs } = this.#settings.schedule;
     const isSteady = this.#session?.hasSnapshot === true && this.#status.report.savedMs > 0;
@@ -146,7 +146,7 @@ export class Uploader {
         if (role.kind === 'active') return this.#yieldOrSettle(role, now);
         return role.kind === 'claiming' ? this.#beginIfAlone(role.why, now) : this.#standBy(now);
       case 'linked':
-        check(role.kind === 'linking', 'a link was asked for');
+        check(role.kind === 'linking', 'a link result arrives only while linking');
         this.#adopt(role.uploader, now);
         return this.#standDown(now);
       case 'noChain':
@@ -154,7 +154,7 @@ export class Uploader {
       case 'opened':
         return this.#activate(result, now);
       case 'saved':
-        check(role.kind === 'active', 'only an active member saves');
+        check(role.kind === 'active', 'only the active uploader saves changes');
         return this.#saved(role, result, now);
       case 'failed':
         this.#makeRoom(role, now);

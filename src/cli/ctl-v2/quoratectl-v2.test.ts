@@ -63,7 +63,7 @@ test('members, users and roles', async () => {
 test('a server without the v2 API', async () => {
   await using other = await startMember();
   const { code, err } = await run(`--endpoints=${other.clientUrl}`, 'ls');
-  deepEqual([code, err], [4, 'Error:  the server does not serve the v2 API: it needs the flag --enable-v2\n']);
+  deepEqual([code, err], [4, 'Error:  the server does not serve the v2 API: start it with --enable-v2\n']);
 });
 
 test('the variable ETCDCTL_API chooses the API', async () => {

@@ -32,6 +32,6 @@ function ofProcess(): Bytes[] {
     const line = readFileSync('/proc/self/cmdline', 'latin1');
     return line.split('\0').map((word) => plainBytes(Buffer.from(word, 'latin1')));
   } catch {
-    throw badArguments('keys and values that are not UTF-8 need Linux. Elsewhere, pass them through standard input.');
+    throw badArguments('non-UTF-8 arguments are supported only on Linux. Use standard input instead.');
   }
 }

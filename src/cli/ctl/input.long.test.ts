@@ -65,7 +65,7 @@ test('import reads pretty-printed JSON', async () => {
 test('import writes the largest value that a put accepts', async () => {
   const largest = line('largest', await putLargest('largest'));
   equal(await ctl(largest, 'import'), 'put 1 key\n');
-  equal(await ctl(largest, 'import', '--keep-existing'), 'put 0 keys; left out: 1 existed already\n');
+  equal(await ctl(largest, 'import', '--keep-existing'), 'put 0 keys; left out: 1 already existed\n');
   await etcd.delete('largest');
   equal(await ctl(largest, 'import', '--keep-existing'), 'put 1 key\n');
 });

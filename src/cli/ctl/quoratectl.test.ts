@@ -136,7 +136,7 @@ test('exported keys can be imported, and bytes stay as they are', async () => {
   writeFileSync(file, exported);
   await out('del', '--prefix', 'data/');
   await out('put', 'data/text', 'kept');
-  equal(await out('import', file, '--keep-existing'), 'put 1 key; left out: 1 existed already, 1 had a lease\n');
+  equal(await out('import', file, '--keep-existing'), 'put 1 key; left out: 1 already existed, 1 had a lease\n');
   equal(await out('get', '--prefix', 'data/'), 'data/raw\n\u0000\u0001\ndata/text\nkept\n');
   equal(await out('import', file), 'put 2 keys; left out: 1 had a lease\n');
   equal(await out('get', 'data/text', '--print-value-only'), '{"a":"é"}\n');

@@ -49,7 +49,7 @@ export const commands: Readonly<Record<string, Command>> = {
       say(failed === undefined ? `${meant[0]?.name} is now the leader` : `leadership transfer failed: ${failed}`);
     },
   },
-  kill: eachMember('kill N', 'kill member N at once, as a power cut would', async (member) => {
+  kill: eachMember('kill N', 'kill member N immediately, simulating a crash', async (member) => {
     if (!member.isAlive) return `is not running: ${member.state}`;
     await member.kill();
     return 'killed';
@@ -64,13 +64,13 @@ export const commands: Readonly<Record<string, Command>> = {
     member.start();
     return 'started';
   }),
-  pause: eachMember('pause N', 'freeze member N, like a machine that stalls', async (member) => {
+  pause: eachMember('pause N', 'freeze member N, simulating a stalled machine', async (member) => {
     if (member.state !== 'running') return `is not running: ${member.state}`;
     if (process.platform === 'win32') return 'cannot be paused on Windows';
     member.pause();
     return 'paused';
   }),
-  resume: eachMember('resume N', 'let a paused member N continue', async (member) => {
+  resume: eachMember('resume N', 'resume paused member N', async (member) => {
     if (member.state !== 'paused') return `is not paused: ${member.state}`;
     member.resume();
     return 'resumed';

@@ -86,7 +86,7 @@ class Session {
     );
     this.#cluster = new DevCluster(this.#configs, options, {
       line: (member, line) => this.#memberLine(member, line),
-      ended: (member, how) => this.#say(`${member.name} ended ${how}; type "restart ${member.name}" to start it again`),
+      ended: (member, how) => this.#say(`${member.name} exited ${how}; type "restart ${member.name}" to bring it back`),
     });
     const isTerminal = process.stdout.isTTY === true;
     this.#view = {
@@ -152,7 +152,7 @@ class Session {
     if (this.#options.auth && first !== undefined) await enableAuth(first);
     const leader = leaderAmong(await this.#cluster.statuses());
     this.#say(
-      `all ${this.#configs.length} members serve${leader === undefined ? '' : `, ${leader.name} leads`}; type help`,
+      `all ${this.#configs.length} members are ready${leader === undefined ? '' : `, ${leader.name} is the leader`}; type help`,
     );
   }
 
@@ -187,7 +187,7 @@ class Session {
 function introduction({ dataDir, auth }: DevOptions, configs: readonly MemberConfig[], dir: string): readonly string[] {
   const endpoints = configs.map(({ clientUrl }) => clientUrl).join(',');
   const flags = { endpoints, ...configs[0]?.certificates?.clientFlags, user: auth && rootLogin };
-  const kept = dataDir === undefined ? ', removed at the end' : '';
+  const kept = dataDir === undefined ? ', removed on exit' : '';
   return [
     `${configs.length === 1 ? 'A member' : `A cluster of ${configs.length} members`}, data in ${dir}${kept}`,
     '',

@@ -125,7 +125,7 @@ export class MemberProcess {
     this.#dismissWaker();
     if (!this.isAlive) return;
     this.state = 'ended';
-    this.#listener.ended(this, signal === null ? `with exit code ${code}` : `by ${signal}`);
+    this.#listener.ended(this, signal === null ? `with code ${code}` : `on ${signal}`);
   }
 }
 

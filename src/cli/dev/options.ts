@@ -36,8 +36,8 @@ export const devHelp = `Usage:
   --base-port '2379'
     Member m1 serves clients on this port and peers on the next one, m2 uses the two after those, and so on.
   --data-dir ''
-    Directory for the members' data. It is kept, and the next run continues with it. By default a
-    temporary directory is created, and removed at the end.
+    Directory for the members' data. It is kept and reused by the next run. By default a
+    temporary directory is created and removed on exit.
   --tls
     Use TLS for clients and members, with generated certificates. The flags for etcdctl are printed.
   --auth

@@ -61,7 +61,7 @@ test('flags for a shell, and what is refused', async () => {
   const access = [`--endpoints=${service.clientUrl}`, '--user=it', "--password=isn't", '--insecure-transport=false'];
   const { out } = await run('new', ...access);
   match(out, / --discovery-insecure-transport=false --discovery-user=it '--discovery-password=isn'\\''t'\n$/);
-  deepEqual(await run('new', '--size=0'), { code: 1, out: '', err: 'Error: a cluster cannot have 0 members\n' });
+  deepEqual(await run('new', '--size=0'), { code: 1, out: '', err: 'Error: invalid cluster size 0\n' });
   equal((await run('status')).err, 'Error: discovery status takes one argument: the token\n');
   match(
     (await run('new', '--endpoints=127.0.0.1:1')).err,

@@ -24,7 +24,7 @@ const newCommand: Command = {
   async run(args, flags, output) {
     const size = Number(flags.get('size'));
     if (args.length > 0) return failed(output, 'discovery new takes no arguments');
-    if (size === 0 || !Number.isSafeInteger(size)) return failed(output, `a cluster cannot have ${size} members`);
+    if (size === 0 || !Number.isSafeInteger(size)) return failed(output, `invalid cluster size ${size}`);
     const token = randomUUID();
     return withRegistry(token, flags, output, async (registry) => {
       await registry.setSize(size);

@@ -124,7 +124,7 @@ function faultOf(value: (name: string) => string, ciphers: readonly string[]): s
   if (max !== '' && min > max) return `min version (${min}) is greater than max version (${max})`;
   if (min === 'TLS1.3' && ciphers.length > 0) return 'cipher suites cannot be configured when only TLS1.3 is enabled';
   if (value('experimental-leasing-prefix') !== '')
-    return '--experimental-leasing-prefix is not supported: leave it out, and linearizable reads are answered by the cluster';
+    return '--experimental-leasing-prefix is not supported: remove it, and the cluster will serve linearizable reads';
   const address = splitHostPort(value('listen-addr'));
   if (address === undefined) return `listen tcp: address ${value('listen-addr')}: missing port in address`;
   return cipherFault(ciphers);

@@ -34,10 +34,10 @@ export const usage = `Usage:
 
   quorate --config-file FILE
     Read the configuration from a YAML or JSON file; other flags and ETCD_* variables are then ignored.
-    Durations in the file are like "10m", or whole nanoseconds as in etcd (600000000000).
+    Durations in the file are strings such as "10m", or integer nanoseconds as in etcd (600000000000).
 
   quorate --check-config [flags]
-    Do not start. Report everything that is wrong, or print the effective configuration as a configuration file.
+    Validate the configuration and exit. Prints all errors, or the effective settings as a configuration file.
 
 `;
 
@@ -131,10 +131,10 @@ export function flagsPage(): string {
   return `# Flags of \`quorate\`
 
 Written by \`node tools/docs/flags.js\` from the table in \`src/cli/server/options.ts\`: do not edit.
-A flag wins over the default, an \`ETCD_*\` variable stands in for its flag (both together are refused), and \`--config-file\` replaces them all.
-Durations are Go's: \`1m30s\`, \`100ms\`; the file may also have whole nanoseconds, and etcd reads only those there.
-\`--check-config\` starts nothing: it reports what is wrong, or prints the effective configuration and what set each option.
-A member that refuses its options reports all problems at once: etcd's error first, then the others, on further lines or in the log field \`other-errors\`.
+Each flag can also be set by its \`ETCD_*\` variable; setting both is an error. With \`--config-file\`, other flags and variables are ignored.
+Durations use Go's syntax: \`1m30s\`, \`100ms\`; the file also accepts integer nanoseconds, the only form that etcd accepts there.
+\`--check-config\` validates and exits: it reports any errors, or prints the effective configuration and the source of each option.
+A member with invalid options reports all problems at once: etcd's error first, then the others, on further lines or in the log field \`other-errors\`.
 The [options of etcd 3.4 to 3.6](#options-of-etcd-34-to-36) are accepted too.
 
 ${tables.join('\n')}

@@ -56,7 +56,7 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
     if (isBug(cause)) exitWithPanic(log, cause, 'start');
     if (cause instanceof Unservable) endUnserved(log, cause);
     const error = faultText(cause);
-    if (cause instanceof DamagedFile) log.log('fatal', 'a file of the data directory is damaged', { error });
+    if (cause instanceof DamagedFile) log.log('fatal', 'a file in the data directory is damaged', { error });
     // Compare names instead of using `instanceof`, because the backup code may come from a separate bundle.
     else if (cause instanceof Error && cause.name === 'BackupError') log.warn('failed to start', { error });
     else if (cause instanceof DiscoveryFailed) warnAboutToken(config, log, error);

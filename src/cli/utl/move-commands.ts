@@ -70,13 +70,13 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
         const isV2Left = program === 'etcd' && hasV2Store;
         const rest = last > applied ? `, and applies log entries ${applied + 1} to ${last} when it starts` : '';
         output.out(
-          `${to} has member ${idToHex(identity.memberId)} with ${isV2Left ? 'its v3' : 'all its'} data${rest}\n`,
+          `${to} now contains member ${idToHex(identity.memberId)} with ${isV2Left ? 'its v3' : 'all its'} data${rest}\n`,
         );
         // Allow 50% extra, because etcd's file has partly empty pages.
         if (program === 'etcd') output.out(quotaAdvice(1.5 * sizeBytes));
         if (isV2Left)
           output.out(
-            'etcd cannot read the v2 store of Quorate: copy its keys while this member is running. See docs/reference/v2.md.\n',
+            'etcd cannot read the Quorate v2 store: copy its keys while this member is running. See docs/reference/v2.md.\n',
           );
         const except = flags.get('wal-dir')
           ? ', but without --wal-dir, because the WAL is now inside the data directory'

@@ -32,7 +32,7 @@ export const rollbackCommand: Command = {
       output.out(
         sizeBytes !== undefined
           ? `${dataDir} now has data format ${format}. Start Quorate ${format === 2 ? '0.1.0 or ' : ''}0.2.0 on it; a newer version raises the format again.\n${quotaAdvice(sizeBytes)}`
-          : `${dataDir} has data format ${format} or older already.\n`,
+          : `${dataDir} already has data format ${format} or older.\n`,
       );
       return 0;
     } catch (cause) {

@@ -208,7 +208,7 @@ test('a member in use is left alone', async () => {
   const dir = join(home, 'running.etcd');
   const member = await startMember({ dir });
   await putKeys(member.clientUrl, 10);
-  match((await save(dir)).err, /is in use by this process already: stop it first/);
+  match((await save(dir)).err, /is in use by this process: stop it first/);
   await member.close();
   equal((await save(dir)).code, 0);
   match((await runUtility('snapshot', 'save', file)).err, /requires --data-dir: it works on a stopped member/);

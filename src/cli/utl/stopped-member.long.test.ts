@@ -70,13 +70,13 @@ before(async () => {
   // These are enough entries for a snapshot long before the end.
   await fillDirectory(ours, 8000);
   const out = await done('export', ours, '--data-dir', go);
-  match(out, /has member 8e9e05c52164694d with all its data/);
+  match(out, /now contains member 8e9e05c52164694d with all its data/);
 });
 
 test('a member moves to the files of a Go etcd and back', async () => {
   ok(existsSync(join(go, 'member', 'snap', 'db')) && !existsSync(join(go, 'member', 'snap', 'values')));
   match((await runUtility('export', go, '--data-dir', back)).err, /is already a Go etcd data directory/);
-  match((await runUtility('adopt', ours, '--data-dir', back)).err, /is not the data directory of a Go etcd/);
+  match((await runUtility('adopt', ours, '--data-dir', back)).err, /is not a Go etcd data directory/);
   match((await runUtility('adopt', go, '--data-dir', ours)).err, /ours.etcd is not empty/);
   await done('adopt', go, '--data-dir', back);
   deepEqual(await stateOf(back), await stateOf(ours));

@@ -23,7 +23,7 @@ const dumpCommand: Command = {
   async run(args, flags, output) {
     const dataDir = flags.get('data-dir') ?? '';
     if (args.length > 0 || dataDir === '')
-      return failed(output, exitCode.badArguments, 'wal dump requires --data-dir, and no arguments');
+      return failed(output, exitCode.badArguments, 'wal dump requires --data-dir and takes no arguments');
     const refusal = await dataDirError(dataDir);
     if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
     const directory = logFolderOf({ dataDir, walDir: flags.get('wal-dir') ?? '' });

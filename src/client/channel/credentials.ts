@@ -91,10 +91,10 @@ export class Credentials {
 export function checkCredentials(auth: AuthCredentials): AuthCredentials {
   if (typeof auth !== 'object' || auth === null) throw new TypeError('auth must be { user, password } or { token }');
   if ('token' in auth) {
-    if (!auth.token) throw new TypeError('auth has an empty token');
+    if (!auth.token) throw new TypeError('auth.token is empty');
     return { token: auth.token };
   }
-  if (!auth.user) throw new TypeError('auth has no user');
-  if (!auth.password) throw new TypeError(`auth has no password for the user '${auth.user}'`);
+  if (!auth.user) throw new TypeError('auth.user is missing or empty');
+  if (!auth.password) throw new TypeError(`auth.password is missing or empty for user '${auth.user}'`);
   return { user: auth.user, password: auth.password };
 }

@@ -56,7 +56,7 @@ describe('a member that requires certificates', () => {
     match(await why({ tls: { ca: ca.cert } }), /certificate required/);
     match(
       await why({ tls: { ...ofAlice, cert: mallory.cert, key: mallory.key } }),
-      /remote error: tls: |it may not accept our certificate/,
+      /remote error: tls: |it may have rejected the client certificate/,
     );
   });
 

@@ -41,7 +41,7 @@ const nothing: Span = { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(1) };
 export function bytesOf(text: string | Uint8Array, what = 'a key'): Bytes {
   if (typeof text === 'string') return utf8(text);
   if (ArrayBuffer.isView(text)) return plainBytes(text);
-  throw new TypeError(`${what} must be text or bytes, not ${kindOf(text)}`);
+  throw new TypeError(`${what} must be a string or bytes, not ${kindOf(text)}`);
 }
 
 function kindOf(thing: unknown): string {

@@ -224,16 +224,22 @@ test('what is neither text nor bytes is refused, and never taken for an empty ke
   await etcd.put('precious', 'x');
   const order = JSON.parse('{"id": 4711, "limits": {"cpu": 2}, "tags": [1]}');
   const isWrong = (message: RegExp) => (cause: Error) => cause instanceof TypeError && message.test(cause.message);
-  await rejects(async () => etcd.delete({ prefix: order.id }), isWrong(/a key must be text or bytes, not a number/));
+  await rejects(
+    async () => etcd.delete({ prefix: order.id }),
+    isWrong(/a key must be a string or bytes, not a number/),
+  );
   await rejects(async () => etcd.delete({ from: order.missing }), isWrong(/not undefined/));
   await rejects(
     async () => etcd.delete({ prefix: '', ...{ from: 'a', to: 'b' } } as never),
     isWrong(/either a prefix/),
   );
-  await rejects(async () => etcd.delete(order.id), isWrong(/a key must be text or bytes, not a number/));
-  await rejects(async () => etcd.get(order.missing), isWrong(/a key must be text or bytes, not undefined/));
-  await rejects(async () => etcd.put('port', order.id), isWrong(/a value must be text or bytes, not a number/));
-  await rejects(async () => etcd.put('limits', order.limits), isWrong(/a value must be text or bytes, not an object/));
+  await rejects(async () => etcd.delete(order.id), isWrong(/a key must be a string or bytes, not a number/));
+  await rejects(async () => etcd.get(order.missing), isWrong(/a key must be a string or bytes, not undefined/));
+  await rejects(async () => etcd.put('port', order.id), isWrong(/a value must be a string or bytes, not a number/));
+  await rejects(
+    async () => etcd.put('limits', order.limits),
+    isWrong(/a value must be a string or bytes, not an object/),
+  );
   await rejects(async () => etcd.put('tags', order.tags), isWrong(/not an array/));
   await rejects(async () => etcd.update('port', () => order.id), isWrong(/a value must be/));
   await rejects(

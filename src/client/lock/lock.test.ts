@@ -136,7 +136,7 @@ test('a lock is taken only if it is free', async () => {
   await (await etcd.tryLock('free'))?.release();
 });
 
-test('what programs write under the name of a lock or an election does not stop the line', async () => {
+test('what programs write under the lock or election name does not stop the line', async () => {
   await etcd.put('named/result', 'old');
   const first = await etcd.lock('named', { timeoutMs: 60_000 });
   await etcd.txn().if(first.held).then(etcd.at('named/another').put('new')).commit();

@@ -90,9 +90,7 @@ export class WaitQueue {
   ) {
     // Without this check, all callers with a missing ID would share the lock `undefined`. Numeric names are allowed.
     if (!['string', 'number', 'bigint'].includes(typeof name))
-      throw new TypeError(
-        `the name of a lock or an election must be a string, not ${name === null ? null : typeof name}`,
-      );
+      throw new TypeError(`the lock or election name must be a string, not ${name === null ? null : typeof name}`);
     this.#failFast = failFast;
     this.#keys = keys;
     this.#name = name;

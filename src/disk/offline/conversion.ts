@@ -138,7 +138,7 @@ function openLog({ dataDir, walDir, budget }: Conversion): OpenWal {
   if (!logExists(walDir)) {
     throw new Unservable(
       `the data directory has an etcd database, but there is no log in ${walDir}`,
-      `start with the --wal-dir that etcd had; if there is only the database, run ${shellCommand('quorateutl snapshot restore', databaseIn(dataDir), { 'skip-hash-check': true })}`,
+      `start with the --wal-dir that etcd used; if only the database is left, run ${shellCommand('quorateutl snapshot restore', databaseIn(dataDir), { 'skip-hash-check': true })}`,
     );
   }
   const payloads = {
@@ -174,7 +174,7 @@ function checkRoom({ dataDir, walDir }: Conversion, wal: OpenWal): void {
   if (free >= needed) return;
   throw new Unservable(
     `converting the data directory of etcd needs ${printBytes(needed)} of free space, but ${dataDir} has ${printBytes(free)}; nothing was changed`,
-    `make room, or convert onto another disk with ${shellCommand('quorateutl adopt', dataDir, { 'data-dir': 'NEW' })}`,
+    `free up space, or convert onto another disk with ${shellCommand('quorateutl adopt', dataDir, { 'data-dir': 'NEW' })}`,
   );
 }
 
@@ -211,7 +211,7 @@ async function fill(
     const { index } = wal.snapshot;
     const last = wal.entries.at(-1)?.index ?? index;
     if (applied > last)
-      throw new DamagedFile(walDir, `the log stops at entry ${last}, but the database has entry ${applied}`);
+      throw new DamagedFile(walDir, `the log stops at entry ${last}, but the database is at entry ${applied}`);
     if (applied < index && !existsSync(join(snapFolderOf(dataDir), snapDbName(index))))
       throw new DamagedFile(
         databaseIn(dataDir),

@@ -35,8 +35,8 @@ export function checkV2Data(dataDir: string, log: RecoveredLog, { servesV2 }: V2
   if (!hasOldClientData(historyOf(dataDir, log))) return false;
   if (servesV2 === true) return true;
   throw new Unservable(
-    `${dataDir} has keys or users of the v2 API; nothing was changed`,
-    'add --enable-v2 to keep them, or leave them behind by restoring a backup, which has none; see docs/reference/v2.md',
+    `${dataDir} has v2 keys or users; nothing was changed`,
+    'add --enable-v2 to keep them, or discard them by restoring a snapshot, which omits v2 data; see docs/reference/v2.md',
   );
 }
 
@@ -52,7 +52,7 @@ export async function importV2Data(
   const { discarded, batch } = forceSingleMember(log, { index, members }, self);
   if (index < log.snapshot.index || (batch.entries.length > 0 && forceNewCluster !== true)) {
     throw new Unservable(
-      `${dataDir} has keys or users of the v2 API, which only a single-member cluster can keep; nothing was changed`,
+      `${dataDir} has v2 keys or users, which only a single-member cluster can keep; nothing was changed`,
       'stop all members, start the one with the highest raft index with --force-new-cluster, and add the others again; see docs/reference/v2.md',
     );
   }

@@ -63,7 +63,7 @@ export interface MovedDirectory {
 
 /** Converts an etcd directory for Quorate. On failure, it cleans up and rejects with a one-line reason. */
 export async function adopt(options: MoveOptions): Promise<MovedDirectory> {
-  if (!isGoDataDir(options.from)) throw new Error(`${options.from} is not the data directory of a Go etcd`);
+  if (!isGoDataDir(options.from)) throw new Error(`${options.from} is not a Go etcd data directory`);
   return move(options, async (log, folders, dataDir) => {
     const hasV2 = checkV2Data(options.from, recoveredOf(log), options);
     recordFormat(dataDir);

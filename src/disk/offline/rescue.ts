@@ -163,11 +163,11 @@ class Rescue {
     const last = log.entries.at(-1)?.index ?? log.snapshot.index;
     if (applied > 0 && applied < log.snapshot.index)
       this.#lose(
-        `all changes after entry ${applied}: the values end there, and the log continues after ${log.snapshot.index}`,
+        `all changes after entry ${applied}: the value store ends there, and the log continues after ${log.snapshot.index}`,
       );
     else if (applied <= last) return log;
     else if (log !== emptyLog)
-      this.#lose(`the end of the log: it stops at entry ${last}, but the values have entry ${applied}`);
+      this.#lose(`the end of the log: it stops at entry ${last}, but the value store is at entry ${applied}`);
     const term = readRecordedNumber(values, termKey);
     const snapshot = { index: applied, term, confState: undefined };
     return { snapshot, hardState: { term, vote: noMember, commit: applied }, entries: [] };

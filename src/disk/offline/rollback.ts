@@ -150,14 +150,14 @@ function lackOfSpace(folder: string): string | undefined {
 
 function obstacleTo(options: VerifyOptions): string | undefined {
   const { dataDir } = options;
-  if (hasGoDatabase(dataDir)) return `${dataDir} has the database of a Go etcd, which needs no rollback`;
+  if (hasGoDatabase(dataDir)) return `${dataDir} contains a Go etcd database, which needs no rollback`;
   const member = join(dataDir, 'member');
   const names = readdirSync(member).filter((name) => !name.startsWith('.'));
   if (names.includes('repair') || names.includes('replacing'))
     return `${dataDir} is being repaired: start the member, and let it finish first`;
   const snap = snapFolderOf(dataDir);
   if (readdirSync(snap).some((name) => name.endsWith('.snap.db') && isReceivedFolder(join(snap, name))))
-    return `${dataDir} has a snapshot that is not in use yet: start the member, and stop it again`;
+    return `${dataDir} has a received snapshot that is not installed yet: start the member, and stop it again`;
   const unknown = names.find((name) => !harmlessNames.includes(name) && !removedNames.includes(name));
   if (unknown !== undefined)
     return `the older version would ignore ${join(member, unknown)}: if the file is yours, move it away`;

@@ -44,7 +44,7 @@ export async function copyValues(place: ValuesPaths, log: RecoveredLog, progress
   if (existsSync(path)) await restoreValues({ values, folder: place.scratch, options: { onFatal }, path, index });
   else {
     await values.close();
-    throw new Error(`the values end before entry ${index}, where the log begins`);
+    throw new Error(`the value store ends before entry ${index}, where the log begins`);
   }
   return values;
 }

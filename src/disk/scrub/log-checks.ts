@@ -59,7 +59,7 @@ class SegmentScan {
     for (let wanted = sliceBytes; this.#offset < end; ) {
       const length = Math.min(wanted, end - this.#offset);
       const bytes = await this.read(this.#offset, length);
-      if (bytes.length < length) return 'the end of the file is missing';
+      if (bytes.length < length) return 'the file is truncated';
       const first = frameBytesAt(bytes, 0);
       if (first === 0) return this.#zeroes();
       if (this.#offset + first > end) return 'a record is longer than the rest of the file';
@@ -85,7 +85,7 @@ class SegmentScan {
 
   async #zeroes(): Promise<string | undefined> {
     const { end, mayEndEarly } = this.extent;
-    const fault = 'zeroes where a record was written';
+    const fault = 'found zeroes instead of a record';
     if (!mayEndEarly || this.#offset === 0) return fault;
     for (let at = this.#offset; at < end; at += sliceBytes) {
       const bytes = await this.read(at, sliceBytes);

@@ -50,7 +50,7 @@ function* checksOf(files: ScrubbedFiles, settings: ScrubSettings): Generator<Fil
 }
 
 function rewriteCatalog({ values, log }: ScrubbedFiles, settings: ScrubSettings, path: string, error: string): true {
-  log.warn('replacing the damaged catalog by a checkpoint', { path });
+  log.warn('replacing the damaged catalog with a checkpoint', { path });
   values.rewriteCatalog(() => {
     if (values.files !== undefined && !settings.rebuild(path, error))
       log.error('failed to replace the damaged catalog', { path, error, 'what-to-do': damageAdvice });
@@ -63,7 +63,7 @@ function rewriteCatalog({ values, log }: ScrubbedFiles, settings: ScrubSettings,
  * files is in memory.
  */
 function dropFromLog({ trimmer, log }: ScrubbedFiles, path: string): true {
-  log.warn('replacing the damaged log by a snapshot', { path });
+  log.warn('replacing the damaged log with a snapshot', { path });
   if (path.endsWith('.snap')) renameNow(path, `${path}.broken`);
   trimmer.begin();
   return true;

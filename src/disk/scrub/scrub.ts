@@ -36,7 +36,7 @@ export interface ScrubOptions {
 
 const advice =
   'take a backup now with `quoratectl snapshot save`, before this member stops; see docs/how-to/recovery.md';
-const adviceIfOff = `in a cluster, restart without --auto-repair=false, and the next scrub repairs it; on a single member, ${advice}`;
+const adviceIfOff = `in a cluster, restart without --auto-repair=false so that the next scrub repairs it; on a single member, ${advice}`;
 
 export class Scrub {
   readonly #options: ScrubOptions;
@@ -133,7 +133,7 @@ export class Scrub {
     if (!this.#known.has(path)) counters.damagedFiles++;
     log.error('scrub found a damaged file', { path, error });
     if (autoRepair && check.repair?.(error) === true) return;
-    log.error('the damaged file is not repaired', { path, 'what-to-do': autoRepair ? advice : adviceIfOff });
+    log.error('the damaged file was not repaired', { path, 'what-to-do': autoRepair ? advice : adviceIfOff });
   }
 
   #rest(ms: number): Promise<void> {

@@ -251,7 +251,7 @@ export class Volume implements DiskReserve {
     this.#options.log.error('the disk is full and the reserve is used up; waiting for space', {
       path: this.path,
       error: faultText(cause),
-      'what-to-do': 'make room on this disk, or enlarge it; the member then continues by itself',
+      'what-to-do': 'free up space on this disk, or enlarge it; the member will resume automatically',
     });
   }
 

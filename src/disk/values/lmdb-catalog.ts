@@ -101,8 +101,9 @@ export function readLmdbCatalog(path: string, source: DatabaseSource, visit: Ent
   if (isSalvage) return;
   // A crash during the first start may leave a catalog that lacks a tree.
   const allowed = summary === undefined ? ['', 'records', 'records,segments'] : ['records,segments'];
-  if (!allowed.includes(file.treeNames().join())) throw damaged('the catalog does not have its two trees');
-  if (summary === undefined && seen.entries > 0) throw damaged('the catalog has entries, but no commit');
+  if (!allowed.includes(file.treeNames().join())) throw damaged('the catalog has missing or unexpected trees');
+  if (summary === undefined && seen.entries > 0)
+    throw damaged('the catalog has entries, but its commit record is missing');
   if (summary?.length && !(hasSums && summary.equals(seen.encode())))
     throw damaged(`the ${seen.entries} entries of the catalog do not match its last commit`);
   file.checkFreePages();

@@ -119,7 +119,7 @@ export class Manifest {
   }
 
   get #descriptor(): number {
-    check(this.#file !== undefined, 'a closed catalog is not used');
+    check(this.#file !== undefined, 'the catalog is not used after it is closed');
     return this.#file;
   }
 

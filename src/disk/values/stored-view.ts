@@ -58,7 +58,7 @@ export class StoredView implements ValuesView {
   }
 
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor, lengthsOnly = false): void {
-    check(!this.#closed, 'a closed view is not read');
+    check(!this.#closed, 'a view is not read after it is closed');
     this.readMs = this.#parts.nowMs();
     const reader = this.#reader;
     for (reader.begin(main, sub); reader.hasBlock; reader.nextBlock()) {

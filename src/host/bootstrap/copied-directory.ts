@@ -45,7 +45,7 @@ export function warnIfCopied(
 
 function warnOfStaleUrls(member: Member, advertised: readonly string[], log: Logger): void {
   if (!hasStalePeerUrls(member, advertised)) return;
-  log.warn('the member list has other peer URLs for this member, so peers may not reach it', {
+  log.warn('the member list has different peer URLs for this member, so peers may not reach it', {
     'member-peer-urls': member.peerUrls,
     'configured-peer-urls': advertised,
     'what-to-do': `if it has moved, run this before you add a member: ${shellCommand('quoratectl member update', idToHex(member.id), { 'peer-urls': advertised.join() })}`,

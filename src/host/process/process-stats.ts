@@ -77,7 +77,7 @@ export class ProcessWatch implements ProcessView {
 
   gzip(content: string | Bytes, done: (compressed: Bytes) => void): void {
     gzip(content, (error, compressed) => {
-      check(error === null, 'everything in memory can be compressed');
+      check(error === null, 'in-memory compression does not fail');
       done(plainBytes(compressed));
     });
   }

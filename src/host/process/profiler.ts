@@ -63,7 +63,7 @@ export class V8Profiler implements Profiler {
     this.#heap.post('HeapProfiler.getSamplingProfile', (_, { profile }) => {
       head = profile.head;
     });
-    check(head !== undefined, 'the heap is sampled from the start');
+    check(head !== undefined, 'heap sampling has been running since startup');
     const named = (node: HeapNode): HeapNode => ({ ...this.#named(node), children: node.children.map(named) });
     return { head: named(head) };
   }

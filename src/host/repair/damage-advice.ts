@@ -16,7 +16,7 @@ import { damageAdvice } from '../../wire/wal/open.js';
 export function adviceFor(directory: RepairDirectory, autoRepair: boolean): string {
   if (directory.canRepair) return 'start this member again; the next start repairs it from its peers';
   if (directory.knowsPeers && !autoRepair)
-    return 'start without --auto-repair=false, and this member repairs itself from its peers; see docs/how-to/recovery.md';
+    return 'remove --auto-repair=false and restart to repair this member from its peers; see docs/how-to/recovery.md';
   return adviceWithoutRepair(directory);
 }
 

@@ -37,7 +37,7 @@ export function folderView(parts: KeyViewParts, asked: Query, answer: (found: Ke
   else if (compiled?.ok)
     taskQueue.wake(
       new KeySearch(parts, folder, compiled.pattern, (page) =>
-        page === undefined ? answer({ fault: 'the pattern takes too long' }) : found(page, undefined),
+        page === undefined ? answer({ fault: 'the pattern took too long to match' }) : found(page, undefined),
       ),
     );
   else {

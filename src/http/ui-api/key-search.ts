@@ -50,7 +50,7 @@ export class KeySearch implements BackgroundTask {
   /** True if a matching key did not fit in the page. */
   #isCut = false;
 
-  /** `done` receives undefined if the pattern takes too long. */
+  /** `done` receives undefined if the pattern took too long to match. */
   constructor(parts: SearchParts, folder: Folder, pattern: Pattern, done: (page: TreePage | undefined) => void) {
     this.#parts = parts;
     this.#folder = folder;

@@ -36,8 +36,8 @@ export function originRefusal({ headers, host, secure }: RequestOrigin, { rules,
 const otherSite = 'this request comes from another site, which --cors does not allow';
 
 const unknownName = (name: string): string =>
-  `${name} is not a name of this cluster. A web page could use such a name to read it (DNS rebinding).
-Do one of these: enable authentication, serve clients over TLS, name the host in --advertise-client-urls or --host-whitelist.`;
+  `${name} is not a known host name of this cluster. A web page could use it to read cluster data (DNS rebinding).
+Enable authentication, serve clients over TLS, or add the host to --advertise-client-urls or --host-whitelist.`;
 
 const isAddress = (name: string) => /^[\d.]+$/.test(name) || name.includes(':');
 const isLocal = (name: string) => name === 'localhost' || name.endsWith('.localhost') || name === '';

@@ -328,7 +328,7 @@ test('pages of other sites are refused, and so are names that are not of this cl
   for (const host of ['localhost:2379', '[::1]:2379', '10.0.0.1', 'etcd.localhost']) equal(status({ host }), 200, host);
   const rebound = get(1, '/quorate/keys', { host: 'evil.example:2379' });
   equal(rebound.status, 403);
-  match(rebound.body, /evil\.example is not a name of this cluster/);
+  match(rebound.body, /evil\.example is not a known host name of this cluster/);
   equal(status({ host: 'etcd.example', secure: true }), 200, 'a certificate cannot be rebound');
   servers.enableAuth();
   const headers = { authorization: servers.login(1, 'root') };

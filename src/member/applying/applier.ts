@@ -129,7 +129,7 @@ export class Applier implements CommittedState {
    */
   apply(entry: Entry, node: RawNode, awaited: (idHi: number, idLo: number) => boolean): Outcome | undefined {
     check(this.#unfinished === undefined, 'an entry is finished before the next one is begun');
-    check(entry.index === this.applied + 1, 'entries are applied one after the other, none twice');
+    check(entry.index === this.applied + 1, 'entries are applied in order, exactly once');
     this.field = 0;
     if (entry.type !== entryType.normal) return this.#settle(entry, this.#applyConfChange(entry, node));
     try {
@@ -216,7 +216,7 @@ export class Applier implements CommittedState {
   }
 
   #advance(entry: Entry): void {
-    check(entry.index === this.applied + 1, 'entries are applied one after the other, none twice');
+    check(entry.index === this.applied + 1, 'entries are applied in order, exactly once');
     this.applied = entry.index;
     this.appliedTerm = entry.term;
   }

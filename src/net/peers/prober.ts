@@ -81,7 +81,7 @@ export class Prober {
     this.#healthy = serverMs !== undefined;
     if (serverMs === undefined) {
       this.#count.probes.failures++;
-      this.#error = answer.ok ? `unexpected answer to a probe: ${answer.status}` : answer.why;
+      this.#error = answer.ok ? `unexpected probe response: ${answer.status}` : answer.why;
       return;
     }
     this.#error = '';

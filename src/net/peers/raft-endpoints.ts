@@ -90,7 +90,7 @@ export class RaftEndpoints {
     if (peer.status.features.length > 0) exchange.addHeaders(ownFeatures);
     // From here on, the stream writes the chunks of the body directly to the socket, one per turn.
     const socket = exchange.handOver();
-    check(socket instanceof Socket, 'peers connect through sockets');
+    check(socket instanceof Socket, 'a peer connection is a socket');
     peer.attach(kind, socket);
     return {};
   }

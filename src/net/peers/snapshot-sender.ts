@@ -142,7 +142,7 @@ class Sending {
 
   begin(http: PeerHttp, address: PeerAddress | undefined): void {
     this.#dump.whenLost(() => this.end('the snapshot was aborted to free disk space'));
-    if (address === undefined) return this.end('no URL of the peer is known');
+    if (address === undefined) return this.end('the peer has no known URL');
     const plan = () => {
       if (this.#ended) return;
       this.#planned = this.#dump.plan(pieceBytes);

@@ -13,7 +13,7 @@ const ofOpenSsl: Readonly<Record<string, string>> = {
   ERR_SSL_NO_SHARED_CIPHER: 'tls: no cipher suite supported by both client and server',
   ERR_SSL_ECC_CERT_NOT_FOR_SIGNING:
     'tls: the key usage of an ECDSA certificate must include digitalSignature in TLS 1.2',
-  ERR_SSL_WRONG_CURVE: 'tls: the key of the certificate is on an unsupported curve',
+  ERR_SSL_WRONG_CURVE: 'tls: the certificate key uses an unsupported curve',
   ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: 'remote error: tls: bad certificate',
   ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE: 'remote error: tls: handshake failure',
   ERR_SSL_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE: 'remote error: tls: unsupported certificate',
@@ -32,8 +32,9 @@ const unknownCa = /^(UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|.*SELF_SIGNED_CERT)/;
 
 const ofContext: Readonly<Record<string, string>> = {
   ERR_SSL_CA_MD_TOO_WEAK:
-    'tls: our own certificate, or an intermediate one, is signed with SHA-1 or MD5, which are insecure',
-  ERR_SSL_CA_KEY_TOO_SMALL: 'tls: a CA in our own certificate chain has an insecure key: RSA needs at least 1024 bits',
+    'tls: the local certificate, or an intermediate one, is signed with SHA-1 or MD5, which are insecure',
+  ERR_SSL_CA_KEY_TOO_SMALL:
+    'tls: a CA in the local certificate chain has an insecure key: RSA needs at least 1024 bits',
 };
 
 /** Formats the error of a handshake that a client has begun. */

@@ -12,9 +12,9 @@ const watchRows: Rows<WatchStats> = [
     'Total number of current watchers coalescing',
   ],
   ['etcd_grpc_proxy_events_coalescing_total', 'counter', 'joinedResponses', 'Total number of events coalescing'],
-  ['quorate_grpc_proxy_watchers', 'gauge', 'watchers', 'Watches of clients.'],
+  ['quorate_grpc_proxy_watchers', 'gauge', 'watchers', 'Number of client watches.'],
   ['quorate_grpc_proxy_upstream_watchers', 'gauge', 'feeds', 'Number of upstream watches.'],
-  ['quorate_grpc_proxy_window_bytes', 'gauge', 'windowBytes', 'Memory for events that clients may still need.'],
+  ['quorate_grpc_proxy_window_bytes', 'gauge', 'windowBytes', 'Memory used by events that clients may still need.'],
 ];
 
 const cacheRows: Rows<RangeCache> = [

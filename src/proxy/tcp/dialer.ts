@@ -43,7 +43,7 @@ export class Dialer {
     if (host === '' || parseIp(host) !== undefined) filter([host]);
     const dialing = new AbortController();
     const leave = () => dialing.abort(new Error('the client disconnected'));
-    const late = setTimeout(() => dialing.abort(new Error(`no connection within ${timeoutMs} ms`)), timeoutMs);
+    const late = setTimeout(() => dialing.abort(new Error(`connection timed out after ${timeoutMs} ms`)), timeoutMs);
     client?.once('close', leave);
     try {
       return await dial({ ...how, host, port, filter, signal: dialing.signal });

@@ -68,7 +68,8 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
    */
   async addAll(values: Iterable<Written>, options: AddOptions = {}): Promise<void> {
     checkAddOptions(options);
-    if (typeof values === 'string') throw new TypeError('addAll takes a list of items, not a string: use add for one');
+    if (typeof values === 'string')
+      throw new TypeError('addAll takes a list of items, not a string: use add for a single item');
     const { priority = 0, delayMs } = options;
     const signal = signalOf(options);
     const { keys, name, layout } = this.#place;

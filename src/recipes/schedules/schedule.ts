@@ -61,7 +61,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     super();
     checkScheduleOptions(options);
     checkOneOf('missed', options.missed ?? 'run', ['run', 'skip']);
-    if (typeof work !== 'function') throw new TypeError(`the job of a schedule must be a function, not ${typeof work}`);
+    if (typeof work !== 'function') throw new TypeError(`a scheduled job must be a function, not ${typeof work}`);
     this.#keys = keys;
     this.#next = timesOf(when, options.timeZone);
     this.#work = work;

@@ -37,7 +37,7 @@ export const inboxKey = (worker: string, id: string) => `inboxes/${worker}/${id}
 /** Tasks without an input have an empty value, because JSON has no undefined. */
 export function encodeInput(input: unknown): string {
   const json = input === undefined ? '' : JSON.stringify(input);
-  if (json === undefined) throw new TypeError(`the input of a task must be a JSON value, not a ${typeof input}`);
+  if (json === undefined) throw new TypeError(`the task input must be a JSON value, not a ${typeof input}`);
   return json;
 }
 

@@ -200,7 +200,7 @@ function lostEnd(options: OpenOptions, { reader, replay, end, wasRepaired }: Log
   if (known > Math.max(last, replay.lastIndex))
     return `the end of the log is missing: it stops at entry ${last}, but entry ${known} was committed`;
   const hasEndMark = end.kind === 'clean' && end.offset + frameHeaderBytes <= reader.length;
-  return isShort(options, reader) && !hasEndMark && !wasRepaired ? 'the end of the file is missing' : undefined;
+  return isShort(options, reader) && !hasEndMark && !wasRepaired ? 'the file is truncated' : undefined;
 }
 
 /** Segments are made at their full length. */

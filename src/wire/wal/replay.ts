@@ -92,13 +92,13 @@ export class WalReplay {
       case recordType.entry: {
         const entry = decodeEntry(bytes, dataStart, dataEnd);
         // A record's checksum does not cover its type, so a damaged one may pass for another.
-        if (typeof entry === 'number' || entry.term === 0) return 'an entry is not well formed';
+        if (typeof entry === 'number' || entry.term === 0) return 'an entry is malformed';
         entry.data = this.#dataOf(entry);
         return this.#takeEntry(entry);
       }
       case recordType.state: {
         const state = decodeHardState(bytes, dataStart, dataEnd);
-        if (typeof state === 'number') return 'a hard state is not well formed';
+        if (typeof state === 'number') return 'a hard state is malformed';
         if (state.term < this.hardState.term) return `term ${state.term} follows term ${this.hardState.term}`;
         this.hardState = state;
         this.#forgetCommitted();

@@ -150,7 +150,7 @@ export class SegmentReader {
     const writtenTo = lastWritten(this.bytes, offset, length);
     if (this.#recordsRead < headRecords) return this.#damaged(writtenTo, 'a segment without its head');
     if (writtenTo === offset) this.end = { kind: 'clean', offset };
-    else if (!this.last) return this.#damaged(writtenTo, 'zeroes where a record was written');
+    else if (!this.last) return this.#damaged(writtenTo, 'found zeroes instead of a record');
     else if (!this.#isOneWrite(offset, writtenTo))
       return this.#damaged(writtenTo, `zeroes before ${writtenTo - offset} bytes of records`);
     else this.end = { kind: 'torn', offset, writtenTo };

@@ -121,13 +121,13 @@ test('a source that fails is named', async (t) => {
     [{}, /Metadata Service access disabled/],
     [
       { AWS_CONFIG_FILE: file('failing', '[default]\ncredential_process=false --token hidden\n') },
-      /credential_process has failed/,
+      /credential_process failed/,
     ],
     [{ AWS_PROFILE: 'typo' }, /\[typo\]/],
     [{ ...sources.web, AWS_WEB_IDENTITY_TOKEN_FILE: file('other', 'other') }, /AccessDenied: refused/],
     [
       { ...sources.pod, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file('other', 'other') },
-      /agent at \w+_FULL_URI gave none/,
+      /agent at \w+_FULL_URI returned none/,
     ],
   ]) {
     const { code, stderr } = await run(list, { env: { ...base, ...variables } });

@@ -65,7 +65,7 @@ test('a second restore uses no revision of the first, and chains from before the
   equal(verified.code, 0, verified.stderr);
   equal(verified.stdout.match(/with 1 key and/g).length, 2);
   match(verified.stderr, new RegExp(`${original} predates encryption`));
-  match(keyless.stderr, /was not checked: verify it by itself, with --chain \S+ and that key/);
+  match(keyless.stderr, /was not checked: verify it separately with --chain \S+ and that key/);
   match(plain.stderr, /is not encrypted/);
   equal(plain.code, 1);
   match(parent.stderr, /^Try a location inside it: .*backups'?\n$/);

@@ -250,7 +250,7 @@ test('backups work in a configuration file and in an embedded member, and bad op
   writeFileSync(join(dir, 'short'), 'secret\n');
   for (const [flag, error] of [
     [`--backup-encryption-key-file=${join(dir, 'short')}`, /has 6 bytes, but needs 32/],
-    ['--backup-to=s3://key:hidden@bucket/x', /invalid --backup-to: credentials belong in variables/],
+    ['--backup-to=s3://key:hidden@bucket/x', /invalid --backup-to: pass credentials in environment variables/],
     ['--backup-interval=0s', /invalid --backup-interval/],
   ]) {
     const member = await Member.create(t, { flags: [...place.flags, flag] });

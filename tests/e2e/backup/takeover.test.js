@@ -161,12 +161,12 @@ async function refusesBadFiles(t, place) {
   for (const { path } of [victim, base]) {
     const good = await wholeOf(store.get(path));
     await put(path, Buffer.from(good).fill(good[good.length >> 1] ^ 1, good.length >> 1, (good.length >> 1) + 1));
-    if (path === victim.path || base === snapshots[0]) await refuses(path, /is damaged: its checksum is wrong/);
+    if (path === victim.path || base === snapshots[0]) await refuses(path, /is damaged: checksum mismatch/);
     await put(path, good);
   }
   const good = await wholeOf(store.get(victim.path));
   await put(victim.path, await wholeOf(store.get(changes[1].path)));
-  await refuses(victim.path, /does not belong here/);
+  await refuses(victim.path, /is the wrong file/);
   await store.remove(victim.path);
   await refuses(name, /a file is missing/, new RegExp(`log entries ${victim.first} to ${victim.index}`));
   await put(victim.path, good);

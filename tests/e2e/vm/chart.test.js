@@ -67,7 +67,7 @@ step('the quorum check passes before an installation, where Argo CD runs it', as
   await kubectl('apply', '--filename', hook);
   const ended = async () => (await get('pods')).items.find(({ status }) => /Succeeded|Failed/.test(status.phase));
   const { metadata } = await vm.waitFor('the check', ended, 1000);
-  match(await kubectl('logs', metadata.name), /^A rollout stops no member/);
+  match(await kubectl('logs', metadata.name), /^A rollout will not break the quorum/);
   await kubectl('delete', '--filename', hook);
 });
 

@@ -5,7 +5,7 @@ import { KeyError } from './errors.js';
 import type { Reply } from './exchange.js';
 
 const notJson = 'client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint';
-const notServed = 'the server does not serve the v2 API: it needs the flag --enable-v2';
+const notServed = 'the server does not serve the v2 API: start it with --enable-v2';
 
 const fieldIn = (error: unknown, name: string, fallback = '') => scalarText(Object(error)[name], fallback);
 

@@ -9,7 +9,7 @@ export type NamedReport = BackupReport & { readonly name: string };
 
 export class BackupApi extends ViewApi {
   constructor(session: Session, preferred?: readonly string[]) {
-    super(session, 'the state of the backup', preferred);
+    super(session, 'the backup status', preferred);
   }
 
   /** Returns a report from each reachable member that has backups enabled. */

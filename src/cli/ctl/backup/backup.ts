@@ -27,7 +27,7 @@ By default, only keys that are missing now are created. A key is attached to its
 if it has expired. The keys are written in several transactions, as new revisions. If that fails halfway, run it again.`,
   flags: [
     text('prefix', 'restore the keys with this prefix; "" means all keys'),
-    on('dry-run', 'print what would happen to each key, and change nothing'),
+    on('dry-run', 'print what would happen to each key without making changes'),
     on('overwrite', 'also restore keys whose value has changed'),
     on('delete', 'also delete keys under the prefix that did not exist at the restore point'),
     on('with-leased', 'also restore keys whose lease has expired, without a lease'),

@@ -13,7 +13,7 @@ import type { Session } from '../session.js';
 /** The possible outcomes for a key, each with its dry-run label and its singular and plural summary lines. */
 const actions = {
   create: ['create', 'missing key is created', 'missing keys are created'],
-  overwrite: ['overwrite', 'changed key gets its old value', 'changed keys get their old value'],
+  overwrite: ['overwrite', 'changed key is reverted', 'changed keys are reverted'],
   delete: ['delete', 'newer key is deleted', 'newer keys are deleted'],
   keepChanged: [
     'keep',

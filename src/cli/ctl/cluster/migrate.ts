@@ -25,10 +25,10 @@ async function obstacles(session: Session): Promise<string[]> {
 
 const finalizeCommand: Command = {
   use: 'finalize',
-  short: `Raises the version of the cluster to ${newest}, after which members cannot return to an older etcd`,
-  long: `Raises the version of the cluster to ${newest}.
+  short: `Raises the cluster version to ${newest}, after which members cannot return to an older etcd`,
+  long: `Raises the cluster version to ${newest}.
 
-Until then, a cluster that came from an older etcd keeps that etcd's version, so that its members can go back.
+Until then, a cluster migrated from an older etcd keeps its version, so that its members can be rolled back.
 All members must be up, and none may run an older etcd.`,
   isOwn: true,
   flags: [],
@@ -42,7 +42,7 @@ All members must be up, and none may run an older etcd.`,
     const { version } = await session.call(maintenanceService.downgrade, { action, version: '' });
     if (version !== newest)
       throw refuse([`the cluster stays at ${version}, because some members cannot reach each other`]);
-    session.print(`The migration is final: the cluster has version ${version}\n`);
+    session.print(`Migration finalized: the cluster version is ${version}\n`);
   }),
 };
 
@@ -51,13 +51,13 @@ const checkCommand: Command = {
   short: 'Checks whether a cluster can migrate from etcd, and prints the steps',
   long: `Checks whether a cluster can migrate from etcd, and prints the steps for this cluster. It changes nothing.
 
-It asks the running cluster, or reads the files of a stopped member if --data-dir is given. Either way, it also checks
+It queries the running cluster, or reads a stopped member's files if --data-dir is given. Either way, it also checks
 a member's configuration: the flags after --, the file of --config-file, and the ETCD_ variables.
 
 It exits with 0 if the cluster is ready, 1 if something blocks the migration, and 2 if the check was incomplete.`,
   isOwn: true,
   flags: [
-    text('data-dir', 'Read this data directory of a stopped etcd instead of asking the cluster'),
+    text('data-dir', 'Read a stopped etcd member from this directory instead of querying the cluster'),
     text('wal-dir', "The member's WAL directory (default: from its configuration, or inside --data-dir)"),
     text('config-file', 'Check this etcd configuration file'),
   ],

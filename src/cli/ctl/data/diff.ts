@@ -16,8 +16,8 @@ import { briefValue, fieldLines, showSecretsFlag } from './kubernetes.js';
 
 export const diffCommand: Command = {
   use: 'diff <revision> [revision]',
-  short: 'Prints which keys have changed since a revision, or between two',
-  long: `Prints which keys have changed since a revision, or between two: '-' marks old values, '+' new ones.
+  short: 'Prints the keys that changed since a revision or between two revisions',
+  long: `Prints the keys that changed since a revision or between two revisions: '-' marks old values, '+' new ones.
 
 Like diff, it exits with 1 if there are changes.`,
   group: groups.keyValue,

@@ -12,7 +12,7 @@ const linesPerWrite = 32;
 
 export const exportCommand: Command = {
   use: 'export [prefix]',
-  short: 'Prints keys and values as lines of JSON',
+  short: 'Prints keys and values as JSON Lines',
   long: `Prints all pairs whose keys begin with the prefix, at a single revision. 'quoratectl import' reads them.
 
 $ quoratectl export config/ > config.jsonl`,

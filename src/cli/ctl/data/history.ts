@@ -16,12 +16,12 @@ const askAgainMs = 50;
 
 export const historyCommand: Command = {
   use: 'history <key>',
-  short: 'Prints every change of a key since the last compaction',
+  short: 'Prints every change to a key since the last compaction',
   group: groups.keyValue,
   isOwn: true,
   flags: [on('prefix', 'treat the key as a prefix'), showSecretsFlag],
   run: inSession(async (session) => {
-    const key = session.onlyArgument('history needs one key');
+    const key = session.onlyArgument('history requires exactly one key');
     if (session.format !== 'simple') throw badFeature(`${session.format} not supported as output format`);
     const isPrefix = session.isOn('prefix');
     for await (const event of eventsOf(session, key, isPrefix))

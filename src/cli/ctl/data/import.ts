@@ -96,7 +96,7 @@ async function writeAll(session: Session, pairs: AsyncIterable<ReadPair>): Promi
       : '';
     throw withNote(cause, `The import stopped at key ${visibleText(next.key)}.${doubt} It is safe to run it again.`);
   } finally {
-    const skipped = [counts.kept && `${counts.kept} existed already`, counts.leased && `${counts.leased} had a lease`]
+    const skipped = [counts.kept && `${counts.kept} already existed`, counts.leased && `${counts.leased} had a lease`]
       .filter(Boolean)
       .join(', ');
     session.print(`put ${countText(counts.put, 'key')}${skipped && `; left out: ${skipped}`}\n`);

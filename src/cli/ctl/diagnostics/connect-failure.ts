@@ -47,7 +47,7 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
     return `a server at ${serving.endpoint} answers HTTP, but not gRPC. If that port is only for metrics or HTTP, use one of the --listen-client-urls. If the member is busy, raise --command-timeout`;
   const nobody = `no response from ${session.text('endpoints')}: start a member there, or choose another with --endpoints`;
   const isHeld = asked.some(({ fault }) => /timeout|deadline|aborted/.test(fault));
-  return isHeld ? `${nobody}. A member that was restarted answers only once it has found a leader` : nobody;
+  return isHeld ? `${nobody}. A restarted member does not respond until it has found a leader` : nobody;
 }
 
 async function repairText(session: Session, endpoint: string, timeoutMs: number): Promise<readonly string[]> {

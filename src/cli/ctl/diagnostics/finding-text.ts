@@ -142,7 +142,7 @@ function linesOf(found: Detailed): Lines {
       return [
         summary('corrupt', { name: found.member?.name ?? found.id }),
         'quoratectl endpoint hashkv --cluster',
-        'Save a snapshot of each member first. The one that differs may be the only one with some writes.',
+        'Save a snapshot of each member first. The one that differs may hold writes that the others lack.',
         'Then replace the members with incorrect data: see docs/how-to/recovery.md',
         'quoratectl alarm disarm',
       ];

@@ -26,8 +26,8 @@ const clearBelow = '\x1b[J';
 
 export const topCommand: Command = {
   use: 'top',
-  short: 'Shows the cluster live: leader, lag, rates, latencies',
-  long: `Shows the cluster live: the leader, each member's lag, the write rate, response times, and the busiest clients and prefixes.
+  short: 'Shows live cluster status: leader, lag, rates, latencies',
+  long: `Shows live cluster status: the leader, each member's lag, the write rate, response times, and the busiest clients and prefixes.
 
 Press 'q' or Ctrl-C to quit. Without a terminal, it prints the state once.`,
   group: groups.maintenance,

@@ -35,7 +35,7 @@ export async function retryUntilDone(
     } catch (cause) {
       if (!(cause instanceof EtcdError)) throw cause;
       if (cause.is('authFailed', 'userEmpty', 'permissionDenied'))
-        throw new Failure(`${cause.text}: this needs root's current password in --root-password-file`, exitCode.error);
+        throw new Failure(`${cause.text}: --root-password-file must contain the current root password`, exitCode.error);
       if (cause.is('passwordTooLong', 'nameTooLong') || performance.now() > untilMs)
         throw new Failure(cause.message, exitCode.error);
       if (cause.text !== last) session.warn('trying again', { error: cause.message });

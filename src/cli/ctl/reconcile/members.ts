@@ -73,7 +73,7 @@ async function removeOne(etcd: Etcd, isSurplus: (member: Member) => boolean): Pr
   const surplus = members.filter(isSurplus);
   if (surplus.length === 0) return undefined;
   const staying = members.filter((member) => !isSurplus(member) && !member.isLearner);
-  if (staying.length === 0) throw new Failure('no voter would be left; nothing was removed', exitCode.error);
+  if (staying.length === 0) throw new Failure('no voting members would remain; nothing was removed', exitCode.error);
   const statuses = await Promise.all(surplus.map((member) => statusOf(etcd, member)));
   const leader = surplus.find(({ id }, i) => statuses[i]?.leaderId === id);
   if (leader !== undefined) await handOver(etcd, leader, staying);

@@ -67,7 +67,7 @@ test('roles and users follow the file', async (t) => {
 
   match((await reconcile({ users: [{ name: 'certified', passwordFile: 'app' }] })).err, /created without a password/);
   write('root', 'another');
-  match((await reconcile({})).err, /needs root's current password/);
+  match((await reconcile({})).err, /must contain the current root password/);
 });
 
 test('a wrong file changes nothing', async (t) => {

@@ -9,7 +9,7 @@ import { inSession } from '../session.js';
 
 const shared = [
   text('root-password-file', 'Log in as root with the password in this file, if auth is enabled'),
-  duration('timeout', 'Keep trying for this long while the cluster is not available', '4m0s'),
+  duration('timeout', 'How long to retry while the cluster is unavailable', '4m0s'),
 ];
 
 const membersCommand: Command = {
@@ -21,7 +21,7 @@ It runs in a pod of the same namespace, whose service account can read the State
 Other members are left alone. With zero replicas, no member is removed.`,
   isOwn: true,
   flags: [
-    on('if-leaving', 'Remove members only if this pod is being scaled away; otherwise wait until it can stop safely'),
+    on('if-leaving', 'Remove members only if a scale-down removes this pod; otherwise wait until it can stop safely'),
     ...shared,
   ],
   run: inSession(async (session) => (await import('./members.js')).reconcileMembers(session)),
@@ -29,8 +29,8 @@ Other members are left alone. With zero replicas, no member is removed.`,
 
 const checkCommand: Command = {
   use: 'check <statefulset>',
-  short: 'Fails if a rollout of a Kubernetes StatefulSet would stop a member that the quorum needs',
-  long: `Fails if a rollout of a Kubernetes StatefulSet would stop a member that the quorum needs.
+  short: 'Fails if a rollout of a Kubernetes StatefulSet would break the quorum',
+  long: `Fails if a rollout of a Kubernetes StatefulSet would break the quorum.
 
 It runs in a pod of the same namespace, whose service account can read the StatefulSet's scale, pods and ConfigMap.`,
   isOwn: true,

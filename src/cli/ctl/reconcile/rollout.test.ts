@@ -1,4 +1,4 @@
-// Proves: a rollout is refused exactly if Kubernetes would stop a member that the quorum needs.
+// Proves: a rollout is refused exactly if Kubernetes would break the quorum.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { keepsQuorum } from './rollout.js';

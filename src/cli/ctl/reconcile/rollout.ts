@@ -20,10 +20,10 @@ export async function checkRollout(session: Session): Promise<void> {
   const pods = Array.from({ length: (await replicasOf(statefulSet)) ?? 0 }, (_, i) => `${statefulSet}-${i}`);
   const ready = await Promise.all(pods.map(isPodReady));
   if (keepsQuorum(ready, Number(session.text('replicas')) || pods.length))
-    return session.print('A rollout stops no member that the quorum needs.\n');
+    return session.print('A rollout will not break the quorum.\n');
   const down = pods.filter((_, i) => !ready[i]).join(', ');
   throw new Failure(
-    `a rollout would stop a member that the quorum needs, because these pods are not ready: ${down}. ` +
+    `a rollout would break the quorum, because these pods are not ready: ${down}. ` +
       "Fix them first, or set the chart's value skipQuorumCheck for one upgrade and accept an outage",
     exitCode.error,
   );

@@ -10,7 +10,7 @@ import { retryUntilDone } from './attempts.js';
 import { type DesiredRole, type DesiredUser, readNewPassword, readUsersFile } from './users-file.js';
 
 export async function reconcileUsers(session: Session): Promise<void> {
-  const { roles, users } = readUsersFile(session.onlyArgument('reconcile users needs the path of a file'));
+  const { roles, users } = readUsersFile(session.onlyArgument('reconcile users requires a file path'));
   if (!session.isGiven('root-password-file')) throw badArguments('reconcile users needs --root-password-file');
   const root = { name: 'root', roles: ['root'], password: readNewPassword(session.text('root-password-file')) };
   await retryUntilDone(session, async ({ auth }) => {

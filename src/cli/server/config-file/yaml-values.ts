@@ -30,7 +30,7 @@ export class YamlValues {
         if (yaml.isAlias(node)) this.#anchored.set(node, anchors.get(node.source));
         else if (node.anchor !== undefined) anchors.set(node.anchor, node);
         if (/[^\w-]/.test((yaml.isAlias(node) ? node.source : node.anchor) ?? ''))
-          throw this.#fault(node, 'the name of an anchor may have only letters, digits, "_" and "-"');
+          throw this.#fault(node, 'an anchor name may contain only letters, digits, "_" and "-"');
       },
     });
   }
@@ -52,7 +52,7 @@ export class YamlValues {
     for (const node of items.flatMap((item) => (isPair(item) ? [item.key, item.value] : [item]))) {
       if (!isScalar(node) || node.type !== 'PLAIN') continue;
       const [, end = 0] = node.range ?? [];
-      if (node.source?.includes('?')) throw this.#fault(node, 'between brackets, a value with "?" must be quoted');
+      if (node.source?.includes('?')) throw this.#fault(node, 'a value containing "?" must be quoted inside brackets');
       if (/^\s*:[,[\]{}]/.test(this.#text.slice(end, end + 80))) throw this.#fault(node, 'a space must follow ":"');
       if (node.tag !== undefined && node.source === '') throw this.#fault(node, 'a tag has no value');
     }

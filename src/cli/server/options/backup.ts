@@ -27,7 +27,7 @@ export const backup = {
     'backup-verify-interval',
     defaultSchedule.verifyIntervalMs,
     ownDuration,
-    'How often the backup is restored as a test and compared with the cluster. 0 turns that off.',
+    'How often to verify the backup by restoring it and comparing it with the cluster. 0 disables verification.',
   ),
   backupEncryptionKeyFile: option(
     'backup-encryption-key-file',
@@ -45,7 +45,7 @@ export const backup = {
     'backup-compress-above',
     defaultCompressAboveBytes,
     uint,
-    'Compress snapshots of more bytes than this with gzip. 0 means never.',
+    'Gzip snapshots larger than this many bytes. 0 disables compression.',
   ),
   backupS3Endpoint: option(
     'backup-s3-endpoint',
@@ -88,6 +88,6 @@ export const backup = {
     'backup-s3-part-size',
     defaultPartBytes,
     uint,
-    'Size in bytes of the parts in which a snapshot is uploaded. One part is held in memory.',
+    'Part size in bytes for multipart snapshot uploads. One part is held in memory.',
   ),
 };

@@ -62,7 +62,7 @@ export const clustering = {
     'discovery-keepalive-time',
     2000,
     duration,
-    'Time without traffic after which the discovery cluster is pinged.',
+    'Idle time after which the discovery cluster is pinged.',
     discovery('keepalive-time'),
   ),
   discoveryKeepaliveTimeoutMs: option(

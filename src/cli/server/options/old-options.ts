@@ -73,7 +73,7 @@ export const oldOptions: readonly OldOption[] = [
   renamed('log-output', 'logOutputs', (outputs) => (['', 'default'].includes(String(outputs)) ? undefined : outputs)),
   { ...renamed('discovery-fallback', 'discoveryFallback', (word) => word || undefined), flag: undefined },
   old('log-package-levels', text, { kind: 'none', why: '--log-level applies to the whole log' }),
-  old('next-cluster-version-compatible', boolean, { kind: 'none', why: 'it lets etcd 3.4 run on the data of 3.5' }),
+  old('next-cluster-version-compatible', boolean, { kind: 'none', why: 'it lets etcd 3.4 run on data written by 3.5' }),
   old('experimental-enable-v2v3', text, {
     kind: 'none',
     why: 'the v2 API is not emulated on v3 keys',
@@ -94,7 +94,7 @@ export interface OldValue {
 }
 
 export const oldValues: readonly OldValue[] = [
-  { name: 'logger', value: 'capnslog', why: 'the log always has the structure of "zap"' },
+  { name: 'logger', value: 'capnslog', why: 'logs always use the "zap" format' },
   { name: 'v2Deprecation', value: 'not-yet', why: 'only --enable-v2 decides whether the v2 API is served' },
   {
     name: 'discoveryFallback',

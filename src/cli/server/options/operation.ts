@@ -8,7 +8,7 @@ export const monitoring = {
     'enable-pprof',
     false,
     boolean,
-    'Serve CPU and heap profiles under /debug/pprof/. --log-level=debug does so, too.',
+    'Serve CPU and heap profiles under /debug/pprof/. Also enabled by --log-level=debug.',
   ),
   metrics: option('metrics', 'basic', text, '"extensive" adds latency histograms for every gRPC method.'),
   listenMetricsUrls: option(
@@ -45,7 +45,7 @@ export const logging = {
     'audit-log-path',
     '',
     text,
-    'Record writes, administration and failed logins in this file, or on stdout. It is rotated by --log-rotation-config-json.',
+    'Record writes, administration and failed logins in this file, or on stdout. Rotation follows --log-rotation-config-json.',
   ),
   warningApplyDurationMs: option(
     'warning-apply-duration',
@@ -106,25 +106,25 @@ export const features = {
     'compaction-batch-limit',
     0,
     int,
-    'Maximum number of revisions removed in one batch of a compaction. 0 means 1000.',
+    'Maximum number of revisions removed per compaction batch. 0 means 1000.',
   ),
   compactionSleepIntervalMs: option(
     'compaction-sleep-interval',
     0,
     duration,
-    'Pause between two batches of a compaction. 0 means 10ms.',
+    'Pause between compaction batches. 0 means 10ms.',
   ),
   watchProgressNotifyIntervalMs: option(
     'watch-progress-notify-interval',
     0,
     duration,
-    'Interval between progress notifications of a watch. 0 means 10m, and the minimum is 100ms.',
+    'Interval between watch progress notifications. 0 means 10m, and the minimum is 100ms.',
   ),
   downgradeCheckTimeMs: option(
     'downgrade-check-time',
     5000,
     duration,
-    'Interval between checks on a running downgrade. 0 turns them off.',
+    'Interval between downgrade status checks. 0 turns them off.',
   ),
   bootstrapDefragThresholdMegabytes: option(
     'bootstrap-defrag-threshold-megabytes',
@@ -152,13 +152,13 @@ export const recovery = {
     'hash-check-interval',
     60_000,
     ownDuration,
-    'Interval at which this member compares its data with the others, to repair itself. 0 turns that off.',
+    'Interval at which this member compares its data with its peers for automatic repair. 0 disables the check.',
   ),
   plainIndex: option(
     'plain-index',
     false,
     boolean,
-    'Use a simpler, slower key index, if the usual index crashes this member.',
+    'Use a simpler, slower key index. A workaround for crashes in the default index.',
   ),
   skipEntries: option(
     'skip-entries',

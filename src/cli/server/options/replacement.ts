@@ -41,5 +41,5 @@ export function* replacementFaults(config: Chosen): Generator<string, undefined>
   if ((config.replaceCertFile === '') !== (config.replaceKeyFile === ''))
     yield '--replace-cert-file and --replace-key-file must be given together';
   if (config.replacePasswordFile !== '' && config.replaceUser === '')
-    yield '--replace-password-file needs a name in --replace-user';
+    yield '--replace-password-file requires --replace-user';
 }

@@ -83,7 +83,7 @@ function dropOldValues(given: GivenOptions): readonly Translation[] {
 }
 
 const disagreement = (setting: OldSetting, other: string): Step => ({
-  error: `${oldText(setting)} disagrees with ${other}: the first is an old name for the same setting, so remove one of them`,
+  error: `${oldText(setting)} conflicts with ${other}: the first is an old name for the same setting, so remove one of them`,
 });
 
 function oldText({ option, value, origin, key }: OldSetting): string {

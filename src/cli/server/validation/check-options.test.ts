@@ -71,13 +71,13 @@ test('an old and a new name may agree, but not disagree', () => {
   expect({ args: [`--${progress}=1s`, `--${progress}=2s`] }, { watchProgressNotifyIntervalMs: 2000 });
   expectProblems(
     { args: [`--${progress}=5s`], environment: { ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL: '1s' } },
-    /^--experimental-watch-progress-notify-interval=5s disagrees with ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL=1s/,
+    /^--experimental-watch-progress-notify-interval=5s conflicts with ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL=1s/,
   );
   expectProblems(
     { file: `${corrupt}: true\nfeature-gates: AllAlpha=false,InitialCorruptCheck=false` },
-    /check: true disagrees with feature-gates: InitialCorruptCheck=false/,
+    /check: true conflicts with feature-gates: InitialCorruptCheck=false/,
   );
-  expectProblems({ args: ['--debug', '--log-level=warn'] }, /^--debug=true disagrees with --log-level=warn/);
+  expectProblems({ args: ['--debug', '--log-level=warn'] }, /^--debug=true conflicts with --log-level=warn/);
   expectProblems(
     { args: [`--${corrupt}`], environment: { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: 'false' } },
     /shadowed by corresponding command-line flag/,
@@ -114,7 +114,7 @@ test('what cannot be ignored safely is refused', () => {
     { args: ['--experimental-enable-v2v3=', '--enable-v2', '--experimental-memory-mlock=false'] },
     { enableV2: true },
   );
-  expectProblems({ args: ['--experimental-memory-mlock'] }, /set by --experimental-memory-mlock\) is not possible/);
+  expectProblems({ args: ['--experimental-memory-mlock'] }, /set by --experimental-memory-mlock\) is not supported/);
   expectProblems(
     { args: ['--auto-compaction-mode=', '--auto-compaction-retention=1'] },
     /undefined auto-compaction-mode/,

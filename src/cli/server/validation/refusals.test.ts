@@ -358,5 +358,5 @@ for (const [i, [outcome, hint]] of hintCases.entries()) {
 
 test('what Node cannot do is refused', () => {
   equal(ending(start(['--memory-mlock']))[0], 1);
-  match(ending(start(['--memory-mlock']))[1], /^--memory-mlock is not possible/);
+  match(ending(start(['--memory-mlock']))[1], /^--memory-mlock is not supported/);
 });

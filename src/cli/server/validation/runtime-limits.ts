@@ -18,7 +18,7 @@ export function unsupportedOptionError(config: Config, origins: ReadonlyMap<Opti
   if (!config.memoryMlock) return undefined;
   const origin = origins.get('memoryMlock');
   const source = origin === undefined || origin === '--memory-mlock' ? '' : ` (set by ${origin})`;
-  return `--memory-mlock${source} is not possible, because Node cannot lock memory. To keep the member from being swapped out, remove the flag and forbid swap for its service (systemd: MemorySwapMax=0)`;
+  return `--memory-mlock${source} is not supported, because Node cannot lock memory. To keep the member from being swapped out, remove the flag and disable swap for its service (systemd: MemorySwapMax=0)`;
 }
 
 /** Disables unsupported options that are safe to ignore. For example, k3s always sets `reuse-port`. */

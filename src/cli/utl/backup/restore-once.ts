@@ -32,7 +32,7 @@ It records the restore in the backup location, and does not repeat it for a memb
     // This keeps abbreviations of `restore` unambiguous.
     isOwn: true,
     flags: [
-      text('deployment', 'A name for the members that are restored together'),
+      text('deployment', 'Name shared by all members that are restored together'),
       ...pointFlags,
       ...restoreFlags.filter(({ name }) => /^(name|data-dir|initial-(cluster|advertise).*)$/.test(name)),
     ],
@@ -50,7 +50,7 @@ async function restoreOnce(invocation: Invocation): Promise<number> {
   const verdict = verdictOn({ hasData: hasFiles(join(dataDir, 'member'), leftByEmptyStart), isMarked });
   if (verdict === 'refuse')
     throw new BackupError(
-      `${dataDir} has data from before this restore, which needs empty volumes for all members; nothing was changed`,
+      `${dataDir} has data from before this restore, but all members need empty volumes; nothing was changed`,
     );
   if (verdict === 'start') {
     output.out('The restore is done. This member keeps its data.\n');
@@ -107,7 +107,7 @@ If that cluster is lost, choose a newer restore point. To repeat this restore, d
 function requestOf({ flags, choice: { target, chain } }: Invocation): string {
   const deployment = flags.get('deployment') ?? '';
   if (!/^\w[\w.-]*$/.test(deployment))
-    throw new BadArguments('--deployment needs a name of letters, digits, dots and hyphens');
+    throw new BadArguments('--deployment requires a name made of letters, digits, dots and hyphens');
   if (isRelativeTime(flags.get('time') ?? ''))
     throw new BadArguments('a relative time would differ at each start: give a time such as 2026-03-01T14:30:00Z');
   const start = chain ? `${deployment}_${chain.replace(/[^\w-]/g, '')}` : deployment;

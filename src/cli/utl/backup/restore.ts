@@ -18,8 +18,8 @@ import { BadArguments, backupSubcommand, type Invocation } from './subcommand.js
 
 const helps: Readonly<Record<string, string>> = {
   'bump-revision': `How much to raise the revision; 0 keeps it and its history (default ${bumpStep}, or more if needed to exceed every chain at the location)`,
-  'mark-compacted': 'Accepted as in snapshot restore; a raised revision is always marked compacted',
-  'skip-hash-check': 'Accepted as in snapshot restore; the files of a backup are always checked',
+  'mark-compacted': 'Accepted for compatibility with snapshot restore; a raised revision is always marked compacted',
+  'skip-hash-check': 'Accepted for compatibility with snapshot restore; the files of a backup are always checked',
 };
 
 export const restoreCommand = backupSubcommand(

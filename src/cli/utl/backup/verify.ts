@@ -23,9 +23,9 @@ const readsAtOnce = 8;
 export const verifyCommand = backupSubcommand(
   {
     use: 'verify <location>',
-    short: 'Checks every file of a backup, and restores its newest point as a test',
+    short: 'Checks every file in a backup and test-restores its latest point',
     flags: [
-      texts('encryption-key-file', 'File with the key of an encrypted backup; repeat it for chains with other keys'),
+      texts('encryption-key-file', 'File containing the backup encryption key; repeat it for chains with other keys'),
     ],
   },
   async ({ repository, keys, output, choice }) => {
@@ -60,7 +60,7 @@ export const verifyCommand = backupSubcommand(
 function otherKeyText(chain: string, keyId: string): string {
   const [state, key] =
     keyId === '' ? ['is not encrypted', 'no key'] : [`is encrypted with key ID ${keyId}`, 'that key'];
-  return `chain ${chain} ${state}, so it was not checked: verify it by itself, with --chain ${shellWord(chain)} and ${key}${keyId && ', or repeat --encryption-key-file'}`;
+  return `chain ${chain} ${state}, so it was not checked: verify it separately with --chain ${shellWord(chain)} and ${key}${keyId && ', or repeat --encryption-key-file'}`;
 }
 
 async function verifyChain(repository: Repository, chain: Chain, problems: Set<string>, output: Output): Promise<void> {

@@ -68,7 +68,7 @@ function verifySegments(
     if (previous !== undefined && previous.sequence + 1 !== segment.sequence) {
       sum = undefined;
       const missing = segmentName(previous.sequence + 1, 0).slice(0, 16);
-      findings.damage('log', path, `the log file before it is missing: ${missing}-*.wal`);
+      findings.damage('log', path, `the previous log file is missing: ${missing}-*.wal`);
     }
     const file = disk.read(path, reader.bytes);
     reader.sum = 0;
@@ -93,7 +93,7 @@ export class Sequence {
   fault({ type, bytes, dataStart, dataEnd }: SegmentReader): string | undefined {
     if (type === recordType.entry) {
       const entry = decodeEntry(bytes, dataStart, dataEnd);
-      if (typeof entry === 'number') return 'an entry is not well formed';
+      if (typeof entry === 'number') return 'an entry is malformed';
       const { last } = this;
       this.last = entry.index;
       const follows = last === undefined || entry.index <= last + 1 || entry.index === this.#snapshot + 1;
@@ -101,12 +101,12 @@ export class Sequence {
     }
     if (type === recordType.state) {
       const state = decodeHardState(bytes, dataStart, dataEnd);
-      if (typeof state === 'number') return 'a hard state is not well formed';
+      if (typeof state === 'number') return 'a hard state is malformed';
       this.#commit = state.commit;
     }
     if (type === recordType.snapshot) {
       const position = decodePosition(bytes, dataStart, dataEnd);
-      if (position === undefined) return 'the position of a snapshot is not well formed';
+      if (position === undefined) return 'a snapshot record is malformed';
       this.#snapshot = position.index;
     }
     return undefined;
@@ -157,7 +157,7 @@ class SegmentCheck {
     const reader = this.#reader;
     for (let at = 0, isFirst = true; reader.next(); at = reader.offset, isFirst = false) {
       if (isFirst && reader.type === recordType.crc && sumBefore !== undefined && reader.sum !== sumBefore) {
-        return this.#damaged(at, 'its checksum does not continue from the previous log file, whose end is missing');
+        return this.#damaged(at, 'its checksum does not continue from the previous log file, which is truncated');
       }
       const fault = recordFault(reader, this.#sequence);
       if (fault !== undefined) return this.#damaged(at, fault);
@@ -173,10 +173,7 @@ class SegmentCheck {
     if (fault !== undefined) return this.#damaged(reader.offset, fault);
     // Segments are preallocated to their full size.
     if (reader.last && reader.length + frameHeaderBytes < this.#segmentBytes) {
-      return this.#damaged(
-        reader.length,
-        `the end of the file is missing: it had ${this.#segmentBytes} bytes at least`,
-      );
+      return this.#damaged(reader.length, `the file is truncated: expected at least ${this.#segmentBytes} bytes`);
     }
     return true;
   }

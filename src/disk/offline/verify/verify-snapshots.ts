@@ -58,7 +58,7 @@ export function verifyRecorded(
   findings.harmless(
     'snapshots',
     folder,
-    `the file of the snapshot at entry ${recorded} is missing; the member can start without it`,
+    `the snapshot file for entry ${recorded} is missing; the member can start without it`,
   );
 }
 

@@ -94,7 +94,7 @@ class ValueFileCheck {
 
   run(): void {
     const { index, length, rows, dropLists, dropListsFound, dropped } = this.#file;
-    if (!existsSync(this.#path)) return this.#fault(`the file is missing, with ${length} bytes of values`);
+    if (!existsSync(this.#path)) return this.#fault(`the file is missing; it held ${length} bytes of values`);
     if (index.count === 0 && length > 0) this.#fault('its blocks are missing from the catalog');
     const badCopy = (from: number, to: number) =>
       this.#fault(`bytes ${from} to ${to}, a copy of its dictionary, are damaged`);

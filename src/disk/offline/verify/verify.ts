@@ -69,13 +69,13 @@ function comparePositions(
   findings: Findings,
 ): void {
   if (applied > last)
-    findings.damage('log', wal, `its end is missing: it stops at entry ${last}, but the values have entry ${applied}`);
+    findings.damage('log', wal, `it is truncated after entry ${last}, but the value store is at entry ${applied}`);
   // A received database that is not installed yet covers the gap.
   if (applied < first && !existsSync(join(snap, snapDbName(first))))
     findings.damage(
       'values',
       join(snap, 'values'),
-      `the values stop at entry ${applied}, but the log begins after entry ${first}`,
+      `the value store ends at entry ${applied}, but the log begins after entry ${first}`,
     );
 }
 

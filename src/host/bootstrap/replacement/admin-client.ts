@@ -32,7 +32,7 @@ export class NotAuthorized extends Error {
 
   constructor(why: string) {
     super(
-      `this member may not change the members of its cluster (${why}): give it a user with the root role, ` +
+      `this member is not authorized to change the cluster membership (${why}): give it a user with the root role, ` +
         'using --replace-user and --replace-password-file, or --replace-cert-file and --replace-key-file',
     );
   }

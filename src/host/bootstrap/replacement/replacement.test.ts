@@ -126,7 +126,11 @@ test('refusals change nothing', async () => {
   const cases: readonly (readonly [Partial<Cluster>, Member, RegExp])[] = [
     [{ states: { a: running } }, own, /is still running/],
     [{}, { ...own, name: 'z' }, /has this member's peer URL, but is not named z/],
-    [{ after: failing('permissionDenied') }, own, /may not change the members .*permission denied/],
+    [
+      { after: failing('permissionDenied') },
+      own,
+      /is not authorized to change the cluster membership .*permission denied/,
+    ],
     [{ after: failing('noLeader'), states: { b: { kind: 'empty', founds: undefined } } }, own, /without a and b/],
   ];
   for (const [fields, as, text] of cases) {

@@ -82,7 +82,7 @@ export class Replacement {
         const cause = asAuthError(thrown);
         if (isBug(cause) || cause instanceof NotAuthorized || cause instanceof Refused) throw cause;
         cluster = await this.#refreshMembers({ ...request, cluster });
-        this.#report('cannot change the members of the cluster yet; trying again', cause);
+        this.#report('cannot change the cluster membership yet; trying again', cause);
       }
     }
   }
@@ -96,7 +96,7 @@ export class Replacement {
       // Check the limit first. Raft allows one membership change at a time, so a doomed request could block another
       // learner's promotion.
       if (cluster.members.filter(({ isLearner }) => isLearner).length >= learnersMax)
-        throw new Error('the cluster has as many learners as --max-learners allows: one must be promoted or removed');
+        throw new Error('the cluster has reached --max-learners: promote or remove a learner');
       this.#added = await changes.addLearner(own.peerUrls);
       log.info('added this member to its cluster as a learner', { 'local-member-id': idToHex(this.#added) });
       return undefined;

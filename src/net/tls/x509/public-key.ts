@@ -52,10 +52,10 @@ export class PublicKey {
 
   /** Why this key cannot be used to verify signatures, or undefined if it can. */
   get fault(): string | undefined {
-    if (this.type === undefined) return 'unsupported type of key: use RSA, ECDSA or Ed25519';
+    if (this.type === undefined) return 'unsupported key type: use RSA, ECDSA or Ed25519';
     if (this.type === 'RSA' && this.rsaBits < rsaBitsMin)
       return `${this.rsaBits}-bit RSA keys are insecure: at least ${rsaBitsMin} bits are required`;
-    return this.#hasUsableExponent ? undefined : 'unsupported public exponent of an RSA key';
+    return this.#hasUsableExponent ? undefined : 'unsupported RSA public exponent';
   }
 
   /** Verifies a signature with this key. Returns the error, or undefined if the signature is valid. */

@@ -117,7 +117,7 @@ function print(session: Session, { verdict, cluster, findings, steps }: Report):
   }
   const items = steps.map(([text, ...commands], i) => item(`${i + 1}.`, text, commands));
   if (items.length > 0)
-    parts.push(`${verdict === 'ready' ? 'Steps:' : 'Steps, once that is resolved:'}\n${items.join('')}`);
+    parts.push(`${verdict === 'ready' ? 'Steps:' : 'Steps, after resolving the above:'}\n${items.join('')}`);
   session.print(parts.join('\n'));
 }
 

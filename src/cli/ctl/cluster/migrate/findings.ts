@@ -74,7 +74,7 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
     findings.push(obstacle(text, `Upgrade all members to etcd ${shortVersion(joinedVersionMin)} first.`));
   }
   if (downgradeTo !== undefined) {
-    const text = `A downgrade to ${shortVersion(downgradeTo)} has begun.`;
+    const text = `A downgrade to ${shortVersion(downgradeTo)} is in progress.`;
     findings.push(obstacle(text, 'Finish it, or cancel it: quoratectl downgrade cancel'));
   }
   for (const { name, id } of members.filter(({ isLearner }) => isLearner)) {

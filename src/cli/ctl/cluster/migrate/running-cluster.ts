@@ -110,7 +110,7 @@ async function pagesOf(session: Session, member: MemberInfo): Promise<Pages> {
   const quotaBytes = member.status?.dbSizeQuota ?? 0;
   try {
     const version = await page('/version');
-    if (version.status !== 200) throw new Error(`/version has status ${version.status}`);
+    if (version.status !== 200) throw new Error(`/version returned status ${version.status}`);
     const metric = await fetchMetrics(session, member.endpoint, timeoutMs);
     const decided = fieldOf(version, 'etcdcluster');
     return {
@@ -137,7 +137,7 @@ async function v2DataAt(page: (path: string) => Promise<HttpReply>): Promise<Pag
   if (keys.status === 404) return 'hidden';
   // The v2 API asks for a password only if it has users.
   if (keys.status === 401 || fieldOf(keys, 'node', 'nodes') !== undefined) return 'some';
-  if (keys.status !== 200) throw new Error(`/v2/keys/ has status ${keys.status}`);
+  if (keys.status !== 200) throw new Error(`/v2/keys/ returned status ${keys.status}`);
   const users = await page('/v2/auth/users');
   const listed = fieldOf(users, 'users');
   if (users.status === 401 || (Array.isArray(listed) && listed.length > 0)) return 'some';

@@ -50,7 +50,7 @@ function throughOneMember({ members, stopped }: Cluster): Step[] {
   const others = members.filter(({ name }) => name !== first).map(({ name }) => name);
   return [
     [`Stop the clients, and then etcd on all members. No member may have a higher raft index than ${first}.`],
-    [`On ${first}: start quorate with the same flags, and with --enable-v2 and, this once, --force-new-cluster.`],
+    [`On ${first}: start quorate with the same flags, plus --enable-v2 and, for this start only, --force-new-cluster.`],
     [
       `Add ${others.join(', ')} again, one by one, with empty data directories and --enable-v2: see docs/how-to/members.md`,
     ],

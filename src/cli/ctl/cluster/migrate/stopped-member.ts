@@ -165,7 +165,7 @@ function roomFindings(dataDir: string, neededBytes: number): Finding[] {
   return [
     obstacle(
       text,
-      `Make room, or convert onto another disk: ${shellCommand('quorateutl adopt', dataDir, { 'data-dir': 'NEW' })}`,
+      `Free up space, or convert onto another disk: ${shellCommand('quorateutl adopt', dataDir, { 'data-dir': 'NEW' })}`,
     ),
   ];
 }

@@ -51,7 +51,7 @@ export class Run {
 
   /**
    * Adds a file, in order of end index, and returns whether the run needs its entries. Two members may have written
-   * files that overlap, so a later file can close a gap.
+   * overlapping files, so a later file can close a gap.
    */
   add(file: StoredChanges): boolean {
     const { end } = this;

@@ -47,7 +47,7 @@ export function extendCoverage(before: readonly Span[], marks: readonly TimedMar
   const added = new Set<TimedMark>();
   const timed = marks.filter(isTimed);
   const newest = spans.at(-1)?.from;
-  // Skip marks that are already stored. The member resends them until it learns of that.
+  // Skip marks that are already stored. The member resends marks until it learns that they were saved.
   const resumed = timed.findLastIndex(({ index, timeMs }) => index === newest?.index && timeMs === newest.timeMs);
   let previous: TimedMark | undefined;
   for (const mark of timed.slice(Math.max(0, resumed))) {
@@ -61,7 +61,7 @@ function addMark(spans: Span[], { index, revision, timeMs, untilMs }: TimedMark,
   const to = { index, revision, timeMs: untilMs };
   const last = spans.at(-1);
   const end = last?.to ?? to;
-  // The second test finds a clock that was set back while no member was running.
+  // The second condition detects a clock that was set back while no member was running.
   const repeatsTimes = followsJumpBack || (index > end.index && timeMs < end.timeMs - skewMs);
   if (last === undefined || repeatsTimes || timeMs > end.timeMs + 1) {
     if (index < end.index) return false;
@@ -100,7 +100,7 @@ export function mergeCoverage(own: readonly Span[], other: readonly Span[]): rea
 const lastJumpBack = (spans: readonly Span[]): number =>
   spans.findLastIndex(({ from }, i) => from.timeMs <= (spans[i - 1]?.to.timeMs ?? -Infinity));
 
-/** Joins spans across the shortest gaps. Spans that overlap stay apart, because they record a jump of the clock. */
+/** Merges spans across the shortest gaps. Overlapping spans stay separate, because they record a clock jump. */
 function shortened(spans: readonly Span[]): readonly Span[] {
   if (spans.length <= spansMax) return spans;
   const gaps = spans

@@ -24,7 +24,7 @@ export class Missing extends Damage {
   }
 }
 
-/** The store works, but refuses this file: it may be archived, or belong to another user. */
+/** The store is reachable but will not serve this file, which may be archived or owned by another user. */
 export class Unreadable extends Damage {
   override readonly name = 'Unreadable';
 

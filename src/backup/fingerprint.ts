@@ -7,7 +7,9 @@ import { BackupError } from './errors.js';
 export interface Fingerprint {
   readonly revision: number;
   readonly compactedRevision: number;
-  /** `HashKV`. Without live keys it is 0, because it then depends on the progress of a compaction. */
+  /**
+   * The `HashKV` result. It is 0 if there are no live keys, because the hash would then depend on compaction progress.
+   */
   readonly hash: number;
   readonly keys: number;
   readonly leases: number;
@@ -21,8 +23,8 @@ export interface Fingerprint {
 const sliceBytes = 1 << 20;
 
 /**
- * Describes the state as it is at this call, which must be between two entries. The hash is computed in slices.
- * `checkUsable` is called before each, and throws if the store must not be read any more.
+ * Fingerprints the current state. Call it only between entries. The hash is computed in slices, and `checkUsable` runs
+ * before each one and throws if the store is no longer readable.
  */
 export async function fingerprintOf(
   { store, leases, auth, v2 }: Pick<ReplicatedState, 'store' | 'leases' | 'auth' | 'v2'>,

@@ -12,7 +12,7 @@ export interface Inventory {
   readonly ranges: readonly Range[];
   readonly files: number;
   readonly sizeBytes: number;
-  /** The change files in between were not listed, and the totals are estimates. */
+  /** The range whose change files were not listed. If set, the totals are estimates. */
   readonly unlisted?: { readonly from: Mark; readonly to: Mark };
 }
 
@@ -73,7 +73,9 @@ export interface TimeGap extends Period {
   readonly reason: string;
 }
 
-/** The times that a chain restores, and the gaps in and before them. `all` has the chains of the location. */
+/**
+ * Lists the times that a chain can restore, and the gaps within and before them. `all` is every chain at the location.
+ */
 export function timesOf(chain: Chain, ranges: readonly Range[], all: readonly Chain[]) {
   const history = historiesOf(all).find((each) => each.includes(chain)) ?? [chain];
   const spans = ranges.flatMap(({ snapshot, end }) => spansWithin(chain.coverage ?? [], snapshot, end));

@@ -9,7 +9,7 @@ export const sseAlgorithms = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const;
 export const defaultPartBytes = 8 << 20;
 export const defaultCompressAboveBytes = 64 << 20;
 
-/** Each setting that is missing or empty comes from AWS's variables and files. */
+/** Missing or empty settings fall back to the AWS environment variables and configuration files. */
 export interface S3Options {
   /** The URL of a store other than AWS, such as `https://s3.example.com:9000`. */
   readonly endpoint?: string | undefined;
@@ -24,7 +24,7 @@ export interface S3Options {
   readonly sse?: string | undefined;
   /** The KMS key for server-side encryption. It implies `aws:kms`. */
   readonly sseKmsKeyId?: string | undefined;
-  /** The size of the parts in which a snapshot is uploaded. One part is held in memory. Default: 8 MiB. */
+  /** The part size for multipart snapshot uploads. One part is held in memory. Default: 8 MiB. */
   readonly partBytes?: number | undefined;
 }
 
@@ -39,11 +39,11 @@ export interface BackupOptions {
   readonly retentionMs?: number | undefined;
   /** How often the backup is restored and compared with the cluster. 0 means never. Default: 24 hours. */
   readonly verifyIntervalMs?: number | undefined;
-  /** A file with a secret of at least 32 characters, with which the backup is encrypted. */
+  /** A file containing the encryption secret, which must be at least 32 characters long. */
   readonly encryptionKeyFile?: string | undefined;
-  /** Continue without a key although the backup was encrypted. */
+  /** Allows a previously encrypted backup to continue without a key. */
   readonly allowUnencrypted?: boolean | undefined;
-  /** Snapshots of more bytes than this are compressed with gzip. 0 means never. Default: 64 MiB. */
+  /** Snapshots larger than this are compressed with gzip. 0 disables compression. Default: 64 MiB. */
   readonly compressAboveBytes?: number | undefined;
   readonly s3?: S3Options | undefined;
 }

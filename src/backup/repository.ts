@@ -120,7 +120,7 @@ export class Repository {
     return typeof follows === 'string' && typeof reason === 'string' ? { format, keyId, follows, reason } : undefined;
   }
 
-  /** Throws if the file is there, but this member may not read it. */
+  /** Throws if the file exists but this member is not allowed to read it. */
   async hasInfo(chain: string): Promise<boolean> {
     try {
       return (await wholeOf(this.store.get(infoPath(chain)))).length > 0;
@@ -232,7 +232,7 @@ export class Repository {
     for await (const _ of this.store.get(path)) return;
   }
 
-  /** Yields a plain snapshot file. It is intact only if this ends without an error. */
+  /** Streams a plain snapshot file. The data is valid only if the iteration ends without an error. */
   async *readSnapshot(file: StoredFile): AsyncIterable<Uint8Array> {
     const { path } = file;
     const digestBytes = 32;

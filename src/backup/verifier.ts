@@ -15,7 +15,7 @@ const checkEveryMs = 10;
 let memoryBytesMax = 0;
 
 if (isMainThread) {
-  // Without a listener, Node answers this signal by opening its debugger.
+  // Without a listener, this signal would start Node's debugger.
   process.on('SIGUSR1', () => {});
   process.on('disconnect', end);
   process.on('message', (message: ToVerifier) => {

@@ -16,7 +16,7 @@ import { Uploader } from './uploader/uploader.js';
 const settings: WorkerSettings = workerData;
 const send = (message: FromWorker) => parentPort?.postMessage(message);
 
-/** Pauses delay the backup by this much at most. */
+/** The maximum delay that throttling may add to the backup. */
 const pacedMsMax = 1500;
 
 const calls = new Map<number, { resolve(value: never): void; reject(error: Error): void }>();

@@ -1,4 +1,4 @@
-/** Reads the flags of a command line as cobra does, with its error texts. */
+/** Parses command-line flags like cobra, with the same error messages. */
 import { parseBoolean, parseDurationMs, parseInteger, quote, wrongDuration } from '../base/go-text.js';
 import type { CommandFlag, FlagValues } from './command-tree.js';
 

@@ -127,7 +127,7 @@ function isFlocked(file: number): boolean {
   return spawnSync('flock', ['-n', '-s', '3'], { stdio: ['ignore', 'ignore', 'ignore', file] }).status === 1;
 }
 
-/** Finds a Go etcd whose log is elsewhere. Linux lists a `flock` only if its process is visible. */
+/** Detects a Go etcd with a separate WAL directory. Linux lists a `flock` only if its process is visible. */
 function isDatabaseFlocked(dataDir: string): boolean {
   try {
     const { dev, ino } = statSync(join(dataDir, 'member', 'snap', 'db'));
@@ -154,7 +154,7 @@ function ownerOf(dataDir: string): string {
   return 'another process';
 }
 
-/** Binds a name that only one process can have. Resolves to undefined if the platform has no such names. */
+/** Binds a socket name exclusively. Resolves to undefined if the platform does not support that. */
 function bindName(identity: string): Promise<Server | 'taken' | undefined> {
   if (process.platform !== 'linux') return Promise.resolve(undefined);
   return new Promise((resolve) => {

@@ -27,7 +27,7 @@ export function defragment({ values, path, log }: Defragmentation, done: (failed
   });
 }
 
-/** `thresholdMegabytes` is `--bootstrap-defrag-threshold-megabytes`. With 0, a start never defragments. */
+/** `thresholdMegabytes` is `--bootstrap-defrag-threshold-megabytes`. 0 disables defragmentation at startup. */
 export async function defragmentAtStart(what: Defragmentation, thresholdMegabytes: number): Promise<void> {
   if (thresholdMegabytes === 0) return;
   const { values, log } = what;

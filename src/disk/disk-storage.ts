@@ -155,7 +155,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       faults,
     });
   } catch (cause) {
-    // A program that embeds the member may try again, and the log is locked until it is closed.
+    // Close the log to release its lock, because an embedding program may retry.
     await memberLog.close(undefined);
     await values?.close().catch(() => {});
     throw cause;

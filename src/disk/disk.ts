@@ -44,7 +44,7 @@ export interface DiskOptions {
   readonly locksFiles?: boolean;
   /** Receives the duration and size of each write, including its sync. Used for metrics and warnings. */
   readonly observe?: (tookMs: number, bytes: number) => void;
-  /** Returns false while no write may block the main thread. */
+  /** Returns whether a write may currently block the main thread. */
   readonly mayBlock?: (() => boolean) | undefined;
 }
 
@@ -192,7 +192,7 @@ class NodeFile implements DiskFile {
     write(this.#descriptor, bytes, 0, length, offset, this.#wrote);
   }
 
-  /** Writes on this thread, after the turn has written to its sockets. */
+  /** Writes on the main thread, after this turn's socket writes. */
   readonly #writeWaiting = (): void => {
     this.#startedMs = performance.now();
     try {

@@ -21,7 +21,7 @@ const deletedAdvice =
 export interface DamageHandler {
   /** Begins a repair, which closes the storage. Returns false if no repair is possible. */
   repairs(damage: DamagedFile): boolean;
-  /** What the operator should do if the process ends instead. */
+  /** Advice for the operator, in case the process has to exit. */
   advice(): string;
 }
 

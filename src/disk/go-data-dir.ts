@@ -35,7 +35,7 @@ function isNotice(path: string): boolean {
 
 export const hasGoDatabase = (dir: string): boolean => existsSync(databaseIn(dir)) && !isNotice(databaseIn(dir));
 
-/** Call this before a start creates missing files. */
+/** Call this before startup creates any missing files. */
 export const isGoDataDir = (dir: string): boolean =>
   hasGoDatabase(dir) && !existsSync(catalogIn(folderInUse(valuesFolderOf(dir))));
 

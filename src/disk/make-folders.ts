@@ -7,11 +7,11 @@ export const privateMode = 0o700;
 /**
  * Creates a directory and its missing parents. Returns the topmost one that it has created.
  *
- * Node's own recursive `mkdir` never returns where a file system denies that the parent exists, as `/proc` and
+ * Node's own recursive `mkdir` loops forever if a file system reports an existing parent as missing, as `/proc` and
  * automounts do.
  */
 export function makeFolders(path: string): string | undefined {
-  // As in Go, `a/../b` means `b`, whether or not there is an `a`.
+  // As in Go, `a/../b` resolves to `b` even if `a` does not exist.
   const dir = join(path, '.');
   try {
     mkdirSync(dir, privateMode);

@@ -71,7 +71,7 @@ export class MemberLog {
         this.#persisted(batches);
       },
       observe(tookMs, bytes) {
-        // One call writes and syncs, so both metrics get its duration.
+        // A single call both writes and syncs, so record its duration in both metrics.
         counters.walFsyncSeconds.observe(tookMs / 1000);
         counters.recentSyncs.observe(tookMs);
         counters.walWriteSeconds.observe(tookMs / 1000);

@@ -16,7 +16,7 @@ import { settleReplacement } from './values/replacement.js';
 import { openStoredValues, type StoredValues, type StoredValuesOptions } from './values/stored-values.js';
 
 export class MemberValues {
-  /** Stays the same object when its content is replaced. */
+  /** The object's identity is stable, even when its contents are replaced. */
   readonly store: StoredValues;
   readonly path: string;
   readonly #snapFolder: string;

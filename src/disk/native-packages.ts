@@ -11,7 +11,7 @@ const purposes = {
 
 export type NativePackage = keyof typeof purposes;
 
-/** Returns undefined if the package can be loaded, or else what is missing and how to get it. */
+/** Explains why the package cannot be loaded and how to fix that, or returns undefined if it loads. */
 export function nativeFault(name: NativePackage): string | undefined {
   try {
     createRequire(import.meta.url)(name);

@@ -20,8 +20,8 @@ const name = 'unfinished';
 const systemNames = ['lost+found', 'System Volume Information', '$RECYCLE.BIN'];
 
 /**
- * Whether `makeDirectory` can use `dir`: it does not exist, is empty, or has only what an interrupted attempt has left.
- * `allowed` is the name of another entry that may be there.
+ * Whether `makeDirectory` can use `dir`: it must be missing, be empty, or hold only leftovers of an interrupted
+ * attempt. `allowed` names one additional entry to tolerate.
  */
 export function isVacant(dir: string, allowed?: string): boolean {
   const isHarmless = (entry: string) =>
@@ -63,7 +63,7 @@ export async function makeDirectory<T>(dir: string, fill: (path: string) => Prom
   }
 }
 
-/** Removes new folders from `path` up to `topmost`, except those that somebody else has put something into since then. */
+/** Removes the newly created folders from `path` up to `topmost`, unless they are no longer empty. */
 export function removeEmpty(path: string, topmost: string): void {
   if (path.length < topmost.length) return;
   try {
@@ -74,7 +74,7 @@ export function removeEmpty(path: string, topmost: string): void {
   removeEmpty(dirname(path), topmost);
 }
 
-/** Throws if the directory was not completed. Call this before a start creates missing files. */
+/** Throws if the directory is incomplete. Call this before startup creates any missing files. */
 export function refuseUnfinished(dir: string): void {
   if (!isUnfinished(dir) || existsSync(join(dir, 'member'))) return;
   throw new Unservable(

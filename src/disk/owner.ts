@@ -12,7 +12,7 @@ interface Owner {
 
 const isRoot = (): boolean => process.getuid?.() === 0;
 
-/** Works on the files in `dir` as its owner, so that the new files are the owner's too. */
+/** Accesses `dir` as its owner, so that new files belong to that user. */
 export async function asOwnerOf<T>(dir: string, act: () => Promise<T>): Promise<T> {
   const owner = statSync(dir);
   if (!isRoot() || owner.uid === 0) return act();

@@ -20,7 +20,7 @@ import { withDescriptor } from './spare-descriptors.js';
 export const codeOf = (cause: unknown): string =>
   cause instanceof Error && 'code' in cause ? String(cause.code) : 'UNKNOWN';
 
-/** The flag of `open` that makes each write durable, or 0 if each must be followed by a sync. */
+/** The `open` flag that makes each write durable, or 0 if writes need an explicit sync. */
 export const writeThroughFlag = (): number => (process.platform === 'linux' ? fs.constants.O_DSYNC : 0);
 
 /** Makes the content and the length of a file durable. */
@@ -37,12 +37,12 @@ export function syncFile(descriptor: number): Promise<void> {
 }
 
 /**
- * A folder may be writable but not readable, and some network and virtual file systems cannot sync one. Their journal
- * has to suffice.
+ * A folder may be writable but not readable, and some network and virtual file systems cannot sync one. In those cases
+ * we rely on the file system's journal.
  */
 const cannotSyncFolder = ['EACCES', 'EINVAL', 'ENOTSUP'];
 
-/** Makes the names in a folder durable. */
+/** Syncs a folder, so that its entries are durable. */
 export function syncFolderNow(path: string): void {
   if (process.platform === 'win32') return;
   let descriptor: number | undefined;
@@ -126,7 +126,7 @@ const lockedByteOnWindows = 2 ** 31 - 1;
 let lockLibrary: LockLibrary | string | undefined;
 
 function loadLockLibrary(): LockLibrary | string {
-  // The library calls functions of libuv. Deno lacks them, and the first call would end the process.
+  // The library calls libuv functions that Deno lacks, so the first call would crash the process.
   if ('deno' in process.versions) return 'the package fs-native-extensions does not work in Deno';
   try {
     return createRequire(import.meta.url)('fs-native-extensions') as LockLibrary;
@@ -143,8 +143,8 @@ export function whyNoLocks(): string | undefined {
 }
 
 /**
- * Locks an open file until it is closed or the process ends. Returns false if somebody else has the lock, and throws if
- * the file system has no locks. If `whyNoLocks` names a reason, it locks nothing and returns true.
+ * Locks an open file until it is closed or the process exits. Returns false if it is already locked, and throws if the
+ * file system does not support locks. If locking is unavailable (see `whyNoLocks`), this is a no-op that returns true.
  */
 export function tryLock(descriptor: number, kind: 'exclusive' | 'shared'): boolean {
   lockLibrary ??= loadLockLibrary();

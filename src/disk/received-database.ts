@@ -50,7 +50,7 @@ export class ReceivedDatabase implements DatabaseIntake {
   readonly #index: number;
   readonly #counters: DiskCounters;
   readonly #beganMs = performance.now();
-  /** Opened by the first step. Undefined again once it is closed. */
+  /** Opened by the first step, and reset to undefined when closed. */
   #file: FileHandle | undefined;
   #busy = false;
   readonly #room: DiskReserve | undefined;

@@ -1,9 +1,12 @@
-/** The thread of `values/recoder.ts`. It answers a task with its first piece, and each empty message with the next. */
+/**
+ * The worker thread for `values/recoder.ts`. It replies to a task with the first piece of output. Each empty message
+ * requests the next piece.
+ */
 import { getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { type Piece, type RecodeTask, recode } from './values/recode.js';
 
-// Only on Linux does a thread have a priority of its own.
+// Only Linux has per-thread priorities.
 if (!workerData.isUrgent && process.platform === 'linux') {
   try {
     setPriority(Math.min(19, getPriority() + 10));

@@ -54,7 +54,7 @@ export function repairDirectory({
   });
 }
 
-/** Returns the damage that an exception reports: a failed check of a file, or a sector that cannot be read. */
+/** Extracts the damage from an exception: a failed integrity check or an unreadable sector. */
 export function damageIn(cause: unknown, { options }: RepairDirectory): Damage | undefined {
   const found = (path: string, error: string, isReadError = false): Damage => {
     const isLog = path === options.logFolder || path.endsWith('.wal');

@@ -1,4 +1,4 @@
-/** Replaces all values of a member by those of a bbolt database. */
+/** Replaces a member's values with the contents of a bbolt database. */
 
 import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';

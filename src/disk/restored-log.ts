@@ -15,7 +15,7 @@ import { SegmentReader } from '../wire/wal/segment-reader.js';
 import { checksum } from './checksum.js';
 import { ReadOnlyDisk } from './offline/read-only-disk.js';
 
-/** `directory` must have the first segment of the log. */
+/** `directory` must contain the first log segment. */
 export function isRestoredLog(directory: string): boolean {
   const first = readdirSync(directory)
     .filter((name) => parseSegmentName(name) !== undefined)

@@ -30,13 +30,15 @@ import type { StoredValues } from './values/stored-values.js';
 /** Below this many revisions, startup is fast enough without a saved index. */
 const revisionsMin = 10_000;
 const unusedBytesMax = 8 << 20;
-/** At startup, one revision costs as much time as this many bytes of values. */
+/** The startup cost of one revision, expressed in bytes of values. */
 const revisionBytes = 1024;
 /** Replaying this much at startup takes about a quarter of a second. */
 const replayBytesMin = 96 << 20;
-/** Kubernetes compacts to the revision of five minutes ago, which outdates an older checkpoint. */
+/**
+ * The maximum checkpoint age. Kubernetes compacts revisions after five minutes, which invalidates older checkpoints.
+ */
 const ageMsMax = 4 * 60_000;
-/** Saving takes at most this share of the time. */
+/** The maximum fraction of time spent saving checkpoints. */
 const timeShareMax = 0.125;
 const failedRestMs = 30_000;
 const tickMs = 500;

@@ -6,7 +6,7 @@ import { refuseGzip } from '../wire/bolt/bolt-file.js';
 import { DatabaseFile } from './database-file.js';
 
 const digestBytes = 32;
-/** Databases consist of whole sectors. */
+/** A database's size is a multiple of the sector size. */
 const sectorBytes = 512;
 const readBytes = 256 << 10;
 
@@ -30,7 +30,7 @@ export function digestOf(path: string): SnapshotDigest {
   }
 }
 
-/** Returns why the file cannot be trusted, in etcd's words. */
+/** Returns etcd's error message if the file fails its integrity check. */
 export function digestFault({ computed, recorded }: SnapshotDigest): string | undefined {
   if (recorded === undefined) return 'snapshot missing hash but --skip-hash-check=false';
   return equalBytes(recorded, computed) ? undefined : `expected sha256 ${numbers(recorded)}, got ${numbers(computed)}`;

@@ -6,7 +6,7 @@ import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 
 const sparesMax = 8;
-/** Shared by all members in the process, because descriptors are. */
+/** Shared by all members in the process, because the descriptor limit is per process. */
 const spares: number[] = [];
 
 /**

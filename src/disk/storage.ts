@@ -25,9 +25,9 @@ export interface Identity {
 
 /** Stores a database that is received with a snapshot, piece by piece. Errors are reported in one line. */
 export interface DatabaseIntake {
-  /** Calls `written` when the next piece may be passed. After an error, nothing is kept. */
+  /** Calls `written` when ready for the next piece. On error, everything received is discarded. */
   write(piece: Bytes, written: (failed: string | undefined) => void): void;
-  /** Ends the database. Calls `kept` when it is durable under its final name, `<index>.snap.db`. */
+  /** Finalizes the database. Calls `kept` when it is durable under its final name, `<index>.snap.db`. */
   finish(kept: (failed: string | undefined) => void): void;
   /** Discards an incomplete database. Must not be called while a callback is pending. */
   abort(): void;
@@ -50,7 +50,7 @@ export interface Storage {
   saveIndex(store: Store): Promise<void>;
   /** Saves the index in the background, whenever `usableStore` returns a store and that would speed up startup. */
   keepSavingIndex?(usableStore: () => Store | undefined): void;
-  /** Appends a batch to the log. The callback of `onPersisted` is told when batches are durable, in order. */
+  /** Appends a batch to the log. The `onPersisted` callback is called in order as batches become durable. */
   readonly append: (batch: WalBatch) => void;
   onPersisted(listener: (batches: number) => void): void;
   /** See `World.logFiles`. `delivered` is called after each read. */

@@ -35,7 +35,7 @@ export interface WalOptions {
   /** See `OpenOptions`. */
   readonly applied?: number;
   readonly payloads?: PayloadLimits;
-  /** Called when `batches` more are durable, in order. */
+  /** Called in order, with the number of additional batches that are durable. */
   readonly persisted: (batches: number) => void;
   readonly unsafeNoFsync: boolean;
   /** Number of segments to keep; 0 keeps all. */

@@ -6,14 +6,14 @@
  * for much longer than the write takes.
  */
 
-/** A longer write carries many requests, so the thread switches matter less. */
+/** The size limit of a short write. Larger writes carry many requests, which amortizes the thread switches. */
 const shortBytesMax = 2048;
 const blockingBytesMax = 256 << 10;
-/** A disk that takes longer is slow, unless the machine is busy. */
+/** The write latency above which the disk counts as slow, unless the machine is busy. */
 const quickMs = 1;
-/** The main thread never waits this long on purpose. */
+/** A blocking write that takes longer than this always counts as slow. */
 const blockingMsMax = 10;
-/** After a slow blocking write, a number of writes go to the pool. That number doubles each time, up to this limit. */
+/** After a slow blocking write, the next writes go to the pool. Their number doubles each time, up to this limit. */
 const pooledMax = 256;
 /** A short write soon after a long one does not block, because many other clients are being served. */
 const pooledAfterLong = 3;
@@ -44,7 +44,7 @@ export class WritePlacement {
     return this.#pooled-- <= 0;
   }
 
-  /** A write in the pool has ended, and the main thread had nothing to do for `idleMs` of that time. */
+  /** Records a completed pool write, during which the main thread was idle for `idleMs`. */
   pooled(idleMs: number): void {
     this.#sinceSample = 0;
     this.#idleMs += (idleMs - this.#idleMs) * newestShare;

@@ -18,14 +18,14 @@ export const bcryptCosts = { min: 4, max: 31, default: 10 };
 const waitingMax = 5000;
 /** A host with fewer queued requests than this is never refused. */
 const shareMin = 20;
-/** One more thread is started for this many queued passwords. */
+/** The number of queued passwords per additional thread. */
 const waitingPerThread = 4;
 const validHash = /^\$2[abxy]\$\d\d\$[./\w]{53}$/;
 
 interface Waiting {
   readonly call: PasswordCall;
   readonly task: PasswordTask;
-  /** Equal for checks of the same password against the same hash. Comparing it reveals nothing about either. */
+  /** A digest that identifies a password and hash pair. Comparing digests reveals nothing about either. */
   readonly digest: string;
   readonly weight: number;
   readonly done: (result: string | boolean) => void;

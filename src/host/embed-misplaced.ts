@@ -44,8 +44,8 @@ export interface MisplacedOption {
 export const authAdvice = 'add users and enable authentication through a client';
 
 /**
- * Returns the first property of `given` that asks for security which the `effective` options lack. A property that is
- * turned off, or that is also set in the right place, is harmless.
+ * Returns the first security setting in `given` that the `effective` options lack. Settings that are disabled, or also
+ * set in the right place, are ignored.
  */
 export function findMisplaced(given: object, effective: object): MisplacedOption | undefined {
   for (const [name, value] of Object.entries(given)) {

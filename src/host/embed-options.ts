@@ -1,4 +1,4 @@
-/** The options of `startMember`, and their validation. An error names the option in one line. */
+/** The options of `startMember`, and their validation. Each error is one line that names the option. */
 import type { BackupOptions } from '../backup/options.js';
 import { quote } from '../base/go-text.js';
 import { type Logger, silentLogger } from '../base/logger.js';
@@ -34,7 +34,7 @@ export interface EmbedOptions {
   readonly tls?: TlsSettings;
   /** TLS settings for peer connections, both incoming and outgoing. */
   readonly peerTls?: TlsSettings;
-  /** URLs that other members are told to use. Default: `listenPeerUrls`. */
+  /** The peer URLs to advertise to other members. Default: `listenPeerUrls`. */
   readonly advertisePeerUrls?: string;
   /**
    * All members by name and peer URL, including this one: `a=http://127.0.0.1:2380,b=http://...`. Default: only this
@@ -71,7 +71,7 @@ export interface EmbedOptions {
 
 type Fault = string | undefined;
 
-/** For each option, a function that returns what is wrong with a value. */
+/** A validator for each option, which returns an error message for an invalid value. */
 const faults: Readonly<Record<keyof EmbedOptions, (value: unknown) => Fault>> = {
   dir: textFault,
   listenClientUrls: (value) => (value === '' ? mustBe('at least one URL', value) : urlsFault(value)),
@@ -152,7 +152,7 @@ function checkRelations(options: EmbedOptions): void {
 export const defaultClientUrls = ({ tls }: EmbedOptions): string =>
   tls === undefined ? 'http://127.0.0.1:0' : 'https://127.0.0.1:0';
 
-/** Checks that TLS settings come with a secure URL, and the reverse. */
+/** Checks that TLS settings have a secure URL, and vice versa. */
 function checkTls(name: string, tls: TlsSettings | undefined, urlsName: string, urls: string): void {
   const secure = urls.split(',').find(isSecure);
   if (tls !== undefined && secure === undefined)

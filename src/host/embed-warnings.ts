@@ -13,7 +13,7 @@ import type { EmbedOptions } from './embed-options.js';
 /** These are part of `MemberOptions`, but the member sets them itself. */
 const derived = ['memberId', 'clusterId', 'name', 'clientUrls'];
 
-/** Names that etcd's flags and other libraries have for our options. */
+/** Alternative names for our options, from etcd's flags and other libraries. */
 const synonyms: readonly (readonly [RegExp, keyof EmbedOptions])[] = [
   [/^(data[-_]?dir|directory)/i, 'dir'],
   [/^peer.*(cert|key|ca[-_]?file|tls)/i, 'peerTls'],

@@ -17,7 +17,7 @@ export interface EmbeddedMember extends AsyncDisposable {
 }
 
 /**
- * Starts a member and resolves when it serves. In a new cluster of several members, that takes a quorum of them.
+ * Starts a member and resolves when it is ready for clients. In a new multi-member cluster, that requires a quorum.
  * Rejects with a one-line reason if the member cannot start.
  */
 export async function startMember(options: EmbedOptions = {}): Promise<EmbeddedMember> {

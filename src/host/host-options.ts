@@ -9,13 +9,13 @@ import { type BootstrapOptions, bootstrapCluster } from './bootstrap/bootstrap.j
 import type { HostOptions } from './host.js';
 
 export interface HostSettings extends Omit<HostOptions, 'counters' | 'bootstrap' | 'openStorage' | 'openRepairs'> {
-  /** Called only if the log does not name the members, or was just restored. */
+  /** Called only if the log contains no membership, or was just restored. */
   cluster(): Pick<BootstrapOptions, 'initialCluster' | 'token' | 'discovery' | 'state'>;
   /** The files in `urls.dataDir`. Undefined for a member in memory. */
   readonly disk: Omit<DiskStorageOptions, 'dir' | 'servesV2' | 'forceNewCluster' | 'log' | 'counters'> | undefined;
   /** Called once, after the ports are bound, unless the caller has locked the data directory already. */
   lockDataDir?(): Promise<void>;
-  /** Called each time before the files are opened, so again after a repair. */
+  /** Called before the files are opened, both at startup and after each repair. */
   beforeOpen?(): void;
 }
 

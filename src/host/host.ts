@@ -42,9 +42,9 @@ import { reportingFileIntake, reportingIntake } from './repair/repair-intake.js'
 import { startScrub } from './repair/scrubbing.js';
 import { type Run, superviseHost } from './supervised-host.js';
 
-/** Time for calls in flight to finish when the member stops. */
+/** The grace period for in-flight calls at shutdown. */
 const closeGraceMs = 5000;
-/** Time to send errors to the calls that the stopped member did not finish. */
+/** The time allowed for sending errors to calls that are still unfinished at shutdown. */
 const lastWordsMs = 200;
 /** Interval at which the host polls for a condition. */
 const pollMs = 5;
@@ -54,7 +54,7 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly urls: MemberUrls;
   readonly tls: MemberTls;
   readonly counters: Counters;
-  /** 4 to 31. Each step doubles the time that checking a password takes. */
+  /** The bcrypt cost, from 4 to 31. Each increment doubles the time of a password check. */
   readonly bcryptCost: number;
   /** Default: simple tokens. */
   readonly tokens?: Tokens | undefined;
@@ -72,7 +72,7 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly isBackground?: boolean;
   /** Feature gate InitialCorruptCheck: a restarted member compares its data with the other members before it serves. */
   readonly initialCorruptCheck?: boolean;
-  /** Continue as a cluster of one, whatever members the log names. */
+  /** Continues as a single-member cluster, ignoring the membership in the log. */
   readonly forceNewCluster?: boolean;
   readonly backup?: HostBackup | undefined;
   /** The value of `--initial-cluster`. */
@@ -91,8 +91,8 @@ export interface Host {
   /** The configured client URLs, with the ports that the system chose. */
   readonly clientUrls: readonly string[];
   /**
-   * Resolves when the member has published itself and serves, or has left its cluster before that. Rejects if it must
-   * not serve.
+   * Resolves once the member has published itself and is serving, or if it leaves the cluster first. Rejects if its
+   * data must not be served.
    */
   readonly ready: Promise<void>;
   /**

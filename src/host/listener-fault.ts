@@ -12,7 +12,7 @@ export class ListenerFault extends Error {
   override readonly name = 'ListenerFault';
 }
 
-/** Runs one step of opening a port for clients. A busy port stays a `ListenError`. */
+/** Runs one step of opening a client port. A `ListenError`, such as a port in use, passes through unchanged. */
 export async function openToClients<T>(step: () => T | Promise<T>): Promise<T> {
   try {
     return await step();

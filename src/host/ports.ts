@@ -31,7 +31,7 @@ export interface PortsParts {
   readonly log: Logger;
   readonly turn: Turn;
   readonly limits: Http1Limits;
-  /** Limits for connections from clients, and for all others. */
+  /** Separate limits for client connections and for all other connections. */
   readonly clients: Connections;
   readonly others: Connections;
   readonly reusePort: boolean;

@@ -27,13 +27,13 @@ import type { Ports } from './ports.js';
 import { failureOf } from './repair/damage-advice.js';
 import { rebuildFileIntake, rebuildIntake } from './repair/repair-intake.js';
 
-/** One server, from its assembly until it stops or halts. */
+/** One run of a server, from its creation until it stops or halts. */
 export interface Run {
   readonly server: Server;
   serveClients(): void;
-  /** Closes the files and the connections to peers of a server that has halted. The ports stay open. */
+  /** Closes a halted server's files and peer connections. The ports stay open. */
   release(): Promise<void>;
-  /** Stops in an orderly way, and closes the ports. */
+  /** Shuts down gracefully and closes the ports. */
   stop(handsOver: boolean): Promise<void>;
 }
 

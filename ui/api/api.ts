@@ -1,4 +1,4 @@
-/** Requests to the member that serves this page, and to no other host. */
+/** Sends API requests. They go only to the member that serves this page. */
 import { pageHeader } from '../../src/http/page-requests';
 import { mustLogIn, token, user, wantsLogin } from '../app/session';
 import { ApiError } from './errors';

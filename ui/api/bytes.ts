@@ -26,7 +26,7 @@ export const bytesOf = (text: string): Uint8Array => encoder.encode(text);
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     const text = strict.decode(bytes);
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: that is what is searched for.
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: the regex detects control characters.
     return /[\0-\x08\x0e-\x1f]/.test(text) ? undefined : text;
   } catch {
     return undefined;

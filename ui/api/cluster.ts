@@ -10,7 +10,7 @@ import { leaderAmong, viewsOf } from './membership';
 
 /** The latest cluster state, with members sorted by name. */
 export const cluster = signal<Cluster | undefined>(undefined);
-/** Why and since when polling has failed. The last metrics stay on screen meanwhile. */
+/** The polling error, and when it began. The last metrics stay on screen meanwhile. */
 export const connectionLoss = signal<{ readonly sinceMs: number; readonly reason: string } | undefined>(undefined);
 
 export const leader = computed(() => leaderAmong(cluster.value?.members ?? []));

@@ -3,5 +3,5 @@
 /** An error response from the member. */
 export class ApiError extends Error {}
 
-/** Why something failed, as text to show. */
+/** Formats an error for display. */
 export const errorMessage = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));

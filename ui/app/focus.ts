@@ -19,5 +19,5 @@ export function keepFocus(): void {
   }).observe(document.body, { childList: true, subtree: true });
 }
 
-/** The `ref` of an element that takes the focus when it appears. `autofocus` works only once for a document. */
+/** A `ref` that focuses its element on mount. `autofocus` works only once per document. */
 export const takeFocus = (element: HTMLElement | null): void => element?.focus();

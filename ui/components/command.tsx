@@ -24,7 +24,7 @@ export function CopyButton({ text, kind = '' }: { text: string; kind?: string })
   );
 }
 
-/** A command line to copy. Each `quoratectl` in it gets the flags for this member and this user. */
+/** A copyable command line. Connection flags for this member and user are added to each `quoratectl` call. */
 export function Command({ text }: { text: string }) {
   // A shell would truncate the argument at the NUL byte, and so address a different key.
   if (/\$'[^']*\\x00/.test(text))

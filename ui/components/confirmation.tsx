@@ -103,7 +103,7 @@ function ConfirmationForm({ title, consequence, command, label, isDanger = false
         {progress !== '' && <p class="quiet">{progress}</p>}
         {done !== '' && <p role="status">{done}</p>}
         <div class="ends">
-          {/* The harmless button has the focus, unless there is something to fill in. */}
+          {/* Focus the non-destructive button, unless the dialog has input fields. */}
           <button type="button" autofocus={fields.length === 0} onClick={progress === '' ? close : stop}>
             {progress !== '' ? t('Stop') : done === '' ? t('Cancel') : t('Close')}
           </button>

@@ -75,7 +75,7 @@ export interface Change {
   readonly revision: number;
 }
 
-/** For each field, its last change among the versions that are known, newest first. */
+/** Finds each field's most recent change. The known versions are ordered newest first. */
 export function lastChanges(versions: readonly Version[]): ReadonlyMap<string, Change> {
   const found = new Map<string, Change>();
   for (const [at, version] of versions.entries()) {

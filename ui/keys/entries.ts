@@ -19,7 +19,7 @@ const pageEntries = 200;
 const entriesMax = 1000;
 
 const folders = signal<ReadonlyMap<string, Folder>>(new Map());
-/** The open folders by their names. */
+/** The expanded folders, keyed by name. */
 const open = signal<ReadonlyMap<string, Uint8Array>>(new Map());
 export const refusal = signal('');
 let loading = new Set<string>();
@@ -43,7 +43,7 @@ async function read(about: KeyFilter, name: string, from: Uint8Array | undefined
   return { entries, keys: answer.keys, next: answer.next === undefined ? undefined : fromBase64(answer.next) };
 }
 
-/** Reads the next page of a folder, or the first. */
+/** Loads a folder's next page, or its first if none is loaded. */
 export async function loadMore(name = top): Promise<void> {
   const [about, under] = [keyFilter.value, loading];
   const known = folders.value.get(name);

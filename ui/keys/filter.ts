@@ -18,7 +18,7 @@ export function updateFilter(updateFilter: Partial<KeyFilter>): void {
   keyFilter.value = { ...keyFilter.value, ...updateFilter };
 }
 
-/** A search returns keys, and no folders. */
+/** Search results contain only keys, not folders. */
 export const isSearch = ({ mode, text }: KeyFilter): boolean => mode !== 'begins' && text !== '';
 
 /** Builds the query parameters that select the keys. `folder` is the expanded folder, or undefined for the root. */

@@ -1,4 +1,4 @@
-/** All versions of the open key that no compaction has removed, newest first. */
+/** Lists the open key's uncompacted versions, newest first. */
 
 import { t } from '../app/texts';
 import { whole } from '../components/format';

@@ -9,7 +9,7 @@ export interface OpenKey {
   readonly key: Uint8Array;
   /** The revision to read at, or 0 for the latest. */
   readonly revision: number;
-  /** Newest first. Empty if nothing is known of the key. */
+  /** Newest first. Empty if the key has no known versions. */
   readonly versions: readonly Version[];
   readonly end: HistoryPage['end'] | 'reading';
   readonly refusal: string;
@@ -64,7 +64,7 @@ export async function readOlder(): Promise<void> {
 /** Records a failed read. The loaded versions are kept, and the user can retry. */
 function recordError(key: Uint8Array, cause: unknown): void {
   const opened = openKey.value;
-  // An answer for a key that is no longer open is ignored.
+  // Ignore the response if the user has since left this key.
   if (opened?.key !== key) return;
   openKey.value = { ...opened, end: opened.end === 'reading' ? 'more' : opened.end, refusal: errorMessage(cause) };
 }

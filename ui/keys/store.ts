@@ -18,7 +18,7 @@ export interface Version {
 
 export const isDeletion = ({ version }: Version): boolean => version === 0;
 
-/** 64-bit numbers are text in the gateway's JSON, and fields that are 0 or empty are missing. */
+/** The gateway encodes 64-bit numbers as strings, and omits zero and empty fields. */
 interface KeyValue {
   readonly key: string;
   readonly value?: string;
@@ -122,7 +122,7 @@ async function change(key: Uint8Array, revision: number, request: object): Promi
 }
 
 export const put = (key: Uint8Array, value: Uint8Array, revision: number): Promise<WriteResult> =>
-  // A key keeps the lease that it is attached to.
+  // Preserve the key's existing lease.
   change(key, revision, { request_put: { key: toBase64(key), value: toBase64(value), ignore_lease: revision !== 0 } });
 
 /** Attaches a key to a lease. Lease `0` detaches it. */
@@ -134,7 +134,7 @@ export const remove = (key: Uint8Array, revision: number): Promise<WriteResult> 
 
 export interface HistoryPage {
   readonly versions: readonly Version[];
-  /** `all`: nothing older is kept. `more`: there is more to read. */
+  /** `all` means that no older versions are retained, and `more` that older ones can be loaded. */
   readonly end: 'all' | 'more';
 }
 

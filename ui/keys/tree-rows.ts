@@ -48,7 +48,7 @@ export function rowsOf(folders: ReadonlyMap<string, Folder>, open: ReadonlyMap<s
       });
       if (isOpen) add(entry, depth + 1);
     }
-    // A folder that was just opened is read when this row is in view.
+    // A newly expanded folder is loaded when this row becomes visible.
     if (folder === undefined || folder.next !== undefined) found.push({ kind: 'more', folder: name, depth });
   };
   add(undefined, 0);

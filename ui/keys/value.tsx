@@ -49,7 +49,7 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
     <section class="value" data-past={isPast}>
       <header>
         <h2>{name}</h2>
-        {/* They stay while the editor is open, so that the focus can return to them. */}
+        {/* Keep the buttons mounted while editing, so that the focus can return to them. */}
         <div class="acts" hidden={isEditing}>
           {text !== undefined && found === undefined && <CopyButton kind="plain" text={text} />}
           {mayChange && restorable !== undefined && (

@@ -9,7 +9,7 @@ import { minutesOf } from './time-series';
 const width = 304;
 const height = 92;
 const quotaY = 18;
-/** The x position of the present. The history fills the left third of the chart. */
+/** The x position of the current time. The history fills the left third of the chart. */
 const nowX = 102;
 const yearSeconds = 365 * 86_400;
 

@@ -19,7 +19,7 @@ export function stateOf(cluster: Cluster, leader: Member | undefined): ClusterSt
   const views = viewsOf(members);
   const total = (count: (id: string) => number) => members.reduce((all, { id }) => all + count(id), 0);
   return {
-    // The clock of the browser may be wrong.
+    // The browser's clock may be wrong.
     now: newestSecond.value,
     members: members.map((member) => memberState(member, leader)),
     alarms,

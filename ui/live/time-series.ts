@@ -18,10 +18,10 @@ interface TimeSeries {
 }
 const timeSeries = new Map<string, TimeSeries>();
 
-/** The second that all plots end with. */
+/** The last second on every chart's time axis. */
 export const newestSecond = signal(0);
 
-/** The values of a member in the last ten minutes, oldest first. All rows end with the same second. */
+/** A member's samples for the last ten minutes, oldest first. All rows end at the same second. */
 export function rowOf(id: string, metric: MetricName): Row {
   const series = timeSeries.get(id);
   const end = newestSecond.value;
@@ -30,7 +30,7 @@ export function rowOf(id: string, metric: MetricName): Row {
   return Array.from({ length: secondsShown }, (_, i) => row[row.length - secondsShown + i + late] ?? null);
 }
 
-/** The last value of a metric in the ten minutes, and its age in seconds. */
+/** A metric's latest value within the last ten minutes, and its age in seconds. */
 export function lastOf(id: string, metric: MetricName) {
   const row = rowOf(id, metric);
   const at = row.findLastIndex((value) => value !== null);
@@ -60,7 +60,7 @@ function minuteOf({ minuteRevisions: revisions, lastMinute }: TimeSeries, revisi
   return at > 0 && revisions[at - 1] !== null ? lastMinute - (revisions.length - 1 - at) : undefined;
 }
 
-/** How many seconds are new since the member's last answer. */
+/** The number of seconds added since the member's previous response. */
 export const newSeconds = (id: string, { seconds }: View): number => seconds.last - (timeSeries.get(id)?.last ?? 0);
 
 export function record(id: string, view: View): void {

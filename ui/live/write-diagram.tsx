@@ -169,7 +169,7 @@ function Drawing({ timeline, width, onSwept }: DrawingProps) {
             ),
         )}
       </g>
-      {/* Not under the mask, because its caption may reach beyond the plot. */}
+      {/* Drawn outside the mask, because the caption may extend past the plot. */}
       {committed}
     </svg>
   );
@@ -212,7 +212,7 @@ function Arrow({ from: [x1, y1], to: [x2, y2] }: { from: readonly [number, numbe
 
 function Committed({ x, height, width, text }: { x: number; height: number; width: number; text: string }) {
   const isLate = x > width - captionWidth;
-  // On a phone, the text may fit on neither side of the line.
+  // On a phone, the text may not fit on either side of the line.
   const isNarrow = isLate && x < captionWidth;
   return (
     <g class="committed">

@@ -1,4 +1,4 @@
-/** Downloads a snapshot: the same file as `quoratectl snapshot save` writes. */
+/** Downloads a snapshot, like `quoratectl snapshot save`. */
 import { resultsIn, send } from '../api/api';
 import { fromBase64 } from '../api/bytes';
 import { t } from '../app/texts';

@@ -1,4 +1,4 @@
-/** A bar for each of the largest prefixes: its live data, and its history. A click opens a prefix. */
+/** Shows the largest prefixes as bars of live data and history. Clicking one opens that prefix. */
 import { useState } from 'preact/hooks';
 import type { DiskUsage, Sizes } from '../../src/http/ui-api/views';
 import { fetchJson } from '../api/api';

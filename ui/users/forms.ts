@@ -13,7 +13,7 @@ export interface Form extends Confirmation {
   readonly button: string;
 }
 
-/** The keys of a permission, as arguments of quoratectl. */
+/** Formats a permission's key range as quoratectl arguments. */
 function rangeWords({ key, end }: Pick<Permission, 'key' | 'end'>): readonly (Word | ShellFlags)[] {
   const isZero = (bytes: Uint8Array) => bytes.length === 1 && bytes[0] === 0;
   const from = isZero(key) ? '' : key;

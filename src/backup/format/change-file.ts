@@ -17,7 +17,7 @@ import type { TimedMark } from '../coverage.js';
 import { BackupError, Damage } from '../errors.js';
 import type { Mark } from './names.js';
 
-/** The options of a member that affect what an entry does. */
+/** The member options that affect how an entry is applied. */
 export interface ApplySettings {
   readonly heartbeatMs: number;
   readonly electionMs: number;
@@ -39,7 +39,7 @@ interface Header {
   /** The file's own path in the location, without `.enc`. */
   readonly path: string;
   readonly settings: ApplySettings;
-  /** Index, revision and time of each mark, as differences from the mark before it. */
+  /** The index, revision and time of each mark, delta-encoded. */
   readonly marks: readonly number[];
   /** How many milliseconds each mark covers. Format 1 lacks this. */
   readonly durations?: readonly number[];
@@ -51,7 +51,7 @@ const digestBytes = 32;
 const entryTag = 0x0a;
 /** The size limit of a decompressed file. It exceeds the largest entry that members can replicate. */
 const bodyBytesMax = 1 << 30;
-/** The fastest level that still finds repeated values. */
+/** The fastest compression level that still detects repeated values. */
 const quality = 1;
 
 export function encodeChanges(path: string, { settings, entries, marks }: Changes): Buffer {

@@ -39,7 +39,7 @@ export class EncryptionKey {
     }
   }
 
-  /** Yields only bytes that are authentic. The file is complete only if this ends without an error. */
+  /** Yields only authenticated bytes. The file is complete only if the iteration ends without an error. */
   async *decrypt(path: string, stored: Pieces): AsyncIterable<Uint8Array> {
     let key: Buffer | undefined;
     let number = 0;
@@ -93,7 +93,7 @@ function nonceOf(number: number, isLast: boolean): Buffer {
   return nonce;
 }
 
-/** Cuts a stream into one chunk of `firstBytes`, then chunks of `laterBytes`, and a shorter last one. */
+/** Splits a stream into chunks: the first has `firstBytes`, the rest have `laterBytes`, and the last is shorter. */
 async function* chunksOf(pieces: Pieces, firstBytes: number, laterBytes: number): AsyncIterable<Buffer> {
   let rest = Buffer.alloc(0);
   let wanted = firstBytes;

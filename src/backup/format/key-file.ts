@@ -1,4 +1,4 @@
-/** Reads the secret with which backups are encrypted. How a file becomes a secret is part of the stored format. */
+/** Reads the backup encryption secret. The way it is derived from the file is part of the backup format. */
 import { readFileSync } from 'node:fs';
 import { faultText } from '../../base/fault.js';
 import { savedText } from '../../base/saved-text.js';

@@ -13,7 +13,7 @@
  * The name of an encrypted file ends with `.enc`.
  */
 
-/** A moment in a cluster's history: the entry up to which the log was applied, the revision then, and when that was. */
+/** A point in a cluster's history: an applied index, with its revision and time. */
 export interface Mark {
   readonly index: number;
   readonly revision: number;
@@ -126,7 +126,7 @@ export const padded = (index: number): string => String(index).padStart(16, '0')
 
 export const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
 
-/** Larger numbers cannot be printed as a time. */
+/** Whether a timestamp is small enough to be formatted as a date. */
 export const isTime = (timeMs: number): boolean => Math.abs(timeMs) <= 8e15;
 
 export const markText = ({ revision, timeMs }: Mark): string => `revision ${revision} (${timeText(timeMs)})`;

@@ -151,7 +151,7 @@ export class LiveSource implements MemberSource {
   }
 
   async readSnapshot(): Promise<Uint8Array | undefined> {
-    // The copy has a buffer of its own, which is handed to the worker.
+    // Copy into a separate buffer, which is transferred to the worker.
     return this.#openDump().next(pieceBytes)?.slice();
   }
 

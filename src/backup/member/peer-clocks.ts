@@ -10,7 +10,7 @@ export interface ClockVerdict {
   readonly latestMs: number;
 }
 
-/** The clock of a member that has stopped answering still counts for this long. */
+/** How long an unresponsive member's last clock reading stays valid. */
 const rememberMs = 3_600_000;
 
 export class PeerClocks {

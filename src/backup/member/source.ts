@@ -55,7 +55,9 @@ export interface Position extends Mark {
   readonly term: number;
   /** The member's timeline. Its last mark is this position. */
   readonly marks: Float64Array;
-  /** All writes that any member acknowledged before this time are applied. 0 if no leader has just confirmed that. */
+  /**
+   * Every write acknowledged before this time has been applied here. 0 without a fresh confirmation from the leader.
+   */
   readonly confirmedMs: number;
 }
 
@@ -122,7 +124,7 @@ export interface MemberSource {
   /** Waits up to `waitMs` for the leader's confirmation. */
   position(waitMs: number): Promise<Position>;
   survey(): Promise<Survey>;
-  /** One snapshot is open at a time. */
+  /** Only one snapshot can be open at a time. */
   openSnapshot(): Promise<Mark & { readonly sizeBytes: number }>;
   /** Returns the next piece of the snapshot, or undefined at its end. */
   readSnapshot(): Promise<Uint8Array | undefined>;

@@ -85,7 +85,7 @@ export class Timeline {
     return numbers;
   }
 
-  /** Drops the marks that can add nothing to the backup. The newest stays. */
+  /** Drops the marks that the backup no longer needs, always keeping the newest. */
   forget({ savedIndex, timedIndex, timedMs }: Pick<Progress, 'savedIndex' | 'timedIndex' | 'timedMs'>): void {
     const isSpent = (at: number) => {
       const [index, timeMs] = [this.#at(at + indexAt), this.#at(at + timeAt)];

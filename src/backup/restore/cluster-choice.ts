@@ -1,6 +1,6 @@
 /**
- * Decides which cluster's backup a restore may use. A cluster is never chosen merely because it alone has the requested
- * point.
+ * Decides which cluster's backup a restore may use. A cluster is never chosen just because no other backup covers the
+ * requested restore point.
  */
 import { quote } from '../../base/go-text.js';
 import { type Chain, historiesOf, newestRevisionOf } from '../chain.js';
@@ -9,7 +9,7 @@ import { beganMsOf, clusterOf } from '../format/names.js';
 import { bumpStep } from './revision-bump.js';
 
 export interface ClusterChoice {
-  /** Only chains whose name contains this. */
+  /** Selects only the chains whose name contains this text. */
   readonly chain?: string | undefined;
   /** The running cluster that will receive the keys. Without `chain`, only its own backup is used. */
   readonly cluster?: LiveCluster | undefined;
@@ -17,7 +17,7 @@ export interface ClusterChoice {
 
 export interface LiveCluster {
   readonly id: string;
-  /** The chains that its members report. They tell apart clusters with the same ID. */
+  /** The chains reported by the cluster's members, which distinguish clusters with the same ID. */
   readonly chains: readonly string[];
 }
 
@@ -40,7 +40,7 @@ export function eligibleHistories(all: readonly Chain[], { chain: part, cluster 
     if (histories.length === 0)
       return `this location has no backup of the connected cluster ${cluster.id}: to restore keys from another backup, select it with --chain`;
   }
-  // An attempt to begin a chain may leave one behind that has no snapshot.
+  // A failed attempt to start a chain may leave one without a snapshot.
   const usable = histories.filter((history) => history.some(({ tail }) => tail !== undefined));
   if (usable.length === 0) return 'the backup has no snapshot: the first one is not complete yet, or it is missing';
   const rivals = histories.filter(

@@ -19,7 +19,7 @@ export interface FileSet {
 export const distanceTo = (target: LogTarget, { index, revision }: Mark): number =>
   target.kind === 'index' ? target.index - index : target.revision - revision;
 
-/** The snapshots from which the target may be reached, the best first. */
+/** The snapshots from which the target may be reachable, in order of preference. */
 function snapshotsFor({ snapshots }: Chain, target: LogTarget): StoredFile[] {
   const before = snapshots.filter((snapshot) => distanceTo(target, snapshot) > 0).reverse();
   const at = snapshots.filter((snapshot) => distanceTo(target, snapshot) === 0);
@@ -51,7 +51,10 @@ async function fileSetFrom(repository: Repository, chain: Chain, snapshot: Store
   return undefined;
 }
 
-/** Calls `attempt` with `files`. If that finds damage and `avoided` is given, it tries other files with the same result. */
+/**
+ * Calls `attempt` with `files`. If a file is damaged and `avoided` is set, retries with other files that restore the
+ * same state.
+ */
 export async function withFileSets<T>(
   repository: Repository,
   { chain, target, files }: { readonly chain: Chain; readonly target: LogTarget; readonly files: FileSet },

@@ -23,9 +23,9 @@ import { RestoredState } from './restored-state.js';
 export interface ReplayOptions {
   /** A scratch folder, which is created and then removed. */
   readonly scratch: string;
-  /** Called between steps of a few megabytes. It may throw to end the work. */
+  /** Called every few megabytes. It may throw to abort the restore. */
   readonly progress?: (doneBytes: number, totalBytes: number) => void;
-  /** Called when a damaged file can be avoided. Without this, any damage is an error. */
+  /** Called when the restore works around a damaged file. If unset, any damage is an error. */
   readonly avoided?: (damage: Damage) => void;
 }
 

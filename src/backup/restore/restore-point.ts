@@ -36,7 +36,7 @@ export interface RestorePoint {
   readonly warning?: string;
 }
 
-/** The time is after the end of the backup. A running cluster may be about to save it. */
+/** The requested time is past the end of the backup. A running cluster may not have uploaded it yet. */
 export class NotSavedYet extends BackupError {}
 
 /** Chooses the restore point from `all`, the location's chains. On failure, the error lists what they can restore. */

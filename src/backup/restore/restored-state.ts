@@ -71,7 +71,7 @@ export class RestoredState {
     return this.parts.store.revision;
   }
 
-  /** A compaction is only recorded. The member that starts on the restored data carries it out. */
+  /** Only record the compaction. It runs when a member starts on the restored data. */
   apply(entry: Entry): void {
     check(entry.index === this.index + 1, 'entries are applied in order, exactly once');
     if (entry.type !== entryType.normal) this.#changeMembers(entry);
@@ -86,7 +86,7 @@ export class RestoredState {
     this.#term = entry.term;
   }
 
-  /** A restore replaces the members, but until then they decide whether writes to the v2 store are accepted. */
+  /** Track the membership even though the restore replaces it, because it determines whether v2 writes are accepted. */
   #changeMembers(entry: Entry): void {
     const { members } = this.parts;
     const change = decodeConfChange(entry);
@@ -104,7 +104,7 @@ export class RestoredState {
     return beginDump(this.#values, { index: this.index, term: this.#term, confState, revision: this.revision });
   }
 
-  /** Yields the keys that begin with `prefix`, in their order. */
+  /** Yields the keys that begin with `prefix`, in key order. */
   *pairs(prefix: Bytes): Generator<StoredPair, undefined> {
     const { store } = this.parts;
     const end = endOfPrefix(prefix);

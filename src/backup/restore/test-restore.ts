@@ -1,4 +1,4 @@
-/** Restores a chain for a verification. It gives up before it takes the disk space that the member needs. */
+/** Restores a chain in order to verify it. Aborts rather than use disk space that the member needs. */
 
 import { statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -26,7 +26,7 @@ async function verify(request: VerifyRequest): Promise<VerifyResult> {
   const repository = openRepository(access);
   const point = await pointAt(repository, await readChain(repository, chain), { kind: 'index', index });
   if (point === undefined) throw new BackupError(`log entry ${index} is not in the backup`);
-  // The snapshot is on disk twice for a moment: as a file, and as values.
+  // The snapshot briefly takes twice its size on disk: once as a file, and once in the value store.
   requireRoom(request, 2 * databaseBytesOf(point.files.snapshot));
   let checkedMs = 0;
   const progress = () => {

@@ -1,4 +1,4 @@
-/** Finds the log entry whose state a chain has recorded for a time. */
+/** Maps a time to the log entry that was current then, according to a chain's marks. */
 import { type Chain, Run } from '../chain.js';
 import { type Span, skewMs } from '../coverage.js';
 import { Damage, onlyDamage } from '../errors.js';

@@ -121,7 +121,7 @@ function inHome(env: Environment, name: string): string {
   }
 }
 
-/** Reads the sections with these names. Nested settings, such as those under `s3 =`, count like the others. */
+/** Reads the named sections. Nested settings, such as those under `s3 =`, are flattened. */
 function readProfile(path: string, sections: readonly string[], isRequired: boolean): Profile {
   const profile = new Map<string, string>();
   let isInside = false;

@@ -204,7 +204,7 @@ export class FolderStore implements ObjectStore {
   }
 }
 
-/** The first batch of names from `lowest` on, in order. */
+/** Returns the first batch of sorted names, starting at `lowest`. */
 function firstNames(path: string, lowest: string): string[] {
   const folder = opendirSync(path, { bufferSize: 1024 });
   try {

@@ -16,18 +16,21 @@ export interface ObjectStore {
   /** The backup location, as shown in messages. */
   readonly name: string;
   /**
-   * Called once by a member that will write. A folder that does not exist is created: at once, or after some time if
-   * `isInUse`, because it is then probably a mount that will return. A bucket is never created.
+   * Called once before a member writes. Creates a missing folder, but never a bucket. If `isInUse`, it waits first,
+   * because the folder is probably a temporarily unavailable mount.
    */
   prepare(isInUse: boolean): void;
   /**
-   * Lists what is directly in a folder, with the files in the order of their names. `folder` is empty or ends with a
-   * slash. A folder that does not exist is empty, but a location that does not exist is an error.
+   * Lists a folder's direct children, with files sorted by name. `folder` is empty or ends with a slash. A missing
+   * folder is treated as empty, but a missing location is an error.
    */
   list(folder: string): AsyncIterable<ListedObject>;
-  /** Lists the files in a folder and in its subfolders whose paths from there sort after `after`, in that order. An unreadable subfolder is listed itself. */
+  /**
+   * Recursively lists the files whose relative paths sort after `after`, in sorted order. An unreadable subfolder is
+   * listed in place of its files.
+   */
   walk(folder: string, after: string): AsyncIterable<ListedObject>;
-  /** Throws `Missing` if there is no such file, and `Unreadable` if the store refuses only this one. */
+  /** Throws `Missing` if the file does not exist, and `Unreadable` if the error is specific to this file. */
   get(path: string): AsyncIterable<Uint8Array>;
   /** Writes a file atomically and durably. `sizeBytes` may be approximate. */
   put(path: string, pieces: Pieces, sizeBytes: number): Promise<void>;
@@ -35,9 +38,9 @@ export interface ObjectStore {
   remove(path: string): Promise<void>;
   /** Must be called before files are put into a folder. */
   makeFolder(folder: string): Promise<void>;
-  /** Does nothing unless the folder is empty. */
+  /** Removes a folder if it is empty. */
   removeFolder(folder: string): Promise<void>;
-  /** Removes what interrupted calls of `put` have left in a folder before this time. */
+  /** Removes the leftovers of interrupted `put` calls that are older than the given time. */
   removeUnfinished(folder: string, beforeMs: number): Promise<void>;
   close(): void;
 }

@@ -46,9 +46,9 @@ export class S3Error extends BackupError {
 
 export interface S3Limits {
   readonly attempts: number;
-  /** The pause before the second attempt. It doubles for each further one. */
+  /** The delay before the first retry. It doubles with each retry. */
   readonly backoffMs: number;
-  /** A request fails if no byte moves for this long. */
+  /** The idle timeout of a request. */
   readonly idleMs: number;
 }
 
@@ -97,7 +97,7 @@ export class S3Client {
     return this.#retried(request, async () => {
       const response = await this.#open(request);
       const xml = await bodyOf(response);
-      // S3 sends the status of a slow request before it knows the outcome.
+      // A successful status can still carry an error, because S3 sends it before a slow request has finished.
       if (/^\s*(<\?xml[^>]*>)?\s*<Error[\s>]/.test(xml)) throw this.#refusal(request, response, xml);
       if (request.expects !== undefined && !xml.includes(`</${request.expects}>`))
         throw new S3Error(`${this.#describe(request)}: the response is not from an S3 store`, '', true);
@@ -228,7 +228,7 @@ export class S3Client {
         code || String(statusCode),
         transientStatuses.includes(statusCode) || transientCodes.includes(code),
       );
-    // Without a configured region, the store's answer says which one to use.
+    // If no region is configured, use the one that the store reports.
     const follows = this.#config.region === undefined;
     if (follows) this.#region = region;
     return new S3Error(`${text} (the bucket is in the region ${region})`, code, follows);

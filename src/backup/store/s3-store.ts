@@ -5,7 +5,7 @@ import { type ListedObject, type ObjectStore, type Pieces, wholeOf } from './obj
 import { type S3Client, S3Error } from './s3-client.js';
 import { elementsOf, escapeXml, textOf } from './xml.js';
 
-/** S3 takes up to 10,000 parts. All but the last must have at least 5 MiB, and some stores want them equal. */
+/** S3 allows up to 10,000 parts. All but the last must be at least 5 MiB, and some stores require equal sizes. */
 const partsMax = 9000;
 
 export const partBytesFor = (sizeBytes: number, partBytesMin = defaultPartBytes): number =>

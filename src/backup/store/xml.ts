@@ -1,10 +1,10 @@
-/** Reads the XML of S3's responses. They have no CDATA, and no element that contains one of the same name. */
+/** A minimal XML parser for S3 responses, which contain no CDATA and no nested elements of the same name. */
 
 const entities = new Map(Object.entries({ amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }));
 
 /** The XML inside each element with this name. */
 export function elementsOf(xml: string, name: string): string[] {
-  // One expression for both tags would take quadratic time where the end tags are missing.
+  // Split on the end tags first. A single regex for both tags would take quadratic time if end tags are missing.
   const element = new RegExp(`<${name}(?:\\s[^<>]*)?>(.*)`, 's');
   const beforeEndTags = xml.split(`</${name}>`).slice(0, -1);
   return beforeEndTags.flatMap((part) => element.exec(part)?.[1] ?? []);

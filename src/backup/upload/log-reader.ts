@@ -29,7 +29,7 @@ export class LogReader {
   index: number;
   readonly #folder: string;
   #records: SegmentRecords | undefined;
-  /** The entries after `index`, as far as they were read. */
+  /** The entries after `index` that have been read so far. */
   #pending: Entry[] = [];
   #committed = 0;
   #appliedIndex = 0;

@@ -1,4 +1,4 @@
-/** Carries out what the uploader has decided, on the store and the member. It reads no clock and sets no timer. */
+/** Executes the uploader's actions against the store and the member. It uses no clocks or timers. */
 import type { BackupContents } from '../../base/backup-counters.js';
 import { check } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';

@@ -32,8 +32,8 @@ export class OtherWriters {
   }
 
   /**
-   * Merges other uploaders' coverage into `own`. `hasGap` means that this member lacks times for the file it is about
-   * to write.
+   * Merges other uploaders' coverage into `own`. `hasGap` means that this member's recorded times do not fully cover
+   * its next file.
    */
   async merge(chain: NamedChain, own: readonly Span[], hasGap: boolean): Promise<readonly Span[]> {
     if (hasGap) this.#looksLeft = watchedFiles;

@@ -27,7 +27,7 @@ export class Pacer {
   #untilMs = 0;
   #resumedMs = 0;
 
-  /** Pauses are allowed for this long from now. */
+  /** Allows throttling for the given time, starting now. */
   allow(ms: number): void {
     this.#untilMs = performance.now() + ms;
   }

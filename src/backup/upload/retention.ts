@@ -1,4 +1,7 @@
-/** Deletes old files. Only files with our names are deleted, and only in the cluster's own chain and those that it follows. */
+/**
+ * Deletes expired files. It touches only files that match our naming scheme, in the cluster's current chain and its
+ * predecessors.
+ */
 import { Damage, onlyDamage, Unreadable } from '../errors.js';
 import {
   changesFolder,
@@ -74,7 +77,7 @@ export class Retention {
     return removal.files;
   }
 
-  /** Throws if the snapshot is damaged. One that is archived is not an error. */
+  /** Throws if the snapshot is damaged. An archived snapshot does not count as damaged. */
   async #isIntact({ info }: NamedChain, snapshot: StoredFile): Promise<boolean> {
     const repository = this.#repository;
     const { path } = snapshot;
@@ -113,7 +116,7 @@ export async function removeUnfinished(
     await store.removeUnfinished(folder, nowMs - dayMs);
 }
 
-/** A chain and those before it, newest first. It ends before a chain that this version may not understand. */
+/** Returns a chain and its predecessors, newest first. Stops at any chain that this version may not understand. */
 export async function lineageOf(repository: Repository, chain: string): Promise<NamedChain[]> {
   const lineage: NamedChain[] = [];
   for (let name = chain; clusterOf(name) === clusterOf(chain) && lineage.every((each) => each.name !== name); ) {

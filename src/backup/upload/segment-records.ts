@@ -15,7 +15,7 @@ import { Reader } from '../../wire/proto/reader.js';
 import { frameHeaderBytes, parseSegmentName, recordType, type SegmentName } from '../../wire/wal/format.js';
 import { BackupError } from '../errors.js';
 
-/** The log does not have the entries that are needed, or no longer has them. */
+/** The required entries are missing from the log. */
 export class LogGap extends BackupError {
   override readonly name = 'LogGap';
 }
@@ -41,7 +41,7 @@ export class SegmentRecords {
   #offset = 0;
   #sum = 0;
 
-  /** Begins with the segment that has the entry `index`. */
+  /** Starts at the segment that contains entry `index`. */
   constructor(folder: string, index: number) {
     this.#folder = folder;
     const segment = this.#segments().findLast(({ firstIndex }) => firstIndex <= index);
@@ -95,7 +95,7 @@ export class SegmentRecords {
     this.#offset += frameHeaderBytes + length + (-length & 7);
   }
 
-  /** Makes sure that `bytes` has this much of the next record. Returns where it begins, or -1 if the file ends. */
+  /** Buffers the requested number of bytes of the next record. Returns its offset in `bytes`, or -1 at end of file. */
   #load(count: number): number {
     const at = this.#offset - this.#chunkOffset;
     if (at >= 0 && at + count <= this.bytes.length) return at;

@@ -70,7 +70,7 @@ async function tryToContinue(parts: UploadParts, chain: Chain, isKnown: boolean)
   });
   const { head } = chain;
   if (head === undefined) return refusal(chain.unreadable ?? 'it has no change files');
-  // The files were listed first, so if they are ours, a confirmed position cannot be behind them.
+  // The files were listed before the position was confirmed, so this cluster's files cannot be ahead of it.
   const position = await parts.member.position(confirmMs);
   if (position.index < head.index && position.confirmedMs === 0) throw noLeader();
   if (position.index < head.index) return refusal(otherHistory, false);

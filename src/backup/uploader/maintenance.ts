@@ -55,7 +55,7 @@ interface Running {
 
 /** A snapshot is due when the changes exceed both this size and the last snapshot's. That bounds the restore time. */
 const replayBytesMin = 256 << 20;
-/** Replaying an entry takes as long as importing this many bytes. */
+/** The cost of replaying one entry, expressed in bytes of snapshot import. */
 const entryBytes = 100;
 const retryMsMax = 3_600_000;
 

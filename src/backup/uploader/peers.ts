@@ -4,7 +4,7 @@ import type { Status } from './status.js';
 
 /** On NFS, a folder that another machine has created may be invisible for a minute. */
 const invisiblePollsMax = 60;
-/** The settings of a member that has stopped answering still count for this long. */
+/** How long an unresponsive member's last known settings stay valid. */
 const rememberMs = 3_600_000;
 
 export class Peers {
@@ -51,7 +51,7 @@ export class Peers {
     return chain !== '' && this.#misses.get(id) === 0;
   }
 
-  /** How many members may take over before this one. */
+  /** The number of members ahead of this one in the takeover order. */
   get rank(): number {
     return this.all.filter((peer) => this.precedes(peer)).length;
   }

@@ -1,4 +1,4 @@
-/** The events that the uploader receives, and the actions that it asks for. Each operation is answered by one event. */
+/** The uploader's input events and output actions. Each operation produces exactly one result event. */
 import type { BackupContents } from '../../base/backup-counters.js';
 import type { Fields } from '../../base/logger.js';
 import type { Chain } from '../chain.js';
@@ -86,7 +86,7 @@ export interface Failed {
 export type UploaderEvent =
   | { readonly kind: 'uploaded'; readonly result: UploadResult }
   | { readonly kind: 'maintained'; readonly result: MaintenanceResult }
-  /** The timer has fired, or the member is about to shorten its log. */
+  /** The timer has fired, or the member is about to truncate its log. */
   | { readonly kind: 'wake' }
   | { readonly kind: 'snapshotWanted' }
   | { readonly kind: 'finish' };

@@ -10,7 +10,7 @@ import type { StoredFile } from '../format/names.js';
 export interface RetentionPeriod {
   readonly keepFromMs: number;
   readonly nowMs: number;
-  /** For how long the member has been trying to upload. That time has no coverage, but has certainly passed. */
+  /** How long the member has been trying to upload. This counts as elapsed time even though it has no coverage. */
   readonly failedMs?: number;
   readonly snapshotIntervalMs: number;
   /** The current chain's coverage. */

@@ -57,9 +57,11 @@ const backoffMax = 4;
 const deferredPolls = 15;
 /** How many polls to wait before taking over from a less capable uploader. */
 const reliefPolls = 3;
-/** A member that begins a chain keeps its claim this much longer, so that a slow store does not get two chains. */
+/**
+ * Extends the claim while a member starts a chain, so that a slow store does not cause another member to start one too.
+ */
 const beginningMs = 30_000;
-/** An idle cluster records that it is idle each time the idle period has grown by a quarter, and at least this often. */
+/** An idle cluster writes a record whenever its idle period has grown by a quarter, and at least this often. */
 const idleRecordMsMax = 300_000;
 
 export class Uploader {

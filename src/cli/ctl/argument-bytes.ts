@@ -20,7 +20,7 @@ export function argumentBytes(word: string): Bytes {
   if (!word.includes(replaced)) return utf8(word);
   unread ??= ofProcess();
   const at = unread.findIndex((bytes) => text(bytes) === word);
-  // Words from a transaction on standard input are not found on the command line.
+  // There is no match if the word came from a transaction on standard input.
   return at < 0 ? utf8(word) : (unread.splice(at, 1)[0] as Bytes);
 }
 

@@ -85,8 +85,8 @@ export class BatchWriter {
   }
 
   /**
-   * Writes a value that is so close to the request size limit that no transaction fits around it. The mod revision is
-   * checked by a separate read, so a concurrent write between the two requests is overwritten.
+   * Writes a value that is so close to the request size limit that it does not fit in a transaction. The mod revision
+   * is checked by a separate read, so a concurrent write between the two requests is overwritten.
    */
   async #sendWithoutTxn({ key, modRevision, put }: Write): Promise<boolean> {
     if (modRevision !== undefined) {

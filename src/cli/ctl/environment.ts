@@ -50,7 +50,7 @@ export function readVariables(
   return values;
 }
 
-/** The variables that would have the same effect as the flags, for `--debug`. Unlike etcdctl, it hides passwords. */
+/** Formats the flags as environment variables, for `--debug`. Unlike etcdctl, it hides passwords. */
 export function variablesText(flags: readonly CommandFlag[], values: FlagValues): string {
   const lines = flags.map(({ name, type }) => {
     const value = redactValue(name, values.get(name) ?? '');

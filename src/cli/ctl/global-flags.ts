@@ -1,4 +1,4 @@
-/** The flags that every command accepts. `quoratectl options` lists them, other help texts do not. */
+/** The flags that every command accepts. They are listed only by `quoratectl options`. */
 import { flagTable } from '../command-help.js';
 import type { Command, CommandFlag } from '../command-tree.js';
 import { duration, int, on, text, texts } from '../flags.js';

@@ -24,7 +24,7 @@ const offlineFlags: ReadonlyMap<string, readonly CommandFlag[]> = new Map([
   ],
 ]);
 
-/** Returns the arguments for `quorateutl`, or undefined for any other command. Flags for connecting are left out. */
+/** Returns the arguments for `quorateutl`, or undefined for any other command. Connection flags are dropped. */
 export function offlineArguments(root: Command, argv: readonly string[]): readonly string[] | undefined {
   const { path, words } = findCommand(root, argv);
   const names = path.slice(1).map(nameOf);

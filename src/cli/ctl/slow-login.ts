@@ -9,7 +9,7 @@ import { exitCode, Failure, isUnanswered } from './failure.js';
 
 export interface LoginOptions extends CallOptions {
   readonly endpoint: string;
-  /** How long a login may take at a member that answers other calls within `timeoutMs`. Default: `timeoutMs`. */
+  /** The login timeout, as long as the member responds to other calls within `timeoutMs`. Default: `timeoutMs`. */
   readonly loginMs?: number;
 }
 

@@ -11,5 +11,5 @@ import { quorate } from '../programs.js';
 // Ignore SIGUSR1, which would start Node's debugger.
 process.on('SIGUSR1', () => {});
 process.on('disconnect', () => raise('SIGTERM'));
-// The parent may have ended while the modules were loading, before this process listened for the disconnect.
+// The parent may have exited while the modules were loading, before the disconnect listener was added.
 if (process.connected) await quorate(['quorate', ...process.argv.slice(2)]);

@@ -67,7 +67,7 @@ class Session {
   readonly #cluster: DevCluster;
   readonly #view: ViewOptions;
   readonly #ready = new Set<string>();
-  /** Names of members by their hex ids. */
+  /** Member names, keyed by hex ID. */
   readonly #names: Map<string, string>;
   #input: Interface | undefined;
   #closing: Promise<void> | undefined;

@@ -26,7 +26,7 @@ export type MemberState = 'running' | 'paused' | 'stopped' | 'killed' | 'ended';
 
 export interface MemberListener {
   line(member: MemberProcess, line: string): void;
-  /** Called when the process ended without being asked to. */
+  /** Called when the process exits unexpectedly. */
   ended(member: MemberProcess, how: string): void;
 }
 
@@ -88,7 +88,7 @@ export class MemberProcess {
     clearTimeout(late);
   }
 
-  /** Ends the member at once, as a power cut would. */
+  /** Kills the member immediately, simulating a crash. */
   async kill(): Promise<void> {
     if (!this.isAlive) return;
     this.state = 'killed';

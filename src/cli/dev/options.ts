@@ -5,7 +5,7 @@ export interface DevOptions {
   readonly members: number;
   /** Member m1 serves clients on this port and peers on the next one. Each further member uses the next two ports. */
   readonly basePort: number;
-  /** If undefined, a new directory is created and removed at the end. */
+  /** If undefined, a temporary directory is created and removed on exit. */
   readonly dataDir: string | undefined;
   /** All connections use TLS, with certificates made for this run. */
   readonly tls: boolean;

@@ -1,7 +1,4 @@
-/**
- * Checks that ports are free before any member starts. Otherwise each member would report its own conflict, one by one
- * and late.
- */
+/** Checks that all ports are free before starting any member, so that conflicts are reported early and together. */
 import { createServer } from 'node:net';
 import { faultText } from '../../base/fault.js';
 

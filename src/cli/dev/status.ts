@@ -38,7 +38,7 @@ function isLeader({ header, leader }: StatusResponse): boolean {
   return leader !== noMember && leader === header?.memberId;
 }
 
-/** Asks the leader to hand leadership over. Returns why that failed, or undefined. */
+/** Transfers leadership. Returns an error message on failure. */
 export async function moveLeader(from: MemberProcess, to: MemberStatus): Promise<string | undefined> {
   if (!to.ok) return `${to.member.name} ${to.why}`;
   try {

@@ -10,7 +10,7 @@ import { visibleText } from '../../base/visible-text.js';
 
 export interface ViewOptions {
   readonly color: boolean;
-  /** Longer lines are cut. `Infinity` never cuts. */
+  /** Longer lines are truncated. `Infinity` disables truncation. */
   readonly columns: number;
 }
 
@@ -24,8 +24,8 @@ const levelColors: Readonly<Record<string, string>> = {
   fatal: '\x1b[31m',
 };
 /**
- * Fields that are not repeated after the message. The first four have their own place in the line; the others tell a
- * user of `quorate dev` nothing new.
+ * Fields to omit after the message. The first four are shown elsewhere in the line, and the rest are noise in `quorate
+ * dev`.
  */
 const leftOut = new Set(['level', 'ts', 'logger', 'msg', 'caller', 'stacktrace', 'cluster-id', 'local-member-id']);
 const levelWidth = 5;
@@ -64,7 +64,7 @@ export function memberIdIn(line: string): string | undefined {
   return typeof id === 'string' && id.length > minIdLength ? id : undefined;
 }
 
-/** Replaces member ids by names, because a user does not know the ids. */
+/** Replaces member IDs with names, which are easier to recognize. */
 export function withNames(line: string, names: ReadonlyMap<string, string>): string {
   let named = line;
   for (const [id, name] of names) named = named.replaceAll(id, name);

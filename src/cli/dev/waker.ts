@@ -9,7 +9,7 @@ const pid = Number(process.argv[2]);
 // Ignore SIGUSR1, which would start Node's debugger.
 process.on('SIGUSR1', () => {});
 process.on('disconnect', wake);
-// The parent may have ended before this process could listen.
+// The parent may have exited before the listener was added.
 if (!process.connected) wake();
 
 function wake(): void {

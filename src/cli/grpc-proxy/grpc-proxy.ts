@@ -1,8 +1,8 @@
 /**
  * `quorate grpc-proxy start` is etcd's gRPC proxy, with the same flags, texts and exit codes.
  *
- * Exit codes: 0 after help, 1 for an invalid command line or if it cannot start. After SIGINT or SIGTERM it ends by that
- * signal.
+ * Exit codes: 0 after help, 1 for an invalid command line or if it cannot start. After SIGINT or SIGTERM it terminates
+ * with that signal.
  */
 import { type Command, runCommand } from '../command-tree.js';
 import { duration, int, on, text, texts, uint, uint32 } from '../flags.js';

@@ -7,7 +7,7 @@ import { readlinkSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 
 const answer = 'ok\n';
-/** Shorter than the timeout of the image's check, so that the reason is recorded. */
+/** Shorter than the image's health check timeout, so that the failure reason is recorded. */
 const timeoutMs = 4000;
 
 /**

@@ -57,7 +57,8 @@ async function run({ name, args, hasImageDefaults }: Invocation, given: readonly
   // runs.
   if (program !== 'quoratectl') delete process.env.NODE_OPTIONS;
   const isMember = program === 'quorate' && (args[0] ?? '-').startsWith('-');
-  // Members set this limit themselves. The delay spares short commands the cost.
+  // Members set up their own garbage limit. For other programs, defer it so that short commands exit without loading
+  // it.
   if (!isMember) setTimeout(() => void limitOwnGarbage(), 100).unref();
   // Only the container's main process serves health checks, not a tool run by `docker exec`.
   const isMainProgram = program === 'quorate' || args.length < given.length;

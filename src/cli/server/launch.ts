@@ -1,4 +1,4 @@
-/** Starts the member described by the options, and ends the process as etcd does. `quorate.ts` lists the exit codes. */
+/** Starts the member described by the options, and exits as etcd does. `quorate.ts` lists the exit codes. */
 
 import { readdirSync } from 'node:fs';
 import { isBug } from '../../base/check.js';
@@ -119,7 +119,7 @@ function endUnserved(log: LineLogger, { message, whatToDo }: Unservable): never 
   process.exit(1);
 }
 
-/** Logs the notes taken while options were read. Returns undefined if the configured log cannot be opened. */
+/** Logs the notes collected while parsing options. Returns undefined if the configured log cannot be opened. */
 function logNotes(start: StartDecision): LineLogger | undefined {
   const early = openLogger(defaultLogSettings);
   writeNotes(early, start.early);

@@ -53,7 +53,7 @@ export type OptionName = keyof typeof options;
 export type Config = { readonly [Name in OptionName]: (typeof options)[Name] extends Option<infer T> ? T : never };
 
 export const optionNames = Object.keys(options) as OptionName[];
-/** Returns one option without its value's type, for code that iterates over the table. */
+/** Returns an option with its value type erased, for code that iterates over the table. */
 export const anyOption = (name: OptionName): Option<unknown> => options[name] as Option<unknown>;
 
 /** Flags of earlier versions. They are parsed as booleans and ignored. */

@@ -1,6 +1,6 @@
 /**
- * Reads and validates the options of the process. `--version`, `--help` and invalid flags are answered right here,
- * without loading the server.
+ * Reads and validates the options of the process. `--version`, `--help` and invalid flags are handled here, without
+ * loading the server.
  */
 import { readFileSync } from 'node:fs';
 import { faultText } from '../../base/fault.js';

@@ -1,4 +1,4 @@
-/** Reads the flags of `quorate gateway start`. The error texts are etcd's. */
+/** Parses the flags of `quorate gateway start`, using etcd's error messages. */
 import { type Parsed, parseDurationMs, parsed, quote, refused } from '../../base/go-text.js';
 import { splitHostPort } from '../../base/urls.js';
 import type { NetAddress } from '../../net/address.js';

@@ -1,8 +1,8 @@
 /**
  * `quorate gateway start` is etcd's TCP gateway, with the same flags, texts and exit codes.
  *
- * Exit codes: 0 after help, 1 for an invalid command line or if it cannot start. After SIGINT or SIGTERM it ends by that
- * signal.
+ * Exit codes: 0 after help, 1 for an invalid command line or if it cannot start. After SIGINT or SIGTERM it terminates
+ * with that signal.
  */
 import { type Command, runCommand } from '../command-tree.js';
 import { duration, on, text, texts } from '../flags.js';

@@ -33,7 +33,7 @@ export const exportCommand = moveCommand({
 interface Move {
   readonly name: string;
   readonly short: string;
-  /** The program that can start on the result. */
+  /** The program that can run on the converted directory. */
   readonly program: string;
   readonly flags: readonly CommandFlag[];
   readonly move: (options: MoveOptions) => Promise<MovedDirectory>;

@@ -1,4 +1,4 @@
-/** The flags that describe the member which a restore creates. */
+/** The flags that configure the restored member. */
 import { type Parsed, parsed } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import { parseMemberUrls } from '../../base/urls.js';

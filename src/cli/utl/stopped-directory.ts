@@ -46,7 +46,7 @@ export async function dataDirError(dataDir: string): Promise<string | undefined>
   return user === undefined ? undefined : `${dataDir} is in use by ${user}: stop it first`;
 }
 
-/** Runs `act` while the directory of a stopped member is locked. Rejects if it has no data, or is in use for too long. */
+/** Runs `act` with a stopped member's directory locked. Rejects if the directory has no data or the lock times out. */
 export async function withDataDir<T>(
   dataDir: string,
   timeout: string,

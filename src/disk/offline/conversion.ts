@@ -52,7 +52,7 @@ import { onFatal, rejectOnWriteFailure, writeFailure } from './tool-failure.js';
 
 interface Conversion extends V2Options {
   readonly dataDir: string;
-  /** The folder of the log. */
+  /** The WAL directory. */
   readonly walDir: string;
   readonly log: Logger;
   readonly budget: MemoryBudget;

@@ -1,4 +1,4 @@
-/** Reads the state of a stopped Go etcd as that etcd would at its next start. `adopt` and a first start share this. */
+/** Reads a stopped Go etcd's state as etcd would at startup. Used by both `adopt` and the in-place conversion. */
 import { uint64Bytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { Unservable } from '../../base/unservable.js';

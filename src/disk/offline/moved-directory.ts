@@ -52,10 +52,10 @@ export interface MoveOptions {
 
 export interface MovedDirectory {
   readonly identity: WalMetadata;
-  /** The last entry whose changes are in the values. The program that starts applies the rest of the log. */
+  /** The last entry applied to the values. The server applies the rest of the log at startup. */
   readonly applied: number;
   readonly last: number;
-  /** Such as `3.5.0`. Older servers cannot start on the result. */
+  /** The cluster version, such as `3.5.0`. Older servers cannot run on the converted directory. */
   readonly clusterVersion: string | undefined;
   readonly hasV2Store: boolean;
   readonly sizeBytes: number;

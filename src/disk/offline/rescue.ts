@@ -108,7 +108,7 @@ class Rescue {
     });
   }
 
-  /** Passes the member's last state to `use`, with the last entry of its log. */
+  /** Calls `use` with the member's final state and its last log entry. */
   async replay<T>(use: (state: Replay, values: StoredValues, last: number) => Promise<T>): Promise<T> {
     const { identity, log } = this.#openLog();
     const { values, recovered } = await this.#openSource(log);
@@ -131,7 +131,7 @@ class Rescue {
     return { identity: identityOf(wal), log: recoveredOf(wal) };
   }
 
-  /** Returns the reason if nothing of the log can be read. */
+  /** Opens the log. Returns an error message if it is completely unreadable. */
   #openWal(): OpenWal | string {
     const newest = newestSnapshot(this.#snapFolder);
     const whole = openStoppedLog(this.#directory, newest);
@@ -180,7 +180,7 @@ class Rescue {
   async #readAround(log: RecoveredLog, cause: unknown): Promise<Source> {
     const whole = openStoppedLog(this.#directory, { index: 0, term: 0 }, true);
     const hasAll = typeof whole !== 'string' && whole.entries[0]?.index === 1 && !isRestoredLog(this.#directory);
-    // Damage before the newest snapshot shows only now that the log is read from its start.
+    // Reading the log from the start can reveal damage before the newest snapshot.
     const isCut = hasAll && whole.tail.lastIndex < (log.entries.at(-1)?.index ?? log.snapshot.index);
     if (!hasAll || isCut || this.#lost.length > 0) {
       const around = await this.#readableValues(log).catch(() => undefined);

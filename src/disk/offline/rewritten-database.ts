@@ -85,7 +85,7 @@ function walk(file: BoltFile, change: MetaChange | undefined, sink: Sink): void 
   }
 }
 
-/** Reads a record, by default one of `meta`. */
+/** Reads a record. The default bucket is `meta`. */
 export function metaRecord(path: string, key: Bytes, bucket: string = buckets.meta): Bytes | undefined {
   const source = new DatabaseFile(path);
   try {

@@ -100,7 +100,7 @@ export async function writeOldCatalog(folder: string, format: OlderFormat): Prom
   const root = open({ path, noSubdir: true, maxDbs: 2, overlappingSync: false, ...encoding });
   const catalog = new StoppedCatalog(manifestIn(folder));
   try {
-    // The records include the hashes of passwords.
+    // The records include password hashes.
     chmodSync(path, 0o600);
     const trees = { records: root.openDB('records', encoding), segments: root.openDB('segments', encoding) };
     root.transactionSync(() =>

@@ -1,4 +1,4 @@
-/** Opens the log of a stopped member as a start would, but changes nothing. */
+/** Opens a stopped member's log as at startup, but read-only. */
 import { silentLogger } from '../../base/logger.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
 import { type OpenWal, openWalAt } from '../../wire/wal/open.js';

@@ -29,7 +29,7 @@ export interface Migration {
   readonly log: Logger;
 }
 
-/** Returns why the version was not changed, or undefined. */
+/** Changes the storage version. Returns an error message on failure. */
 export async function migrateStorage(migration: Migration): Promise<string | undefined> {
   const { dataDir, target, force, log } = migration;
   const found = await recorded(dataDir);

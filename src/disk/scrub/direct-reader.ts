@@ -11,9 +11,9 @@ import type { Bytes } from '../../base/bytes.js';
 import { codeOf } from '../platform.js';
 
 const readAt = promisify(read);
-/** Offset, length and address of a direct read are multiples of this. */
+/** The required alignment of a direct read's offset, length and address. */
 const alignment = 4096;
-/** The address of a buffer is a multiple of this. */
+/** The guaranteed alignment of a buffer's address. */
 const addressStep = 16;
 
 export class DirectReader {
@@ -23,7 +23,7 @@ export class DirectReader {
   /** The first aligned byte of `#memory`. JavaScript cannot see addresses, so it is found by trial reads. */
   #skew: number | undefined;
 
-  /** The result is shorter if the file ends. It is valid until the next read. */
+  /** Returns fewer bytes at end of file. The result is valid until the next read. */
   async read(path: string, offset: number, length: number): Promise<Bytes> {
     const { file, from, into } = this.#begin(path, offset, length);
     try {
@@ -86,7 +86,7 @@ export class DirectReader {
   }
 }
 
-/** A file that does not change, read in windows of `windowBytes`. What `read` returns stays valid. */
+/** An immutable file, read in windows of `windowBytes`. The buffers that `read` returns are never reused. */
 export class UncachedFile {
   readonly sizeBytes: number;
   readonly #reader = new DirectReader();

@@ -1,7 +1,10 @@
 /** The interface through which the scrub checks one file of a running member. */
 import type { Bytes } from '../../base/bytes.js';
 
-/** Reads from the file, at the scrub's pace. The result is shorter if the file ends, and valid until the next read. */
+/**
+ * Reads from the file, subject to the scrub's rate limit. Returns fewer bytes at end of file. The result is valid until
+ * the next read.
+ */
 export type ReadFile = (offset: number, length: number) => Promise<Bytes>;
 
 /** Checking this much takes well under a millisecond. */

@@ -1,6 +1,6 @@
 /**
- * Checks the segments of the log and the `.snap` files. A segment is read in slices, and the last one only as far as it
- * was written when its check began.
+ * Checks the log segments and the `.snap` files. Segments are read in slices. The active one is checked only up to its
+ * length when the check began.
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
 export type WrittenLog = Pick<WalWriter, 'segments' | 'writtenTo'>;
 
 export function* segmentChecks(directory: string, log: WrittenLog): Generator<FileCheck> {
-  /** The checksum at the end of each segment that was read to its end. The next one must continue it. */
+  /** The final checksum of each fully read segment. The next segment's checksum must continue from it. */
   const sums = new Map<number, number>();
   for (const segment of [...log.segments]) {
     const path = join(directory, segment.name);

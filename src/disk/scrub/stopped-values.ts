@@ -80,7 +80,7 @@ export class StoppedValues implements ExaminedValues {
 
   async #findNewest(): Promise<void> {
     const last = this.#files?.at(-1);
-    // The very last block may be the damaged one.
+    // Start a few blocks from the end, because the last block may be damaged.
     const rows = last ? this.#listedRows(firstOf(last, Math.max(0, last.index.count - 4))) : [];
     let bytes = 0;
     for (const row of this.#files === undefined ? this.#unlistedRows() : rows) {
@@ -149,7 +149,7 @@ export class StoppedValues implements ExaminedValues {
   #readCatalog(reported: Damage): void {
     const path = catalogIn(this.#folder);
     try {
-      // A first start may have failed before it made the catalog.
+      // The catalog may be missing if the member's first start failed.
       if (reported.isReadError === true && !statSync(path, { throwIfNoEntry: false })?.size) return;
       let [applied, compacted] = [0, 0];
       const files = new StoppedCatalog(path, new UncachedFile(path, 64 << 10)).verify((bucket, key, value) => {
@@ -247,7 +247,7 @@ export class StoppedValues implements ExaminedValues {
       this.#open = undefined;
       return equalBytes(remains(), bytes);
     };
-    // A write that has failed is not tried again. The files are then replaced as a whole.
+    // A failed write is not retried. The files are replaced entirely instead.
     let isWritable = true;
     return {
       range,

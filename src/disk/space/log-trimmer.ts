@@ -39,7 +39,7 @@ export class LogTrimmer {
   #until = 0;
   #pausedUntilMs = 0;
   #headroomBytes = Number.POSITIVE_INFINITY;
-  /** Set while released segments wait for a backup: the time and the headroom at which they stop waiting. */
+  /** Set while segment removal waits for the backup. The wait ends at this time or this headroom. */
   #held: { readonly untilMs: number; readonly headroomBytesMin: number } | undefined;
 
   constructor(writer: SegmentedLog, options: LogTrimmerOptions) {

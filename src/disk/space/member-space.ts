@@ -17,12 +17,15 @@ export const reserveFolderOf = (dataDir: string): string => join(dataDir, 'membe
 
 const calmTickMs = 1000;
 const busyTickMs = 100;
-/** With this much free space, the reserve is written slowly and after `graceMs`, so a short-lived member has none. */
+/**
+ * With this much free space, the reserve is filled slowly and only after `graceMs`, so short-lived members never create
+ * one.
+ */
 const roomyBytes = 1024 * mebibyte;
 const graceMs = 5000;
-/** The free space is measured again after this much was written to the log. */
+/** The number of log bytes between free space measurements. */
 const measureBytes = mebibyte;
-/** A request that was admitted this long ago has been applied, or has failed. */
+/** After this long, an admitted request is assumed to have been applied or to have failed. */
 const inFlightMsMax = 1000;
 const updateBytesMax = 64 * mebibyte;
 const inspectMs = 30_000;
@@ -57,9 +60,9 @@ export class MemberSpace implements DiskSpace {
   #startedMs = 0;
   #inspectedMs = 0;
   #windowStartMs = 0;
-  /** The headroom at the last measurement, less what the log and the values still had to write. */
+  /** The headroom at the last measurement, minus pending log and value writes. */
   #headroomBytes = Number.POSITIVE_INFINITY;
-  /** The last part of the headroom, which only updates may use. */
+  /** The part of the headroom that is reserved for updates. */
   #updateBytes = updateBytesMax;
   /**
    * The size of admitted requests that have not reached the values yet. They need space in both the log and the values.
@@ -91,7 +94,7 @@ export class MemberSpace implements DiskSpace {
     this.#volumes = [...new Set([this.data, this.log])];
   }
 
-  /** On a small volume, value files are smaller, so that the reserve has room for the copy of one. */
+  /** Value files are smaller on a small volume, so that a copy of one fits in the reserve. */
   get valueFileBytes(): number {
     return Math.floor(Math.min(valueFileBytesMax, this.data.sizeBytes / 16));
   }

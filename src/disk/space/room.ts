@@ -13,7 +13,7 @@ export interface DiskReserve {
    * space.
    */
   repeat(cause: unknown, bytes: number, write: () => void): Promise<void>;
-  /** Like `repeat`, for work that may fail. It leaves a part of the reserve to the log, and throws instead of waiting. */
+  /** Like `repeat`, but for optional work. It leaves part of the reserve for the log, and throws instead of waiting. */
   repeatOptional(cause: unknown, bytes: number, write: () => void): void;
   /** The space available to optional work: the free space and most of the reserve. */
   spareBytes(): number;

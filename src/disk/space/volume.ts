@@ -14,13 +14,13 @@ import { Reserve, spareFilesMax } from './reserve.js';
 import { type DiskReserve, isDiskFull } from './room.js';
 
 export const mebibyte = 1 << 20;
-/** The reserve of an empty member. */
+/** The reserve size for a member without data. */
 export const reserveBytesMin = 8 * mebibyte;
 const reserveBytesMax = 128 * mebibyte;
 const marginBytesMax = 64 * mebibyte;
 /** A write may need this much more than its length, for partial blocks and metadata. */
 const overheadBytes = 8 << 10;
-/** The reserve leaves this much space free, because the next writes would immediately need it back. */
+/** The space to leave free when filling the reserve. Otherwise the next writes would immediately drain it again. */
 const untakenBytes = mebibyte;
 const probeBytes = 256 << 10;
 const freeFilesMin = 8;
@@ -32,7 +32,7 @@ export interface VolumeOptions {
   /** An existing folder on the volume. */
   readonly path: string;
   readonly reserveFolder: string;
-  /** `--disk-reserve-bytes`: 0 lets the size follow the data, and a negative number means no reserve. */
+  /** `--disk-reserve-bytes`: 0 scales the reserve with the data, and a negative number disables it. */
   readonly reserveBytes: number;
   /** The size of the data that may have to be deleted and copied on a full disk. */
   readonly dataBytes: () => number;
@@ -173,7 +173,7 @@ export class Volume implements DiskReserve {
     }
   }
 
-  /** Finds out whether the system accepts writes again, if it has refused one. */
+  /** After a rejected write, tests whether the disk accepts writes again. */
   recover(): void {
     if (this.#reserveAtRefusal === undefined || this.#reportedHeadroom === 0 || this.isWaiting) return;
     const wanted = Math.min(this.#reserveAtRefusal, this.targetBytes);
@@ -280,7 +280,7 @@ export class Volume implements DiskReserve {
     return this.availableBytes + this.#optionalBytes;
   }
 
-  /** Throws `cause` unless it says that the disk is full. */
+  /** Rethrows `cause` unless it is a disk-full error. */
   #noteRefusal(cause: unknown): void {
     if (!isDiskFull(cause)) throw cause;
     this.#reserveAtRefusal ??= this.#reserve.bytes;

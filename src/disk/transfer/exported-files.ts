@@ -20,7 +20,7 @@ import type { StoredView } from '../values/stored-view.js';
 
 const readAt = promisify(read);
 const chunkBytes = 512 << 10;
-/** A smaller database is sent in etcd's format, with one request. */
+/** Databases below this size are sent in etcd's format, in a single request. */
 const plainBytesMin = 32 << 20;
 
 export interface Chunk {
@@ -38,7 +38,7 @@ export class ExportedFiles {
   #index: number | undefined;
   #isClosed = false;
 
-  /** `failed` is told if a value file is damaged or cannot be read. */
+  /** `failed` is called if a value file is damaged or cannot be read. */
   static of(values: StoredValues, indexPath: string, failed: (cause: unknown) => void): ExportedFiles | undefined {
     return values.files && values.sizeInUseBytes() >= plainBytesMin
       ? new ExportedFiles(values, indexPath, failed)

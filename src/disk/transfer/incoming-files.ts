@@ -143,7 +143,7 @@ export class IncomingFiles implements FileIntake {
     try {
       return await use(file);
     } catch (cause) {
-      // After a failed sync, the cache would show bytes that the disk lacks.
+      // After a failed sync, the page cache may hold bytes that never reached the disk.
       await rm(path, { force: true });
       throw cause;
     } finally {
@@ -156,7 +156,7 @@ export class IncomingFiles implements FileIntake {
     return this.#transfer.lengths;
   }
 
-  /** Ends the transfer, whose sender has had all its chunks confirmed. `move` gives the folder its final name. */
+  /** Completes the transfer once all chunks are confirmed. `move` renames the folder to its final name. */
   take(token: string, move: (folder: string) => Promise<void>): Promise<void> {
     return this.#inOrder(async () => {
       for (const name of Object.keys(this.#lengthsOf(token))) await this.#use(name, (file) => syncFile(file.fd));

@@ -1,6 +1,6 @@
 /**
- * A snapshot that came as files. `<index>.snap.db` is then a folder of values without records, and its file `db` is a
- * database in etcd's format without revisions.
+ * A snapshot that was received as files. In that case `<index>.snap.db` is a folder whose value files hold the
+ * revisions. Its `db` file holds the other records, in etcd's format.
  */
 
 import { existsSync, statSync } from 'node:fs';
@@ -21,7 +21,7 @@ export const isReceivedFolder = (path: string): boolean =>
 /** The file in etcd's format, for either kind of snapshot. */
 export const databaseOfReceived = (path: string): string => (isReceivedFolder(path) ? join(path, 'db') : path);
 
-/** Fills a new folder of values. The snapshot stays as it is, so that this can be repeated after a crash. */
+/** Populates a new value folder. The snapshot is left unchanged, so this can be repeated after a crash. */
 export async function copyReceivedFiles(from: string, to: string, room?: DiskReserve): Promise<void> {
   await mkdir(to, { recursive: true, mode: 0o700 });
   const copy = async (name: string) => {
@@ -39,7 +39,7 @@ export async function copyReceivedFiles(from: string, to: string, room?: DiskRes
   for (const name of names) await link(join(from, name), join(to, name)).catch(() => copy(name));
 }
 
-/** The last row up to `revision`, as a database in etcd's format would have it. */
+/** Returns the newest row at or before `revision`, encoded as an etcd database entry. */
 export function newestRowIn(folder: string, revision: number): BoltEntry | undefined {
   let newest: BoltEntry | undefined;
   for (const file of readCatalog(folder).reverse()) {

@@ -28,7 +28,7 @@ interface Change {
 
 export class Changes {
   readonly #blocks: UnwrittenBlock[] = [];
-  /** Blocks from this position on belong to no commit yet. */
+  /** Blocks from this position on are not assigned to a commit yet. */
   #sealedBlocks = 0;
   /** The size of `blocks`. */
   bytes = 0;
@@ -78,7 +78,7 @@ export class Changes {
     return { blocks, marks };
   }
 
-  /** Called when the files contain the blocks of the oldest commits. */
+  /** Called once the blocks of the oldest commits have been written to their files. */
   written(blocks: readonly UnwrittenBlock[]): void {
     const count = blocks.filter(({ valueFile, offset }) => offset >= valueFile.writtenBytes).length;
     this.#release(count, 0);
@@ -110,7 +110,7 @@ export class Changes {
     this.#sealedBlocks = 0;
   }
 
-  /** Forgets the oldest `count` blocks. The memory of those from `reusedFrom` on is used again. */
+  /** Drops the oldest `count` blocks, and recycles the memory of those from `reusedFrom` on. */
   #release(count: number, reusedFrom: number): void {
     const slabs: Bytes[] = [];
     for (const [at, { valueFile, offset, slab, start, end }] of this.#blocks.splice(0, count).entries()) {
@@ -121,13 +121,13 @@ export class Changes {
     this.#writer?.reuse(slabs);
   }
 
-  /** Whether the file has blocks that belong to no commit yet. */
+  /** Whether the file has blocks that are not assigned to a commit yet. */
   hasBlocksOf(valueFile: ValueFile): boolean {
     const { count } = valueFile.index;
     return (this.#byValueFile.get(valueFile)?.fromBlock ?? count) !== count;
   }
 
-  /** Dropped rows of the file that belong to no commit yet. */
+  /** The file's dropped rows that are not assigned to a commit yet. */
   droppedIn(valueFile: ValueFile): readonly number[] {
     return this.#byValueFile.get(valueFile)?.dropped ?? [];
   }

@@ -23,7 +23,7 @@ export interface Source {
 /** Rules for choosing files. `takes` says which files may be copied now. */
 export interface RunRules {
   readonly fileBytes: number;
-  /** Whether to copy files with only a few dropped rows, too. */
+  /** Whether to also copy files that have only a few dropped rows. */
   readonly eager: boolean;
   takes(valueFile: ValueFile): boolean;
   liveBytesOf(valueFile: ValueFile): number;
@@ -65,8 +65,8 @@ function isWorthwhile(run: readonly ValueFile[], { eager, liveBytesOf }: RunRule
 }
 
 /**
- * Copies the live rows into a new file. `goOn` is called after each piece, and throws to end the copy. Resolves to
- * false if there was no piece.
+ * Copies the live rows into a new file. `goOn` is called after each piece, and throws to abort the copy. Resolves to
+ * false if nothing was written.
  */
 export async function collect(
   folder: string,

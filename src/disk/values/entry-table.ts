@@ -19,7 +19,7 @@ export interface LargeValue {
   readonly sum: number;
 }
 
-/** Entries in `bytes[0, end)`. With `large`, there is only one, and it ends after its name. */
+/** A page of entries in `bytes[0, end)`. If `large` is set, the page holds a single entry, without its value. */
 export interface Page {
   readonly bytes: Bytes;
   end: number;
@@ -71,7 +71,7 @@ function compareName({ bytes }: Page, at: number, name: Bytes): number {
   return length - name.length;
 }
 
-/** The last page that begins at or before the name, or else the first. */
+/** Finds the last page that starts at or before the name, falling back to the first page. */
 function pageFor(pages: readonly Page[], name: Bytes): number {
   let low = 0;
   for (let high = pages.length - 1; low < high; ) {
@@ -82,7 +82,9 @@ function pageFor(pages: readonly Page[], name: Bytes): number {
   return low;
 }
 
-/** The first entry at or after the name, or the end of the page. It compares every eighth entry first. */
+/**
+ * The first entry at or after the name, or the end of the page. The search first skips ahead eight entries at a time.
+ */
 function seek(page: Page, name: Bytes): number {
   let at = 0;
   for (let next = 0, count = 1; next < page.end; next = entryEnd(page, next), count++) {

@@ -54,7 +54,7 @@ export class HeldFiles {
     this.#settle(this.#held);
   }
 
-  /** Takes over files that the store no longer reads. */
+  /** Takes ownership of files that the store no longer reads. */
   add(valueFiles: readonly ValueFile[], end: (valueFile: ValueFile) => void): void {
     this.#settle([...this.#held, ...valueFiles.map((valueFile) => ({ valueFile, end: () => end(valueFile) }))]);
   }
@@ -79,7 +79,7 @@ export class HeldFiles {
     return oldest !== undefined;
   }
 
-  /** Closes all views, and tells their readers. */
+  /** Closes all views and notifies their readers. */
   giveUpAll(): void {
     for (const view of [...this.#views.keys()]) this.#giveUp(view);
   }

@@ -22,7 +22,7 @@ export type TreeName = 'records' | 'segments';
 const sumBytes = 4;
 const summedKey = Buffer.from('checksums');
 const summaryKey = Buffer.from('committed');
-/** LMDB keys are limited to 1978 bytes. A longer key is stored as its beginning and its hash. */
+/** LMDB keys are limited to 1978 bytes. A longer key is stored as a prefix plus a hash. */
 const wholeKeyBytesMax = 1024;
 
 const bufferOf = (bytes: Bytes): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -90,7 +90,7 @@ export function readLmdbCatalog(path: string, source: DatabaseSource, visit: Ent
     const value = checked(name, stored);
     const keyEnd = 4 + bufferOf(value).readUInt32LE(0);
     const whole = concatBytes([name.subarray(0, name.indexOf(0) + 1), value.subarray(4, keyEnd)]);
-    // Without checksums, only the copy of the key in the value shows a damaged name.
+    // Without checksums, a damaged name can be detected only by comparing it with the key stored in the value.
     if (name.indexOf(0) < 1 || !storedName(whole).equals(name)) throw damagedEntry(name);
     visit(whole, value.slice(keyEnd));
   });

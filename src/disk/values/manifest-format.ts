@@ -51,7 +51,7 @@ export function decodeHeader(bytes: Bytes): Header | undefined {
   return { salt: view.getUint32(8, true), syncedBytes: view.getFloat64(12, true) };
 }
 
-/** The length of the frame that `bytes` begin with. */
+/** The length of the frame at the start of `bytes`. */
 export const frameBytesOf = (bytes: Bytes): number => frameHeaderBytes + (int32At(bytes, 4) & ~endsCommitBit);
 
 const sumOf = (frame: Bytes, offset: number, salt: number): number =>
@@ -87,10 +87,10 @@ export function bytesOf(value: Value, path: string, read: (large: LargeValue) =>
 }
 
 export interface ManifestContent extends Header {
-  /** Where the last whole commit ends. */
+  /** The end offset of the last complete commit. */
   readonly length: number;
   readonly records: EntryTable;
-  /** The entries about value files, whose names begin with 0. */
+  /** The entries that describe value files. Their names start with a zero byte. */
   readonly files: EntryTable;
 }
 
@@ -135,7 +135,7 @@ export function readManifest(path: string, source: DatabaseSource, skipped?: Ski
   return content;
 }
 
-/** Tests whether a frame could start here by its first entry's name, which is much cheaper than a checksum. */
+/** Tests whether a frame could start here by checking its first entry's name, which is much cheaper than a checksum. */
 function mayBeginFrame(source: DatabaseSource, offset: number): boolean {
   const nameAt = frameHeaderBytes + entryHeaderBytes;
   if (offset + nameAt + 2 > source.sizeBytes) return false;

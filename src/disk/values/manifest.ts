@@ -1,4 +1,4 @@
-/** An open file in the format of `manifest-format.ts`. One that is being created has a temporary name. */
+/** An open manifest file (see `manifest-format.ts`). It has a temporary name while it is being created. */
 import { randomInt } from 'node:crypto';
 import { closeSync, fstatSync, ftruncateSync, open, openSync, readSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';

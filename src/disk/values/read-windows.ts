@@ -1,6 +1,6 @@
 /**
- * Reads larger parts of a value file at once, for readers that work their way through it. The values of a range in key
- * order were mostly written close to each other, though not in that order.
+ * Reads a value file in large windows, to speed up range reads. The values of a key range are usually close together on
+ * disk, though not in key order.
  */
 import { readSync } from 'node:fs';
 import type { Bytes } from '../../base/bytes.js';
@@ -19,7 +19,7 @@ export interface WindowSource {
 export class ReadWindows {
   readonly #bytes: Bytes = new Uint8Array(windowBytes * windows);
   readonly #valueFiles = new Float64Array(windows).fill(empty);
-  /** Which part of its file each window holds, and how many bytes of it. */
+  /** The file position and length of each window. */
   readonly #places = new Float64Array(windows);
   readonly #lengths = new Float64Array(windows);
 

@@ -30,7 +30,7 @@ export interface RecodeTask {
   readonly liveBytes: number;
   /** With `required`, incompressible rows produce no output. */
   readonly compression: 'none' | 'optional' | 'required';
-  /** A piece ends after this many bytes of rows were scanned. */
+  /** The number of row bytes to scan per piece. */
   readonly pieceBytes: number;
 }
 
@@ -142,7 +142,7 @@ class Output {
   readonly #dictionary: Viewed | undefined;
   readonly #readBack = new Block();
   #index = new BlockIndex();
-  /** The piece so far. */
+  /** The piece being built. */
   #bytes: Bytes;
   #end: number;
   #length: number;

@@ -15,7 +15,7 @@ export class Recoder {
   /** The thread is optional, because it uses about 30 MB. */
   constructor(readonly mayUseThread: boolean) {}
 
-  /** One task runs at a time. Unless it is urgent, it leaves the CPU to requests. */
+  /** Runs one task at a time. Tasks that are not urgent yield the CPU to requests. */
   async *run(task: Omit<RecodeTask, 'pieceBytes'>, isUrgent: boolean): AsyncGenerator<Piece> {
     if (task.liveBytes <= inlineBytesMax || !this.mayUseThread) {
       for (const piece of recode({ ...task, pieceBytes: 64 << 10 })) yield await nextTurn(piece);

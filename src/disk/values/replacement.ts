@@ -24,7 +24,7 @@ const whole = { recursive: true, force: true, maxRetries: 5 };
 export function settleReplacement(folder: string): void {
   const [next, old] = [nextOf(folder), oldOf(folder)];
   if (existsSync(old) && existsSync(next)) {
-    // If the folder exists, an earlier start has created it, and it is empty.
+    // If the folder exists, it is an empty one left by an earlier start.
     rmSync(folder, whole);
     renameNow(next, folder);
   }
@@ -33,7 +33,7 @@ export function settleReplacement(folder: string): void {
   rmSync(old, whole);
 }
 
-/** Returns the folder that `settleReplacement` would put in use, for readers that change nothing. */
+/** Returns the folder that `settleReplacement` would activate. Used by read-only tools. */
 export function folderInUse(folder: string): string {
   return existsSync(oldOf(folder)) && existsSync(nextOf(folder)) ? nextOf(folder) : folder;
 }

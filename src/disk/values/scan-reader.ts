@@ -1,4 +1,4 @@
-/** Reads the blocks of all value files in order, many of them with one read of the file. */
+/** Reads the blocks of all value files in order, fetching many blocks per read. */
 import { readSync } from 'node:fs';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { viewed } from '../../wire/lz.js';

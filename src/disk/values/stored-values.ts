@@ -36,15 +36,15 @@ import { unwrittenAt } from './write-blocks.js';
 export interface StoredValuesOptions {
   /** Called when a write or sync failed. Nothing more is committed. */
   readonly onFatal: (error: unknown) => void;
-  /** Called when space could not be reclaimed. The store goes on, and tries again later. */
+  /** Called when reclaiming space fails. The store keeps running and retries later. */
   readonly onCollectFailed?: (why: string) => void;
   /** A new value file is started when the current one reaches this size. */
   readonly fileBytes?: number;
-  /** Near this size, space is reclaimed sooner. */
+  /** Space is reclaimed more eagerly as the store approaches this size. */
   readonly quotaBytes?: number | undefined;
   /** Above this many buffered bytes, blocks are written without waiting for a commit. */
   readonly unwrittenBytesMax?: number;
-  /** By default, `copies`. */
+  /** The compression mode. Default: `copies`. */
   readonly compression?: Compression;
   readonly cacheBytes?: number | undefined;
   /** The disk reserve. Without one, a full disk is fatal. */
@@ -62,7 +62,7 @@ const defaultFileBytes = 64 << 20;
 const fileBytesMin = 256 << 10;
 export const defaultCacheBytes = 32 << 20;
 
-/** The contents of the folder and the components that work on them. `replace` opens new ones. */
+/** The store's open files and the components that use them. `replace` creates a new set. */
 interface Content {
   readonly catalog: Catalog;
   readonly valueFiles: ValueFiles;
@@ -84,7 +84,7 @@ export function committed(values: ValueStore): Promise<void> {
 export class StoredValues implements ValueStore {
   readonly space: DiskSpace | undefined;
   readonly checksum = checksum;
-  /** The size of all blocks that were finished since the start. Unlike `sizeBytes`, it never falls. */
+  /** The total size of the blocks finished since startup. Unlike `sizeBytes`, it never decreases. */
   appendedBytes = 0;
   appendedRows = 0;
   readonly #room: DiskReserve | undefined;
@@ -118,7 +118,7 @@ export class StoredValues implements ValueStore {
     this.#onFatal = options.onFatal;
     this.#counters = options.counters ?? new DiskCounters();
     this.quotaBytes = options.quotaBytes ?? Number.POSITIVE_INFINITY;
-    // The last file is never copied, so it must be a small part of the quota.
+    // Space in the last file cannot be reclaimed, so keep that file small relative to the quota.
     this.#fileBytes = Math.min(options.fileBytes ?? defaultFileBytes, Math.max(fileBytesMin, this.quotaBytes / 16));
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
     this.#cacheBytes = options.cacheBytes ?? defaultCacheBytes;
@@ -297,7 +297,9 @@ export class StoredValues implements ValueStore {
     return collector.isStopped ? undefined : valueFiles;
   }
 
-  /** The manifest. Undefined when `files` is, and while a checkpoint replaces it. */
+  /**
+   * The manifest. Undefined while the store is closing or being replaced, and while a checkpoint replaces the manifest.
+   */
   get manifest(): Manifest | undefined {
     const { catalog } = this.#content;
     return this.files === undefined || catalog.isSwitching ? undefined : catalog.manifest;
@@ -399,7 +401,7 @@ export class StoredValues implements ValueStore {
     await Promise.all([collector.close(), catalog.stop()]);
   }
 
-  /** Prepares for appends after a start: they go to the last value file and must follow its last revision. */
+  /** Prepares for appends at startup. They go to the last value file, and must follow its last revision. */
   #resume(): void {
     const { valueFiles } = this.#content;
     const last = valueFiles.all.at(-1);

@@ -24,7 +24,7 @@ export interface StoredViewParts {
 export class StoredView implements ValuesView {
   readonly #parts: StoredViewParts;
   readonly #reader: ScanReader;
-  /** For each value file, the number of rows and the dropped ones at that moment. */
+  /** Each value file's row count and dropped rows when the view was opened. */
   readonly #rows = new Map<ValueFile, number>();
   readonly #dropped = new Map<ValueFile, Uint32Array>();
   #recordsClosed = false;

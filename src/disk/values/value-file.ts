@@ -18,7 +18,7 @@ export class ValueFile {
   readonly path: string;
   readonly file: number;
   readonly index = new BlockIndex();
-  /** Size of all finished blocks, and how much of it is in the file. */
+  /** The size of all finished blocks, and how many of those bytes have been written. */
   length = 0;
   writtenBytes = 0;
   /** What `length` would be without compression. Quotas and `droppedBytes` count uncompressed bytes. */
@@ -29,7 +29,7 @@ export class ValueFile {
   droppedRows = 0;
   /** Size of the dropped rows. */
   droppedBytes = 0;
-  /** Number of lists of dropped rows that the catalog has for this file. */
+  /** The number of drop lists in the catalog for this file. */
   dropLists = 0;
   /** One bit per row: 1 when dropped. */
   #dropped = new Uint32Array(0);
@@ -85,7 +85,7 @@ export class ValueFile {
     return hasBit(this.#dropped, row);
   }
 
-  /** The bits of 32 rows: 1 when dropped. */
+  /** Returns one 32-row word of the dropped-row bitmap. */
   droppedWord(word: number): number {
     return this.#dropped[word] ?? 0;
   }
@@ -117,7 +117,7 @@ export class ValueFile {
     return true;
   }
 
-  /** Takes over the block that `writer` has filled. It is not in the file yet. */
+  /** Registers the block that `writer` has filled. It has not been written to the file yet. */
   addBlock(writer: BlockWriter): UnwrittenBlock {
     const { slab, view, start, end, firstMain, firstSub, isDense, rows } = writer;
     const block = { valueFile: this, offset: this.length, slab, view, start, end };
@@ -129,7 +129,7 @@ export class ValueFile {
     return block;
   }
 
-  /** A copy of the current marks, except for the rows in `without`. Later drops do not change it. */
+  /** Returns a copy of the dropped-row bitmap, with the bits of the rows in `without` cleared. */
   droppedBits(without: readonly number[]): Uint32Array {
     const bits = this.#dropped.slice();
     for (const row of without) bits[row >>> 5] = (bits[row >>> 5] as number) & ~(1 << (row & 31));
@@ -148,7 +148,7 @@ export class ValueFile {
     closeSync(this.file);
   }
 
-  /** Closes and deletes the file. The catalog does not list it. */
+  /** Closes and deletes a file that is not in the catalog. */
   remove(): void {
     this.close();
     try {

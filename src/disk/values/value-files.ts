@@ -65,7 +65,7 @@ export class ValueFiles {
     this.measure();
   }
 
-  /** Like `begin`, but the last file goes on growing if the disk has no inode left. */
+  /** Like `begin`, but keeps appending to the last file if the disk is out of inodes. */
   beginIfPossible(): void {
     try {
       this.begin();
@@ -82,7 +82,7 @@ export class ValueFiles {
   }
 
   /**
-   * Replaces neighbouring files with `into`, which holds their remaining rows, or with nothing when no rows are left.
+   * Replaces adjacent files with `into`, which holds their live rows. If no rows are left, the files are just removed.
    */
   replace(neighbours: readonly ValueFile[], into: ValueFile | undefined): void {
     const first = this.#all.indexOf(neighbours[0] as ValueFile);

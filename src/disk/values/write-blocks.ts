@@ -71,7 +71,7 @@ export async function writeFully(file: number, bytes: Bytes, offset: number): Pr
   }
 }
 
-/** The block at `offset` of the file. `blocks` are in the order of the files. */
+/** Finds the file's block at `offset`. `blocks` must be in file order. */
 export function unwrittenAt(blocks: readonly UnwrittenBlock[], valueFile: ValueFile, offset: number): UnwrittenBlock {
   let low = 0;
   let high = blocks.length - 1;

@@ -61,7 +61,7 @@ export interface Bootstrap {
   readonly hasNoQuota?: boolean;
 }
 
-/** Rejects with etcd's text if this member cannot start. */
+/** Rejects with etcd's error message if this member cannot start. */
 export async function bootstrapCluster(options: BootstrapOptions): Promise<Bootstrap> {
   const { discovery } = options;
   const named = discovery === undefined ? options : { ...options, ...(await discover(discovery, options)) };
@@ -94,7 +94,7 @@ async function hasNoQuota(
   return false;
 }
 
-/** Waits until the others have said whether this member is new. */
+/** Waits for the peers to confirm whether this member is new. */
 async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   const { advertisePeerUrls, log, dialing, ports, replacement, logged } = options;
   const named = await withNames(
@@ -155,7 +155,7 @@ async function joinAs({ cluster, own }: JoinResult, options: BootstrapOptions): 
   const { log, learnersMax, requestTimeoutMs, dialing, replacement } = options;
   const others = cluster.members.filter(({ id }) => id !== own.id);
   const why = await incompatibilityWith(others, { timeoutMs: requestTimeoutMs, dialing }, log);
-  // A cluster that still waits for this member has not decided its version.
+  // A cluster that is still waiting for this member has no version yet.
   if (why !== undefined && (why.bound !== 'unknown' || replacement === undefined)) throw new Error(incompatible);
   if (cluster.members.filter(({ isLearner }) => isLearner).length > learnersMax) {
     throw new Error(membershipTexts.tooManyLearners);
@@ -221,7 +221,7 @@ function logIncompatible(why: Incompatibility, log: Logger): void {
   });
 }
 
-/** Asks the member's URLs one after the other, and returns the first body with status 200. */
+/** Tries the member's URLs in turn, and returns the body of the first 200 response. */
 async function askMember(
   { id, peerUrls }: { readonly id: MemberId; readonly peerUrls: readonly string[] },
   path: string,

@@ -30,7 +30,7 @@ export function warnIfCopied(
   loadMembers(values, store);
   const owner = store.member(identity.memberId);
   if (owner === undefined || owner.peerUrls.some((url) => advertisePeerUrls.includes(url))) return;
-  // A single server's backup is often restored without a name. The first start then sets it.
+  // A single server is often restored without `--name`, and gets its name at its first start.
   const isUnnamed = owner.name === '' || (store.list().length === 1 && owner.clientUrls.length === 0);
   if (isForced || isUnnamed || owner.name === name) return warnOfStaleUrls(owner, advertisePeerUrls, log);
   log.warn('this data directory belongs to another member; was it copied?', {

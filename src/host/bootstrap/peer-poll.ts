@@ -1,4 +1,4 @@
-/** Polls the other members until their answers decide what a member without data may do. It never gives up. */
+/** Polls the peers indefinitely, until their responses determine how a member without data should start. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../base/logger.js';
 import {
@@ -16,7 +16,8 @@ import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { currentStateOf, stateOf } from './peer-states.js';
 
 /**
- * An absent member delays the others by one round. Its request stays open, so a slow answer counts in a later round.
+ * An unresponsive member delays startup by one round. Its request stays open, so a late response counts in a later
+ * round.
  */
 const roundMs = 2000;
 /** The timeout grows up to this limit, to allow for a slow name server. */

@@ -26,8 +26,8 @@ export async function stateOf({ peerUrls }: Member, ask: RequestOptions): Promis
 }
 
 /**
- * Like `stateOf`, but only a list that a quorum has confirmed counts. `/downgrade/enabled` is the one request on etcd's
- * peer port that waits for a linearizable read, so a list that is read after it is current.
+ * Like `stateOf`, but accepts only a member list confirmed by a quorum. `/downgrade/enabled` is the one request on
+ * etcd's peer port that waits for a linearizable read, so a list that is read after it is current.
  */
 export async function currentStateOf({ peerUrls }: Member, ask: RequestOptions): Promise<PeerState | undefined> {
   const confirmed = peerUrls.map(async (url) => {

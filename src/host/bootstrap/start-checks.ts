@@ -23,7 +23,7 @@ function otherMembersOf({ identity, values }: Pick<Storage, 'identity' | 'values
   return store.list().filter(({ id }) => id !== identity.memberId);
 }
 
-/** Resolves to what the member knows of its cluster, or to undefined if it does not answer. */
+/** Fetches a member's view of its cluster. Resolves to undefined if it does not respond. */
 async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing): Promise<RunningCluster | undefined> {
   const asked = peerUrls.map((url) => clusterAt(url, { timeoutMs, dialing }).catch(() => undefined));
   for (const found of await Promise.all(asked)) if (found?.ok) return found.value;

@@ -179,7 +179,7 @@ const paddings = {
   EdDSA: {},
 } as const;
 
-/** The key that signs, if there is one, and the key that verifies. The texts of errors are etcd's. */
+/** Returns the verification key and, if available, the signing key. Error messages match etcd's. */
 function keysOf(
   { privateKey, publicKey }: JsonWebTokenOptions,
   algorithm: Algorithm,

@@ -1,4 +1,4 @@
-/** The output of the audit log. It is rotated like a log file, and never makes a request wait. */
+/** The audit log's output. It is rotated like a log file, and never blocks a request. */
 import type { Logger } from '../../base/logger.js';
 import type { AuditSink } from '../../rpc/clients/audit-log.js';
 import { LogFile } from './log-file.js';

@@ -34,7 +34,7 @@ export class Journal implements Sink {
   /** Lines buffered while the socket is connecting. */
   #early: { readonly line: string; readonly level: Level }[] = [];
 
-  /** Throws if this machine has no journal. The text is etcd's. */
+  /** Throws etcd's error if the journal is not available. */
   constructor(fallback: Sink, losses: DroppedLines, path = journalSocket) {
     if (!existsSync(path))
       throw new Error(`can't find journal (dial unix ${path}: connect: no such file or directory)`);

@@ -80,7 +80,7 @@ export class LogFile implements OpenFile {
     }
   }
 
-  /** Opens the file at the path. A new one gets the mode and the owner of `before`. */
+  /** Opens the log file. If it has to be created, it inherits the mode and owner of `before`. */
   async #open(before: Stats | undefined): Promise<void> {
     const fd = await openFile(
       this.#path,

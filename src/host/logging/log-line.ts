@@ -1,4 +1,4 @@
-/** Formats log lines in zap's two encodings. No line shows the password of a URL, or has a control character. */
+/** Formats log lines in zap's two encodings. The output never contains URL passwords or control characters. */
 
 import type { Fields, FieldValue, Level } from '../../base/logger.js';
 import { withoutCredentials } from '../../base/redact.js';

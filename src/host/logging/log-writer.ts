@@ -12,7 +12,7 @@ import { faultText } from '../../base/fault.js';
 import { type DroppedLines, type Sink, waitingBytesMax } from './log-sink.js';
 
 const writeBytes = promisify(write);
-/** Time for the last background write to finish when the process ends. */
+/** How long to wait at exit for the last background write. */
 const lastWriteMs = 1000;
 const pollMs = 1;
 
@@ -34,7 +34,7 @@ export class LogWriter implements Sink {
   #busy = false;
   /** Bytes of the write in progress. */
   #inFlight = 0;
-  /** The file ends with half a line, because the disk was full. */
+  /** True if a full disk left a partial line at the end of the file. */
   #torn = false;
 
   /** Each write first waits `gatherMs` for more lines. */

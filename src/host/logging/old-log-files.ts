@@ -48,7 +48,7 @@ export class OldLogFiles {
     this.#prefix = `${basename(path, this.#extension)}-`;
   }
 
-  /** The name for a file that is rotated now. */
+  /** Returns the rotated file name for the current time. */
   nameAt(now: Date): string {
     const offsetMs = this.rotation.localTime ? now.getTimezoneOffset() * minuteMs : 0;
     const time = new Date(now.getTime() - offsetMs).toISOString().slice(0, -1).replaceAll(':', '-');

@@ -14,7 +14,7 @@ const panicExitCode = 2;
 
 const advice = 'if the next start also crashes, start with --plain-index; see docs/how-to/recovery.md';
 
-/** From now on, every uncaught error or unhandled rejection ends the process. */
+/** Installs handlers that exit the process on any uncaught error or unhandled rejection. */
 export function exitOnUncaughtError(log: LineLogger): void {
   process.on('uncaughtException', (cause: unknown, origin) => exitWithPanic(log, cause, origin));
 }

@@ -1,5 +1,5 @@
 /**
- * Keeps garbage within the memory limit of `memory-limit.ts`, which V8 does not know.
+ * Keeps garbage within the memory limit of `memory-limit.ts`, which V8 is unaware of.
  *
  * Requests and log entries are buffers outside of V8's heap. V8 lets about 100 MiB of dead ones pile up before it
  * collects, whatever the memory limit is. Under a stream of large writes, that gets a member with 256 MiB killed.

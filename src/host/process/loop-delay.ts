@@ -11,7 +11,7 @@ import { IdleTicker } from '../../net/idle-ticker.js';
 
 const busyMs = 20;
 const idleMs = 200;
-/** The loop counts as busy if it works for this share of its time. */
+/** The utilization at which the event loop counts as busy. */
 const busyShare = 0.1;
 
 export class LoopDelay {

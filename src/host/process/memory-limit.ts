@@ -11,7 +11,7 @@ import { totalmem } from 'node:os';
 type Read = (path: string) => string;
 
 export function memoryLimitBytes(read: Read = textOf, machineBytes = totalmem()): number {
-  // For no limit, cgroup v2 has "max" here, and v1 has a huge number.
+  // An unlimited group reports "max" in cgroup v2, and a huge number in v1.
   const limits = limitFiles(read('/proc/self/cgroup')).map((path) => Number(read(path)));
   return Math.min(machineBytes, ...limits.filter((bytes) => bytes > 0));
 }

@@ -49,7 +49,7 @@ function sendReady(address: string, log: Logger): void {
 
 let sendTo: ((address: string, message: string) => string | undefined) | undefined;
 
-/** Returns the reason if the message was not sent. Never blocks. */
+/** Sends a message without blocking. Returns an error message on failure. */
 function send(address: string, message: string): string | undefined {
   try {
     sendTo ??= openDatagramSocket();

@@ -15,10 +15,10 @@ import { cpuPprof, heapPprof } from './pprof-file.js';
 /** A long recording takes fewer samples per second, so that its profile stays small. */
 const samplesMax = 10_000;
 const intervalMicrosMin = 1000;
-/** On average, one allocation is sampled for this many bytes. Go takes 512 KiB, but most heaps here are small. */
+/** The average number of bytes between heap samples. Go uses 512 KiB, but our heaps are usually small. */
 const heapIntervalBytes = 128 * 1024;
 
-/** Names the source file of a function, and the line in it. */
+/** Maps a function to its source file and line. */
 export type SourceOf = (frame: CallFrame) => Pick<CallFrame, 'url' | 'lineNumber'>;
 
 export class V8Profiler implements Profiler {

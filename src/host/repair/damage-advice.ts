@@ -32,7 +32,7 @@ interface Circumstances {
   readonly hasServer: boolean;
 }
 
-/** The error with which a member ends. Undefined for a normal end. */
+/** Returns the error that a member exits with, or undefined for a clean exit. */
 export function failureOf(ending: Ending, { directory, autoRepair, hasServer }: Circumstances): unknown {
   switch (ending.why) {
     case 'asked':

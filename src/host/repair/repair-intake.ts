@@ -89,7 +89,7 @@ function countedIntake(
   };
 }
 
-/** Like `rebuildIntake`, for the files that come before the database. */
+/** Like `rebuildIntake`, but for the files that are transferred before the database. */
 export function rebuildFileIntake(directory: RepairDirectory): FileIntake | undefined {
   if (directory.progress.status?.phase !== 'receiving') return undefined;
   makeDurableFolders(snapFolderIn(directory.options));

@@ -1,4 +1,4 @@
-/** Starts the scrub of a member's files, and connects what it finds with the member's repairs. */
+/** Starts the scrub of a member's files, and triggers repairs for any damage that it finds. */
 import { statSync } from 'node:fs';
 import type { FileCheck } from '../../disk/scrub/file-check.js';
 import type { Storage } from '../../disk/storage.js';

@@ -25,7 +25,7 @@ const keysEach = 500;
 const answerMs = 1000;
 /** The matching budget between clock checks. It takes up to a millisecond. */
 const effortEach = 2000;
-/** The search fails if one key needs more budgets than this. No realistic pattern does. */
+/** The search fails if a single key exhausts the budget more often than this. No realistic pattern does. */
 const looksMax = 500;
 
 export interface SearchParts {

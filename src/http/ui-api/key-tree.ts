@@ -43,7 +43,7 @@ export interface TreePage {
   readonly next: Bytes | undefined;
 }
 
-/** Deleted keys stay in the index until the next compaction. A page that has passed this many of them ends early. */
+/** Deleted keys stay in the index until the next compaction. A page ends early after skipping this many. */
 const lookedMax = 20_000;
 const slash = 0x2f;
 /** The limit on a page's total key length, because a page is built in one turn. */
@@ -168,7 +168,7 @@ export function entryOf(key: Bytes, { main, version, lease, storedBytes }: KeySt
   return { kind: 'key', key: key.slice(), revision: main, version, lease, storedBytes };
 }
 
-/** `key` up to the first slash after the prefix. A slash at the beginning of a name belongs to the name. */
+/** Truncates `key` at the first slash after the prefix. A leading slash counts as part of the name. */
 function folderOf(key: Bytes, prefix: Bytes): Bytes | undefined {
   const isNameBegun = prefix.length > 0 && prefix.at(-1) !== slash;
   const at = key.indexOf(slash, prefix.length + (isNameBegun ? 0 : 1));

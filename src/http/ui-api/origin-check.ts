@@ -43,5 +43,5 @@ const isAddress = (name: string) => /^[\d.]+$/.test(name) || name.includes(':');
 const isLocal = (name: string) => name === 'localhost' || name.endsWith('.localhost') || name === '';
 
 const hostOf = (url: string) => url.replace(/^[a-z]+:\/\//, '');
-/** Browsers send names in lower case, however the URL was written. */
+/** Browsers always send host names in lower case. */
 const hostNameOf = (url: string) => (splitHostPort(hostOf(url))?.host ?? hostOf(url)).toLowerCase();

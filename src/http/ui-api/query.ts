@@ -25,7 +25,7 @@ export class Query {
     return limit === 0 ? entriesUsual : Math.min(limit, entriesMax);
   }
 
-  /** 0 for the newest; `NaN` if it is not a number. */
+  /** The requested revision: 0 for the latest, or `NaN` if it is invalid. */
   get revision(): number {
     return this.#number('revision');
   }
@@ -38,7 +38,7 @@ export class Query {
 }
 
 function percentDecoded(value: string): Bytes {
-  // With a group in the pattern, every second part is an encoded byte.
+  // Splitting on a capture group puts the encoded bytes at the odd indexes.
   const parts = value.split(/%([\da-f]{2})/i);
   return concatBytes(parts.map((part, i) => (i % 2 === 0 ? utf8(part) : Uint8Array.of(Number.parseInt(part, 16)))));
 }

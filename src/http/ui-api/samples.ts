@@ -11,7 +11,7 @@ export type Columns<Name extends string> = Readonly<Record<Name, number>>;
 export interface SampleSeries<Name extends string> {
   /** The number of the last period: seconds or minutes since 1970. */
   readonly last: number;
-  /** Oldest first, all of one length. */
+  /** Oldest first. All arrays have the same length. */
   readonly columns: Readonly<Record<Name, readonly number[]>>;
 }
 
@@ -35,7 +35,7 @@ export class Samples<Name extends string> {
     this.last = period;
   }
 
-  /** The last `count` rows, or as many as there are. */
+  /** Returns up to `count` of the latest rows. */
   newest(count: number): SampleSeries<Name> {
     const { last } = this;
     const kept = last === 0 ? 0 : Math.min(last - this.#first + 1, this.#length);

@@ -58,7 +58,7 @@ export type View = {
   readonly sizeBytes: number;
   readonly inUseBytes: number;
   readonly quotaBytes: number | null;
-  /** The version of an older etcd, such as `3.5`, while members can still go back to it. */
+  /** The older etcd version, such as `3.5`, that members can still be rolled back to. */
   readonly keptVersion?: string;
   /** The target version of a downgrade in progress. */
   readonly downgradeTo?: string;
@@ -124,7 +124,9 @@ export type BackupReport = {
   readonly differingFlags: readonly string[];
 };
 
-/** The answer of `/quorate/slow`, `/quorate/backups` and `/quorate/configuration`: null for members that have none. */
+/**
+ * The response of `/quorate/slow`, `/quorate/backups` and `/quorate/configuration`. Members without a report have null.
+ */
 export type MemberReports<T> = {
   readonly members: readonly (Omit<Member, 'view'> & { readonly told: readonly T[] | null })[];
 };

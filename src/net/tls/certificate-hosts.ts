@@ -46,7 +46,7 @@ export async function originFault(
     return addresses.length === 0
       ? undefined
       : `x509: certificate is valid for ${addresses.join(', ')}, not ${address}`;
-  // All lookups run at once and the first match decides, so a name that gets no answer delays no other.
+  // Run the lookups in parallel and take the first match, so that a slow one does not delay the others.
   const decided = new AbortController();
   setMaxListeners(0, decided.signal);
   const lookups = [

@@ -13,7 +13,7 @@ export class ByToken<Value extends Shared> {
   readonly #create: (caller: Caller) => Value;
   readonly #values = new Map<string, Value>();
 
-  /** `create` gets a caller that makes its calls with the token. */
+  /** `create` receives a caller that authenticates with the token. */
   constructor(caller: Caller, create: (caller: Caller) => Value) {
     this.#caller = caller;
     this.#create = create;

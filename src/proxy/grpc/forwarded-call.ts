@@ -31,8 +31,8 @@ export interface Route {
   readonly mapping: Mapping | undefined;
   readonly receivedBytesMax: number;
   /**
-   * Called when a unary call ends, before its client is told. The response is undefined if the call failed or the
-   * response was large.
+   * Called when a unary call ends, before the client gets the result. The response is undefined if the call failed or
+   * the response was large.
    */
   readonly settled?: SettledCallback | undefined;
 }

@@ -1,4 +1,4 @@
-/** A method whose calls are passed on to the cluster. It takes one request, and answers with one message or a stream. */
+/** A method that is forwarded to the cluster. It takes one request, and returns one message or a stream. */
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
 import { type Call, grpcCode, type Method } from '../../wire/grpc/service.js';

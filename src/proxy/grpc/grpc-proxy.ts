@@ -122,7 +122,7 @@ export class GrpcProxy {
     return this.#services.watch.stats();
   }
 
-  /** Serves clients on this URL. Rejects if it cannot. */
+  /** Listens for clients on this URL. Rejects if listening fails. */
   listen(url: string, tls?: TlsSettings): Promise<NetAddress> {
     return this.#clients.listen({ url, tls });
   }

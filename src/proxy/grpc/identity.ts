@@ -9,5 +9,5 @@ export const tokenOf = (call: Call): string => call.metadata('token') ?? call.me
 export const requiresLogin = (error: EtcdError): boolean =>
   error.is('invalidAuthToken', 'authOldRevision', 'userEmpty');
 
-/** Whether the client asked to be refused by a member that has no leader. */
+/** Whether the client requires the member to have a leader. */
 export const requiresLeader = (call: Call): boolean => call.metadata('hasleader') === 'true';

@@ -1,4 +1,4 @@
-/** Changes the messages of a method on their way through the proxy. */
+/** Rewrites a method's messages as they pass through the proxy. */
 import { type DescMessage, type DescMethod, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
 import { type ApiError, errors } from '../../wire/errors.js';

@@ -74,7 +74,7 @@ export function memberChecks(members: Members, otherwise: () => Promise<HttpResp
   });
 }
 
-/** Asks all members at once. Returns the first success, or else any answer. */
+/** Queries all members in parallel. Returns the first successful response, or any response if none succeeds. */
 async function bestAnswer({ endpoints, dialing }: Members, target: string): Promise<HttpReply | undefined> {
   let failure: HttpReply | undefined;
   const ask = async (url: string) => {

@@ -34,7 +34,7 @@ export function pageRoutes({ cluster, proxy, members, families }: PagesParts): R
   return bodilessRoutes([
     ['/version', memberVersion(members)],
     ['/metrics', memberMetrics(members)],
-    // A proxy whose cluster is down is alive: restarting it would not help.
+    // Liveness passes even if the cluster is down, because restarting the proxy would not help.
     ['/livez', onlyGet((_, respond) => respond(passed))],
     ['/livez/', checks],
     ['/readyz', checks],

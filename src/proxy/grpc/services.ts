@@ -22,11 +22,11 @@ import { JoiningWatchMethod } from './watch/watch-method.js';
 export interface ServiceOptions extends Upstream {
   /** The address advertised to clients. If empty, clients get the members' addresses. */
   readonly advertised: string;
-  /** Clients see only the keys that begin with this. Empty: all keys. */
+  /** The key prefix that clients are confined to. If empty, they see all keys. */
   readonly namespace: string;
   /** Guarantees that a read never returns older state than an earlier read. */
   readonly isOrdered?: boolean;
-  /** Memory for events that clients may still need. Default: 64 MiB. */
+  /** The memory limit for events that clients may still need. Default: 64 MiB. */
   readonly windowBytesMax?: number;
 }
 
@@ -84,7 +84,7 @@ const memberList = '/etcdserverpb.Cluster/MemberList';
 /** The methods whose messages contain keys. Auth methods are excluded, because users and roles are cluster-wide. */
 const withKeys = /^\/(etcdserverpb\.KV\/(?!Compact)|etcdserverpb\.Lease\/LeaseTimeToLive|v3lockpb|v3electionpb)/;
 
-/** Methods outside of KV that change keys, without saying which. */
+/** Non-KV methods that change keys which their requests do not name. */
 const changesKeys = /^\/(etcdserverpb\.Lease\/LeaseRevoke|v3lockpb|v3electionpb)/;
 
 const mappingOf = ({ path, desc }: ForwardedMethod, namespace: Namespace | undefined) =>

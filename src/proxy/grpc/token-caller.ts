@@ -1,4 +1,4 @@
-/** Makes calls to the cluster with the token of a client. */
+/** Calls the cluster with a client's token. */
 import type { Init, Method } from '../../base/message-table.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from '../../client/caller.js';
 

@@ -5,11 +5,11 @@ import type { Call } from '../../wire/grpc/service.js';
 import { requiresLeader, tokenOf } from './identity.js';
 
 export interface Upstream {
-  /** Must have the option `detectsHistoryReset`, or running watches learn nothing of a restore. */
+  /** The channel must have `detectsHistoryReset` set, so that running watches detect a restore. */
   readonly channel: Channel;
-  /** Longer requests are refused. */
+  /** The maximum request size. */
   readonly sentBytesMax: number;
-  /** Longer responses are refused. */
+  /** The maximum response size. */
   readonly receivedBytesMax: number;
 }
 

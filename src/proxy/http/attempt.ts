@@ -26,7 +26,7 @@ export class Attempt {
   #mayBeSeen = false;
   #isOver = false;
 
-  /** Calls either `answered` or `failed`, once. */
+  /** Calls exactly one of `answered` and `failed`. */
   constructor(
     http: PeerHttp,
     url: string,

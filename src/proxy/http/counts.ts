@@ -52,7 +52,7 @@ function add(counts: Map<string, number>, key: string): void {
   counts.set(key, (counts.get(key) ?? 0) + 1);
 }
 
-/** The values of the labels are separated by spaces in the keys of `counts`. */
+/** Each key of `counts` is a space-separated list of label values. */
 function counter(name: string, help: string, labels: readonly string[], counts: ReadonlyMap<string, number>): Family {
   const samples = () =>
     [...counts].map(([key, count]): Sample => {

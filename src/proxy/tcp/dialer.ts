@@ -22,7 +22,7 @@ export class Dialer {
     this.#options = options;
   }
 
-  /** Rejects with the error text that Go would give, or if `client` leaves. */
+  /** Rejects with Go's error message if the dial fails. Also rejects if `client` disconnects. */
   dial(endpoint: Endpoint, client?: Socket): Promise<Socket> {
     return this.#connect(endpoint, { allowHalfOpen: true }, client);
   }

@@ -9,7 +9,7 @@ import type { Socket } from 'node:net';
 export class Link {
   readonly #client: Socket;
   readonly #server: Socket;
-  /** The number of bytes that had passed at the last call of `endIfQuiet`. */
+  /** The number of bytes transferred as of the last `endIfQuiet` call. */
   #seenBytes = -1;
 
   constructor(client: Socket, server: Socket, closed: () => void) {
@@ -21,7 +21,7 @@ export class Link {
     for (const socket of [client, server]) socket.once('close', () => --open === 0 && closed());
   }
 
-  /** Closes the link if nothing has passed since the previous call. */
+  /** Closes the link if it has been idle since the previous call. */
   endIfQuiet(): void {
     const bytes = this.#client.bytesRead + this.#server.bytesRead;
     if (bytes === this.#seenBytes) this.end();

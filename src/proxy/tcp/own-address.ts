@@ -9,7 +9,7 @@ import { networkInterfaces } from 'node:os';
 import { type Ip, isIpv4, isLoopback, isUnspecified, isWildcard, parseIp } from '../../base/ip.js';
 
 export class OwnAddress {
-  /** `host` is an address, or empty for all. */
+  /** `host` is an IP address, or empty for all interfaces. */
   constructor(
     readonly host: string,
     readonly port: number,
@@ -17,7 +17,7 @@ export class OwnAddress {
 
   /** Whether a connection to this address would arrive at the gateway. */
   isAt(address: string, port: number): boolean {
-    // Most endpoints have another port, so the list of interfaces is seldom needed.
+    // Compare the port first, which usually avoids listing the network interfaces.
     if (port !== this.port) return false;
     const target = parseIp(address === '' ? '0.0.0.0' : address);
     if (target === undefined) return false;

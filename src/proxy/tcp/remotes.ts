@@ -13,7 +13,7 @@ export interface Endpoint {
   readonly priority: number;
   /** The share of connections among endpoints of the same priority. */
   readonly weight: number;
-  /** The server must first show a certificate that is valid for its host or domain. */
+  /** If true, the server must present a valid certificate for its host or domain before it is used. */
   readonly needsProof: boolean;
 }
 

@@ -58,7 +58,7 @@ export class TcpGateway {
   readonly #server: Server;
   readonly #retry: NodeJS.Timeout;
 
-  /** Resolves once it listens. Rejects with the error text that Go would give. */
+  /** Resolves once the gateway is listening. Rejects with Go's error message. */
   static async listen(options: TcpGatewayOptions): Promise<TcpGateway> {
     const accepted = (socket: Socket) => void gateway.#serve(socket);
     const { server, address } = await bind(options.address, accepted, { allowHalfOpen: true });
@@ -80,7 +80,7 @@ export class TcpGateway {
     this.#server = server;
     this.#connections = shareDescriptors({
       limit,
-      // Each connection needs another one to the cluster.
+      // Each client connection also needs an upstream connection.
       files: () => this.#connections.count,
       counters: new ClientCounters(),
       log,
@@ -137,7 +137,7 @@ export class TcpGateway {
     this.#links.add(link);
   }
 
-  /** Tries each endpoint once, for as long as the client waits. */
+  /** Tries each endpoint once, and stops if the client disconnects. */
   async #connect(client: Socket): Promise<Socket | undefined> {
     const tried = new Set<Remote>();
     for (let remote = this.#remotes.pick(tried); remote !== undefined; remote = this.#remotes.pick(tried)) {
@@ -160,7 +160,7 @@ export class TcpGateway {
     this.#options.log.warn('deactivated endpoint', this.#fieldsOf(remote, cause));
   }
 
-  /** Puts an endpoint back into use if it answers. Otherwise, resolves to the reason. */
+  /** Reactivates an endpoint if it responds. Otherwise resolves to the error. */
   async #probe(remote: Remote): Promise<unknown> {
     try {
       await this.#dialer.probe(remote.endpoint);

@@ -107,7 +107,7 @@ export function advisedVerdict(finding: Advised): Verdict | undefined {
   const [{ title, text, steps }, values] = [noteOf(finding), shown(finding)];
   const [name, value, about] = headline.keyMetric;
   const [amount = '–', unit = ''] = String(values[value]).split(' ');
-  // Clients do not notice a member that repairs itself.
+  // A self-repair does not affect clients.
   const affectsClients = finding.level === 'broken' && !finding.kind.startsWith('repair');
   return {
     severity: affectsClients ? 'bad' : 'warn',

@@ -67,7 +67,7 @@ export const lagging: FindingPresenter<'lagging'> = ({ member: { id, name } }, {
   };
 };
 
-/** How many writes a follower lacks, as far as the leader knows. */
+/** How many writes a follower is behind, according to the leader. */
 export function lagText(follower: Follower | undefined, leader: Member | undefined): string {
   if (follower?.match == null || leader?.view == null) return '–';
   return whole(Math.max(0, leader.view.committed - follower.match));

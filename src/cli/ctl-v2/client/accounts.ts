@@ -43,6 +43,6 @@ export async function callAuthApi(
   ...[session, method, path, change]: Parameters<typeof requestAccount>
 ): Promise<unknown> {
   const reply = await requestAccount(session, method, path, change);
-  // Errors carry a message, except when listing roles.
+  // If listing roles fails, report the status code instead of the server's message.
   return adminAnswer(reply, method === 'GET' && path === 'roles' ? [] : undefined);
 }

@@ -5,7 +5,7 @@ export class ClientError extends Error {
   readonly details: string = '';
 }
 
-/** The server has refused a request for a key. */
+/** An error response from the keys API. */
 export class KeyError extends ClientError {
   override readonly name = 'KeyError';
 }

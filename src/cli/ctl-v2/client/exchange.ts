@@ -107,7 +107,7 @@ function asNoResponse(cause: unknown): NoResponse {
   if (cause instanceof NoResponse) return cause;
   if (!(cause instanceof Error)) throw cause;
   const { code, syscall }: NodeJS.ErrnoException = cause instanceof AggregateError ? (cause.errors[0] ?? cause) : cause;
-  // The member has closed the connection before it answered.
+  // The member closed the connection without responding.
   if (code === 'ECONNRESET' && syscall === undefined) return new NoResponse('EOF', false);
   return new NoResponse(dialErrorText(cause), code !== undefined && gone.includes(code));
 }

@@ -21,7 +21,7 @@ export interface KeyEvent {
   readonly action: string;
   readonly node: KeyNode;
   readonly prevNode: KeyNode | null;
-  /** The index of the store when it answered. */
+  /** The store's index at the time of the response. */
   readonly index: string;
 }
 
@@ -46,7 +46,7 @@ export function setKey(session: Session, key: string, parameters: Parameters, fo
   return send(session, 'PUT', key, { parameters, form, isOnce: parameters.prevExist === 'false' });
 }
 
-/** Creates a key below `directory` whose name is the next index. */
+/** Creates a key in `directory`, named after the store's next index. */
 export const addInOrder = (session: Session, directory: string, form: Parameters): Promise<KeyEvent> =>
   send(session, 'POST', directory, { form });
 

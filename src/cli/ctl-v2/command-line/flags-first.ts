@@ -1,4 +1,4 @@
-/** Puts the flags of a command before its arguments, because the package `flag` stops at the first argument. */
+/** Moves a command's flags before its arguments, because Go's `flag` package stops at the first argument. */
 import { splitFlag } from '../../go-flags.js';
 import type { Command } from './command.js';
 import { findFlag } from './read-flags.js';

@@ -1,4 +1,4 @@
-/** `backup` copies the v2 keys of an etcd up to 3.5 from its data directory into a new one. */
+/** `backup` copies the v2 keys from a data directory of etcd 3.5 or older into a new directory. */
 import { faultText } from '../../../base/fault.js';
 import { on, text } from '../../flags.js';
 import type { Command } from '../command-line/command.js';

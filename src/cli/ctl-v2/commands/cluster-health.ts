@@ -69,7 +69,7 @@ async function isHealthy(session: Session, { id, clientURLs }: Member, access: A
   return false;
 }
 
-/** Returns the error as text if there is no answer. */
+/** Returns an error message if the member does not respond. */
 async function healthAt(url: string, access: Access, signal: AbortSignal): Promise<boolean | string> {
   try {
     const { body } = await exchange(url, { method: 'GET', path: '/health' }, access, { signal, headMs: 0 });

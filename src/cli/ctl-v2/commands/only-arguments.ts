@@ -1,4 +1,4 @@
-/** Checks the number of arguments of commands that manage a cluster. */
+/** Validates the argument count of the cluster management commands. */
 import { refused } from '../failure.js';
 import type { Session } from '../session.js';
 

@@ -1,4 +1,4 @@
-/** `watch` prints changes, and `exec-watch` runs a program for each. Both end with success when they are interrupted. */
+/** `watch` prints changes, and `exec-watch` runs a program for each. Both exit with 0 when interrupted. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { startFaultText } from '../../ctl/child.js';

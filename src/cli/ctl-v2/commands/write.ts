@@ -1,4 +1,4 @@
-/** Commands that write a value: `set`, `mk` only if the key is new, and `update` only if it is not. */
+/** Commands that write a value: `set` always writes, `mk` only creates, and `update` only overwrites. */
 import { int, on, text } from '../../flags.js';
 import { addInOrder, setKey } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';

@@ -20,7 +20,7 @@ export class BackupApi extends ViewApi {
 
   /** Returns the cluster's backup chains, or undefined if the endpoint does not report them, as with etcd or a proxy. */
   async chains(): Promise<string[] | undefined> {
-    // Users other than root get only the chain of the member that they ask.
+    // Non-root users can see only the chain of the member that they query.
     const ofOneMember = async () => [Object(await this.ask('GET', '/quorate/backups/chain'))];
     const reports: { chain?: unknown }[] | undefined = await this.reports()
       .catch(ofOneMember)

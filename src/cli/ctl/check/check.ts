@@ -170,7 +170,7 @@ export const checkCommand: Command = {
   commands: [perfCommand, datascaleCommand],
 };
 
-/** The memory that a member uses according to its metrics, or an error text. */
+/** Returns a member's memory usage from its metrics, or an error message. */
 async function residentBytes(session: Session, endpoint: string): Promise<number | string> {
   const metric = 'process_resident_memory_bytes';
   try {

@@ -74,7 +74,7 @@ async function save(session: Session, path: string, endpoint: string | undefined
 }
 
 async function receive(session: Session, file: FileHandle, endpoint: string | undefined): Promise<string> {
-  // There is no default timeout, because a large database takes long to download.
+  // There is no default timeout, because downloading a large database can take a long time.
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : 0;
   const digest = createHash('sha256');
   let [bytes, version, tail] = [0, '', Buffer.alloc(0) as Buffer];

@@ -22,7 +22,7 @@ export function pairStyleOf(session: Session): PairStyle {
   const { isHex, format } = session;
   const secrets = session.isOn('show-secrets');
   if (!session.isOn('decode') && !secrets) return { isHex };
-  // Another format would print a Secret that the user expects to be hidden.
+  // Other formats would reveal Secrets that the user expects to be hidden.
   if (isHex || format !== 'simple')
     throw badArguments('--decode requires `--write-out=simple` and cannot be used with --hex');
   return { isHex, decode: (pair) => decodedValue(pair, secrets) };

@@ -14,7 +14,7 @@ import type { Session } from '../session.js';
 import type { MemberInfo } from './member-info.js';
 
 export interface Comparison {
-  /** Members with the same data are in one group. The largest comes first. */
+  /** The members, grouped by identical data, largest group first. */
   readonly groups: readonly (readonly MemberInfo[])[];
   /** The members that could not be compared, with the reason. */
   readonly unknown: readonly { readonly member: MemberInfo; readonly fault: string }[];

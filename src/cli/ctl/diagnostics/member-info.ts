@@ -173,7 +173,7 @@ async function askMember(session: Session, member: Member, timeoutMs: number): P
 /** Extracts the cause from a connection error, without the endpoint. Returns an empty string for a timeout. */
 function faultOf(cause: unknown, endpoint: string): string {
   const [, reason = isUnanswered(cause) ? 'no answer' : errorText(cause)] = faultText(cause).split(`${endpoint}: `);
-  // The member has advertised this URL itself, so the client's guess at a wrong scheme does not apply.
+  // Drop the client's hint about a wrong scheme, because the member itself advertised this URL.
   return reason.startsWith('no answer')
     ? ''
     : reason.replace(/^dial .*: connect: |; the server may not speak TLS.*/g, '');

@@ -7,7 +7,7 @@ import { counterSampleOf } from './counter-sample.js';
 import { presentedExpirations } from './expirations.js';
 import type { MemberInfo } from './member-info.js';
 
-/** A member may log each handshake that it refuses, so `top` does not try one every second. */
+/** Rate-limits the handshakes of `top`, because a member may log each one that it rejects. */
 const handshakeEveryMs = 15_000;
 const silentMs = 500;
 

@@ -47,7 +47,7 @@ async function probe(session: Session, url: string, timeoutMs: number): Promise<
     const cluster = clusterIn(answer);
     if (cluster.ok)
       return { isSpoken: true, clientUrls: cluster.value.members.flatMap(({ clientUrls }) => clientUrls.slice(0, 1)) };
-    // Go's servers answer a plain request at a TLS port with this status.
+    // Go servers return this status for a plaintext request to a TLS port.
     return { isSpoken: answer.status !== 400 };
   } catch (cause) {
     return { isSpoken: /x509: |remote error: tls: /.test(faultText(cause)) };

@@ -1,4 +1,4 @@
-/** Reads the file of `quoratectl reconcile users`. All of it is checked before the cluster is changed. */
+/** Parses the input file of `quoratectl reconcile users`. It is fully validated before any change is made. */
 
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';

@@ -1,4 +1,4 @@
-/** `quoratectl reconcile users`. It changes only what differs, because a new password logs its user out. */
+/** `quoratectl reconcile users`. It applies only the differences, because setting a password logs the user out. */
 import { isDeepStrictEqual } from 'node:util';
 import { visibleText } from '../../../base/visible-text.js';
 import type { Auth } from '../../../client/admin/auth.js';
@@ -16,7 +16,8 @@ export async function reconcileUsers(session: Session): Promise<void> {
   await retryUntilDone(session, async ({ auth }) => {
     const wasEnabled = await auth.isEnabled();
     const [knownRoles, knownUsers] = [await auth.roles(), await auth.users()];
-    // Passwords can be tested only while auth is enabled. The test can reject the file, so it precedes all writes.
+    // Passwords can be checked only while auth is enabled. Check them before any write, because the file may be
+    // rejected.
     const upToDate = new Set<string>();
     for (const { name, password } of wasEnabled ? [root, ...users] : [])
       if (password !== undefined && knownUsers.includes(name) && (await canLogIn(session, name, password)))

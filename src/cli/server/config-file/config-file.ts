@@ -50,7 +50,7 @@ const groupTypes: Readonly<Record<string, string>> = {
   'discovery-config.client.auth': 'clientv3.AuthConfig',
 };
 
-/** Sorted by key, because etcd reports the first of several faults in this order. */
+/** Sorted by key, to report the same first error as etcd. */
 const inFileOrder = [...optionNames].sort((a, b) =>
   (anyOption(a).fileKey ?? '') < (anyOption(b).fileKey ?? '') ? -1 : 1,
 );

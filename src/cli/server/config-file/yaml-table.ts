@@ -32,8 +32,7 @@ const indentation = ' '.repeat(32);
 const controlCharacter = /(?![\t\n])[\p{Cc}\ufffe\uffff]/u;
 
 export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
-  // Loaded only when needed, because most starts have no file and the parser takes as long to load as all other
-  // options.
+  // Load the parser lazily, because most starts have no configuration file and it doubles the load time of the options.
   const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
   const given = content.replace(/^\ufeff/, '').replace(/\r\n?|\x85/g, '\n');
   const control = given.search(controlCharacter);

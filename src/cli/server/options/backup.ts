@@ -1,4 +1,4 @@
-/** The options of continuous backups. See docs/how-to/backups.md. etcd has none of them. */
+/** Continuous backup options, which are specific to Quorate. See docs/how-to/backups.md. */
 import {
   addressingStyles,
   defaultCompressAboveBytes,

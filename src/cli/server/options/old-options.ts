@@ -18,7 +18,7 @@ export type Meaning =
     };
 
 export interface OldOption {
-  /** Undefined if only the key in the configuration file is old. */
+  /** Undefined if only the configuration file key is obsolete. */
   readonly flag: string | undefined;
   readonly fileKeys: readonly string[];
   readonly type: ValueType<unknown>;

@@ -134,7 +134,7 @@ export const features = {
   ),
 };
 
-/** Flags that help a member that crashes at every start. See docs/how-to/recovery.md. etcd has none of them. */
+/** Flags for recovering a member from a crash loop. They are specific to Quorate. See docs/how-to/recovery.md. */
 export const recovery = {
   autoRepair: option(
     'auto-repair',

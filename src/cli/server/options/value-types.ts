@@ -27,7 +27,7 @@ export interface ValueType<T> {
    * different struct.
    */
   readonly textInFile: boolean;
-  /** Whether a flag of this type may have no value. */
+  /** Whether a flag of this type can be given without a value. */
   readonly boolean: boolean;
   parse(text: string, fallback: T): Parsed<T>;
   /** Converts a value from the configuration file. An error names only the actual type: `string`, `number -1`, `array`. */

@@ -60,7 +60,7 @@ export function accessOf(options: AccessOptions): RegistryAccess {
   };
 }
 
-/** As in etcd, any option for TLS turns it on for endpoints without a scheme. */
+/** As in etcd, setting any TLS option enables TLS for endpoints without a scheme. */
 function tlsOf(options: AccessOptions): RegistryAccess['tls'] {
   const [cert, key, ca] = [options.discoveryCert, options.discoveryKey, options.discoveryCacert].map(
     (path) => path || undefined,

@@ -10,7 +10,7 @@ import { urlAddress } from '../../../base/urls.js';
 import { featureEnabled } from '../feature-gates.js';
 import type { Config } from '../options.js';
 
-/** Returns the first advertised address that others can reach, or undefined for the system's choice. */
+/** Returns the first advertised address that peers can reach, or undefined to let the system choose. */
 export function localAddressOf(config: Config, log: Logger): string | undefined {
   if (!featureEnabled(config.featureGates, 'SetMemberLocalAddr')) return undefined;
   const urls = { 'advertise-peer-urls': config.initialAdvertisePeerUrls };

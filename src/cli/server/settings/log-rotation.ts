@@ -1,4 +1,4 @@
-/** Reads `--log-rotation-config-json`, with the keys of lumberjack and the errors of etcd. */
+/** Parses `--log-rotation-config-json`, using lumberjack's keys and etcd's error messages. */
 import { type Parsed, parsed, refused } from '../../../base/go-text.js';
 import type { Rotation } from '../../../host/logging/old-log-files.js';
 
@@ -13,7 +13,7 @@ const types = {
   maxbackups: 'int',
   localtime: 'bool',
   compress: 'bool',
-  // Accepted, but --log-outputs names the file.
+  // Accepted but ignored, because the file name comes from --log-outputs.
   filename: 'string',
 } as const;
 type Key = keyof typeof types;

@@ -11,7 +11,7 @@ export const defaultLogSettings: LogSettings = { level: 'info', format: 'json', 
 export type LogSettingsRead =
   | { readonly kind: 'ok'; readonly settings: LogSettings }
   | { readonly kind: 'refused'; readonly why: string }
-  /** etcd panics in this case, and the text goes to stderr as it is. */
+  /** An error on which etcd panics. The message is written to stderr verbatim. */
   | { readonly kind: 'panic'; readonly message: string };
 
 const wrong = (why: string): LogSettingsRead => ({ kind: 'refused', why });

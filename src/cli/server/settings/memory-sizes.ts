@@ -8,10 +8,10 @@ import { memberDefaults } from '../../../member/options.js';
 import { grpcDefaults } from '../../../wire/grpc/server.js';
 
 const mib = 2 ** 20;
-/** The memory limit from which buffers have their full size. They total over 1 GiB, and requests are also copied. */
+/** Buffers reach their full size at this memory limit. They total over 1 GiB, and requests are also copied. */
 const fullBuffersBytes = 4096 * mib;
 /**
- * The memory limit from which caches have their full size. A leader keeps up to 16 times its log cache for a lagging
+ * Caches reach their full size at this memory limit. A leader keeps up to 16 times its log cache for a lagging
  * follower.
  */
 const fullCachesBytes = 2048 * mib;

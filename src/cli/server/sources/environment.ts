@@ -40,7 +40,7 @@ const slots: readonly Slot[] = [
   ...[...oldFlags.keys(), ...ignoredFlags, 'config-file'].map((flag) => ({ flag, option: undefined })),
 ].sort((a, b) => (a.flag < b.flag ? -1 : 1));
 
-/** Returns the variables of a flag that have a value. */
+/** Returns a flag's non-empty environment variables. */
 const setVariables = (environment: Environment, flag: string): readonly string[] =>
   environmentNames(flag).filter((variable) => environment[variable]);
 

@@ -19,7 +19,7 @@ export class GivenOptions {
   readonly #origins = new Map<OptionName, string>();
   readonly #texts = new Map<OptionName, readonly string[]>();
   readonly #old = new Map<string, OldSetting>();
-  /** The options that were given a value which could not be parsed. */
+  /** The options whose values failed to parse. */
   readonly unread: OptionName[] = [];
 
   has(name: OptionName): boolean {

@@ -23,7 +23,7 @@ export function translate(given: GivenOptions): Translated {
   };
 }
 
-/** Returns one warning about all old options, or none. */
+/** Returns a single warning that lists all old options, if any were used. */
 export function oldOptionsWarning(translations: readonly Translation[]): readonly Note[] {
   if (translations.length === 0) return [];
   const list = (texts: readonly string[]) => texts.join('; ') || undefined;

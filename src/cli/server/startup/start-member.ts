@@ -227,7 +227,7 @@ function memberOptions(config: Config) {
     commitIntervalMs: config.backendBatchIntervalMs || memberDefaults.commitIntervalMs,
     // Keep to an explicitly configured commit interval, unless the disk is slow.
     commitShareMax: config.backendBatchIntervalMs ? 0.1 : memberDefaults.commitShareMax,
-    // A snapshot needs a commit first.
+    // Commit at least as often as snapshots are due, because a snapshot requires a commit.
     commitEntries: Math.min(
       config.backendBatchLimit || memberDefaults.commitEntries,
       config.snapshotCount || memberDefaults.snapshotCount,

@@ -1,4 +1,4 @@
-/** Completes the options that were not set: derives them from others, or raises them to etcd's minimum. */
+/** Derives unset options from the others, and raises values to etcd's minimums. */
 import { parseMemberUrl, splitHostPort } from '../../../base/urls.js';
 import { type Config, defaultConfig } from '../options.js';
 import type { Note } from './note.js';

@@ -18,9 +18,7 @@ import { unsetAdvertiseClientUrls } from './validate.js';
 
 export type { FileContent, Inputs } from './examine.js';
 
-/**
- * `early` lines are logged with the default settings, `late` ones with `logging`, if reading the options got that far.
- */
+/** `early` lines are logged with the default settings. `late` lines use `logging`, if it was parsed. */
 type Lines = {
   readonly early: readonly Note[];
   readonly late: readonly Note[];

@@ -41,7 +41,7 @@ The revision is raised and marked compacted, so that watchers notice the restore
       throw new BadArguments(
         `a relative time would differ between members: run each restore with --time ${timeText(choice.target.timeMs)}`,
       );
-    // The restore checks this too, but only after the download.
+    // Fail early. The restore checks this too, but only after the download.
     if (!flags.get('wal-dir') && !isVacant(dataDir)) throw new BackupError(`data-dir ${quote(dataDir)} is not empty`);
     await restoreMember(invocation, target.value, givenBump === undefined ? defaultBump : () => givenBump);
     return 0;

@@ -24,7 +24,7 @@ export class Findings {
   readonly all: Finding[] = [];
   readonly #progress: Progress;
   #doneBytes = 0;
-  /** Bytes of all files that will be read. */
+  /** The total size of the files to read. */
   totalBytes = 0;
 
   constructor(progress: Progress) {

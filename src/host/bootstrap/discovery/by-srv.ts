@@ -14,7 +14,7 @@ import { resolver } from '../../../net/dns/resolver.js';
 import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } from '../../../net/srv-records.js';
 
 export interface SrvDiscovery {
-  /** The domain that has the records. */
+  /** The domain to query for SRV records. */
   readonly srv: string;
   /** A suffix for the SRV service names, for a domain with several clusters. */
   readonly srvName?: string | undefined;
@@ -101,7 +101,7 @@ class SrvSearch {
     readonly lookups: Lookups,
   ) {}
 
-  /** Adds the members that offer a service. If there are none, it resolves to the reason. */
+  /** Adds the members listed for an SRV service. Resolves to an error message if there are none. */
   async add(service: string, scheme: SrvScheme, domain: string): Promise<string | undefined> {
     const before = this.members.length;
     let why = '';

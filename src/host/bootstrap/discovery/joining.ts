@@ -9,7 +9,7 @@ import type { Fields } from '../../../base/logger.js';
 import { clusterIsFull, isSound, nextStep, type Registrant, retryMsOf, type Step } from '../../../cluster/discovery.js';
 import { type JoinableRegistry, RegistryRefusal } from './registry.js';
 
-/** This member cannot join. The text is etcd's. */
+/** Discovery failed, so this member cannot join. The message matches etcd's. */
 export class DiscoveryFailed extends Error {
   override readonly name = 'DiscoveryFailed';
   /** True if the cluster reached its intended size before this member registered. */

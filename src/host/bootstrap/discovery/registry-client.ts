@@ -1,4 +1,4 @@
-/** The keys of one token in the cluster that is used for discovery. `cluster/discovery.ts` says what they mean. */
+/** Accesses one token's keys in the discovery cluster. `cluster/discovery.ts` describes them. */
 import { type Bytes, text, utf8 } from '../../../base/bytes.js';
 import type { Logger } from '../../../base/logger.js';
 import { Channel } from '../../../client/channel/channel.js';
@@ -9,7 +9,7 @@ import { type Registrant, type RegistryKeys, registryKeys } from '../../../clust
 import { kvService } from '../../../gen/api.js';
 import { type JoinableRegistry, type RegistryAtRevision, RegistryRefusal } from './registry.js';
 
-/** How to reach the cluster that is used for discovery. */
+/** Connection settings for the discovery cluster. */
 export interface RegistryAccess
   extends Pick<
     ChannelOptions,
@@ -39,13 +39,13 @@ export class RegistryClient implements JoinableRegistry {
   readonly #dialTimeoutMs: number;
   readonly #span: { readonly key: Bytes; readonly rangeEnd: Bytes };
 
-  /** Throws if the options are invalid. All methods reject if the cluster does not answer or refuses. */
+  /** Throws if the options are invalid. All methods reject if the cluster is unreachable or returns an error. */
   constructor(token: string, access: RegistryAccess, log: Logger) {
     this.keys = registryKeys(token);
     this.#channel = new Channel({ ...access, log });
     this.#dialTimeoutMs = access.dialTimeoutMs ?? channelDefaults.dialTimeoutMs;
     const { members } = this.keys;
-    // All keys that begin with `members/`, because `0` comes after the slash.
+    // The range covers the prefix `members/`, because `0` is the character after `/`.
     this.#span = { key: utf8(members), rangeEnd: utf8(members.replace(/\/$/, '0')) };
   }
 

@@ -22,7 +22,7 @@ import type { Member } from '../../../cluster/member.js';
 import { type AdminClient, asAuthError, NotAuthorized } from './admin-client.js';
 
 const retryMs = 500;
-/** Attempts between two log lines with the same error. */
+/** A repeated error is logged once per this many attempts. */
 const quietAttempts = 20;
 /**
  * How long this member keeps answering polls. It exceeds the retry interval, so that another member without data also
@@ -39,9 +39,9 @@ export interface ReplacementParts {
 }
 
 export interface JoinRequest {
-  /** This member as its flags describe it. */
+  /** This member's configured identity. */
   readonly own: Member;
-  /** The cluster as some member has described it. The list may be stale. */
+  /** The cluster as reported by one of its members. The member list may be stale. */
   readonly cluster: RunningCluster;
   /** The member ID in the log, if an earlier start created a log that is still empty. */
   readonly loggedId: MemberId | undefined;

@@ -14,7 +14,7 @@ export const strayOffset = 0x80;
 export type Range = readonly [first: number, last: number];
 
 const lastLetter = 0x10ffff;
-/** The code points that have the same length in UTF-8. Surrogates have no encoding. */
+/** Code point ranges, grouped by UTF-8 length. Surrogates have no encoding. */
 const sameLength: readonly Range[] = [
   [0, 0x7f],
   [0x80, 0x7ff],

@@ -24,12 +24,12 @@ const statesMax = 500;
 /** The number of bytes scanned through cached states that count as one step of the budget. */
 const bytesPerStep = 64;
 
-/** What a search may spend before it pauses, in steps of the program. 1,000 steps take up to 0.4 ms. */
+/** The number of program steps that a search may run before it pauses. 1,000 steps take up to 0.4 ms. */
 export interface StepBudget {
   left: number;
 }
 
-/** A key that was read up to the byte `at`. */
+/** A partly scanned key. The scan resumes at byte `at`. */
 interface ResumePoint {
   readonly key: Bytes;
   readonly at: number;

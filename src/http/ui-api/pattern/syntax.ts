@@ -100,7 +100,7 @@ interface Single {
 
 const singleOf = (letter: string): Single => ({ code: letter.codePointAt(0) ?? 0, isByte: false });
 
-/** Groups are read by recursion, so their depth must be limited. */
+/** Groups are parsed recursively, so their depth must be limited. */
 const groupDepthMax = 100;
 /**
  * The length limit of a pattern. Parsing takes one turn, and a pattern that fills a URL would stall the member for half

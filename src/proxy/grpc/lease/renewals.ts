@@ -13,7 +13,7 @@ import { requiresLogin } from '../identity.js';
 
 /**
  * The initial response timeout. Leases live for two seconds at least, and their clients renew them after a third of
- * that. The timeout grows while nobody answers, because all members may be slow.
+ * that. The timeout grows while no member responds, because all members may be slow.
  */
 const timeoutMsMin = 500;
 const timeoutMsMax = 5_000;

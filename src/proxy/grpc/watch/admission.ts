@@ -18,8 +18,8 @@ export class WatchAdmission {
   }
 
   /**
-   * Rejects with `EtcdError` if the client may not read these keys. With `isRecent`, the revision is at least as new as
-   * this call.
+   * Rejects with `EtcdError` if the client may not read these keys. With `isRecent`, the revision is fetched after this
+   * call starts.
    */
   ask(span: Span, isRecent: boolean): Promise<ResponseHeader | undefined> {
     const name = `${isRecent} ${span.name}`;

@@ -29,7 +29,7 @@ export interface WatchSpec extends Omit<EventFilter, 'within'> {
   readonly span: Span;
   readonly from: number;
   readonly progressNotify: boolean;
-  /** Longer responses are split. */
+  /** Responses above this size are split into fragments. */
   readonly bytesMax: number;
 }
 

@@ -140,7 +140,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
   #control(response: Partial<Omit<WatchAnswer, 'header'>> & { readonly header: Partial<ResponseHeader> | undefined }) {
     const bytes = encode(WatchAnswer, response);
     this.#call.send(bytes, 0, bytes.length, true);
-    // Responses to requests are sent even to a slow client, so its requests are paused instead.
+    // Pause a slow client's requests, because their responses cannot be held back.
     if (!this.#call.writable) this.#call.pause();
   }
 

@@ -35,7 +35,7 @@ export interface WatchClient {
   lostLeader(): void;
 }
 
-/** Feeds without watchers are kept for this long, for clients that connect again. */
+/** How long to keep a feed without watchers, in case its clients reconnect. */
 const idleMs = 30_000;
 const idleFeedsMax = 1_000;
 /** The cluster counts as leaderless after this many consecutive "no leader" errors. */

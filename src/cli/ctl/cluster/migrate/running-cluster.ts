@@ -78,7 +78,7 @@ function clusterOf(members: readonly MemberInfo[], pages: readonly Pages[]): Clu
 
 /** Reports everything that `doctor` considers broken as an obstacle, because migrating takes another member down. */
 async function healthFindings(session: Session, members: readonly MemberInfo[]): Promise<Finding[]> {
-  // A learner of etcd refuses to hash its data.
+  // etcd learners reject hash requests.
   const data = await compareData(
     session,
     members.filter(({ isLearner }) => !isLearner),

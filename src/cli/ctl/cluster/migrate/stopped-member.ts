@@ -1,4 +1,4 @@
-/** Reads the files of a stopped etcd as a first start would, but writes nothing and takes no lock. */
+/** Reads a stopped etcd member's files as the conversion would, but without writing or locking anything. */
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -178,7 +178,7 @@ function alarmFindings(records: MemoryValues, store: MembershipStore): Finding[]
   });
 }
 
-/** Converts the v2 store in memory, because it may be too large, or have keys that are too deep. */
+/** Tries the v2 conversion in memory, to detect a store that is too large or too deeply nested. */
 function v2StoreFindings(history: History): Finding[] {
   try {
     carryV2Store(new MemoryValues(), history, history.entries.at(-1)?.index ?? 0);

@@ -44,7 +44,7 @@ export interface DiskOptions {
   readonly locksFiles?: boolean;
   /** Receives the duration and size of each write, including its sync. Used for metrics and warnings. */
   readonly observe?: (tookMs: number, bytes: number) => void;
-  /** Returns false while no write may block the main thread. */
+  /** Returns whether a write may currently block the main thread. */
   readonly mayBlock?: (() => boolean) | undefined;
 }
 
@@ -176,7 +176,7 @@ class NodeFile implements DiskFile {
   }
 
   write(bytes: Uint8Array, length: number, offset: number, done: Done): void {
-    check(!this.#isWriting, 'a file has one write in flight at a time');
+    check(!this.#isWriting, 'a file has at most one write in flight');
     this.#isWriting = true;
     this.#bytes = bytes;
     this.#at = 0;
@@ -192,7 +192,7 @@ class NodeFile implements DiskFile {
     write(this.#descriptor, bytes, 0, length, offset, this.#wrote);
   }
 
-  /** Writes on this thread, after the turn has written to its sockets. */
+  /** Writes on the main thread, after this turn's socket writes. */
   readonly #writeWaiting = (): void => {
     this.#startedMs = performance.now();
     try {

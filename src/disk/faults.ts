@@ -21,7 +21,7 @@ const deletedAdvice =
 export interface DamageHandler {
   /** Begins a repair, which closes the storage. Returns false if no repair is possible. */
   repairs(damage: DamagedFile): boolean;
-  /** What the operator should do if the process ends instead. */
+  /** Advice for the operator, in case the process has to exit. */
   advice(): string;
 }
 
@@ -65,7 +65,7 @@ export class StorageFaults {
     }
     const advice = this.#isDeleted ? deletedAdvice : (this.handler?.advice() ?? damageAdvice);
     const fields = { path: damage.path, error: damage.what, 'what-to-do': advice };
-    this.#log.error(canClose ? 'a file of the data directory is damaged; stopping' : message, fields);
+    this.#log.error(canClose ? 'a file in the data directory is damaged; stopping' : message, fields);
     this.#exit(canClose ? damagedExitCode : diskFailedExitCode);
   }
 

@@ -30,13 +30,15 @@ import type { StoredValues } from './values/stored-values.js';
 /** Below this many revisions, startup is fast enough without a saved index. */
 const revisionsMin = 10_000;
 const unusedBytesMax = 8 << 20;
-/** At startup, one revision costs as much time as this many bytes of values. */
+/** The startup cost of one revision, expressed in bytes of values. */
 const revisionBytes = 1024;
 /** Replaying this much at startup takes about a quarter of a second. */
 const replayBytesMin = 96 << 20;
-/** Kubernetes compacts to the revision of five minutes ago, which outdates an older checkpoint. */
+/**
+ * The maximum checkpoint age. Kubernetes compacts revisions after five minutes, which invalidates older checkpoints.
+ */
 const ageMsMax = 4 * 60_000;
-/** Saving takes at most this share of the time. */
+/** The maximum fraction of time spent saving checkpoints. */
 const timeShareMax = 0.125;
 const failedRestMs = 30_000;
 const tickMs = 500;
@@ -142,7 +144,7 @@ export class IndexSaver {
 
   /** Writes a checkpoint. Its content is captured before the first `await`. */
   async #write(path: string, saved: SavedIndex): Promise<void> {
-    if (this.#parts.freeBytes() < 2 * saved.index.sizeBytes) throw noSpaceError(`${path} would not fit`);
+    if (this.#parts.freeBytes() < 2 * saved.index.sizeBytes) throw noSpaceError(`not enough room for ${path}`);
     const opened = open(path, 'w', 0o600);
     let syncing = Promise.resolve();
     let unsynced = 0;
@@ -151,7 +153,7 @@ export class IndexSaver {
         const file = await opened;
         const { bytesWritten } = await file.writev(parts);
         if (bytesWritten < parts.reduce((sum, { length }) => sum + length, 0))
-          throw noSpaceError(`${path} does not fit`);
+          throw noSpaceError(`short write to ${path}`);
         unsynced += bytesWritten;
         if (unsynced < syncBytes) continue;
         // One large sync at the end would hold up the log.

@@ -39,7 +39,7 @@ export class EncryptionKey {
     }
   }
 
-  /** Yields only bytes that are authentic. The file is complete only if this ends without an error. */
+  /** Yields only authenticated bytes. The file is complete only if the iteration ends without an error. */
   async *decrypt(path: string, stored: Pieces): AsyncIterable<Uint8Array> {
     let key: Buffer | undefined;
     let number = 0;
@@ -53,7 +53,7 @@ export class EncryptionKey {
     if (head.length < headBytes || !head.subarray(0, magic.length).equals(magic))
       throw new Damage(path, 'is damaged: it has no encryption header');
     const id = head.toString('hex', magic.length, magic.length + idBytes);
-    if (id !== this.id) throw new Damage(path, `is encrypted with another key: its id is ${id}, not ${this.id}`);
+    if (id !== this.id) throw new Damage(path, `is encrypted with a different key: key ID ${id}, not ${this.id}`);
     return this.#derive(head.subarray(-saltBytes), `file ${path}`, 32);
   }
 
@@ -82,7 +82,7 @@ function opened(path: string, key: Buffer, number: number, chunk: Buffer): Buffe
     decipher.final();
     return plain;
   } catch {
-    throw new Damage(path, 'is damaged, or does not belong here: it fails authentication');
+    throw new Damage(path, 'is damaged or misplaced: authentication failed');
   }
 }
 
@@ -93,7 +93,7 @@ function nonceOf(number: number, isLast: boolean): Buffer {
   return nonce;
 }
 
-/** Cuts a stream into one chunk of `firstBytes`, then chunks of `laterBytes`, and a shorter last one. */
+/** Splits a stream into chunks: the first has `firstBytes`, the rest have `laterBytes`, and the last is shorter. */
 async function* chunksOf(pieces: Pieces, firstBytes: number, laterBytes: number): AsyncIterable<Buffer> {
   let rest = Buffer.alloc(0);
   let wanted = firstBytes;

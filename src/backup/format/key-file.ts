@@ -1,4 +1,4 @@
-/** Reads the secret with which backups are encrypted. How a file becomes a secret is part of the stored format. */
+/** Reads the backup encryption secret. The way it is derived from the file is part of the backup format. */
 import { readFileSync } from 'node:fs';
 import { faultText } from '../../base/fault.js';
 import { savedText } from '../../base/saved-text.js';
@@ -19,6 +19,6 @@ export function readKeyFile(path: string): string {
   const secret = isText ? Buffer.from(saved.value.trim()) : bytes;
   if (secret.length >= secretBytesMin) return secret.toString('hex');
   throw new BackupError(
-    `the encryption key in ${path} has ${secret.length} bytes, but needs ${secretBytesMin}: make one with "openssl rand -hex 32"`,
+    `the encryption key in ${path} has ${secret.length} bytes, but needs ${secretBytesMin}: generate one with "openssl rand -hex 32"`,
   );
 }

@@ -1,6 +1,6 @@
 /**
- * Decides which cluster's backup a restore may use. A cluster is never chosen merely because it alone has the requested
- * point.
+ * Decides which cluster's backup a restore may use. A cluster is never chosen just because no other backup covers the
+ * requested restore point.
  */
 import { quote } from '../../base/go-text.js';
 import { type Chain, historiesOf, newestRevisionOf } from '../chain.js';
@@ -9,7 +9,7 @@ import { beganMsOf, clusterOf } from '../format/names.js';
 import { bumpStep } from './revision-bump.js';
 
 export interface ClusterChoice {
-  /** Only chains whose name contains this. */
+  /** Selects only the chains whose name contains this text. */
   readonly chain?: string | undefined;
   /** The running cluster that will receive the keys. Without `chain`, only its own backup is used. */
   readonly cluster?: LiveCluster | undefined;
@@ -17,13 +17,13 @@ export interface ClusterChoice {
 
 export interface LiveCluster {
   readonly id: string;
-  /** The chains that its members report. They tell apart clusters with the same ID. */
+  /** The chains reported by the cluster's members, which distinguish clusters with the same ID. */
   readonly chains: readonly string[];
 }
 
 export type History = readonly Chain[];
 
-export const severalClusters = 'this location has the backups of several clusters: choose one with --chain';
+export const severalClusters = 'this location contains backups of several clusters: choose one with --chain';
 
 /** Returns the eligible histories, or an error message. It returns several only if they do not overlap in time. */
 export function eligibleHistories(all: readonly Chain[], { chain: part, cluster }: ClusterChoice): History[] | string {
@@ -38,9 +38,9 @@ export function eligibleHistories(all: readonly Chain[], { chain: part, cluster 
       cluster.chains.length > 0 ? cluster.chains.includes(name) : clusterOf(name) === cluster.id;
     histories = histories.filter((history) => history.some(isOwn));
     if (histories.length === 0)
-      return `this location has no backup of the connected cluster ${cluster.id}: to take keys from another backup, name it with --chain`;
+      return `this location has no backup of the connected cluster ${cluster.id}: to restore keys from another backup, select it with --chain`;
   }
-  // An attempt to begin a chain may leave one behind that has no snapshot.
+  // A failed attempt to start a chain may leave one without a snapshot.
   const usable = histories.filter((history) => history.some(({ tail }) => tail !== undefined));
   if (usable.length === 0) return 'the backup has no snapshot: the first one is not complete yet, or it is missing';
   const rivals = histories.filter(

@@ -29,7 +29,7 @@ export class LogReader {
   index: number;
   readonly #folder: string;
   #records: SegmentRecords | undefined;
-  /** The entries after `index`, as far as they were read. */
+  /** The entries after `index` that have been read so far. */
   #pending: Entry[] = [];
   #committed = 0;
   #appliedIndex = 0;
@@ -78,7 +78,7 @@ export class LogReader {
     const { type, bytes, start, end } = records;
     if (type === recordType.entry) {
       const entry = decodeEntry(bytes, start, end);
-      if (typeof entry === 'number') throw new LogGap('the log has an entry that cannot be read');
+      if (typeof entry === 'number') throw new LogGap('the log contains an unreadable entry');
       this.#add(entry);
       if (entry.term === applied.term)
         this.#committed = Math.max(this.#committed, Math.min(entry.index, applied.index));

@@ -70,14 +70,14 @@ async function tryToContinue(parts: UploadParts, chain: Chain, isKnown: boolean)
   });
   const { head } = chain;
   if (head === undefined) return refusal(chain.unreadable ?? 'it has no change files');
-  // The files were listed first, so if they are ours, a confirmed position cannot be behind them.
+  // The files were listed before the position was confirmed, so this cluster's files cannot be ahead of it.
   const position = await parts.member.position(confirmMs);
   if (position.index < head.index && position.confirmedMs === 0) throw noLeader();
   if (position.index < head.index) return refusal(otherHistory, false);
   let isOurs = isKnown;
   try {
     if (!isKnown && head.anchor.index === 0)
-      return refusal('it records no request that would prove that it belongs to this cluster', false, true);
+      return refusal('it contains no request that ties it to this cluster', false, true);
     if (!isKnown && !hasAnchor(parts, position, head)) return refusal(otherHistory, false);
     isOurs = true;
     if (position.index > head.index) parts.readLog(head.index).read(position, head.index + 1, 1);

@@ -57,9 +57,11 @@ const backoffMax = 4;
 const deferredPolls = 15;
 /** How many polls to wait before taking over from a less capable uploader. */
 const reliefPolls = 3;
-/** A member that begins a chain keeps its claim this much longer, so that a slow store does not get two chains. */
+/**
+ * Extends the claim while a member starts a chain, so that a slow store does not cause another member to start one too.
+ */
 const beginningMs = 30_000;
-/** An idle cluster records that it is idle each time the idle period has grown by a quarter, and at least this often. */
+/** An idle cluster writes a record whenever its idle period has grown by a quarter, and at least this often. */
 const idleRecordMsMax = 300_000;
 
 export class Uploader {
@@ -127,7 +129,7 @@ export class Uploader {
 
   #endRound(now: ClockReading): void {
     const round = this.#round;
-    check(round.kind === 'running', 'only a running round ends');
+    check(round.kind === 'running', 'a round is running when it is ended');
     this.#round = { kind: round.isLast ? 'over' : 'paused' };
     const { intervalMs } = this.#settings.schedule;
     const isSteady = this.#session?.hasSnapshot === true && this.#status.report.savedMs > 0;
@@ -146,7 +148,7 @@ export class Uploader {
         if (role.kind === 'active') return this.#yieldOrSettle(role, now);
         return role.kind === 'claiming' ? this.#beginIfAlone(role.why, now) : this.#standBy(now);
       case 'linked':
-        check(role.kind === 'linking', 'a link was asked for');
+        check(role.kind === 'linking', 'a link result arrives only while linking');
         this.#adopt(role.uploader, now);
         return this.#standDown(now);
       case 'noChain':
@@ -154,7 +156,7 @@ export class Uploader {
       case 'opened':
         return this.#activate(result, now);
       case 'saved':
-        check(role.kind === 'active', 'only an active member saves');
+        check(role.kind === 'active', 'only the active uploader saves changes');
         return this.#saved(role, result, now);
       case 'failed':
         this.#makeRoom(role, now);

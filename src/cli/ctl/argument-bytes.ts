@@ -20,7 +20,7 @@ export function argumentBytes(word: string): Bytes {
   if (!word.includes(replaced)) return utf8(word);
   unread ??= ofProcess();
   const at = unread.findIndex((bytes) => text(bytes) === word);
-  // Words from a transaction on standard input are not found on the command line.
+  // There is no match if the word came from a transaction on standard input.
   return at < 0 ? utf8(word) : (unread.splice(at, 1)[0] as Bytes);
 }
 
@@ -32,6 +32,6 @@ function ofProcess(): Bytes[] {
     const line = readFileSync('/proc/self/cmdline', 'latin1');
     return line.split('\0').map((word) => plainBytes(Buffer.from(word, 'latin1')));
   } catch {
-    throw badArguments('keys and values that are not UTF-8 need Linux. Elsewhere, pass them through standard input.');
+    throw badArguments('non-UTF-8 arguments are supported only on Linux. Use standard input instead.');
   }
 }

@@ -5,7 +5,7 @@ export interface DevOptions {
   readonly members: number;
   /** Member m1 serves clients on this port and peers on the next one. Each further member uses the next two ports. */
   readonly basePort: number;
-  /** If undefined, a new directory is created and removed at the end. */
+  /** If undefined, a temporary directory is created and removed on exit. */
   readonly dataDir: string | undefined;
   /** All connections use TLS, with certificates made for this run. */
   readonly tls: boolean;
@@ -36,8 +36,8 @@ export const devHelp = `Usage:
   --base-port '2379'
     Member m1 serves clients on this port and peers on the next one, m2 uses the two after those, and so on.
   --data-dir ''
-    Directory for the members' data. It is kept, and the next run continues with it. By default a
-    temporary directory is created, and removed at the end.
+    Directory for the members' data. It is kept and reused by the next run. By default a
+    temporary directory is created and removed on exit.
   --tls
     Use TLS for clients and members, with generated certificates. The flags for etcdctl are printed.
   --auth

@@ -1,4 +1,4 @@
-/** Starts the member described by the options, and ends the process as etcd does. `quorate.ts` lists the exit codes. */
+/** Starts the member described by the options, and exits as etcd does. `quorate.ts` lists the exit codes. */
 
 import { readdirSync } from 'node:fs';
 import { isBug } from '../../base/check.js';
@@ -56,7 +56,7 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
     if (isBug(cause)) exitWithPanic(log, cause, 'start');
     if (cause instanceof Unservable) endUnserved(log, cause);
     const error = faultText(cause);
-    if (cause instanceof DamagedFile) log.log('fatal', 'a file of the data directory is damaged', { error });
+    if (cause instanceof DamagedFile) log.log('fatal', 'a file in the data directory is damaged', { error });
     // Compare names instead of using `instanceof`, because the backup code may come from a separate bundle.
     else if (cause instanceof Error && cause.name === 'BackupError') log.warn('failed to start', { error });
     else if (cause instanceof DiscoveryFailed) warnAboutToken(config, log, error);
@@ -119,7 +119,7 @@ function endUnserved(log: LineLogger, { message, whatToDo }: Unservable): never 
   process.exit(1);
 }
 
-/** Logs the notes taken while options were read. Returns undefined if the configured log cannot be opened. */
+/** Logs the notes collected while parsing options. Returns undefined if the configured log cannot be opened. */
 function logNotes(start: StartDecision): LineLogger | undefined {
   const early = openLogger(defaultLogSettings);
   writeNotes(early, start.early);

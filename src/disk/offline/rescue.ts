@@ -108,7 +108,7 @@ class Rescue {
     });
   }
 
-  /** Passes the member's last state to `use`, with the last entry of its log. */
+  /** Calls `use` with the member's final state and its last log entry. */
   async replay<T>(use: (state: Replay, values: StoredValues, last: number) => Promise<T>): Promise<T> {
     const { identity, log } = this.#openLog();
     const { values, recovered } = await this.#openSource(log);
@@ -131,7 +131,7 @@ class Rescue {
     return { identity: identityOf(wal), log: recoveredOf(wal) };
   }
 
-  /** Returns the reason if nothing of the log can be read. */
+  /** Opens the log. Returns an error message if it is completely unreadable. */
   #openWal(): OpenWal | string {
     const newest = newestSnapshot(this.#snapFolder);
     const whole = openStoppedLog(this.#directory, newest);
@@ -163,11 +163,11 @@ class Rescue {
     const last = log.entries.at(-1)?.index ?? log.snapshot.index;
     if (applied > 0 && applied < log.snapshot.index)
       this.#lose(
-        `all changes after entry ${applied}: the values end there, and the log continues after ${log.snapshot.index}`,
+        `all changes after entry ${applied}: the value store ends there, and the log continues after ${log.snapshot.index}`,
       );
     else if (applied <= last) return log;
     else if (log !== emptyLog)
-      this.#lose(`the end of the log: it stops at entry ${last}, but the values have entry ${applied}`);
+      this.#lose(`the end of the log: it stops at entry ${last}, but the value store is at entry ${applied}`);
     const term = readRecordedNumber(values, termKey);
     const snapshot = { index: applied, term, confState: undefined };
     return { snapshot, hardState: { term, vote: noMember, commit: applied }, entries: [] };
@@ -180,7 +180,7 @@ class Rescue {
   async #readAround(log: RecoveredLog, cause: unknown): Promise<Source> {
     const whole = openStoppedLog(this.#directory, { index: 0, term: 0 }, true);
     const hasAll = typeof whole !== 'string' && whole.entries[0]?.index === 1 && !isRestoredLog(this.#directory);
-    // Damage before the newest snapshot shows only now that the log is read from its start.
+    // Reading the log from the start can reveal damage before the newest snapshot.
     const isCut = hasAll && whole.tail.lastIndex < (log.entries.at(-1)?.index ?? log.snapshot.index);
     if (!hasAll || isCut || this.#lost.length > 0) {
       const around = await this.#readableValues(log).catch(() => undefined);

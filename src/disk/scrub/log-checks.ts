@@ -1,6 +1,6 @@
 /**
- * Checks the segments of the log and the `.snap` files. A segment is read in slices, and the last one only as far as it
- * was written when its check began.
+ * Checks the log segments and the `.snap` files. Segments are read in slices. The active one is checked only up to its
+ * length when the check began.
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
 export type WrittenLog = Pick<WalWriter, 'segments' | 'writtenTo'>;
 
 export function* segmentChecks(directory: string, log: WrittenLog): Generator<FileCheck> {
-  /** The checksum at the end of each segment that was read to its end. The next one must continue it. */
+  /** The final checksum of each fully read segment. The next segment's checksum must continue from it. */
   const sums = new Map<number, number>();
   for (const segment of [...log.segments]) {
     const path = join(directory, segment.name);
@@ -59,7 +59,7 @@ class SegmentScan {
     for (let wanted = sliceBytes; this.#offset < end; ) {
       const length = Math.min(wanted, end - this.#offset);
       const bytes = await this.read(this.#offset, length);
-      if (bytes.length < length) return 'the end of the file is missing';
+      if (bytes.length < length) return 'the file is truncated';
       const first = frameBytesAt(bytes, 0);
       if (first === 0) return this.#zeroes();
       if (this.#offset + first > end) return 'a record is longer than the rest of the file';
@@ -85,7 +85,7 @@ class SegmentScan {
 
   async #zeroes(): Promise<string | undefined> {
     const { end, mayEndEarly } = this.extent;
-    const fault = 'zeroes where a record was written';
+    const fault = 'found zeroes instead of a record';
     if (!mayEndEarly || this.#offset === 0) return fault;
     for (let at = this.#offset; at < end; at += sliceBytes) {
       const bytes = await this.read(at, sliceBytes);

@@ -22,7 +22,7 @@ export type TreeName = 'records' | 'segments';
 const sumBytes = 4;
 const summedKey = Buffer.from('checksums');
 const summaryKey = Buffer.from('committed');
-/** LMDB keys are limited to 1978 bytes. A longer key is stored as its beginning and its hash. */
+/** LMDB keys are limited to 1978 bytes. A longer key is stored as a prefix plus a hash. */
 const wholeKeyBytesMax = 1024;
 
 const bufferOf = (bytes: Bytes): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -90,7 +90,7 @@ export function readLmdbCatalog(path: string, source: DatabaseSource, visit: Ent
     const value = checked(name, stored);
     const keyEnd = 4 + bufferOf(value).readUInt32LE(0);
     const whole = concatBytes([name.subarray(0, name.indexOf(0) + 1), value.subarray(4, keyEnd)]);
-    // Without checksums, only the copy of the key in the value shows a damaged name.
+    // Without checksums, a damaged name can be detected only by comparing it with the key stored in the value.
     if (name.indexOf(0) < 1 || !storedName(whole).equals(name)) throw damagedEntry(name);
     visit(whole, value.slice(keyEnd));
   });
@@ -101,8 +101,9 @@ export function readLmdbCatalog(path: string, source: DatabaseSource, visit: Ent
   if (isSalvage) return;
   // A crash during the first start may leave a catalog that lacks a tree.
   const allowed = summary === undefined ? ['', 'records', 'records,segments'] : ['records,segments'];
-  if (!allowed.includes(file.treeNames().join())) throw damaged('the catalog does not have its two trees');
-  if (summary === undefined && seen.entries > 0) throw damaged('the catalog has entries, but no commit');
+  if (!allowed.includes(file.treeNames().join())) throw damaged('the catalog has missing or unexpected trees');
+  if (summary === undefined && seen.entries > 0)
+    throw damaged('the catalog has entries, but its commit record is missing');
   if (summary?.length && !(hasSums && summary.equals(seen.encode())))
     throw damaged(`the ${seen.entries} entries of the catalog do not match its last commit`);
   file.checkFreePages();

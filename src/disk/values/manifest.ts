@@ -1,4 +1,4 @@
-/** An open file in the format of `manifest-format.ts`. One that is being created has a temporary name. */
+/** An open manifest file (see `manifest-format.ts`). It has a temporary name while it is being created. */
 import { randomInt } from 'node:crypto';
 import { closeSync, fstatSync, ftruncateSync, open, openSync, readSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -119,7 +119,7 @@ export class Manifest {
   }
 
   get #descriptor(): number {
-    check(this.#file !== undefined, 'a closed catalog is not used');
+    check(this.#file !== undefined, 'the catalog is not used after it is closed');
     return this.#file;
   }
 

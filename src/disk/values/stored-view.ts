@@ -24,7 +24,7 @@ export interface StoredViewParts {
 export class StoredView implements ValuesView {
   readonly #parts: StoredViewParts;
   readonly #reader: ScanReader;
-  /** For each value file, the number of rows and the dropped ones at that moment. */
+  /** Each value file's row count and dropped rows when the view was opened. */
   readonly #rows = new Map<ValueFile, number>();
   readonly #dropped = new Map<ValueFile, Uint32Array>();
   #recordsClosed = false;
@@ -58,7 +58,7 @@ export class StoredView implements ValuesView {
   }
 
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor, lengthsOnly = false): void {
-    check(!this.#closed, 'a closed view is not read');
+    check(!this.#closed, 'a view is not read after it is closed');
     this.readMs = this.#parts.nowMs();
     const reader = this.#reader;
     for (reader.begin(main, sub); reader.hasBlock; reader.nextBlock()) {

@@ -30,7 +30,7 @@ export function warnIfCopied(
   loadMembers(values, store);
   const owner = store.member(identity.memberId);
   if (owner === undefined || owner.peerUrls.some((url) => advertisePeerUrls.includes(url))) return;
-  // A single server's backup is often restored without a name. The first start then sets it.
+  // A single server is often restored without `--name`, and gets its name at its first start.
   const isUnnamed = owner.name === '' || (store.list().length === 1 && owner.clientUrls.length === 0);
   if (isForced || isUnnamed || owner.name === name) return warnOfStaleUrls(owner, advertisePeerUrls, log);
   log.warn('this data directory belongs to another member; was it copied?', {
@@ -45,7 +45,7 @@ export function warnIfCopied(
 
 function warnOfStaleUrls(member: Member, advertised: readonly string[], log: Logger): void {
   if (!hasStalePeerUrls(member, advertised)) return;
-  log.warn('the member list has other peer URLs for this member, so peers may not reach it', {
+  log.warn('the member list has different peer URLs for this member, so peers may not reach it', {
     'member-peer-urls': member.peerUrls,
     'configured-peer-urls': advertised,
     'what-to-do': `if it has moved, run this before you add a member: ${shellCommand('quoratectl member update', idToHex(member.id), { 'peer-urls': advertised.join() })}`,

@@ -16,7 +16,7 @@ import { damageAdvice } from '../../wire/wal/open.js';
 export function adviceFor(directory: RepairDirectory, autoRepair: boolean): string {
   if (directory.canRepair) return 'start this member again; the next start repairs it from its peers';
   if (directory.knowsPeers && !autoRepair)
-    return 'start without --auto-repair=false, and this member repairs itself from its peers; see docs/how-to/recovery.md';
+    return 'remove --auto-repair=false and restart to repair this member from its peers; see docs/how-to/recovery.md';
   return adviceWithoutRepair(directory);
 }
 
@@ -32,7 +32,7 @@ interface Circumstances {
   readonly hasServer: boolean;
 }
 
-/** The error with which a member ends. Undefined for a normal end. */
+/** Returns the error that a member exits with, or undefined for a clean exit. */
 export function failureOf(ending: Ending, { directory, autoRepair, hasServer }: Circumstances): unknown {
   switch (ending.why) {
     case 'asked':

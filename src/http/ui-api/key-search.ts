@@ -25,7 +25,7 @@ const keysEach = 500;
 const answerMs = 1000;
 /** The matching budget between clock checks. It takes up to a millisecond. */
 const effortEach = 2000;
-/** The search fails if one key needs more budgets than this. No realistic pattern does. */
+/** The search fails if a single key exhausts the budget more often than this. No realistic pattern does. */
 const looksMax = 500;
 
 export interface SearchParts {
@@ -50,7 +50,7 @@ export class KeySearch implements BackgroundTask {
   /** True if a matching key did not fit in the page. */
   #isCut = false;
 
-  /** `done` receives undefined if the pattern takes too long. */
+  /** `done` receives undefined if the pattern took too long to match. */
   constructor(parts: SearchParts, folder: Folder, pattern: Pattern, done: (page: TreePage | undefined) => void) {
     this.#parts = parts;
     this.#folder = folder;

@@ -22,7 +22,7 @@ export class Dialer {
     this.#options = options;
   }
 
-  /** Rejects with the error text that Go would give, or if `client` leaves. */
+  /** Rejects with Go's error message if the dial fails. Also rejects if `client` disconnects. */
   dial(endpoint: Endpoint, client?: Socket): Promise<Socket> {
     return this.#connect(endpoint, { allowHalfOpen: true }, client);
   }
@@ -43,7 +43,7 @@ export class Dialer {
     if (host === '' || parseIp(host) !== undefined) filter([host]);
     const dialing = new AbortController();
     const leave = () => dialing.abort(new Error('the client disconnected'));
-    const late = setTimeout(() => dialing.abort(new Error(`no connection within ${timeoutMs} ms`)), timeoutMs);
+    const late = setTimeout(() => dialing.abort(new Error(`connection timed out after ${timeoutMs} ms`)), timeoutMs);
     client?.once('close', leave);
     try {
       return await dial({ ...how, host, port, filter, signal: dialing.signal });

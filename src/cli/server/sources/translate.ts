@@ -23,7 +23,7 @@ export function translate(given: GivenOptions): Translated {
   };
 }
 
-/** Returns one warning about all old options, or none. */
+/** Returns a single warning that lists all old options, if any were used. */
 export function oldOptionsWarning(translations: readonly Translation[]): readonly Note[] {
   if (translations.length === 0) return [];
   const list = (texts: readonly string[]) => texts.join('; ') || undefined;
@@ -83,7 +83,7 @@ function dropOldValues(given: GivenOptions): readonly Translation[] {
 }
 
 const disagreement = (setting: OldSetting, other: string): Step => ({
-  error: `${oldText(setting)} disagrees with ${other}: the first is an old name for the same setting, so remove one of them`,
+  error: `${oldText(setting)} conflicts with ${other}: the first is an old name for the same setting, so remove one of them`,
 });
 
 function oldText({ option, value, origin, key }: OldSetting): string {

@@ -22,7 +22,7 @@ import type { Member } from '../../../cluster/member.js';
 import { type AdminClient, asAuthError, NotAuthorized } from './admin-client.js';
 
 const retryMs = 500;
-/** Attempts between two log lines with the same error. */
+/** A repeated error is logged once per this many attempts. */
 const quietAttempts = 20;
 /**
  * How long this member keeps answering polls. It exceeds the retry interval, so that another member without data also
@@ -39,9 +39,9 @@ export interface ReplacementParts {
 }
 
 export interface JoinRequest {
-  /** This member as its flags describe it. */
+  /** This member's configured identity. */
   readonly own: Member;
-  /** The cluster as some member has described it. The list may be stale. */
+  /** The cluster as reported by one of its members. The member list may be stale. */
   readonly cluster: RunningCluster;
   /** The member ID in the log, if an earlier start created a log that is still empty. */
   readonly loggedId: MemberId | undefined;
@@ -82,7 +82,7 @@ export class Replacement {
         const cause = asAuthError(thrown);
         if (isBug(cause) || cause instanceof NotAuthorized || cause instanceof Refused) throw cause;
         cluster = await this.#refreshMembers({ ...request, cluster });
-        this.#report('cannot change the members of the cluster yet; trying again', cause);
+        this.#report('cannot change the cluster membership yet; trying again', cause);
       }
     }
   }
@@ -96,7 +96,7 @@ export class Replacement {
       // Check the limit first. Raft allows one membership change at a time, so a doomed request could block another
       // learner's promotion.
       if (cluster.members.filter(({ isLearner }) => isLearner).length >= learnersMax)
-        throw new Error('the cluster has as many learners as --max-learners allows: one must be promoted or removed');
+        throw new Error('the cluster has reached --max-learners: promote or remove a learner');
       this.#added = await changes.addLearner(own.peerUrls);
       log.info('added this member to its cluster as a learner', { 'local-member-id': idToHex(this.#added) });
       return undefined;

@@ -20,7 +20,10 @@ export function salvagedFiles(folder: string, listed: readonly ListedFile[]): Li
   const missing = listed.filter(({ number }) => !existsSync(pathOf(number)));
   // The last block of a file can hold any revision up to the first of the next file.
   const endOf = (file: ListedFile) =>
-    listed.slice(listed.indexOf(file) + 1).find(({ index }) => index.count > 0)?.index.mainOf(0) ?? file.index.mainOf(file.index.count - 1);
+    listed
+      .slice(listed.indexOf(file) + 1)
+      .find(({ index }) => index.count > 0)
+      ?.index.mainOf(0) ?? file.index.mainOf(file.index.count - 1);
   const files = listed.map((file) => {
     if (missing.includes(file)) return file;
     // Only the newest file can end in uncommitted rows, which the log would add a second time.
@@ -34,7 +37,9 @@ export function salvagedFiles(folder: string, listed: readonly ListedFile[]): Li
     const main = found.index.mainOf(0);
     // A file is deleted only after its copy is committed. Other unlisted files may be uncommitted or outdated.
     const source = missing.find((file) => file.number < number && file.index.mainOf(0) <= main && main <= endOf(file));
-    const isOutdated = files.some((file) => file.number > number && !missing.includes(file) && beginsIn(file.index, found.index));
+    const isOutdated = files.some(
+      (file) => file.number > number && !missing.includes(file) && beginsIn(file.index, found.index),
+    );
     if (source !== undefined && !isOutdated) files.push({ ...source, ...found, number, dropped: [] });
   }
   return files.sort(byFirstRevision);

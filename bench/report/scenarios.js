@@ -46,8 +46,8 @@ const watches = { work: 'watch', clients: 1000, connections: 10 };
 const kubernetes = { work: 'kubernetes', clients: 300, connections: 3, keys: 1000, pace: 500 };
 const beside = { writesPerSecond: 500 };
 const slow = { warmupFactor: 3 };
-/** V8 shrinks its heap in the first half minute. */
-const settled = { warmupFactor: 7 };
+/** V8 shrinks its heap after half a minute. */
+const settled = { warmupFactor: 12 };
 const crowd = ['--conns=100', '--clients=1000'];
 
 /** @type {(id: string, load: Load) => Scenario} */

@@ -121,7 +121,7 @@ function sectionsOf(run) {
         .map((each) => [each.title, ...compared(each, 'calls', 'switches', 'clientMicros', 'emulatorMicros')]),
     ),
     headlines: table(
-      [`Quorate / etcd ${etcd} (ratio)`, 'requests/s', 'memory of a member, MiB'],
+      [`Quorate / etcd ${etcd} (ratio)`, 'requests/s', 'resident memory of a member, MiB'],
       scenarios
         .filter(({ id }) => headlines.includes(id) || id === worstOf(run))
         .map((each) => [titleOf(each), ...compared(each, 'rate', 'memoryMiB')]),

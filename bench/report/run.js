@@ -4,13 +4,11 @@
  *
  * Runs the scenarios on etcd, Quorate, ZooKeeper and Consul in turn, and prints the medians. It needs Linux.
  *
- * `--before` adds the build of Quorate in another clone, as the system `before`.
- * `--node` runs Quorate on another version of Node than the release's.
- * `--resume` continues a run that was interrupted. Give it the same options.
  * `--write` records the run in `recorded.json`, and generates the performance page, its chart and the README's figures from it.
  */
 
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -37,10 +35,18 @@ import { reported, scenarios, selections } from './scenarios.js';
 
 const usage = `usage: npm run bench:report -- [OPTION...]
   --only ID,ID        ${scenarios.map(({ id }) => id).join(', ')}
-  --${Object.keys(selections).join(', --')}: some of them
+${Object.entries(selections)
+  .map(([name, ids]) => `  --${name.padEnd(17)} ${ids}`)
+  .join('\n')}
   --systems NAME,NAME etcd, quorate, before, zookeeper, consul
-  --rounds N, --seconds S, --warmup S
-  --before DIR, --node MAJOR, --out FILE, --resume, --write`;
+  --rounds N          how often each scenario runs (3)
+  --seconds S         the length of a measurement (4)
+  --warmup S          the time under load before it (4)
+  --before DIR        also measure the build in this clone
+  --node MAJOR        run Quorate on this version of Node
+  --out FILE          where the medians go (bench/out/report.json)
+  --resume            continue an interrupted run that had the same options
+  --write             put the figures of a complete run into the documents`;
 
 const options = readOptions();
 if (options.help) {
@@ -56,8 +62,16 @@ const chosen = options.only.split(',').map((wanted) => {
   return scenario;
 });
 
-const samplesPath = join(root, 'bench', 'out', 'samples.json');
+// Runs with other options keep their own samples.
+const identity = JSON.stringify([options.only, options.systems, options.before, options.node, timing]);
+const samplesPath = join(
+  root,
+  'bench',
+  'out',
+  `samples-${createHash('sha256').update(identity).digest('hex').slice(0, 8)}.json`,
+);
 mkdirSync(join(root, 'bench', 'out'), { recursive: true });
+checkOptions();
 const run = await measureAll(await chosenSystems());
 writeFileSync(options.out, JSON.stringify(run));
 for (const [id, { etcd, quorate }] of Object.entries(run.figures))
@@ -80,6 +94,24 @@ function positive(name) {
   return value > 0 && Number.isFinite(value)
     ? value
     : refuse(`--${name} takes a positive number, not ${options[name]}`);
+}
+
+function checkOptions() {
+  const { before, out, resume, write } = options;
+  const systems = options.systems.split(',');
+  if (!Number.isInteger(timing.rounds)) refuse(`--rounds takes a whole number, not ${timing.rounds}`);
+  if (resume && !existsSync(samplesPath)) refuse('there is no run with these options to resume');
+  if (
+    write &&
+    !(reported.every((each) => chosen.includes(each)) && systems.includes('etcd') && systems.includes('quorate'))
+  )
+    refuse('--write needs all scenarios, on etcd and quorate');
+  if (before !== undefined && !existsSync(join(before, 'dist'))) refuse(`--before: ${before} is not a built clone`);
+  try {
+    appendFileSync(out, '');
+  } catch (error) {
+    refuse(`--out: ${error instanceof Error ? error.message : error}`);
+  }
 }
 
 function selected() {
@@ -129,6 +161,7 @@ async function chosenSystems() {
     if (make === undefined) refuse(`no system ${name}`);
     systems.push(await make());
   }
+  if (!systems.some(Boolean)) refuse('none of these systems can run these scenarios');
   // A build must not run during a measurement.
   goProgram('load');
   if (chosen.some(({ tool }) => tool)) goProgram('benchmark');

@@ -22,11 +22,14 @@ const finders = {
     const answer = await fetch(`${url}/v3/kv/range`, { method: 'POST', body });
     if (answer.status === 503) throw new Error(await answer.text());
   },
-  // This comes last, because it puts the value into the cache of every member.
   'a transaction': (url) => call(url, 'txn', { success: [{ requestPut: { key, value: btoa('new'), prevKv: true } }] }),
 };
 
-test('an embedded member repairs itself while it runs', async (t) => {
+// Each gets a new cluster, because a member that has cached the block does not see the damage. A hash bypasses the cache.
+for (const [i, what] of Object.keys(finders).entries())
+  test(`an embedded member repairs itself twice, first after ${what}`, (t) => damageAndRepair(t, i, [what, 'a hash']));
+
+async function damageAndRepair(t, i, requests) {
   const peerUrls = [];
   for (let i = 0; i < 3; i++) peerUrls.push(`http://127.0.0.1:${await freePort()}`);
   const initialCluster = peerUrls.map((url, i) => `m${i}=${url}`).join();
@@ -39,7 +42,7 @@ test('an embedded member repairs itself while it runs', async (t) => {
   defer(t, () => client.close());
   for (let i = 0; i < 100; i++) await client.put(`key/${i}`, 'x'.repeat(100));
 
-  for (const [i, [what, find]] of Object.entries(finders).entries()) {
+  for (const what of requests) {
     await t.test(`found by ${what}`, async () => {
       const [{ clientUrl }, dir, peerUrl] = [members, dirs, peerUrls].map((list) => list[i % 3]);
       const folder = join(dir, 'member', 'snap', 'values');
@@ -52,7 +55,7 @@ test('an embedded member repairs itself while it runs', async (t) => {
       const file = openSync(join(folder, name), 'r+');
       writeSync(file, 'damage', 60);
       closeSync(file);
-      await rejects(find(clientUrl));
+      await rejects(finders[what](clientUrl));
       const repair = await waitFor('the repair', async () => {
         const now = await repairOf().catch(() => undefined);
         return now?.phase === 'done' && now.beganAtMs !== before?.beganAtMs && now;
@@ -64,4 +67,4 @@ test('an embedded member repairs itself while it runs', async (t) => {
       deepEqual(new Set(hashes.map(({ hash }) => hash)).size, 1);
     });
   }
-});
+}

@@ -67,7 +67,7 @@ for (const release of releases) {
       const before = hashesOf(member.dataDir);
       member.program = `quorate-${release}`;
       equal(await serves(member), false);
-      match(member.process.tail, release === '2b833e84' ? /specifies data format 4/ : /member\/lock/);
+      match(member.process.tail, release === '2b833e84' ? /names data format 4/ : /member\/lock/);
       deepEqual(hashesOf(member.dataDir), before);
       member.program = 'quorate';
       ok(await serves(member));

@@ -65,7 +65,7 @@ test('three members can be killed, restarted and paused, and all end when their 
   const dev = new Dev(args);
   context.after(() => dev.child.kill('SIGKILL'));
   await dev.until(/etcdctl --endpoints=http:\/\/127.0.0.1:\d+,/);
-  await dev.until(/all 3 members are ready, m\d is the leader/);
+  await dev.until(/all 3 members serve, m\d leads/);
 
   const second = new Dev(args);
   deepEqual((await second.closed)[0], 1);
@@ -108,7 +108,7 @@ test('with --tls, members and clients use certificates', async (context) => {
   const dev = new Dev([...args, '--tls', ...quick]);
   context.after(() => dev.child.kill('SIGKILL'));
   await dev.until(/--endpoints=https:\S+ --cacert=\S+ --cert=\S+ --key=\S+ endpoint status/);
-  await dev.until(/all 2 members are ready, m\d is the leader/);
+  await dev.until(/all 2 members serve, m\d leads/);
   dev.type('status');
   await dev.until(/m\d +running +leader/);
   dev.type('quit');
@@ -126,7 +126,7 @@ test('with --auth, clients must log in, and the printed command does', async (co
     const dev = new Dev(args);
     context.after(() => dev.child.kill('SIGKILL'));
     const url = await dev.until(/--endpoints=(http:[^,\s]+)\S* --user=root:root endpoint status/);
-    await dev.until(/all 2 members are ready, m\d is the leader/);
+    await dev.until(/all 2 members serve, m\d leads/);
     await using stranger = connect(url);
     await rejects(stranger.maintenance.status(), /user name is empty/);
     await using root = connect(url, { auth: { user: 'root', password: 'root' } });
@@ -140,7 +140,7 @@ test('after quit or Ctrl-C, no member and no directory is left', async () => {
   for (const leave of [(dev: Dev) => dev.type('quit'), (dev: Dev) => dev.child.kill('SIGINT')]) {
     const dev = new Dev([`--base-port=${await freePorts(2)}`, '--members', '1', ...quick]);
     const dir = await dev.until(/data in (\S+), removed on exit/);
-    await dev.until(/all 1 members are ready/);
+    await dev.until(/all 1 members serve/);
     ok(existsSync(dir));
     leave(dev);
     equal((await dev.closed)[0], 0);

@@ -152,7 +152,7 @@ class Session {
     if (this.#options.auth && first !== undefined) await enableAuth(first);
     const leader = leaderAmong(await this.#cluster.statuses());
     this.#say(
-      `all ${this.#configs.length} members are ready${leader === undefined ? '' : `, ${leader.name} is the leader`}; type help`,
+      `all ${this.#configs.length} members serve${leader === undefined ? '' : `, ${leader.name} leads`}; type help`,
     );
   }
 

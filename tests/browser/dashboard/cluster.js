@@ -18,7 +18,7 @@ export async function startCluster(members, flags = []) {
       lines.on('line', look);
       child.once('exit', () => reject(new Error(`quorate dev ended before it said "${text}"`)));
     });
-  await until('members are ready');
+  await until('members serve');
   const url = `http://127.0.0.1:${port}`;
   return {
     url,

@@ -83,7 +83,7 @@ test('the first cluster', async (t) => {
     const { stdout } = await run(['bash', '-c', line], { env });
     ok(stdout.startsWith(shown.filter((each) => each !== '...').join('\n')), `${command}:\n${stdout}`);
   };
-  await printed(/all 3 members are ready/);
+  await printed(/all 3 members serve/);
   await runNext();
   await type('kill leader', /killed.*became leader/s);
   await runNext();

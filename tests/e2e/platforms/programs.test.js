@@ -149,8 +149,8 @@ test('quorate dev stops its members in order', async (t) => {
   defer(t, () => dev.kill());
   let printed = '';
   dev.stdout.setEncoding('utf8').on('data', (text) => (printed += text));
-  await waitFor('the member', () => /members are ready|m1 exited/.test(printed));
-  match(printed, /members are ready/);
+  await waitFor('the member', () => /members serve|m1 exited/.test(printed));
+  match(printed, /members serve/);
   dev.stdin.write('pause 1\nquit\n');
   deepEqual(await once(dev, 'close'), [0, null]);
   match(printed, isWindows ? /cannot be paused on Windows/ : /m1 paused/);

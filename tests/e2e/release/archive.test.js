@@ -90,8 +90,8 @@ test('a member backs up, verifies and scrubs, and the tools restore its backup',
 
 test('`quorate dev` starts its members', async (t) => {
   const dev = new Container(t, system, ['quorate', 'dev', '--members=2', '--data-dir=/tmp/dev']);
-  await waitFor('the members', () => !dev.process.isRunning || dev.process.stdout.includes('members are ready'));
-  match(dev.process.stdout, /members are ready/, dev.process.tail);
+  await waitFor('the members', () => !dev.process.isRunning || dev.process.stdout.includes('members serve'));
+  match(dev.process.stdout, /members serve/, dev.process.tail);
   equal(await dev.exec('etcdctl', 'put', 'a', 'b'), 'OK\n');
   ok(existsSync(join(system.root, 'tmp/dev/m2')));
 });

@@ -1,5 +1,6 @@
 // Proves: only the leader of a cluster expires leases. A new leader gives them their full time again, and one that was
 // deposed or hung expires none.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
@@ -9,6 +10,7 @@ import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../gen/etcdse
 import { newMessage } from '../raft/message.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
+import { PendingRevocations } from './reads/pending-revocations.js';
 
 const lease = 7n as LeaseId;
 
@@ -175,3 +177,34 @@ function goneAfterSurvivors(few: MemoryCluster, dead: TestMember): number {
   few.until(() => few.members.every((member) => member === dead || !member.parts.leases.has(lease)), 'the end', 60_000);
   return few.nowMs - fromMs;
 }
+
+test("a forwarded renewal waits for the leader's disk only behind a revocation", () => {
+  const { few, leader } = led();
+  const follower = few.member(leader.id === 1n ? 2 : 1);
+  grant(leader, lease, 60n);
+  few.settle();
+  const revocations = new PendingRevocations(leader.replica);
+  const seen: unknown[] = [];
+  const renew = () =>
+    revocations.whenApplied({
+      confirmed: () => seen.push(leader.parts.leases.has(lease)),
+      failed: (error) => seen.push(error),
+    });
+  const answered = (outcomes: string[]) => few.until(() => outcomes.length > 0, 'the response');
+
+  leader.isStalled = true;
+  answered(follower.put('a'));
+  ok(leader.replica.applied < leader.replica.committed);
+  renew();
+  renew();
+  deepEqual(seen.splice(0), [true, true]);
+
+  answered(follower.propose(requestField.leaseRevoke, revocation(lease)));
+  renew();
+  answered(follower.put('b'));
+  renew();
+  equal(seen.length, 0);
+  leader.isStalled = false;
+  few.settle();
+  deepEqual(seen, [false, false]);
+});

@@ -185,6 +185,8 @@ export const clusterViolations = {
     /^two v2 writes got index/,
     /^v2 (event|state) \d+/,
     /^a v2 listing is from index/,
+    // Such a member also refuses writes to a node that should still exist.
+    /^\w+ \S+ at v2 index \d+: found 100\b/,
   ],
   v2LosesEvents: [/^index of the first v2 event since/],
   proposalDoubled: [/^request \d+ is in the log twice/],

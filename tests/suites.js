@@ -15,6 +15,8 @@
 
 /** @param {string} file */
 const nodeTest = (file) => ['--test', '--test-reporter=spec', file];
+/** @param {...string} files */
+const oneByOne = (...files) => ['--test', '--test-concurrency=1', '--test-reporter=spec', ...files];
 
 const clusterTools = ['go', 'micromamba', 'unshare', 'nsenter', 'ip', 'mount', 'curl', 'pgrep'];
 const releaseTools = ['npm', 'patchelf', 'umoci'];
@@ -41,7 +43,7 @@ export const suites = [
     args: nodeTest('tests/go/go.test.js'),
     needs: ['go'],
     parallel: true,
-    proves: 'the Go programs compile and pass go vet',
+    proves: 'the Go programs pass go vet, and the harness builds and starts etcd 3.4 to 3.7',
   },
   {
     name: 'results',
@@ -49,12 +51,6 @@ export const suites = [
     needs: ['git'],
     parallel: true,
     proves: 'results of this tier count only for the commit that they ran on',
-  },
-  {
-    name: 'versions',
-    args: nodeTest('tests/differential/versions.test.js'),
-    needs: ['go'],
-    proves: 'the harness builds and starts etcd 3.4 to 3.7, and a mixed cluster over TLS',
   },
   {
     name: 'formats',
@@ -271,30 +267,11 @@ export const suites = [
       'the packages work with pnpm, Yarn, Vitest, Jest, Vite and esbuild, pass publint and attw, and their examples run',
   },
   {
-    name: 'runtimes',
-    args: nodeTest('tests/e2e/packages/runtimes.test.js'),
-    needs: ['npm'],
-    proves: 'programs, members, clients and recipes work without a warning on Node 20 to 26, Bun and Deno',
-  },
-  {
     name: 'opentelemetry',
     args: nodeTest('tests/e2e/packages/opentelemetry.test.js'),
     needs: ['npm', 'go'],
     parallel: true,
     proves: "the example's spans and those of Quorate or Go etcd form one trace",
-  },
-  {
-    name: 'grpc-proxy-faults',
-    args: nodeTest('tests/e2e/grpc-proxy.test.js'),
-    needs: ['go'],
-    proves: 'clients of the gRPC proxy get through a restore and a restart, and find the pages of an endpoint',
-  },
-  {
-    name: 'config-file',
-    args: nodeTest('tests/differential/config-file.test.js'),
-    needs: ['go'],
-    parallel: true,
-    proves: 'a configuration file that Go etcd reads is never read as something else',
   },
   {
     name: 'corners',
@@ -310,9 +287,9 @@ export const suites = [
   },
   {
     name: 'moving',
-    args: nodeTest('tests/e2e/moving/matrix.test.js'),
+    args: oneByOne('tests/e2e/moving/matrix.test.js', 'tests/chaos/migrate/run.js'),
     needs: ['go'],
-    proves: 'clusters of etcd 3.5 to 3.7 move to Quorate and back in three ways, and lose nothing',
+    proves: 'clusters of etcd 3.5 to 3.7 move to Quorate and back in three ways, also under load, and lose nothing',
   },
   {
     name: 'migrate-check',
@@ -511,7 +488,7 @@ export const suites = [
   },
   {
     name: 'configuration',
-    args: ['tests/differential/configuration/run.js'],
+    args: oneByOne('tests/differential/configuration/run.js', 'tests/differential/config-file.test.js'),
     needs: ['go'],
     parallel: true,
     proves: 'flags, variables and configuration files are accepted, refused and understood as by Go etcd',
@@ -624,10 +601,10 @@ export const suites = [
   },
   {
     name: 'grpc-proxy',
-    args: nodeTest('tests/differential/grpc-proxy/run.js'),
+    args: oneByOne('tests/differential/grpc-proxy/run.js', 'tests/e2e/grpc-proxy.test.js'),
     needs: ['go', 'python3', 'etcdctl'],
     proves:
-      'clients use our gRPC proxy like a member, also while one hangs, and a crowd that watches is one watch for the cluster',
+      'clients use our gRPC proxy like a member, also through hangs, restarts and restores, and it merges their watches',
   },
   {
     name: 'tracing',
@@ -644,10 +621,9 @@ export const suites = [
   },
   {
     name: 'packages',
-    args: ['tests/e2e/packages/tour/run.js'],
+    args: oneByOne('tests/e2e/packages/tour/run.js', 'tests/e2e/packages/runtimes.test.js'),
     needs: ['npm'],
-    parallel: true,
-    proves: 'the packages install into an empty project, and work with Node 20 to 26, Bun and Deno',
+    proves: 'the packages install into an empty project, and work without a warning on Node 20 to 26, Bun and Deno',
   },
   {
     name: 'examples',
@@ -711,12 +687,6 @@ export const suites = [
     args: ['tests/chaos/mixed/run.js'],
     needs: ['go'],
     proves: 'Go and Quorate members share a cluster, whichever leads, falls behind, joins or leaves',
-  },
-  {
-    name: 'migrate',
-    args: ['tests/chaos/migrate/run.js'],
-    needs: ['go'],
-    proves: 'a cluster migrates from Go to Quorate and back under load, member by member',
   },
   {
     name: 'metrics',

@@ -143,7 +143,7 @@ export const advice = {
   },
   diskRefuses: {
     title: 'New keys are rejected, because the disk of {name} is nearly full.',
-    text: '{freeBytes} of {diskBytes} free. Updates and deletes still work. This ends by itself when there is room.',
+    text: '{freeBytes} of {diskBytes} free. Updates and deletes still work. New keys are accepted again once there is room.',
     steps: freeingDisk,
   },
   stateHigh: {
@@ -153,7 +153,7 @@ export const advice = {
   },
   stateRefuses: {
     title: 'New keys are rejected, because {name} is low on memory.',
-    text: 'The data needs {usedBytes} of the {limitBytes} available for it. Updates and deletes still work. This ends by itself when there is room.',
+    text: 'The data needs {usedBytes} of the {limitBytes} available for it. Updates and deletes still work. New keys are accepted again once there is room.',
     steps: freeingMemory,
   },
   stateFull: {

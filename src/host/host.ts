@@ -62,7 +62,7 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly localAddress?: string | undefined;
   readonly peerTimeouts?: StreamTimeouts;
   readonly snapshotBytesPerSecond?: number | undefined;
-  /** No quota was configured, so `member.quotaBytes` applies only to a cluster that has always had one. */
+  /** No quota was configured. `member.quotaBytes` holds the default, which a cluster founded without a quota ignores. */
   readonly isQuotaDefault?: boolean;
   /** Called with the effective quota each time the server starts. */
   quotaKnown?(bytes: number): void;

@@ -93,8 +93,8 @@ export class Ports {
   }
 
   /**
-   * Sets the peer port's handler. It can be replaced later, because a member without data responds before its server
-   * exists.
+   * Sets or replaces the peer port's handler. A member without data answers peers with a temporary handler until it has
+   * started.
    */
   servePeers(serve: Http1Serve): void {
     const isFirst = this.#servePeers === undefined;

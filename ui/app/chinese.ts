@@ -632,13 +632,13 @@ export const chinese = {
     '或者删除键。压缩会保留最新修订版本中删除的键，因此之后请再删除或更新一个键。',
   'If no key is left, disarm any alarm and write this one:': '如果已没有任何键，请解除告警并写入此键：',
   'New keys are rejected, because the disk of {name} is nearly full.': '{name} 的磁盘即将写满，新键被拒绝。',
-  '{freeBytes} of {diskBytes} free. Updates and deletes still work. This ends by itself when there is room.':
+  '{freeBytes} of {diskBytes} free. Updates and deletes still work. New keys are accepted again once there is room.':
     '可用 {freeBytes}，共 {diskBytes}。更新和删除仍可进行。空间充足后自动恢复。',
   'The data is close to filling the memory of {name}.': '数据即将占满 {name} 的内存。',
   'It needs {usedBytes} of the {limitBytes} available for it. Near that limit, the cluster rejects new keys.':
     '数据需要 {usedBytes}，上限 {limitBytes}。接近上限时，集群会拒绝新键。',
   'New keys are rejected, because {name} is low on memory.': '{name} 内存不足，新键被拒绝。',
-  'The data needs {usedBytes} of the {limitBytes} available for it. Updates and deletes still work. This ends by itself when there is room.':
+  'The data needs {usedBytes} of the {limitBytes} available for it. Updates and deletes still work. New keys are accepted again once there is room.':
     '数据需要 {usedBytes}，上限 {limitBytes}。更新和删除仍可进行。空间充足后自动恢复。',
   'The data fills the memory of {name}.': '数据已占满 {name} 的内存。',
   'It needs {usedBytes} of the {limitBytes} available for it. The cluster rejects writes.':

@@ -39,8 +39,9 @@ export interface StoredFile extends Mark {
 }
 
 /**
- * The entries from `first` to `index`. There are none in the first file of a chain, or in one that records idle time. In a
- * file that ends within a backlog, `revision` may be too low and `timeMs` too late.
+ * The entries from `first` to `index`. There are none in the first file of a chain, or in one that records idle time.
+ * If pending entries are split across files, only the last file is exact. In the others, `revision` may be lower and
+ * `timeMs` later than those of entry `index`.
  */
 export interface ChangeSpan extends Mark {
   readonly first: number;

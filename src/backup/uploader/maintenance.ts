@@ -224,7 +224,7 @@ export class Maintenance {
     if (result.kind !== 'restored') return this.#foundBroken(result.why, now);
     const difference = differenceOf(live.fingerprint, result.fingerprint);
     if (difference !== undefined)
-      return this.#foundBroken(`restored to revision ${live.revision}, ${differsText}: ${difference}`, now);
+      return this.#foundBroken(`in a test restore to revision ${live.revision}, ${differsText}: ${difference}`, now);
     const { chain } = session;
     const { revision, hash } = live.fingerprint;
     const cost = { took: tookSince(beganMs, now), memory: printBytes(result.peakBytes) };

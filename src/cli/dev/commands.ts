@@ -86,7 +86,11 @@ export const commands: Readonly<Record<string, Command>> = {
 
 export function helpLines(): readonly string[] {
   const known = Object.values(commands).map(({ usage, about }) => `${usage.padEnd(12)} ${about}`);
-  return [...known, `${'quit'.padEnd(12)} stop all members and exit`, 'N is 2, m2, leader or all'];
+  return [
+    ...known,
+    `${'quit'.padEnd(12)} stop all members and exit`,
+    'N is a number such as 2, a name such as m2, leader or all',
+  ];
 }
 
 /** Runs one typed line. The caller handles `quit`. */

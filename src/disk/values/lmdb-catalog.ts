@@ -1,9 +1,10 @@
 /**
- * The catalog of formats 1 to 3, an LMDB database with two trees. It is read without LMDB, which trusts its pages.
+ * The catalog of formats 1 to 3, an LMDB database with two trees. It is parsed directly, because the LMDB library does
+ * not validate pages.
  *
  *     records    the record's name               -> key length 4 | key | value | checksum 4
- *     segments   the entry's name without its 0  -> value | checksum 4
- *                "checksums"                     -> empty. Format 1 lacks it, and all checksums
+ *     segments   the name, minus its leading NUL -> value | checksum 4
+ *                "checksums"                     -> empty. Absent in format 1, which has no checksums
  *                "committed"                     -> entries 8 | sum of their checksums 4 | checksum 4. Empty before format 3
  *
  * A checksum is the CRC-32C of the name and the value.

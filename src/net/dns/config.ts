@@ -11,7 +11,7 @@ export interface DnsConfig {
   readonly ndots: number;
   /** The timeout for one query to one server. */
   readonly timeoutMs: number;
-  /** How often the list of servers is tried. */
+  /** How many times the list of servers is tried. */
   readonly attempts: number;
   /** Whether to rotate the server that is queried first. */
   readonly rotates: boolean;

@@ -260,7 +260,7 @@ export class Http1Exchange extends Exchange {
   }
 
   /**
-   * Sends the head of a response with chunks, and returns the socket. The endpoint writes the chunks itself, and the
+   * Sends the headers of a chunked response, and returns the socket. The endpoint writes the chunks itself, and the
    * exchange lasts until the socket is closed.
    */
   handOver(): Duplex {

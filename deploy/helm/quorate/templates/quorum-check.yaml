@@ -4,7 +4,7 @@ Kubernetes rolls out without regard to the quorum, so a Job checks first. Argo C
 installation, so it brings its own account and Role.
 */ -}}
 {{- $tag := toString .Values.image.tag }}
-{{- $lacksCommand := and (has $tag (list "0.1.0" "0.2.0")) (ne $tag .Chart.AppVersion) }}
+{{- $lacksCommand := has $tag (list "0.1.0" "0.2.0") }}
 {{- if and .Values.rbac.create (not .Values.skipQuorumCheck) (not $lacksCommand) }}
 {{- $set := include "quorate.name" . }}
 {{- $name := printf "%s-check" $set }}

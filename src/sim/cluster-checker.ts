@@ -43,6 +43,7 @@ export class View implements LogObserver {
   applied = 0;
   /** Up to this index, the member's state came from a leader's snapshot, not from entries. */
   received = 0;
+  receivedTerm = 0;
   /** By index: a digest of what the entry changed. */
   digests = new Map<number, number>();
   /** The last vote that the member has sent. */
@@ -64,7 +65,9 @@ export class View implements LogObserver {
       this.checker.wrote(this.id, entry);
       this.written[entry.index] = entry;
     }
-    if (snapshot !== undefined && snapshot.metadata.index > this.applied) this.received = snapshot.metadata.index;
+    if (snapshot === undefined || snapshot.metadata.index <= this.applied) return;
+    this.received = snapshot.metadata.index;
+    this.receivedTerm = snapshot.metadata.term;
   }
 
   recovered({ snapshot, entries, hardState }: RecoveredLog, abstains = false): void {
@@ -228,7 +231,10 @@ export class ClusterChecker extends Checker {
     if (applied === view.applied) return;
     if (view.received > view.applied && applied >= view.received) {
       this.received++;
-      rule(view.received <= this.#log.length, () => `a snapshot at ${view.received} holds what nobody has applied`);
+      rule(
+        this.#log[view.received - 1]?.term === view.receivedTerm,
+        () => `a snapshot at ${view.received} holds what nobody has applied`,
+      );
       view.applied = view.received;
       view.digests.clear();
     }

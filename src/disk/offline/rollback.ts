@@ -6,7 +6,7 @@
  * a kill at any step, this release still starts on it, and the rollback can be repeated.
  */
 
-import { chmodSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { printBytes } from '../../base/go-text.js';
@@ -97,11 +97,11 @@ export async function writeOldCatalog(folder: string, format: OlderFormat): Prom
   const { open }: typeof import('lmdb') = createRequire(import.meta.url)('lmdb');
   const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
   const path = lmdbCatalogIn(folder);
+  // The records include password hashes. Windows refuses to change the mode once LMDB has the file open.
+  writeFileSync(path, '', { mode: 0o600 });
   const root = open({ path, noSubdir: true, maxDbs: 2, overlappingSync: false, ...encoding });
   const catalog = new StoppedCatalog(manifestIn(folder));
   try {
-    // The records include password hashes.
-    chmodSync(path, 0o600);
     const trees = { records: root.openDB('records', encoding), segments: root.openDB('segments', encoding) };
     root.transactionSync(() =>
       writeLmdbCatalog(catalog, format, (tree, name, value) => trees[tree].putSync(name, value)),

@@ -13,8 +13,10 @@ export type NativePackage = keyof typeof purposes;
 
 /** Explains why the package cannot be loaded and how to fix that, or returns undefined if it loads. */
 export function nativeFault(name: NativePackage): string | undefined {
+  // In a user's bundle, this throws if Quorate itself is not installed, which needs different advice.
+  const load = createRequire(import.meta.url);
   try {
-    createRequire(import.meta.url)(name);
+    load(name);
     return undefined;
   } catch (cause) {
     const [reason] = (cause instanceof Error ? cause.message : String(cause)).split(/\n|\. /);

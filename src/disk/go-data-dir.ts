@@ -6,11 +6,11 @@
  * never serves stale data. A script that copies the file as a backup fails too. Release 0.2.0 wrote a short text
  * instead, and so do we on a file system without links.
  */
-import { existsSync, lstatSync, readFileSync, readlinkSync, statSync, symlinkSync, unlinkSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, readlinkSync, statSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { utf8 } from '../base/bytes.js';
 import { snapFolderOf, valuesFolderOf } from './member-folders.js';
-import { renameNow, syncFolderNow } from './platform.js';
+import { renameNow, syncFolderNow, trySymlink } from './platform.js';
 import { UnfinishedFile } from './unfinished-file.js';
 import { catalogIn } from './values/catalog-entries.js';
 import { folderInUse } from './values/replacement.js';
@@ -59,11 +59,7 @@ export function replaceOldNotice(dir: string): void {
 function replaceByLink(path: string): boolean {
   const unfinished = `${path}.tmp`;
   if (lstatSync(unfinished, { throwIfNoEntry: false }) !== undefined) unlinkSync(unfinished);
-  try {
-    symlinkSync(linkTarget, unfinished);
-  } catch {
-    return false;
-  }
+  if (!trySymlink(linkTarget, unfinished)) return false;
   renameNow(unfinished, path);
   syncFolderNow(dirname(path));
   return true;

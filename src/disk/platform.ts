@@ -103,6 +103,16 @@ export async function rename(from: string, to: string): Promise<void> {
 /** Whether a folder can be renamed while files in it are open. */
 export const canMoveOpenFiles = (): boolean => process.platform !== 'win32';
 
+/** Returns whether the link was created. Windows requires a privilege, and Wine reports success without creating one. */
+export function trySymlink(target: string, path: string): boolean {
+  try {
+    fs.symlinkSync(target, path);
+    return fs.lstatSync(path).isSymbolicLink();
+  } catch {
+    return false;
+  }
+}
+
 /** An ID that changes with each boot, from the same source that LMDB uses. Empty if the system has none. */
 export function bootId(): string {
   if (process.platform === 'darwin')

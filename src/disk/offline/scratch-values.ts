@@ -5,7 +5,7 @@
  * Full value files are immutable, so the copy links to them. The catalog and the active file are copied.
  */
 
-import { copyFileSync, existsSync, mkdirSync, statSync, symlinkSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
@@ -13,6 +13,7 @@ import { snapDbName } from '../../wire/wal/snap-file.js';
 import { recordFormat } from '../data-format.js';
 import { isGoDataDir } from '../go-data-dir.js';
 import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
+import { trySymlink } from '../platform.js';
 import { restoreValues } from '../restore-values.js';
 import { catalogIn } from '../values/catalog-entries.js';
 import type { Compression } from '../values/collector.js';
@@ -84,10 +85,5 @@ export function openStoppedValues(dataDir: string, compression: Compression = 'c
 }
 
 function link(from: string, to: string): void {
-  try {
-    symlinkSync(resolve(from), to);
-  } catch {
-    // On Windows, creating links requires a privilege.
-    copyFileSync(from, to);
-  }
+  if (!trySymlink(resolve(from), to)) copyFileSync(from, to);
 }

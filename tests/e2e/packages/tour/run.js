@@ -22,6 +22,8 @@ const read = (file) => JSON.parse(readFileSync(join(root, file), 'utf8'));
 const patienceMs = 300_000;
 let plain;
 let secure;
+// A nested `node --test` that inherits this variable runs nothing.
+const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
 
 before(async () => {
   node('tools/pack.js');
@@ -46,7 +48,7 @@ after(async () => {
 
 /** Runs a program in the project to its end, without blocking the members in this process. */
 async function output(path, args) {
-  const child = spawn(path, args, { cwd: project, stdio: ['ignore', 'pipe', 'pipe'], timeout: patienceMs });
+  const child = spawn(path, args, { cwd: project, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: patienceMs });
   const texts = { stdout: '', stderr: '' };
   for (const name of ['stdout', 'stderr']) child[name].on('data', (chunk) => (texts[name] += chunk));
   const status = await new Promise((resolve, reject) => child.on('close', resolve).on('error', reject));

@@ -50,7 +50,11 @@ async function settled() {
       status.observedGeneration === metadata.generation && status.updatedReplicas === 3 && status.readyReplicas === 3
     );
   };
-  await vm.waitFor('the StatefulSet', isSettled, 1000);
+  await vm.waitFor('the StatefulSet', isSettled, 1000).catch(async (error) => {
+    console.log(await kubectl('get', 'pods,events'));
+    console.log(await kubectl('logs', '--selector=app=quorate', '--prefix', '--tail=20').catch(String));
+    throw error;
+  });
 }
 
 async function deploy(...flags) {

@@ -2,7 +2,7 @@
 // while a member repairs itself. A snapshot of a member whose data was wrong is followed by a good one.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { historiesOf, readChains } from '../../../dist/backup/chain.js';
@@ -42,7 +42,9 @@ test('on a small disk, the log is shortened only after its entries are saved', a
   const key = randomBytes(100_000).toString('hex');
   for (let i = 0; said(member, '"purged"') < 4; i++) {
     await etcd.put('count', String(i));
-    await etcd.delete(key);
+    // A removal waits for the uploader only until half of the free space is used, so do not race it.
+    const segments = readdirSync(join(disk.path, 'data', 'member', 'wal')).filter((name) => name.endsWith('.wal'));
+    if (segments.length === 1) await etcd.delete(key);
   }
   await isUnbroken(place, member);
 });

@@ -97,6 +97,8 @@ for (const type of types) {
     const member = await startMember(t, { flags: onDisk(disk) });
     const etcd = member.connect();
     for (let i = 0; i < 40; i++) await etcd.put(`${i % 2 === 0 ? 'kept' : 'gone'}/${i}`, randomBytes(100_000));
+    // The reserve grows with the data, but only once a second.
+    await waitFor('the reserve', async () => (await member.metric('quorate_disk_reserved_bytes')) >= 11 * 2 ** 20);
     const stopFilling = keepFull(t, disk);
     await untilAlarm(etcd);
     await rejects(etcd.put('more', 'data'), noSpace);

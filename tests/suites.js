@@ -335,7 +335,8 @@ export const suites = [
   },
   ...['ext4', 'xfs', 'btrfs'].map((fileSystem) => ({
     name: `vm-power-${fileSystem}`,
-    args: ['tests/e2e/vm/run.js', 'power', fileSystem],
+    args: ['tests/e2e/vm/run.js', 'power'],
+    env: { POWER_FILE_SYSTEM: fileSystem },
     needs: vmTools,
     proves: `34 power failures of a virtual machine lose no acknowledged write on ${fileSystem}`,
   })),

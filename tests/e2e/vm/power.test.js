@@ -11,6 +11,8 @@ import { unpackedArchive } from './inputs.js';
 import { withClient } from './steps.js';
 
 const failures = Number(process.env.POWER_FAILURES ?? 34);
+// Node 20 counts tests that a name pattern leaves out as skipped, which would fail the suite.
+const fileSystems = process.env.POWER_FILE_SYSTEM?.split(',') ?? ['ext4', 'xfs', 'btrfs'];
 const url = `http://${guestAddress}:2379`;
 const files = { release: unpackedArchive({ after }) };
 
@@ -84,8 +86,9 @@ async function suffer(t, fileSystem, rounds, flags = '') {
   t.diagnostic(`${acknowledged.size} acknowledged keys; in ${withUnflushed} failures, the disk had unflushed writes`);
 }
 
-test('without syncs, a power failure on ext4 does harm', (t) =>
-  rejects(suffer(t, 'ext4', 5, '--unsafe-no-fsync'), /writes are lost|"level":"fatal"/));
+if (fileSystems.includes('ext4'))
+  test('without syncs, a power failure on ext4 does harm', (t) =>
+    rejects(suffer(t, 'ext4', 5, '--unsafe-no-fsync'), /writes are lost|"level":"fatal"/));
 
-for (const fileSystem of ['ext4', 'xfs', 'btrfs'])
+for (const fileSystem of fileSystems)
   test(`${failures} power failures on ${fileSystem}`, (t) => suffer(t, fileSystem, failures));

@@ -5,7 +5,7 @@
  * 20000000 steps take a night. A broken rule ends the run and prints its seed. `node tools/raft-sim.js 5000 SEED 5000`
  * reproduces it.
  */
-import { runRaft } from '../dist/sim/raft-cluster.js';
+import { runRaft } from '../dist/sim/raft/raft-cluster.js';
 
 const steps = Number(process.argv[2] ?? 500_000);
 const first = Number(process.argv[3] ?? 1);

@@ -13,17 +13,17 @@
  * ordinary program. A broken rule ends the run and prints the command that reproduces it.
  */
 import { parseArgs } from 'node:util';
-import { clusterFaults } from '../dist/sim/cluster-faults.js';
+import { isOrdinary } from '../dist/sim/clients/ordinary-client.js';
+import { clusterFaults } from '../dist/sim/faults/cluster-faults.js';
+import { repairFaults } from '../dist/sim/faults/faults.js';
 import {
   noClusterTotals,
   noRepairTotals,
   seedThatShows,
   simulateCluster,
   simulateDamage,
-} from '../dist/sim/cluster-run.js';
-import { repairFaults } from '../dist/sim/faults.js';
-import { crashEverywhere, noTotals, simulate } from '../dist/sim/member-run.js';
-import { isOrdinary } from '../dist/sim/ordinary-client.js';
+} from '../dist/sim/runs/cluster-run.js';
+import { crashEverywhere, noTotals, simulate } from '../dist/sim/runs/member-run.js';
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,

@@ -15,7 +15,7 @@ import { endpointsOf } from '../server/endpoints.js';
 import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 import { memberServices } from '../server/services.js';
-import { noProcess } from '../sim/host.js';
+import { noProcess } from '../sim/machine/host.js';
 import { bodiless } from './exchange.js';
 import { ask } from './fixtures/value-exchange.js';
 import { notFound, okEmpty } from './message.js';

@@ -1,5 +1,5 @@
 // Proves: a large entry is applied over many turns, and the cluster keeps working in between. No member campaigns,
-// reads see the state before the entry, and later entries wait. `sim/member.long.test.ts` proves that a crash in the middle
+// reads see the state before the entry, and later entries wait. `sim/runs/member.long.test.ts` proves that a crash in the middle
 // leaves nothing half done.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { crc32c } from '../../base/crc32c.js';
 import { silentLogger } from '../../base/logger.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
-import { ScriptedCluster } from '../../sim/scripted-cluster.js';
+import { ScriptedCluster } from '../../sim/runs/scripted-cluster.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { RetainedLog } from './retained-log.js';
 

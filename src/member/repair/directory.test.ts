@@ -7,7 +7,7 @@ import { crc32c } from '../../base/crc32c.js';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { Random } from '../../base/random.js';
-import { SimCrash, SimDisk } from '../../sim/disk.js';
+import { SimCrash, SimDisk } from '../../sim/machine/disk.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { openWal } from '../../wire/wal/open.js';
 import { RepairDirectory, refuseIncomplete } from './directory.js';

@@ -9,11 +9,11 @@ import { equalBytes, noBytes, utf8 } from '../../base/bytes.js';
 import { TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { scheduledCompactionKey } from '../../mvcc/buckets.js';
 import type { Store } from '../../mvcc/store.js';
-import { rule } from '../checker.js';
-import type { SimHost } from '../host.js';
-import { op } from '../random-client.js';
-import type { EtcdIssue } from '../scenario.js';
-import type { ScriptedCluster } from '../scripted-cluster.js';
+import { rule } from '../checkers/checker.js';
+import { op } from '../clients/random-client.js';
+import type { SimHost } from '../machine/host.js';
+import type { EtcdIssue } from '../runs/scenario.js';
+import type { ScriptedCluster } from '../runs/scripted-cluster.js';
 
 /** Removes the deletions at the compacted revision, which a compaction must keep. */
 function dropDeletions({ values, compactedRevision }: Store): void {

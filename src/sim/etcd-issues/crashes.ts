@@ -1,8 +1,8 @@
 /** etcd issues in which a crash left the data in a state that no sequence of requests can produce. */
 import { TaskQueue } from '../../base/task-queue.js';
 import { storeMaintenance } from '../../rpc/store-maintenance.js';
-import type { SimHost } from '../host.js';
-import type { EtcdIssue } from '../scenario.js';
+import type { SimHost } from '../machine/host.js';
+import type { EtcdIssue } from '../runs/scenario.js';
 
 /**
  * Defragments as in production: the value store commits everything written to it, without `StateCommitter` requesting it.

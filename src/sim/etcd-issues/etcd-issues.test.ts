@@ -2,7 +2,7 @@
 // the same mistake is planted. `docs/internals/etcd-issues.md` describes what happened, and what prevents it here.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { detectsMistake, runScenario } from '../scenario.js';
+import { detectsMistake, runScenario } from '../runs/scenario.js';
 import { compactions } from './compactions.js';
 import { crashes } from './crashes.js';
 import { leases } from './leases.js';

@@ -2,8 +2,8 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
-import { rule } from '../checker.js';
-import type { EtcdIssue } from '../scenario.js';
+import { rule } from '../checkers/checker.js';
+import type { EtcdIssue } from '../runs/scenario.js';
 
 export const leases: readonly EtcdIssue[] = [
   {

@@ -1,7 +1,7 @@
 /** etcd issues about linearizable reads that missed a write. */
 import { type Message, messageType } from '../../wire/raftpb/types.js';
-import { rule } from '../checker.js';
-import type { EtcdIssue } from '../scenario.js';
+import { rule } from '../checkers/checker.js';
+import type { EtcdIssue } from '../runs/scenario.js';
 
 export const reads: readonly EtcdIssue[] = [
   {

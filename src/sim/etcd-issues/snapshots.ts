@@ -1,7 +1,7 @@
 /** etcd issues about members that are restored from the leader's snapshot. */
 import { snapDbName } from '../../wire/wal/snap-file.js';
-import { rule } from '../checker.js';
-import type { EtcdIssue } from '../scenario.js';
+import { rule } from '../checkers/checker.js';
+import type { EtcdIssue } from '../runs/scenario.js';
 import { defragment } from './crashes.js';
 
 const snapFolder = '/data/member/snap';

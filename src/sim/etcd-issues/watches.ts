@@ -1,12 +1,12 @@
 /** etcd issues about what a watch receives: an event that was lost, sent twice, or sent after progress beyond it. */
 import { utf8 } from '../../base/bytes.js';
 import type { Watcher } from '../../mvcc/watch/watcher.js';
-import { rule } from '../checker.js';
-import type { SimHost } from '../host.js';
-import { op } from '../random-client.js';
-import type { EtcdIssue } from '../scenario.js';
-import type { ScriptedCluster } from '../scripted-cluster.js';
-import { WatchClient } from '../watch-client.js';
+import { rule } from '../checkers/checker.js';
+import { op } from '../clients/random-client.js';
+import { WatchClient } from '../clients/watch-client.js';
+import type { SimHost } from '../machine/host.js';
+import type { EtcdIssue } from '../runs/scenario.js';
+import type { ScriptedCluster } from '../runs/scripted-cluster.js';
 
 const everyKey = { key: '', end: '' };
 const watchPath = '/etcdserverpb.Watch/Watch';

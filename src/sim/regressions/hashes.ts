@@ -1,7 +1,7 @@
 /** A bug that Quorate once had in the comparison of members' hashes. */
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import { same } from '../checker.js';
-import type { Scenario } from '../scenario.js';
+import { same } from '../checkers/checker.js';
+import type { Scenario } from '../runs/scenario.js';
 
 export const hashes: readonly Scenario[] = [
   {

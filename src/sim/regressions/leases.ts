@@ -1,7 +1,7 @@
 /** Bugs that Quorate once had in the renewal of leases. */
 import type { LeaseId } from '../../base/ids.js';
-import { rule, same } from '../checker.js';
-import type { Scenario } from '../scenario.js';
+import { rule, same } from '../checkers/checker.js';
+import type { Scenario } from '../runs/scenario.js';
 
 const lease = 7n as LeaseId;
 

@@ -2,7 +2,7 @@
 // planted again. A seed cannot prove that, because any change of the simulator gives it another schedule.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { detectsMistake, runScenario } from '../scenario.js';
+import { detectsMistake, runScenario } from '../runs/scenario.js';
 import { hashes } from './hashes.js';
 import { leases } from './leases.js';
 import { snapshots } from './snapshots.js';

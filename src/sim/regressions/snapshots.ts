@@ -1,7 +1,7 @@
 /** A bug that Quorate once had with the databases that arrive with snapshots. */
 import { type Message, messageType } from '../../wire/raftpb/types.js';
-import { rule } from '../checker.js';
-import type { Scenario } from '../scenario.js';
+import { rule } from '../checkers/checker.js';
+import type { Scenario } from '../runs/scenario.js';
 
 const snapFolder = '/data/member/snap';
 

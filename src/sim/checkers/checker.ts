@@ -1,0 +1,190 @@
+/**
+ * The rules that all checkers share. A simple model executes the log, and every answer to a client is compared with it.
+ *
+ *     an acknowledged write     is in the log, once, with the outcome that the model computes
+ *     a refused write           is in the log with that outcome, or never
+ *     revisions                 an answer is no older than the state when the request was sent, and not from the future
+ *     leases                    no lease ends before the time last promised for it
+ *
+ * The subclasses decide where the log comes from: `solo-checker.ts`, `cluster-checker.ts`.
+ */
+import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
+import type { Fact, NaiveRange } from '../../server/fixtures/naive-store.js';
+import type { SimHost } from '../machine/host.js';
+import { inWhole, Model, rangeLine } from './model.js';
+
+/** A broken rule. */
+export class Violation extends Error {
+  override readonly name = 'Verdict';
+}
+
+export function rule(holds: boolean, broken: () => string): void {
+  if (!holds) throw new Violation(broken());
+}
+
+export function same(what: string, found: string, wanted: string): void {
+  rule(found === wanted, () => `${what}: found ${found}, wanted ${wanted}`);
+}
+
+/** Clients put the number of a request into a field that etcd does not know. It enters the log unchanged. */
+export const numberField = 15_000;
+
+export type KeysRead = Pick<NaiveRange, 'key' | 'end' | 'revision' | 'limit'>;
+
+export abstract class Checker {
+  readonly model = new Model();
+  /** The newest revision that any client has seen. */
+  seenRevision = 1;
+  /** The time before which each lease must not end. */
+  readonly leaseEndsMs = new Map<bigint, number>();
+  /** The first hash reported for each pair of revision and compacted revision. */
+  readonly hashes = new Map<string, number>();
+  /** The number of leases that the member has expired. */
+  expired = 0;
+  protected readonly nowMs: () => number;
+  protected readonly indexOf = new Map<number, number>();
+  readonly #refused = new Map<number, string>();
+  readonly #askedAfter = new Map<number, number>();
+
+  constructor(nowMs: () => number) {
+    this.nowMs = nowMs;
+  }
+
+  /** The last known index of the log. */
+  abstract get lastIndex(): number;
+
+  /** Applies everything that `host` has applied. Must be called before its answers are checked. */
+  abstract follow(host: SimHost): void;
+
+  /**
+   * Whether a leader's answer is authoritative. It answered in `term`; the newest known term was `askedIn` when it was
+   * asked.
+   */
+  leads(_term: number, _askedIn: number): boolean {
+    return true;
+  }
+
+  /** The newest term that has a leader. */
+  get term(): number {
+    return 0;
+  }
+
+  get revision(): number {
+    return this.model.store.revision;
+  }
+
+  /** How long a lease of `seconds` is guaranteed to live, whichever clock measures it. */
+  leaseMs(seconds: number): number {
+    return seconds * 1000;
+  }
+
+  /** The oldest revision from which a request sent now may be answered. */
+  get floor(): number {
+    return this.seenRevision;
+  }
+
+  /** Called when a write is sent. Its entry must follow everything applied so far. */
+  asks(number: number): void {
+    this.#askedAfter.set(number, this.model.applied);
+  }
+
+  /** Checks a write that was answered with `line`. */
+  answered(number: number, line: string): void {
+    const index = this.indexOf.get(number);
+    if (index === undefined && line.startsWith('refused')) {
+      this.#refused.set(number, line);
+      return;
+    }
+    rule(index !== undefined && index <= this.model.applied, () => `${line} answers what is not in the log: ${number}`);
+    same(`request ${number}`, line, this.outcomeOf(number));
+    this.seenRevision = Math.max(this.seenRevision, Number(/@(\d+)$/.exec(line)?.[1] ?? 0));
+  }
+
+  /** Returns the outcome that the model computed for a request. */
+  outcomeOf(number: number): string {
+    return this.model.outcomes[this.indexOf.get(number) ?? 0] ?? '';
+  }
+
+  /** Checks a revision in an answer. `asked` is the newest revision known when the request was sent. */
+  saw(revision: number, asked: number): void {
+    rule(revision >= asked, () => `revision ${revision} is from before ${asked}`);
+    rule(revision <= this.revision, () => `revision ${revision} is not there yet`);
+    this.seenRevision = Math.max(this.seenRevision, revision);
+  }
+
+  /** Checks a range that was read at a revision named by the answer or the request. */
+  read(asked: KeysRead, line: string): void {
+    const { key, end, revision } = asked;
+    const wanted = this.model.store.range({ ...inWhole, ...asked });
+    // The revision may have been compacted right after the read.
+    if (wanted === 'compacted') return;
+    rule(wanted !== 'futureRevision', () => `revision ${revision} is not there yet`);
+    if (wanted !== 'futureRevision')
+      same(`range ${key} to ${end} at ${revision}`, line, rangeLine(wanted.kvs, wanted.count));
+  }
+
+  /** Returns the events that a watch on `[key, end)` must deliver for revisions `from` to `to`. */
+  events(key: string, end: string | undefined, from: number, to: number): Fact[] {
+    const { history } = this.model.store;
+    const met: Fact[] = [];
+    for (let at = placeOf(history, from); at < history.length; at++) {
+      const fact = history[at] as Fact;
+      if (fact.main > to) break;
+      const inside = end === undefined ? fact.key === key : fact.key >= key && (end === '' || fact.key < end);
+      if (inside) met.push(fact);
+    }
+    return met;
+  }
+
+  /**
+   * Checks that equal states have equal hashes. If no key is alive, etcd's hash includes tombstones that a running
+   * compaction has not dropped yet, so it changes and cannot be compared.
+   */
+  hash(revision: number, compacted: number, hash: number): void {
+    if (this.model.store.keysOf('', '', revision).length === 0) return;
+    const place = `${revision} compacted ${compacted}`;
+    const before = this.hashes.get(place) ?? hash;
+    this.hashes.set(place, before);
+    same(`hash at ${place}`, String(hash), String(before));
+  }
+
+  /** Records a request that has entered the log, written at `atMs`. */
+  protected note(index: number, request: InternalRaftRequest, atMs: number): number | undefined {
+    const number = numberOf(request);
+    if (number === undefined) {
+      if (request.leaseRevoke !== undefined) this.#expired(request.leaseRevoke.ID, atMs);
+      return undefined;
+    }
+    const refused = this.#refused.get(number);
+    rule(refused === undefined, () => `request ${number} was ${refused}, and is in the log`);
+    const before = this.indexOf.get(number);
+    rule(before === undefined, () => `request ${number} is in the log twice: at ${before} and ${index}`);
+    const after = this.#askedAfter.get(number) ?? 0;
+    rule(index > after, () => `request ${number} is at ${index}, and was asked for after ${after} was applied`);
+    this.indexOf.set(number, index);
+    return number;
+  }
+
+  #expired(lease: bigint, atMs: number): void {
+    this.expired++;
+    const endsMs = this.leaseEndsMs.get(lease) ?? 0;
+    rule(atMs >= endsMs, () => `lease ${lease} ends at ${atMs} ms, and not at ${endsMs} ms`);
+  }
+}
+
+/** Returns the position of the first fact with revision `main` or later. */
+function placeOf(history: readonly Fact[], main: number): number {
+  let [low, high] = [0, history.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((history[middle] as Fact).main < main) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function numberOf({ put, deleteRange, txn, compaction, leaseGrant, leaseRevoke }: InternalRaftRequest) {
+  const request = put ?? deleteRange ?? txn ?? compaction ?? leaseGrant ?? leaseRevoke;
+  const field = request?.$unknown?.find(({ no }) => no === numberField);
+  return field?.data.reduceRight((number, byte) => number * 128 + (byte & 127), 0);
+}

@@ -1,0 +1,286 @@
+/**
+ * The checker of a cluster. It reconstructs the members' common log from what they write and how far each of them has
+ * applied it:
+ *
+ *     one log          all members apply the same entry at an index
+ *     one state        an entry changes the same on every member, to the byte
+ *     nothing lost     entries reported as durable are in the member's log after a restart
+ *     nothing made up  every entry that a member recovers was written before
+ *     in its window    a request's entry follows everything applied before the request was made, and occurs once
+ *
+ * `raft-checker.ts` adds election safety, log matching, leader completeness, and commits that a quorum has stored.
+ */
+import { crc32c } from '../../base/crc32c.js';
+import { type MemberId, noMember } from '../../base/ids.js';
+import type { RecoveredLog } from '../../member/log/recovered-log.js';
+import type { WalBatch } from '../../member/world.js';
+import { describeConfiguration } from '../../raft/configuration.js';
+import type { MemoryStorage } from '../../raft/index.js';
+import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
+import type { SimHost } from '../machine/host.js';
+import type { LogObserver } from '../machine/world.js';
+import { Checker as RaftChecker, type ObservedNode as RaftObserved } from '../raft/raft-checker.js';
+import { Checker, rule, same } from './checker.js';
+import { decodeRequest } from './model.js';
+
+/** How far the fastest clock advances while the world's clock advances by 1. */
+export const clockRateMax = 1.03;
+
+/**
+ * A node's own invariants are checked only once in this many looks, because they are many and a broken one stays
+ * broken.
+ */
+const thoroughEvery = 4;
+
+/** The text that identifies an entry, and the text that compares its content. */
+const keyOf = ({ term, index }: Pick<Entry, 'term' | 'index'>): string => `${term}/${index}`;
+const textOf = ({ type, data }: Entry): string => `${type} ${data.length} ${crc32c(data)}`;
+
+/** One member as the checker sees it. */
+export class View implements LogObserver {
+  /** By index: the last entry written there. */
+  written: (Entry | undefined)[] = [];
+  applied = 0;
+  /** Up to this index, the member's state came from a leader's snapshot, not from entries. */
+  received = 0;
+  receivedTerm = 0;
+  /** By index: a digest of what the entry changed. */
+  digests = new Map<number, number>();
+  /** The last vote that the member has sent. */
+  voted = { term: 0, vote: noMember };
+  /** The durable log when the checker last looked. */
+  storage: MemoryStorage | undefined;
+  /** The logs that the member had before they were damaged. Its acknowledgements of their entries may still count. */
+  readonly lost: MemoryStorage[] = [];
+
+  constructor(
+    readonly checker: ClusterChecker,
+    readonly id: MemberId,
+  ) {}
+
+  appended({ entries, snapshot }: WalBatch): void {
+    const [first] = entries;
+    if (first !== undefined) this.written.length = Math.min(this.written.length, first.index);
+    for (const entry of entries) {
+      this.checker.wrote(this.id, entry);
+      this.written[entry.index] = entry;
+    }
+    if (snapshot === undefined || snapshot.metadata.index <= this.applied) return;
+    this.received = snapshot.metadata.index;
+    this.receivedTerm = snapshot.metadata.term;
+  }
+
+  recovered({ snapshot, entries, hardState }: RecoveredLog, abstains = false): void {
+    const { term = 0, vote = noMember } = hardState ?? {};
+    const { voted } = this;
+    const kept = term > voted.term || (term === voted.term && (voted.vote === noMember || vote === voted.vote));
+    rule(kept, () => `member ${this.id.toString(16)} voted in term ${voted.term}, and knows nothing of it`);
+    entries.forEach((entry, at) => {
+      same('index of an entry read', String(entry.index), String(snapshot.index + 1 + at));
+      this.checker.hasWritten(this.id, entry);
+    });
+    // A peer's snapshot may show that the last entries can never be committed.
+    const stored = this.storage?.term(snapshot.index);
+    const isOvertaken = typeof stored === 'number' && stored !== snapshot.term;
+    if (abstains && this.storage !== undefined) this.lost.push(this.storage);
+    else if (!isOvertaken) this.#keptAll(snapshot.index, entries);
+    const written: (Entry | undefined)[] = [];
+    for (const entry of entries) written[entry.index] = entry;
+    this.written = written;
+    // A repair may go back to before that snapshot, and apply the entries instead.
+    if (snapshot.index < this.received) this.received = 0;
+    this.digests.clear();
+    this.storage = undefined;
+  }
+
+  changed(index: number, digest: number): void {
+    // Members may make the changes of an entry in different orders.
+    this.digests.set(index, ((this.digests.get(index) ?? 0) + digest) >>> 0);
+  }
+
+  /** Checks that all durable entries are still there, up to the point where a newer one has replaced them. */
+  #keptAll(from: number, entries: readonly Entry[]): void {
+    const { storage } = this;
+    if (storage === undefined) return;
+    for (let index = Math.max(from + 1, storage.firstIndex()); index <= storage.lastIndex(); index++) {
+      const term = storage.term(index);
+      const found = entries[index - from - 1];
+      if (found?.term === term) continue;
+      const over = this.written[index];
+      const replaced = found !== undefined && over !== undefined && over.term === found.term;
+      rule(replaced, () => `member ${this.id.toString(16)} lost entry ${term}/${index}, which was durable`);
+      return;
+    }
+  }
+}
+
+export class ClusterChecker extends Checker {
+  readonly raft = new RaftChecker(0, 0);
+  readonly #views = new Map<MemberId, View>();
+  readonly #witnesses = new Map<MemberId, RaftObserved>();
+  /** Entry i + 1 at position i: the entries that any member has applied. */
+  readonly #log: Entry[] = [];
+  /** By index: a digest of what the entry changed. */
+  readonly #digests = new Map<number, number>();
+  /** By term and index: the entry written there, and the time of its first write. */
+  readonly #written = new Map<string, { readonly text: string; readonly atMs: number }>();
+  /** The indexes of membership changes, and the configuration after each of them. */
+  readonly #changes: number[] = [];
+  readonly #configurations = new Map<number, string>();
+  #all: readonly RaftObserved[] = [];
+  #looks = 0;
+  #term = 0;
+  /** The number of states that came from a leader's snapshot. */
+  received = 0;
+
+  override get lastIndex(): number {
+    return this.#log.length;
+  }
+
+  override leaseMs(seconds: number): number {
+    return (seconds * 1000) / clockRateMax;
+  }
+
+  override get floor(): number {
+    return this.revision;
+  }
+
+  override get term(): number {
+    return this.#term;
+  }
+
+  override leads(term: number, askedIn: number): boolean {
+    return term === this.#term && askedIn === this.#term;
+  }
+
+  viewOf(id: MemberId): View {
+    const view = this.#views.get(id) ?? new View(this, id);
+    this.#views.set(id, view);
+    return view;
+  }
+
+  /** Records the entries that all founders start with. */
+  founded(entries: readonly Entry[]): void {
+    this.raft.founded(entries);
+  }
+
+  /** Called when a process has started. */
+  begins(host: SimHost): void {
+    const { member, storage } = host.assembled;
+    const view = this.viewOf(host.id);
+    view.applied = member.applied;
+    view.storage = storage;
+    rule(member.applied <= this.#log.length, () => `a member begins at ${member.applied}, and nobody has been there`);
+    this.raft.restarted(host.id);
+    this.#witnesses.set(host.id, { id: host.id, node: member.node, storage });
+    this.#all = [...this.#witnesses.values()].flatMap((witness) => [
+      witness,
+      ...this.viewOf(witness.id).lost.map((lost) => ({ ...witness, storage: lost })),
+    ]);
+  }
+
+  /** Called when `host` has done something. */
+  look(host: SimHost): void {
+    const witness = this.#witnesses.get(host.id);
+    if (witness === undefined) return;
+    this.raft.look(witness, this.#all, this.#looks++ % thoroughEvery === 0);
+    const { raft } = witness.node;
+    if (raft.role === 'leader') this.#term = Math.max(this.#term, raft.term);
+    this.follow(host);
+  }
+
+  wrote(id: MemberId, entry: Entry): void {
+    const key = keyOf(entry);
+    const text = textOf(entry);
+    const before = this.#written.get(key);
+    if (before === undefined) this.#written.set(key, { text, atMs: this.nowMs() });
+    else same(`entry ${key} as member ${id.toString(16)} writes it`, text, before.text);
+  }
+
+  hasWritten(id: MemberId, entry: Entry): void {
+    const found = this.#written.get(keyOf(entry))?.text;
+    same(`entry ${keyOf(entry)} as member ${id.toString(16)} finds it`, textOf(entry), found ?? 'nothing');
+  }
+
+  /** Called when a member sends a message. */
+  sends(from: MemberId, message: Message): void {
+    const witness = this.#witnesses.get(from);
+    if (witness === undefined) return;
+    this.raft.sends(witness, message);
+    const { type, reject, term, to } = message;
+    if (type === messageType.voteResp && !reject) this.viewOf(from).voted = { term, vote: to };
+    if (type === messageType.vote || (type === messageType.voteResp && !reject)) this.#hasRegained(witness);
+  }
+
+  /** Checks that a member has all committed entries again that it had before its log was damaged. */
+  #hasRegained({ id, node }: RaftObserved): void {
+    const { log } = node.raft;
+    for (const lost of this.viewOf(id).lost) {
+      let index = Math.min(lost.lastIndex(), this.#log.length);
+      while (index >= lost.firstIndex() && lost.term(index) !== this.#log[index - 1]?.term) index--;
+      rule(
+        index < log.firstIndex() || log.matches(index, this.#log[index - 1]?.term ?? 0),
+        () => `member ${id.toString(16)} takes part in an election without the committed entry ${index}`,
+      );
+    }
+  }
+
+  override follow(host: SimHost): void {
+    const view = this.viewOf(host.id);
+    const { applied } = host.assembled.member;
+    if (applied === view.applied) return;
+    if (view.received > view.applied && applied >= view.received) {
+      this.received++;
+      rule(
+        this.#log[view.received - 1]?.term === view.receivedTerm,
+        () => `a snapshot at ${view.received} holds what nobody has applied`,
+      );
+      view.applied = view.received;
+      view.digests.clear();
+    }
+    for (let index = view.applied + 1; index <= applied; index++) this.#applies(view, index);
+    view.applied = applied;
+    this.#configured(host);
+  }
+
+  #applies(view: View, index: number): void {
+    const who = view.id.toString(16);
+    const entry = view.written[index];
+    rule(entry !== undefined, () => `member ${who} applies ${index}, which it never wrote`);
+    if (entry === undefined) return;
+    const known = this.#log[index - 1];
+    if (known === undefined) this.#commit(entry);
+    else
+      same(
+        `entry ${index} as member ${who} applies it`,
+        `${entry.term} ${textOf(entry)}`,
+        `${known.term} ${textOf(known)}`,
+      );
+    const digest = view.digests.get(index) ?? 0;
+    view.digests.delete(index);
+    const wanted = this.#digests.get(index);
+    if (wanted === undefined) this.#digests.set(index, digest);
+    else same(`what entry ${index} changes on member ${who}`, String(digest), String(wanted));
+  }
+
+  #commit(entry: Entry): void {
+    const { index } = entry;
+    same('index of an entry applied', String(index), String(this.#log.length + 1));
+    this.#log.push(entry);
+    if (entry.type !== entryType.normal) this.#changes.push(index);
+    const request = decodeRequest(entry);
+    if (request !== undefined) this.note(index, request, this.#written.get(keyOf(entry))?.atMs ?? this.nowMs());
+    this.model.apply(entry);
+  }
+
+  /** Checks that all members have the same configuration after the same change. */
+  #configured({ id, assembled }: SimHost): void {
+    const { member } = assembled;
+    const changed = this.#changes.findLast((index) => index <= member.applied);
+    if (changed === undefined) return;
+    const text = describeConfiguration(member.node.raft.tracker.configuration);
+    const before = this.#configurations.get(changed);
+    if (before === undefined) this.#configurations.set(changed, text);
+    else same(`configuration of member ${id.toString(16)} since ${changed}`, text, before);
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * Checks a restarted member: reads everything that it holds through its services, at every revision that is left. The
+ * checker compares the answers with the model.
+ */
+
+import {
+  create,
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from '@bufbuild/protobuf';
+import { noBytes } from '../../base/bytes.js';
+import type { Random } from '../../base/random.js';
+import {
+  HashKVRequestSchema,
+  HashKVResponseSchema,
+  LeaseLeasesRequestSchema,
+  LeaseLeasesResponseSchema,
+  LeaseTimeToLiveRequestSchema,
+  LeaseTimeToLiveResponseSchema,
+  RangeRequestSchema,
+  RangeResponseSchema,
+} from '../../gen/etcdserverpb/rpc_pb.js';
+import { checkIndex } from '../../mvcc/fixtures/check-index.js';
+import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
+import { keyText } from '../../server/fixtures/key-text.js';
+import { markBits } from '../../v2/marker-leases.js';
+import { errors } from '../../wire/errors.js';
+import { WatchClient } from '../clients/watch-client.js';
+import type { SimHost } from '../machine/host.js';
+import { type Checker, rule, same } from './checker.js';
+import { answerLine } from './model.js';
+
+/** The default for `Drive.revisionsMax`. */
+const revisionsMax = 24;
+/** If there are many keys, fewer revisions are read. */
+const keysReadMax = 8000;
+const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+
+/** How time passes while the inspection waits for an answer. */
+export interface InspectionDriver {
+  /** If more revisions than this are left, only a selection is read. */
+  readonly revisionsMax?: number;
+  until(holds: () => boolean, what: string): void;
+  settle(): void;
+  /** Runs something in the process. */
+  reach(act: () => void): void;
+}
+
+export class Inspection {
+  readonly #host: SimHost;
+  readonly #drive: InspectionDriver;
+  readonly #checker: Checker;
+  readonly #random: Random;
+  readonly #revisionsMax: number;
+
+  constructor(host: SimHost, checker: Checker, random: Random, drive: InspectionDriver = host) {
+    this.#revisionsMax = drive.revisionsMax ?? revisionsMax;
+    this.#host = host;
+    this.#drive = drive;
+    this.#checker = checker;
+    this.#random = random;
+  }
+
+  /** Runs the inspection. The member must be at rest, with its whole log applied. */
+  run(): void {
+    const checker = this.#checker;
+    checker.follow(this.#host);
+    same('applied', String(checker.model.applied), String(checker.lastIndex));
+    rule(
+      checker.revision >= checker.seenRevision,
+      () => `revision ${checker.revision} is below ${checker.seenRevision}`,
+    );
+    const { index } = this.#host.assembled.store;
+    if (index instanceof PagedKeyIndex) checkIndex(index);
+    this.#leases();
+    for (const revision of this.#revisions()) {
+      this.#range(revision);
+      this.#hash(revision);
+    }
+    this.#hash(0);
+    this.#watch();
+  }
+
+  /** The revisions to read: the newest, those that are left, and one that has been compacted. */
+  #revisions(): number[] {
+    const { compacted } = this.#checker.model.store;
+    const { revision } = this.#checker;
+    const oldest = Math.max(1, compacted);
+    const left = Array.from({ length: revision - oldest + 1 }, (_, i) => oldest + i);
+    const keys = this.#checker.model.store.keysOf('', '', revision).length;
+    const most = Math.min(this.#revisionsMax, Math.ceil(keysReadMax / (keys + 1)));
+    if (left.length > most) left.splice(1, left.length - 2, ...this.#random.shuffle(left.slice(1, -1)).slice(0, most));
+    return compacted > 1 ? [compacted - 1, ...left, 0] : [...left, 0];
+  }
+
+  #range(revision: number): void {
+    const checker = this.#checker;
+    const serializable = this.#random.oneIn(4);
+    const asked = serializable ? 0 : checker.seenRevision;
+    const request = { ...everyKey, revision: BigInt(revision), serializable };
+    const answer = this.#ask('KV/Range', RangeRequestSchema, request, RangeResponseSchema);
+    if (revision > 0 && revision < checker.model.store.compacted) {
+      same(`range at ${revision}`, typeof answer === 'string' ? answer : 'an answer', errors.compacted.text);
+      return;
+    }
+    rule(typeof answer !== 'string', () => `range at ${revision}: ${answer}`);
+    if (typeof answer === 'string') return;
+    const shown = Number(answer.header?.revision ?? 0n);
+    checker.saw(shown, asked);
+    checker.read({ key: '', end: '', revision: revision || shown, limit: 0 }, answerLine(answer));
+  }
+
+  #hash(revision: number): void {
+    const answer = this.#ask(
+      'Maintenance/HashKV',
+      HashKVRequestSchema,
+      { revision: BigInt(revision) },
+      HashKVResponseSchema,
+    );
+    if (typeof answer === 'string') {
+      const { compacted } = this.#checker.model.store;
+      rule(revision > 0 && revision < compacted, () => `hash at ${revision} of ${compacted}: ${answer}`);
+    } else this.#checker.hash(Number(answer.hashRevision), Number(answer.compactRevision), answer.hash);
+  }
+
+  #leases(): void {
+    const { model } = this.#checker;
+    // A lease may end during the call. The model knows about that by the time of the answer.
+    const listed = this.#ask('Lease/LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
+    if (typeof listed === 'string') return rule(false, () => listed);
+    const ids = listed.leases.map(({ ID }) => String(ID)).sort();
+    const ofClients = [...model.leases].filter(([ID]) => ID >> 48n !== BigInt(markBits));
+    same(
+      'leases',
+      ids.join(' '),
+      ofClients
+        .map(([ID]) => String(ID))
+        .sort()
+        .join(' '),
+    );
+    for (const [ID, seconds] of ofClients) this.#lease(ID, seconds);
+  }
+
+  #lease(ID: bigint, seconds: number): void {
+    const schema = LeaseTimeToLiveRequestSchema;
+    const answer = this.#ask('Lease/LeaseTimeToLive', schema, { ID, keys: true }, LeaseTimeToLiveResponseSchema);
+    if (typeof answer === 'string') return rule(false, () => answer);
+    const { model } = this.#checker;
+    if (!model.leases.has(ID)) return;
+    same(`seconds granted to ${ID}`, String(answer.grantedTTL), String(seconds));
+    same(`keys of ${ID}`, answer.keys.map(keyText).join(' '), model.keysOf(ID).join(' '));
+  }
+
+  /** Watches from the oldest revision that is left, and checks that every event since then arrives. */
+  #watch(): void {
+    const checker = this.#checker;
+    const watch = new WatchClient(checker, { key: '', end: '' }, Math.max(1, checker.model.store.compacted));
+    this.#drive.reach(() => watch.open(this.#host, this.#host.call('/etcdserverpb.Watch/Watch')));
+    this.#drive.settle();
+    checker.follow(this.#host);
+    watch.listen();
+    rule(watch.caughtUp, () => 'a watch from the oldest revision is not told of all');
+    watch.close();
+  }
+
+  /** Returns the answer, or the text of the refusal. */
+  #ask<Q extends DescMessage, A extends DescMessage>(
+    name: string,
+    schema: Q,
+    request: MessageInitShape<Q>,
+    answers: A,
+  ): MessageShape<A> | string {
+    const host = this.#host;
+    const call = host.call(`/etcdserverpb.${name}`);
+    this.#drive.reach(() => call.write(toBinary(schema, create(schema, request))));
+    this.#drive.until(() => call.ended, `an answer to ${name}`);
+    this.#checker.follow(host);
+    const { status, sent } = call;
+    return status?.code === 0 ? fromBinary(answers, sent[0] ?? noBytes) : (status?.text ?? '');
+  }
+}

@@ -1,0 +1,202 @@
+/**
+ * The state that a member must have after each entry of its log, computed in the simplest way. Generated code decodes
+ * every request, and a `NaiveStore` and a map of leases execute it. The model keeps the whole history, so it can
+ * distinguish compacted revisions from lost ones.
+ *
+ * Outcomes are lines of text. The clients format their answers as the same lines.
+ */
+import { fromBinary } from '@bufbuild/protobuf';
+import { text } from '../../base/bytes.js';
+import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
+import { InternalRaftRequestSchema } from '../../gen/etcdserverpb/raft_internal_pb.js';
+import type {
+  CompactionRequest,
+  Compare,
+  DeleteRangeRequest,
+  LeaseGrantRequest,
+  PutRequest,
+  RangeResponse,
+  RequestOp,
+  TxnRequest,
+} from '../../gen/etcdserverpb/rpc_pb.js';
+import type { KeyValue } from '../../gen/mvccpb/kv_pb.js';
+import { keyText } from '../../server/fixtures/key-text.js';
+import { type Fact, NaiveStore } from '../../server/fixtures/naive-store.js';
+import { errors } from '../../wire/errors.js';
+import { type Entry, entryType } from '../../wire/raftpb/types.js';
+import { V2Model } from '../v2/model.js';
+
+/** The minimum TTL of etcd with an election timeout of one second. */
+export const ttlSecondsMin = 2;
+
+export function decodeRequest(entry: Entry): InternalRaftRequest | undefined {
+  if (entry.type !== entryType.normal || entry.data.length === 0) return undefined;
+  return fromBinary(InternalRaftRequestSchema, entry.data);
+}
+
+/** The options of a range that omits nothing and sorts by key. */
+export const inWhole = {
+  order: 0,
+  target: 0,
+  keysOnly: false,
+  countOnly: false,
+  minMod: 0,
+  maxMod: 0,
+  minCreate: 0,
+  maxCreate: 0,
+};
+
+export class Model {
+  readonly store = new NaiveStore();
+  readonly v2 = new V2Model();
+  readonly leases = new Map<bigint, number>();
+  /** Leases that were granted and have ended. */
+  readonly ended = new Set<bigint>();
+  /** The index of the last applied entry. */
+  applied = 0;
+  /** The outcome of each request, by index. */
+  readonly outcomes: string[] = [];
+
+  apply(entry: Entry): void {
+    const request = decodeRequest(entry);
+    this.outcomes[entry.index] = request === undefined ? '' : this.#do(request);
+    this.v2.apply(entry, request, this.leases);
+    this.applied = entry.index;
+  }
+
+  keysOf(lease: bigint): string[] {
+    return this.store
+      .keysOf('', '', this.store.revision)
+      .filter((fact) => fact.lease === lease)
+      .map(({ key }) => key);
+  }
+
+  #do(request: InternalRaftRequest): string {
+    if (request.put !== undefined) return this.#put(request.put);
+    if (request.deleteRange !== undefined) return this.#delete(request.deleteRange);
+    if (request.txn !== undefined) return this.#txn(request.txn);
+    if (request.compaction !== undefined) return this.#compact(request.compaction);
+    if (request.leaseGrant !== undefined) return this.#grant(request.leaseGrant);
+    if (request.leaseRevoke !== undefined) return this.#revoke(request.leaseRevoke.ID);
+    return '';
+  }
+
+  #put(request: PutRequest): string {
+    if (!this.#knows(request.lease)) return refusal('leaseNotFound');
+    const line = this.#putIn(request);
+    this.store.end();
+    return `${line} @${this.store.revision}`;
+  }
+
+  #putIn({ key, value, lease, prevKv }: PutRequest): string {
+    const previous = prevKv ? this.store.at(keyText(key), this.store.inner) : undefined;
+    this.store.put(keyText(key), text(value), lease);
+    return previous === undefined ? 'put' : `put over ${factLine(previous)}`;
+  }
+
+  #delete(request: DeleteRangeRequest): string {
+    const line = this.#deleteIn(request);
+    this.store.end();
+    return `${line} @${this.store.revision}`;
+  }
+
+  #deleteIn({ key, rangeEnd }: DeleteRangeRequest): string {
+    return `deleted ${this.store.delete(keyText(key), endOf(rangeEnd))}`;
+  }
+
+  #txn(request: TxnRequest): string {
+    const { store } = this;
+    const succeeded = request.compare.every((compare) => this.#holds(compare));
+    const ops = succeeded ? request.success : request.failure;
+    for (const op of ops) {
+      const error = this.#errorOf(op);
+      if (error !== undefined) return refusal(error);
+    }
+    const lines = ops.map((op) => this.#op(op));
+    store.end();
+    return `${succeeded} [${lines.join('; ')}] @${store.revision}`;
+  }
+
+  /** Why an operation cannot be done, and with it none of its transaction. */
+  #errorOf({ request }: RequestOp): Refusal | undefined {
+    if (request.case === 'requestPut') return this.#knows(request.value.lease) ? undefined : 'leaseNotFound';
+    const revision = request.case === 'requestRange' ? Number(request.value.revision) : 0;
+    if (revision > this.store.revision) return 'futureRevision';
+    return revision !== 0 && revision < this.store.compacted ? 'compacted' : undefined;
+  }
+
+  #op({ request }: RequestOp): string {
+    if (request.case === 'requestPut') return this.#putIn(request.value);
+    if (request.case === 'requestDeleteRange') return this.#deleteIn(request.value);
+    if (request.case !== 'requestRange') return '';
+    const { key, rangeEnd, revision } = request.value;
+    return rangeLine(this.store.keysOf(keyText(key), endOf(rangeEnd), Number(revision) || this.store.inner));
+  }
+
+  /** The simulated clients compare only versions and values, and only for equality. */
+  #holds({ key, targetUnion }: Compare): boolean {
+    const fact = this.store.at(keyText(key), this.store.revision);
+    if (targetUnion.case === 'version') return BigInt(fact?.version ?? 0) === targetUnion.value;
+    if (targetUnion.case === 'value') return fact?.value === text(targetUnion.value);
+    return false;
+  }
+
+  #compact({ revision }: CompactionRequest): string {
+    const error = this.store.compact(Number(revision));
+    return error === undefined ? `compacted @${this.store.revision}` : refusal(error);
+  }
+
+  #grant({ ID, TTL }: LeaseGrantRequest): string {
+    if (this.leases.has(ID)) return refusal('leaseExists');
+    const seconds = Math.max(Number(TTL), ttlSecondsMin);
+    this.leases.set(ID, seconds);
+    this.ended.delete(ID);
+    return `granted ${ID} ${seconds} @${this.store.revision}`;
+  }
+
+  #revoke(id: bigint): string {
+    if (!this.leases.has(id)) return refusal('leaseNotFound');
+    for (const key of this.keysOf(id)) this.store.delete(key, undefined);
+    this.store.end();
+    this.leases.delete(id);
+    this.ended.add(id);
+    return `revoked @${this.store.revision}`;
+  }
+
+  #knows(lease: bigint): boolean {
+    return lease === 0n || this.leases.has(lease);
+  }
+}
+
+type Refusal = 'leaseNotFound' | 'leaseExists' | 'compacted' | 'futureRevision';
+
+function refusal(name: Refusal): string {
+  return `refused: ${errors[name].text}`;
+}
+
+/**
+ * Converts the end of a range in a request. An empty end means a single key (undefined), and a zero byte means all keys
+ * from the first one on (an empty string).
+ */
+export function endOf(rangeEnd: Uint8Array): string | undefined {
+  if (rangeEnd.length === 0) return undefined;
+  return rangeEnd.length === 1 && rangeEnd[0] === 0 ? '' : keyText(rangeEnd);
+}
+
+export function factLine({ key, main, value, create, version, lease }: Fact): string {
+  return value === undefined ? `${key} gone ${main}` : `${key}=${value} ${create}/${main}/${version}/${lease}`;
+}
+
+export function kvLine(kv: KeyValue): string {
+  const { createRevision, modRevision, version, lease } = kv;
+  return `${keyText(kv.key)}=${text(kv.value)} ${createRevision}/${modRevision}/${version}/${lease}`;
+}
+
+/** `count` includes the keys that a limit has left out. */
+export function rangeLine(kvs: readonly Fact[], count = kvs.length): string {
+  return `range of ${count}: ${kvs.map(factLine).join(', ')}`;
+}
+
+export function answerLine({ kvs, count }: RangeResponse): string {
+  return `range of ${count}: ${kvs.map(kvLine).join(', ')}`;
+}

@@ -1,0 +1,212 @@
+/**
+ * How clients of a simulated cluster call its members: directly through the services, or over a connection that carries
+ * real bytes, which are split at random places and delayed.
+ */
+import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
+import type { Random } from '../../base/random.js';
+import type { RecordingCall } from '../../server/fixtures/recording-call.js';
+import { CallHead, type ClientCall, ClientConnection, type ClientEvents } from '../../wire/grpc/client.js';
+import type { ServerConnection } from '../../wire/grpc/server.js';
+import type { GrpcCode } from '../../wire/grpc/service.js';
+import { ChunkPool } from '../../wire/http2/output.js';
+import type { SimHost } from '../machine/host.js';
+import type { Schedule } from '../schedule.js';
+
+/** A call as the client sees it. */
+export interface SimCall {
+  readonly sent: readonly Bytes[];
+  readonly ended: boolean;
+  readonly status: { readonly code: GrpcCode; readonly text: string } | undefined;
+  write(message: Bytes): void;
+  cancel(): void;
+}
+
+export type Metadata = Readonly<Record<string, string>>;
+
+/** Runs something in a process that comes from outside, such as a request. */
+export type RunInProcess = (host: SimHost, act: () => void) => void;
+
+const none: readonly Bytes[] = [];
+
+/** A call directly into the services. It reaches the process once that is awake. */
+export class DirectCall implements SimCall {
+  #call: RecordingCall | undefined;
+  readonly #act: (act: (call: RecordingCall) => void) => void;
+
+  constructor(host: SimHost, reach: RunInProcess, path: string, metadata: Metadata) {
+    this.#act = (act) => reach(host, () => this.#call !== undefined && act(this.#call));
+    reach(host, () => {
+      this.#call = host.call(path, metadata);
+    });
+  }
+
+  get sent(): readonly Bytes[] {
+    return this.#call?.sent ?? none;
+  }
+
+  get ended(): boolean {
+    return this.#call?.ended === true;
+  }
+
+  get status() {
+    return this.#call?.status;
+  }
+
+  write(message: Bytes): void {
+    this.#act((call) => call.write(message));
+  }
+
+  cancel(): void {
+    this.#act((call) => call.cancel());
+  }
+}
+
+export interface WireParts {
+  readonly schedule: Schedule;
+  readonly random: Random;
+  readonly reach: RunInProcess;
+  /** Called when the client has received something. */
+  readonly heard: (host: SimHost) => void;
+}
+
+/** Window sizes of clients, which limit how far a server may send ahead of a slow reader. */
+const windowsBytes = [2000, 65_535, 1 << 20];
+
+/** A connection to one process. */
+export class ClientWire {
+  readonly #host: SimHost;
+  readonly #parts: WireParts;
+  readonly #client: ClientConnection;
+  readonly #server: ServerConnection;
+  readonly #heads = new Map<string, CallHead>();
+  /** The arrival times of the last bytes in flight, in either direction. */
+  #toServerMs = 0;
+  #toClientMs = 0;
+  #cut = false;
+
+  constructor(host: SimHost, parts: WireParts) {
+    this.#host = host;
+    this.#parts = parts;
+    const { random, schedule } = parts;
+    const limits = { streamWindowBytes: random.pick(windowsBytes) };
+    const end = { pool: new ChunkPool(), wake: () => {} };
+    this.#client = new ClientConnection({ ...end, nowMs: schedule.nowMs }, limits);
+    this.#server = host.server.grpc.connect({
+      ...end,
+      facts: { peer: '127.0.0.1:1', secure: false },
+      nowMs: host.clockMs,
+    });
+  }
+
+  call(path: string, metadata: Metadata): SimCall {
+    const head = this.#headOf(path, metadata);
+    return new WireCall(this, this.#client, head, this.#host.isUnary(path));
+  }
+
+  /** Sends the output of the process after its turn. */
+  flush(): void {
+    const server = this.#server;
+    if (this.#cut) return;
+    if (server.http2.sender.queuedBytes > 0) server.http2.sender.pump();
+    const bytes = taken(server);
+    if (bytes.length === 0) return;
+    const { schedule } = this.#parts;
+    this.#toClientMs = this.#carry(this.#toClientMs, bytes, (chunk) => {
+      this.#client.receive(chunk, schedule.nowMs);
+      this.sent();
+      this.#parts.heard(this.#host);
+    });
+  }
+
+  /** Sends the client's output. */
+  sent(): void {
+    const bytes = taken(this.#client);
+    if (bytes.length === 0) return;
+    this.#toServerMs = this.#carry(this.#toServerMs, bytes, (chunk) =>
+      this.#parts.reach(this.#host, () => {
+        if (!this.#cut) this.#server.receive(chunk, this.#host.clockMs);
+      }),
+    );
+  }
+
+  /** Breaks the connection. With `isNoticed`, the server's process still exists and sees it. */
+  cut(isNoticed: boolean): void {
+    if (this.#cut) return;
+    this.#cut = true;
+    if (isNoticed) this.#parts.reach(this.#host, () => this.#server.lost());
+    this.#client.lost();
+  }
+
+  get isCut(): boolean {
+    return this.#cut;
+  }
+
+  /** Delivers the bytes in order and in pieces. Returns the arrival time of the last piece. */
+  #carry(notBeforeMs: number, bytes: Bytes, arrive: (chunk: Bytes) => void): number {
+    const { random, schedule } = this.#parts;
+    let dueMs = Math.max(notBeforeMs, schedule.nowMs);
+    for (let at = 0; at < bytes.length; ) {
+      const rest = bytes.length - at;
+      const length = random.oneIn(3) ? 1 + random.below(random.oneIn(2) ? Math.min(rest, 12) : rest) : rest;
+      const chunk = bytes.slice(at, at + length);
+      dueMs += (random.oneIn(60) ? random.below(400_000) : random.below(600)) / 1000;
+      schedule.after(dueMs - schedule.nowMs, () => {
+        if (!this.#cut) arrive(chunk);
+      });
+      at += length;
+    }
+    return dueMs;
+  }
+
+  #headOf(path: string, metadata: Metadata): CallHead {
+    const names = Object.keys(metadata);
+    const key = `${path} ${names.join()}`;
+    const known = this.#heads.get(key);
+    if (known !== undefined) return known;
+    const fields = names.map((name) => ({ name, value: metadata[name] ?? '' }));
+    const head = new CallHead(path, 'member:2379', { metadata: fields });
+    this.#heads.set(key, head);
+    return head;
+  }
+}
+
+class WireCall implements SimCall {
+  readonly sent: Bytes[] = [];
+  ended = false;
+  status: { code: GrpcCode; text: string } | undefined;
+  readonly #wire: ClientWire;
+  readonly #call: ClientCall;
+  readonly #unary: boolean;
+
+  constructor(wire: ClientWire, client: ClientConnection, head: CallHead, unary: boolean) {
+    this.#wire = wire;
+    this.#unary = unary;
+    const events: ClientEvents = {
+      message: (_call, bytes, start, end) => this.sent.push(bytes.slice(start, end)),
+      ended: (_call, code, text) => {
+        this.ended = true;
+        this.status = { code, text };
+      },
+    };
+    this.#call = client.open(head, events);
+    if (!unary) wire.sent();
+  }
+
+  write(message: Bytes): void {
+    this.#call.send(message);
+    if (this.#unary) this.#call.halfClose();
+    this.#wire.sent();
+  }
+
+  cancel(): void {
+    this.#call.cancel();
+    this.#wire.sent();
+  }
+}
+
+function taken(end: ClientConnection | ServerConnection): Bytes {
+  const chunks = end.takeOutput();
+  const bytes = chunks.length === 0 ? noBytes : concatBytes(chunks);
+  end.http2.sender.output.written();
+  return bytes;
+}

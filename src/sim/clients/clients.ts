@@ -1,0 +1,107 @@
+/**
+ * The clients of simulated members. They send requests to any member that serves, and submit the answers to the checker.
+ *
+ * When a process dies, the outcome of its unanswered requests is unknown, and its watches continue on another process.
+ */
+import { utf8 } from '../../base/bytes.js';
+import type { Random } from '../../base/random.js';
+import type { Checker } from '../checkers/checker.js';
+import type { SimHost } from '../machine/host.js';
+import { Exchange, type OpenCall } from './exchange.js';
+import { KvClient } from './kv-client.js';
+import { LeaseClient } from './lease-client.js';
+import { OrdinaryClient } from './ordinary-client.js';
+import { RandomClient } from './random-client.js';
+import type { WatchClient } from './watch-client.js';
+import { Watches } from './watches.js';
+
+const callsMax = { few: 6, ordinary: 1000 };
+
+export interface ClientsOptions {
+  /** Whether one of the clients uses the keys as people do. */
+  readonly ordinary: boolean;
+  readonly open?: OpenCall;
+}
+
+export class Clients {
+  readonly #random: Random;
+  readonly #checker: Checker;
+  readonly #exchange: Exchange;
+  readonly #watches: Watches;
+  readonly #anybody: RandomClient;
+  readonly #ordinary: OrdinaryClient | undefined;
+
+  constructor(random: Random, checker: Checker, nowMs: () => number, { ordinary, ...opened }: ClientsOptions) {
+    this.#random = random;
+    this.#checker = checker;
+    const exchange = new Exchange({
+      random,
+      checker,
+      nowMs,
+      callsMax: ordinary ? callsMax.ordinary : callsMax.few,
+      ...opened,
+    });
+    this.#exchange = exchange;
+    this.#watches = new Watches(exchange, random);
+    const keys = ['a', 'b', 'c', 'd', 'e', 'f'].map(utf8);
+    const kv = new KvClient(exchange, checker);
+    const leases = new LeaseClient(exchange, checker, nowMs);
+    const parts = { random, exchange, checker, kv, leases, watches: this.#watches, keys, wipes: !ordinary };
+    this.#anybody = new RandomClient(parts);
+    if (ordinary) this.#ordinary = new OrdinaryClient(parts, keys);
+  }
+
+  get waiting(): boolean {
+    return this.#exchange.waiting;
+  }
+
+  get answers(): number {
+    return this.#exchange.answers;
+  }
+
+  get unknown(): number {
+    return this.#exchange.unknown;
+  }
+
+  get watches(): readonly WatchClient[] {
+    return this.#watches.all;
+  }
+
+  /** Replaces all earlier processes with this one. */
+  meet(host: SimHost): void {
+    for (const before of this.#exchange.hosts) this.leave(before);
+    this.join(host);
+  }
+
+  /** Adds a process that serves. */
+  join(host: SimHost): void {
+    this.#exchange.join(host);
+    this.#watches.reopen();
+  }
+
+  /** Removes a process that has ended. Its open requests get no answer. */
+  leave(host: SimHost): void {
+    this.#exchange.leave(host);
+    this.#watches.leave(host);
+    this.#watches.reopen();
+  }
+
+  /** Lets some clients send requests. */
+  act(): void {
+    for (let times = this.#random.below(3); times > 0; times--) this.#anybody.act();
+    this.#ordinary?.act();
+  }
+
+  /** Handles the output of `host` after its turn, and submits its answers to the checker. */
+  listen(host: SimHost): void {
+    this.#checker.follow(host);
+    this.#exchange.listen(host);
+    this.#watches.listen(host);
+    this.#watches.reopen();
+  }
+
+  /** Reads the newest state from `host`, as a client that knows only this process. */
+  readFrom(host: SimHost): void {
+    if (this.#exchange.hosts.includes(host)) this.#anybody.range(host);
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * A client that uses its keys as people do. `src/server/fixtures` decides what it does; this module sends the requests to the
+ * members.
+ *
+ * It has hundreds to thousands of keys with realistic names, so that pages of the index are split, merged and
+ * compacted. Some of these keys are passed to the random client too.
+ */
+import { noBytes } from '../../base/bytes.js';
+import type { Random } from '../../base/random.js';
+import {
+  Compare_CompareResult as CompareResult,
+  Compare_CompareTarget as CompareTarget,
+} from '../../gen/etcdserverpb/rpc_pb.js';
+import { type Action, type Condition, type Operation, put, type Range } from '../../server/fixtures/action.js';
+import { batched, txnOperationsMax } from '../../server/fixtures/batched.js';
+import { keyNames, nameKinds } from '../../server/fixtures/key-names.js';
+import { ordinaryUse } from '../../server/fixtures/ordinary-use.js';
+import { valuesOf } from '../../server/fixtures/workloads.js';
+import { type ClientParts, op } from './random-client.js';
+
+/** Every eighth run has such a client. */
+export const isOrdinary = (seed: number): boolean => seed % 8 === 0;
+
+/** With the smallest slices, compactions in such a run would not finish. */
+export const ordinaryOptions = { compactionBatchLimit: 200 };
+
+/** Larger values than these slow the runs down without finding more. */
+const use = { actions: Number.POSITIVE_INFINITY, keysMax: 3000, valueBytesMax: 100 };
+const everything = { key: Uint8Array.of(0), end: Uint8Array.of(0) };
+/** Other clients use lower lease ids. */
+const firstLease = 1_000_000;
+
+export class OrdinaryClient {
+  readonly #parts: ClientParts;
+  readonly #random: Random;
+  readonly #actions: Generator<Action>;
+  readonly #restsOneIn: number;
+  readonly #atOnce: number;
+  readonly #lent: Uint8Array[];
+  #left: number;
+
+  constructor(parts: ClientParts, lent: Uint8Array[]) {
+    this.#parts = parts;
+    this.#lent = lent;
+    this.#random = parts.random.fork();
+    this.#actions = batched(lifeOf(this.#random), this.#random.pick([1, 20, 100, txnOperationsMax]));
+    this.#restsOneIn = this.#random.pick([1, 1, 10]);
+    this.#atOnce = this.#random.pick([30, 200]);
+    this.#left = 400 + this.#random.below(800);
+  }
+
+  /** Sends a burst of requests, and then rests. */
+  act(): void {
+    if (this.#parts.exchange.hosts.length === 0 || !this.#random.oneIn(this.#restsOneIn)) return;
+    for (let times = this.#random.below(this.#atOnce); times > 0 && this.#left > 0; times--, this.#left--)
+      this.#ask(this.#actions.next().value);
+  }
+
+  #ask(action: Action): void {
+    const { kv, leases, checker } = this.#parts;
+    switch (action.kind) {
+      case 'put':
+        this.#lend(action.key);
+        return kv.put(putOf(action));
+      case 'delete':
+        return kv.delete(action.key, action.end ?? noBytes);
+      case 'range':
+        return kv.range({ ...rangeOf(action), revision: 0, limit: action.limit, serializable: this.#random.oneIn(4) });
+      case 'txn':
+        for (const operation of action.success) this.#lend(operation.key);
+        return kv.txn({
+          compare: action.conditions.map(compareOf),
+          success: action.success.map(opOf),
+          failure: action.failure.map(opOf),
+        });
+      case 'grant':
+        // Leases are short, because a run ends only when all leases have ended.
+        return leases.grant(leaseOf(action.lease), 2 + (action.ttlSeconds % 7));
+      case 'keepAlive':
+        return leases.keepAlive(leaseOf(action.lease));
+      case 'revoke':
+        return leases.revoke(leaseOf(action.lease));
+      case 'compact':
+        return kv.compact(Math.max(1, checker.seenRevision - action.behind), false);
+    }
+  }
+
+  /** Passes some keys to the random client. */
+  #lend(key: Uint8Array): void {
+    if (this.#random.oneIn(20)) this.#lent[this.#random.below(this.#lent.length)] = key;
+  }
+}
+
+/**
+ * First writes some directories from their first key to their last, and deletes some of them again. Ordinary use
+ * follows.
+ */
+function* lifeOf(random: Random): Generator<Action> {
+  const value = valuesOf(random, use.valueBytesMax);
+  for (let directories = 2 + random.below(10); directories > 0; directories--) {
+    // Most directories have numbered keys.
+    const name = keyNames[random.oneIn(2) ? 'paddedCounter' : random.pick(nameKinds)](random);
+    for (let n = 0, keys = 300 + random.below(600); n < keys; n++) yield put(name(n), value());
+    if (random.oneIn(3)) yield { kind: 'delete', ...everything };
+    if (random.oneIn(3)) yield { kind: 'compact', behind: random.below(5) };
+  }
+  yield* ordinaryUse(random, use);
+}
+
+const leaseOf = (lease: number) => (lease === 0 ? 0n : BigInt(firstLease + lease));
+const putOf = ({ key, value, lease }: Operation & { kind: 'put' }) => ({ key, value, lease: leaseOf(lease) });
+const rangeOf = ({ key, end = noBytes }: Omit<Range, 'kind' | 'limit'>) => ({ key, rangeEnd: end });
+
+function opOf(operation: Operation) {
+  if (operation.kind === 'put') return op('requestPut', putOf(operation));
+  if (operation.kind === 'delete') return op('requestDeleteRange', rangeOf(operation));
+  return op('requestRange', rangeOf(operation));
+}
+
+function compareOf({ key, version }: Condition) {
+  const targetUnion = { case: 'version' as const, value: BigInt(version) };
+  return { target: CompareTarget.VERSION, targetUnion, result: CompareResult.EQUAL, key };
+}

@@ -1,0 +1,140 @@
+/**
+ * A client that sends random requests for a few keys, so that all combinations of requests soon meet on the same key.
+ */
+import { noBytes, utf8 } from '../../base/bytes.js';
+import type { Random } from '../../base/random.js';
+import {
+  Compare_CompareResult as CompareResult,
+  Compare_CompareTarget as CompareTarget,
+} from '../../gen/etcdserverpb/rpc_pb.js';
+import { keyText } from '../../server/fixtures/key-text.js';
+import type { Checker } from '../checkers/checker.js';
+import { endOf } from '../checkers/model.js';
+import type { SimHost } from '../machine/host.js';
+import type { Exchange } from './exchange.js';
+import type { KvClient } from './kv-client.js';
+import type { LeaseClient } from './lease-client.js';
+import { WatchClient } from './watch-client.js';
+import type { Watches } from './watches.js';
+
+const watchesMax = 4;
+const allBehind = Uint8Array.of(0);
+
+export interface ClientParts {
+  readonly random: Random;
+  readonly exchange: Exchange;
+  readonly checker: Checker;
+  readonly kv: KvClient;
+  readonly leases: LeaseClient;
+  readonly watches: Watches;
+  /** The keys that the client uses. */
+  readonly keys: readonly Uint8Array[];
+  /** Whether the client often deletes all keys after a given one. A run with many keys would lose them too soon. */
+  readonly wipes: boolean;
+}
+
+export class RandomClient {
+  readonly #parts: ClientParts;
+  /** Leases that were granted or at least requested. */
+  #leases: bigint[] = [];
+
+  constructor(parts: ClientParts) {
+    this.#parts = parts;
+  }
+
+  act(): void {
+    const { random, kv, leases, watches } = this.#parts;
+    const dice = random.below(100);
+    if (dice < 30) this.#put();
+    else if (dice < 38) this.#delete();
+    else if (dice < 48) this.#txn();
+    else if (dice < 66) this.range();
+    else if (dice < 73) this.#grant();
+    else if (dice < 76) leases.revoke(this.#lease());
+    else if (dice < 80) leases.keepAlive(this.#lease());
+    else if (dice < 83) leases.timeToLive(this.#lease());
+    else if (dice < 87) kv.compact(this.#revision(), random.oneIn(3));
+    else if (dice < 92) kv.hash(random.oneIn(2) ? 0 : this.#revision());
+    else if (dice < 96 && watches.all.length < watchesMax) this.#watch();
+    else if (dice < 97) watches.moveOne();
+    else watches.askProgress();
+  }
+
+  #put(): void {
+    const { random, exchange, kv, keys } = this.#parts;
+    const prevKv = random.oneIn(3);
+    const value = utf8(`v${exchange.number + 1}${'.'.repeat(random.oneIn(4) ? random.below(3000) : 0)}`);
+    kv.put({ key: random.pick(keys), value, lease: this.#lease(), prevKv });
+  }
+
+  #delete(): void {
+    const { random, kv, wipes } = this.#parts;
+    const [key, rangeEnd] = this.#someKeys();
+    kv.delete(key, wipes || random.oneIn(20) ? rangeEnd : noBytes);
+  }
+
+  #txn(): void {
+    const { random, exchange, kv, keys } = this.#parts;
+    const [first, second, third] = random.shuffle([...keys]);
+    const value = utf8(`v${exchange.number + 1}`);
+    const put = (key = noBytes) => op('requestPut', { key, value, lease: this.#lease() });
+    const remove = (key = noBytes) => op('requestDeleteRange', { key });
+    const all = op('requestRange', { key: allBehind, rangeEnd: allBehind });
+    const compare = random.oneIn(2)
+      ? { target: CompareTarget.VERSION, targetUnion: { case: 'version' as const, value: BigInt(random.below(3)) } }
+      : { target: CompareTarget.VALUE, targetUnion: { case: 'value' as const, value: utf8(`v${exchange.number}`) } };
+    kv.txn({
+      compare: [{ ...compare, result: CompareResult.EQUAL, key: first ?? noBytes }],
+      success: [put(first), all, remove(second), put(third)],
+      failure: random.oneIn(3) ? [all] : [remove(first), put(second), all],
+    });
+  }
+
+  #grant(): void {
+    const { random, exchange, leases } = this.#parts;
+    const id = BigInt(100 + exchange.number);
+    this.#leases.push(id);
+    leases.grant(id, 1 + random.below(8));
+  }
+
+  /** Reads from `host`, or from any process if it is undefined. */
+  range(host?: SimHost): void {
+    const { random, kv } = this.#parts;
+    const [key, rangeEnd] = this.#someKeys();
+    const serializable = host === undefined && random.oneIn(4);
+    const revision = random.oneIn(2) ? 0 : this.#revision();
+    kv.range({ key, rangeEnd, revision, limit: 0, serializable }, host);
+  }
+
+  #watch(): void {
+    const { random, checker, watches } = this.#parts;
+    const [key, rangeEnd] = this.#someKeys();
+    const start = random.oneIn(2) ? 0 : 1 + random.below(checker.seenRevision + 1);
+    watches.add(new WatchClient(checker, { key: keyText(key), end: endOf(rangeEnd) }, start));
+  }
+
+  #revision(): number {
+    const { random, checker } = this.#parts;
+    return 1 + random.below(checker.seenRevision);
+  }
+
+  /** Draws a single key, or a key and all keys after it. */
+  #someKeys(): [key: Uint8Array, rangeEnd: Uint8Array] {
+    const { random, keys } = this.#parts;
+    return [random.pick(keys), random.oneIn(3) ? allBehind : noBytes];
+  }
+
+  /** Draws a lease. Some of them have ended or never existed. */
+  #lease(): bigint {
+    const { random } = this.#parts;
+    if (random.oneIn(2) || this.#leases.length === 0) return 0n;
+    if (this.#leases.length > 3 && !random.oneIn(8)) this.#leases = this.#leases.slice(-3);
+    return random.oneIn(30) ? 9n : random.pick(this.#leases);
+  }
+}
+
+type Op<Case extends string, Value> = { readonly request: { readonly case: Case; readonly value: Value } };
+
+export function op<Case extends string, Value>(name: Case, value: Value): Op<Case, Value> {
+  return { request: { case: name, value } };
+}

@@ -1,0 +1,127 @@
+/**
+ * A watch of one client that survives its processes. The client knows the next revision that it needs, and requests it
+ * again from every new process. It compares each answer with the history: every event arrives once and in order, and no
+ * revision is split.
+ */
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { noBytes } from '../../base/bytes.js';
+import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { type Event, Event_EventType as EventType } from '../../gen/mvccpb/kv_pb.js';
+import { keyBytes, keyText } from '../../server/fixtures/key-text.js';
+import { errors } from '../../wire/errors.js';
+import { grpcCode } from '../../wire/grpc/service.js';
+import { type Checker, rule, same } from '../checkers/checker.js';
+import { factLine, kvLine } from '../checkers/model.js';
+import type { SimHost } from '../machine/host.js';
+import type { SimCall } from './calls.js';
+
+export interface WatchedKeys {
+  readonly key: string;
+  /** As in the model: undefined for a single key, empty for all keys from `key` on. */
+  readonly end: string | undefined;
+}
+
+export class WatchClient {
+  events = 0;
+  compactions = 0;
+  readonly #checker: Checker;
+  readonly #keys: WatchedKeys;
+  /** 0: the watch starts at the revision at which it is created. */
+  #next: number;
+  #call: SimCall | undefined;
+  #read = 0;
+  /** The process that serves the watch; undefined if that process has ended. */
+  host: SimHost | undefined;
+
+  constructor(checker: Checker, keys: WatchedKeys, next: number) {
+    this.#checker = checker;
+    this.#keys = keys;
+    this.#next = next;
+  }
+
+  /** Whether all events so far have arrived. */
+  get caughtUp(): boolean {
+    return this.#next > 0 && this.#missing(this.#checker.revision).length === 0;
+  }
+
+  /** Opens the watch again. `call` is a new call of the watch method on `host`. */
+  open(host: SimHost, call: SimCall): void {
+    this.close();
+    this.host = host;
+    this.#call = call;
+    const { key, end } = this.#keys;
+    const rangeEnd = end === undefined ? noBytes : Uint8Array.of(0);
+    const value = { key: keyBytes(key), rangeEnd, startRevision: BigInt(this.#next), progressNotify: true };
+    this.#read = 0;
+    this.#send({ case: 'createRequest', value });
+  }
+
+  askProgress(): void {
+    this.#send({ case: 'progressRequest', value: {} });
+  }
+
+  /** Closes the watch. Without `isAnnounced`, the call is not canceled, because the process has ended. */
+  close(isAnnounced = true): void {
+    const call = this.#call;
+    this.#call = undefined;
+    this.host = undefined;
+    if (isAnnounced) call?.cancel();
+  }
+
+  listen(): void {
+    const call = this.#call;
+    if (call === undefined) return;
+    for (; this.#read < call.sent.length; this.#read++) {
+      const answer = fromBinary(WatchResponseSchema, call.sent[this.#read] ?? noBytes);
+      if (answer.canceled) return this.#startAnew(answer);
+      this.#hear(answer);
+    }
+    if (!call.ended) return;
+    const { code, text = '' } = call.status ?? {};
+    rule(code === grpcCode.unavailable || text === errors.notSupportedForLearner.text, () => `a watch ended: ${text}`);
+    this.close(false);
+  }
+
+  #hear({ header, created, events }: WatchResponse): void {
+    const revision = Number(header?.revision ?? 0n);
+    rule(revision <= this.#checker.revision, () => `a watch is told of revision ${revision}`);
+    if (created) {
+      if (this.#next === 0) this.#next = revision + 1;
+      return;
+    }
+    const to = events.length === 0 ? revision : Number(events.at(-1)?.kv?.modRevision ?? 0n);
+    const wanted = this.#missing(to);
+    same(`events from ${this.#next} to ${to}`, events.map(eventLine).join(', '), wanted.join(', '));
+    this.events += events.length;
+    this.#next = Math.max(this.#next, to + 1);
+    this.#checker.saw(revision, 0);
+  }
+
+  /**
+   * The next revision has been compacted. Like real clients, the watch continues at the oldest revision that is left.
+   */
+  #startAnew({ compactRevision, cancelReason }: WatchResponse): void {
+    const compacted = Number(compactRevision);
+    const right = this.#next < compacted && compacted <= this.#checker.model.store.compacted;
+    rule(right, () => `a watch from ${this.#next} is canceled at ${compacted}: ${cancelReason}`);
+    this.compactions++;
+    this.#next = compacted;
+    this.close();
+  }
+
+  #missing(to: number): string[] {
+    const { key, end } = this.#keys;
+    return this.#checker.events(key, end, this.#next, to).map(factLine);
+  }
+
+  #send(requestUnion: MessageRequest): void {
+    this.#call?.write(toBinary(WatchRequestSchema, create(WatchRequestSchema, { requestUnion })));
+  }
+}
+
+type MessageRequest = NonNullable<NonNullable<Parameters<typeof create<typeof WatchRequestSchema>>[1]>['requestUnion']>;
+
+function eventLine({ type, kv }: Event): string {
+  if (kv === undefined) return '';
+  return type === EventType.DELETE ? `${keyText(kv.key)} gone ${kv.modRevision}` : kvLine(kv);
+}

@@ -1,0 +1,52 @@
+/** The watches of all clients. If the process of a watch ends, the watch continues on another one. */
+import type { Random } from '../../base/random.js';
+import type { SimHost } from '../machine/host.js';
+import type { Exchange } from './exchange.js';
+import type { WatchClient } from './watch-client.js';
+
+export class Watches {
+  readonly all: WatchClient[] = [];
+  readonly #exchange: Exchange;
+  readonly #random: Random;
+
+  constructor(exchange: Exchange, random: Random) {
+    this.#exchange = exchange;
+    this.#random = random;
+  }
+
+  add(watch: WatchClient): void {
+    this.all.push(watch);
+    this.#open(watch);
+  }
+
+  reopen(): void {
+    if (this.#exchange.hosts.length === 0) return;
+    for (const watch of this.all) if (watch.host === undefined) this.#open(watch);
+  }
+
+  #open(watch: WatchClient): void {
+    const exchange = this.#exchange;
+    if (exchange.hosts.length === 0) return;
+    const host = this.#random.pick(exchange.hosts);
+    const metadata = exchange.drawMetadata();
+    watch.close();
+    watch.open(host, exchange.open(host, 'Watch/Watch', metadata));
+  }
+
+  /** Simulates a broken connection: one watch moves to another process. */
+  moveOne(): void {
+    if (this.all.length > 0) this.#open(this.#random.pick(this.all));
+  }
+
+  askProgress(): void {
+    for (const watch of this.all) watch.askProgress();
+  }
+
+  listen(host: SimHost): void {
+    for (const watch of this.all) if (watch.host === host) watch.listen();
+  }
+
+  leave(host: SimHost): void {
+    for (const watch of this.all) if (watch.host === host) watch.close(false);
+  }
+}

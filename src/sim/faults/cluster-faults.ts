@@ -1,0 +1,264 @@
+/**
+ * Faults that can be planted into a simulated cluster. Each one breaks a rule of replication, and so tests the checker of
+ * clusters.
+ *
+ * They exist only in the simulation, as patches on the parts of a process. Production code does not know about them.
+ */
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { type LeaseId, noMember } from '../../base/ids.js';
+import type { Random } from '../../base/random.js';
+import { LeaseRevokeRequestSchema, WatchResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { requestField } from '../../member/member-api.js';
+import { buckets } from '../../mvcc/buckets.js';
+import { newMessage } from '../../raft/index.js';
+import type { RecordingCall } from '../../server/fixtures/recording-call.js';
+import { messageType } from '../../wire/raftpb/types.js';
+import type { SimHost } from '../machine/host.js';
+import type { SimNetwork } from '../network/network.js';
+import { type Fault, faults, repairFaults } from './faults.js';
+
+/** What each fault changes in a process when it starts. */
+const plants = {
+  /** A leader assumes that all followers have stored the entries that it has only sent. */
+  ackedBeforeQuorum(host) {
+    const { node } = host.assembled.member;
+    after(host, 'endTurn', () => {
+      const { raft } = node;
+      if (raft.role !== 'leader') return;
+      for (const { id } of raft.tracker.progresses) {
+        if (id === raft.id) continue;
+        const forged = newMessage(messageType.appResp, raft.id);
+        node.step({ ...forged, from: id, term: raft.term, index: raft.log.lastIndex() });
+      }
+    });
+  },
+  /** A member that believes to be the leader answers reads from its own state. */
+  staleReads({ assembled: { member } }) {
+    const { readIndex } = member;
+    member.readIndex = (waiter) => (member.isLeader ? waiter.confirmed() : readIndex.call(member, waiter));
+  },
+  /** The database of a snapshot lacks the leases. */
+  leasesNotInSnapshot({ databases }) {
+    databases.tamper = (values) => values.scanRecords(buckets.lease, (key) => values.deleteRecord(buckets.lease, key));
+  },
+  /** Watchers miss the changes that a snapshot has skipped. */
+  watchSkipsSnapshot({ assembled: { hub } }) {
+    hub.restored = () => {};
+  },
+  /** A follower expires leases by its own clock, which ignores renewals. */
+  followerExpires(host) {
+    const { member, leases } = host.assembled;
+    const seenMs = new Map<LeaseId, number>();
+    after(host, 'tick', () => {
+      if (member.isLeader) return;
+      for (let slot = 0; slot < leases.slotsEnd; slot++) {
+        const id = leases.idOf(slot);
+        if (id === 0n) continue;
+        const sinceMs = seenMs.get(id) ?? host.clockMs;
+        seenMs.set(id, sinceMs);
+        if (host.clockMs < sinceMs + leases.ttlSecondsOf(slot) * 1000) continue;
+        seenMs.set(id, Number.POSITIVE_INFINITY);
+        const bytes = toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID: id }));
+        member.propose(requestField.leaseRevoke, bytes, 0, bytes.length, { applied() {}, failed() {} });
+      }
+    });
+  },
+  /** No member expires leases. */
+  neverExpires({ assembled: { leaseTasks } }) {
+    leaseTasks.tick = () => {};
+  },
+  /** A member sometimes skips a membership change. */
+  confChangeLost({ assembled: { member } }, random) {
+    const { node } = member;
+    const { applyConfChange } = node;
+    node.applyConfChange = (change) =>
+      applyConfChange.call(node, 'nodeId' in change && random.oneIn(6) ? { ...change, nodeId: noMember } : change);
+  },
+  /** A member renews leases although the leader is responsible for them. */
+  keepAliveByFollower({
+    assembled: { leases, deadlines },
+    server: {
+      services: { lessor },
+    },
+  }) {
+    const { renew } = lessor;
+    lessor.renew = (id, waiter) => {
+      const slot = leases.slotOf(id);
+      if (deadlines.leading || slot < 0) renew.call(lessor, id, waiter);
+      else waiter.renewed(leases.ttlSecondsOf(slot));
+    };
+  },
+  /** A request is refused but carried out anyway. */
+  refusedButDone({ assembled: { member } }, random) {
+    const { propose } = member;
+    member.propose = (field, bytes, start, end, waiter) => {
+      const refused = random.oneIn(40);
+      if (refused) waiter.failed('tooManyRequests');
+      return propose.call(member, field, bytes, start, end, refused ? { applied() {}, failed() {} } : waiter);
+    };
+  },
+  /** Some events of a watch are lost. */
+  watchLosesEvents(host, random) {
+    onWatches(host, (message) => (random.oneIn(20) ? undefined : message));
+  },
+  /** Progress notifications announce a revision too early. */
+  progressTooEarly(host) {
+    onWatches(host, (message) => {
+      const answer = fromBinary(WatchResponseSchema, message);
+      const { header, created, canceled, events } = answer;
+      if (created || canceled || events.length > 0 || header === undefined) return message;
+      header.revision += 1n;
+      return toBinary(WatchResponseSchema, answer);
+    });
+  },
+  /** One member stores a value that differs from the one it was given. */
+  bitFlipped({ values }, random) {
+    const { append } = values;
+    values.append = (main, sub, tombstone, value) => {
+      const kept = value.slice();
+      if (random.oneIn(200)) kept[kept.length - 1] = (kept[kept.length - 1] as number) ^ 1;
+      append.call(values, main, sub, tombstone, kept);
+    };
+  },
+  /** Members end the nodes of the v2 store by their own clocks, and not by the time in the entry. */
+  v2EndsByOwnClock({ assembled: { v2, wallMs } }) {
+    const { expire } = v2;
+    v2.expire = (_untilMs, budget) => expire.call(v2, wallMs(), budget);
+  },
+  /** Some events of the v2 store reach nobody who waits for them. */
+  v2LosesEvents({ assembled: { v2 } }, random) {
+    const { changed } = v2.watchers;
+    v2.watchers.changed = (event) => {
+      if (!random.oneIn(10)) changed.call(v2.watchers, event);
+    };
+  },
+} as const satisfies Record<string, (host: SimHost, random: Random) => void>;
+
+/** What each fault changes in the network. */
+const tamperings = {
+  /** A forwarded proposal arrives twice. */
+  proposalDoubled(network) {
+    network.tampering.arrives = (message) => (message.type === messageType.prop ? [message, message] : [message]);
+  },
+  /** A snapshot claims to include one more entry than it does. */
+  snapshotTooNew(network) {
+    network.tampering.arrives = (message) => {
+      const { snapshot } = message;
+      if (snapshot === undefined) return [message];
+      const metadata = { ...snapshot.metadata, index: snapshot.metadata.index + 1 };
+      return [{ ...message, snapshot: { ...snapshot, metadata } }];
+    };
+  },
+} as const satisfies Record<string, (network: SimNetwork) => void>;
+
+type Plant = keyof typeof plants;
+type Tampering = keyof typeof tamperings;
+const isPlant = (fault: string): fault is Plant => Object.hasOwn(plants, fault);
+const isTampering = (fault: string): fault is Tampering => Object.hasOwn(tamperings, fault);
+
+export type ClusterFault = Plant | Tampering | Fault;
+
+const leaseEndsEarly = /^lease \d+ ends at/;
+const eventsDiffer = /^events from \d+ to \d+:/;
+const changesDiffer = /^what entry \d+ changes on member/;
+const leasesDiffer = /^(leases:|seconds granted to|lease \d+ lives and is not)/;
+const entryLost = /lost entry \S+ which was durable/;
+const voteLost = /voted in term \d+, and knows nothing of it/;
+
+/** The faults that the checker of clusters is tested with, and the violations that each of them must cause. */
+export const clusterViolations = {
+  ackedBeforeQuorum: [/^entry \d+ is committed, but stored by/],
+  staleReads: [/^revision \d+ is from before/],
+  leasesNotInSnapshot: [leasesDiffer, changesDiffer],
+  watchSkipsSnapshot: [eventsDiffer],
+  followerExpires: [leaseEndsEarly],
+  neverExpires: [/^timed out waiting for: the end of all leases/],
+  confChangeLost: [/^configuration of member/],
+  keepAliveByFollower: [leaseEndsEarly],
+  refusedButDone: [/^request \d+ was refused: .* and is in the log/],
+  watchLosesEvents: [eventsDiffer],
+  progressTooEarly: [/^a watch is told of revision/],
+  bitFlipped: [changesDiffer],
+  // Members that end nodes at different entries give different indexes to the writes that follow.
+  v2EndsByOwnClock: [
+    /^a v2 write (got|was refused at) index/,
+    /^two v2 writes got index/,
+    /^v2 (event|state) \d+/,
+    /^a v2 listing is from index/,
+    // Such a member also refuses writes to a node that should still exist.
+    /^\w+ \S+ at v2 index \d+: found 100\b/,
+  ],
+  v2LosesEvents: [/^index of the first v2 event since/],
+  proposalDoubled: [/^request \d+ is in the log twice/],
+  snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/],
+  reportedBeforeDurable: [entryLost, voteLost],
+  hardStateForgotten: [voteLost, /^the values are never ahead of the log/],
+  voteForgotten: [voteLost],
+  lastEntryForgotten: [entryLost],
+  leasesLost: [leasesDiffer, changesDiffer],
+  clockTooFast: [leaseEndsEarly],
+  votesTooEarly: [/takes part in an election without the committed entry/],
+  damagedLogCut: [entryLost, voteLost, /^the values are never ahead of the log/],
+  entriesNotKept: [entryLost],
+  voteNotCopied: [voteLost],
+  damageNotProven: [/^rule 1/],
+  majorityGivesUp: [/^rule 2/],
+  sourceNotVouched: [/^rule 3/],
+  copyIsWitness: [/^rule 3/],
+  conflictIgnored: [/^rule 4/, /^an append never conflicts with a committed entry/],
+  lastCopyDeleted: [/^rule 4/],
+  abstainerCounted: [/^rule 5/],
+  deletionAdvised: [/^rule 6/],
+} satisfies Record<Plant | Tampering, readonly RegExp[]> & Partial<Record<Fault, readonly RegExp[]>>;
+
+export type TestedFault = keyof typeof clusterViolations;
+const isTested = (fault: string): fault is TestedFault => Object.hasOwn(clusterViolations, fault);
+
+export const clusterFaults: readonly TestedFault[] = Object.keys(clusterViolations).filter(isTested);
+
+/** Returns the part of a fault that is planted into a machine. */
+export function worldFault(fault: ClusterFault): Fault {
+  return fault === 'voteForgotten' ? fault : ([...faults, ...repairFaults].find((each) => each === fault) ?? 'none');
+}
+
+export function plant(fault: ClusterFault, host: SimHost, random: Random): void {
+  if (isPlant(fault)) plants[fault](host, random);
+}
+
+export function tamper(fault: ClusterFault, network: SimNetwork): void {
+  if (isTampering(fault)) tamperings[fault](network);
+}
+
+function after(host: SimHost, when: 'endTurn' | 'tick', act: () => void): void {
+  if (when === 'tick') {
+    const { tick } = host;
+    host.tick = () => {
+      tick.call(host);
+      act();
+    };
+  } else {
+    const { endTurn } = host;
+    host.endTurn = () => {
+      act();
+      return endTurn.call(host);
+    };
+  }
+}
+
+/** Changes the messages that are sent to watches. */
+function onWatches(host: SimHost, change: (message: Uint8Array) => Uint8Array | undefined): void {
+  const { call } = host;
+  host.call = (path, headers) => {
+    const made = call.call(host, path, headers);
+    if (path.endsWith('/Watch')) changeSent(made, change);
+    return made;
+  };
+}
+
+function changeSent(call: RecordingCall, change: (message: Uint8Array) => Uint8Array | undefined): void {
+  const { send } = call;
+  call.send = (message, start = 0, end = message.length) => {
+    const changed = change(message.slice(start, end));
+    if (changed !== undefined) send.call(call, changed);
+  };
+}

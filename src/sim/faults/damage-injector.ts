@@ -1,0 +1,264 @@
+/**
+ * Damages the disks of a simulated cluster, in addition to all other faults. It aims at the worst moments: a member whose
+ * repair is unfinished, two members at once, and a member that has entries which no other running member has.
+ *
+ * Limit: damage to a log that a start cannot tell from a torn write is taken back, because nothing can repair it.
+ */
+
+import { noBytes } from '../../base/bytes.js';
+import { crc32c } from '../../base/crc32c.js';
+import type { MemberId } from '../../base/ids.js';
+import { silentLogger } from '../../base/logger.js';
+import type { Random } from '../../base/random.js';
+import { decodeIdentity, identityFileIn } from '../../member/repair/identity-file.js';
+import { repairPath } from '../../member/repair/survey.js';
+import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
+import { messageType } from '../../wire/raftpb/types.js';
+import { sectorBytes } from '../../wire/wal/format.js';
+import { openWalAt } from '../../wire/wal/open.js';
+import { lastWritten } from '../../wire/wal/segment-reader.js';
+import { SnapDirectory } from '../../wire/wal/snap-directory.js';
+import type { SimDisk } from '../machine/disk.js';
+import type { SimHost } from '../machine/host.js';
+import type { Machine } from '../machine/machine.js';
+import { logFolder, memberFolder, readingOnly } from '../machine/repairs.js';
+import { rowsOf, type ValuesImage } from '../machine/values.js';
+import type { SimCluster } from '../runs/cluster.js';
+
+const kinds = ['catalog', 'flipped', 'flipped', 'lost', 'logBit', 'logBit', 'logSector', 'logRemoved'] as const;
+type Kind = (typeof kinds)[number] | 'identity' | 'marker';
+const aims = ['one', 'one', 'one', 'two', 'survivor', 'survivor'] as const;
+
+export const noDamageCounts = () => ({
+  damagedValues: 0,
+  damagedLogs: 0,
+  damagedMarkers: 0,
+  damagedDuringRepair: 0,
+  damagedTwo: 0,
+  damagedAll: 0,
+  readErrors: 0,
+  damagedSurvivor: 0,
+});
+
+export class DamageInjector {
+  readonly counts = noDamageCounts();
+  readonly #cluster: SimCluster;
+  readonly #random: Random;
+  readonly #everyMs: number;
+
+  constructor(cluster: SimCluster) {
+    this.#cluster = cluster;
+    this.#random = cluster.random.fork();
+    this.#everyMs = this.#random.pick([500, 1000, 2500]);
+    // The first election comes first.
+    this.#later(1500 + this.#random.below(1000));
+  }
+
+  /**
+   * Whether the cluster need not heal: no quorum has its logs, in a membership that a member may believe in, or damaged
+   * values have no copy that their member could take.
+   */
+  get isTooMuch(): boolean {
+    const { machines, store } = this.#cluster;
+    const isIntact = (id: MemberId) => {
+      const machine = this.#cluster.machine(id);
+      if (machine === undefined || machine.retired || machine.world.hasLostLog) return false;
+      const { host, world } = machine;
+      return host === undefined ? !world.isDamaged || this.#hasCopy(machine) : !host.assembled.member.node.abstains;
+    };
+    const living = machines.filter(({ retired }) => !retired);
+    const lists = [store?.list() ?? [], ...living.map(({ world }) => identityOn(world.disk)?.members ?? [])];
+    const voters = lists.map((members) => members.filter(({ isLearner }) => !isLearner).map(({ id }) => id));
+    for (const { host, world } of living)
+      if (host !== undefined && !world.isDamaged)
+        voters.push([...host.assembled.member.node.raft.tracker.configuration.voters]);
+    const lacksQuorum = (ids: readonly MemberId[]) => ids.length > 0 && 2 * ids.filter(isIntact).length <= ids.length;
+    return machines.some(({ world }) => world.isDamaged) && (living.length === 0 || voters.some(lacksQuorum));
+  }
+
+  /** A peer has the rows of each block whose checksum is left, or runs and has all that the member has applied. */
+  #hasCopy({ world: { values, disk } }: Machine): boolean {
+    const { machines, likeEtcd } = this.#cluster;
+    const known = identityOn(disk)?.members ?? [];
+    const peers = machines.filter(({ id, up }) => up && !likeEtcd.has(id) && known.some((each) => each.id === id));
+    const own = values.load();
+    const rowsAt = (image: ValuesImage, main: number) => rowsOf(image.load()).filter((row) => row.main === main).length;
+    const has = ({ world: { values: other } }: Machine, main: number) =>
+      !other.isDamaged && !other.badBlocks.has(main) && rowsAt(other, main) === rowsAt(values, main);
+    const blocks = [...values.badBlocks];
+    if (!disk.list(`${memberFolder}/snap/values`)?.length) return false;
+    if (!values.isDamaged && blocks.every(([main, how]) => how === 'flipped' && peers.some((peer) => has(peer, main))))
+      return true;
+    return peers.some((peer) => {
+      const { member } = peer.host?.assembled ?? {};
+      const isAhead = member?.node.abstains === false && member.applied >= readRecordedNumber(own, appliedKey);
+      return isAhead && rowsOf(own).some(({ main }) => !values.badBlocks.has(main) && has(peer, main));
+    });
+  }
+
+  #later(ms: number): void {
+    this.#cluster.schedule.after(ms, () => {
+      if (this.#cluster.healing) return;
+      this.#strike();
+      this.#later(this.#random.below(2 * this.#everyMs));
+    });
+  }
+
+  #strike(): void {
+    const random = this.#random;
+    const { machines, leader } = this.#cluster;
+    const able = random.shuffle(machines.filter((machine) => this.#canRepair(machine)));
+    if (random.oneIn(4)) this.#failReads(able.slice(random.below(able.length + 1)));
+    const unfinished = machines.filter(({ world, retired }) => world.isDamaged && !retired).length;
+    if (unfinished === 0 && random.oneIn(6) && able.every((machine) => this.#damageBlock(machine, 'flipped'))) {
+      this.counts.damagedAll++;
+      return;
+    }
+    // Otherwise most runs would end with too much damage.
+    if (2 * (unfinished + 1) >= able.length && !random.oneIn(16)) return;
+    const [first, second] = leader !== undefined && random.oneIn(3) && able.includes(leader) ? [leader, ...able] : able;
+    if (first === undefined) return;
+    const aim = random.pick(aims);
+    if (aim === 'survivor' && leader !== undefined && leader !== first) return this.#leaveSurvivor(first, leader);
+    this.#damage(first, random.pick(kinds));
+    if (aim !== 'two' || second === undefined || second === first) return;
+    if (this.#damage(second, random.pick(kinds))) this.counts.damagedTwo++;
+  }
+
+  #failReads(machines: readonly Machine[]): void {
+    const ms = this.#random.pick([0, 0, 300, 2000, 5000]);
+    for (const { world } of machines) {
+      world.values.failingReads = 1;
+      world.values.readsFailUntilMs = this.#cluster.nowMs + ms;
+      this.counts.readErrors++;
+    }
+  }
+
+  /** Lets only the leader and a bare quorum commit for a while. Then all of them fail but one, which is damaged. */
+  #leaveSurvivor(survivor: Machine, leader: Machine): void {
+    const { machines, network, schedule } = this.#cluster;
+    const others = machines.filter((machine) => machine !== survivor && machine !== leader && !machine.retired);
+    const helpers = others.splice(0, Math.floor(others.length / 2));
+    for (const { id } of others) network.block(leader.id, id);
+    schedule.after(200 + this.#random.below(600), () => {
+      if (this.#cluster.healing) return;
+      const lastOf = ({ host }: Machine) => host?.assembled.storage.lastIndex() ?? 0;
+      const committed = Math.min(lastOf(survivor), this.#cluster.checker.raft.committed);
+      const isAhead = others.every((other) => lastOf(other) < committed);
+      const gone = [leader, ...helpers];
+      for (const machine of gone) for (const { id } of [survivor, ...others]) network.block(machine.id, id);
+      for (const machine of gone) machine.kill();
+      if (this.#damage(survivor, this.#random.pick(kinds)) && isAhead) this.counts.damagedSurvivor++;
+      schedule.after(1000 + this.#random.below(4000), () => {
+        for (const machine of gone) for (const { id } of machines) network.open(machine.id, id);
+      });
+    });
+  }
+
+  #canRepair({ world, retired }: Machine): boolean {
+    return (
+      !retired && (identityOn(world.disk)?.members.length ?? 0) > 1 && !this.#cluster.likeEtcd.has(world.site.own.id)
+    );
+  }
+
+  #damage(machine: Machine, kind: Kind): boolean {
+    const { world } = machine;
+    if (!this.#canRepair(machine)) return false;
+    const isDuringRepair = world.isDamaged;
+    if (kind === 'flipped' || kind === 'lost') {
+      if (!this.#damageBlock(machine, kind)) return false;
+    } else {
+      machine.powerFails('tear');
+      // The process may have been killed before, and have left writes that are not durable.
+      world.crash('keep');
+      if (!this.#damageFile(machine, kind)) return false;
+    }
+    world.hasLostLog ||= kind.startsWith('log');
+    if (kind.startsWith('log')) this.counts.damagedLogs++;
+    else if (kind === 'identity' || kind === 'marker') this.counts.damagedMarkers++;
+    else this.counts.damagedValues++;
+    if (isDuringRepair) this.counts.damagedDuringRepair++;
+    this.#followUp(machine);
+    return true;
+  }
+
+  #damageBlock({ world }: Machine, kind: 'flipped' | 'lost'): boolean {
+    const rows = rowsOf(world.values.load());
+    if (rows.length === 0) return false;
+    world.values.badBlocks.set(this.#random.pick(rows).main, kind);
+    world.isDamaged = true;
+    return true;
+  }
+
+  /** Hits the repair itself: with a power failure at one of its disk calls, or with more damage. */
+  #followUp(machine: Machine): void {
+    const random = this.#random;
+    const { disk } = machine.world;
+    if (random.oneIn(3)) disk.crashAtCall = disk.calls + 1 + random.below(120);
+    if (!random.oneIn(3)) return;
+    this.#cluster.schedule.after(random.below(1500), () => {
+      if (!this.#cluster.healing) this.#damage(machine, random.pick([...kinds, 'identity', 'marker', 'marker']));
+    });
+  }
+
+  #damageFile({ world }: Machine, kind: Kind): boolean {
+    const { disk } = world;
+    const random = this.#random;
+    if (kind === 'identity' || kind === 'marker') {
+      const path = kind === 'identity' ? identityFileIn(memberFolder) : `${memberFolder}/repair`;
+      if ((disk.peek(path)?.length ?? 0) < 40) return false;
+      disk.rot(path, random.below(40), 0xff);
+      world.isDamaged ||= kind === 'marker';
+      return true;
+    }
+    if (kind === 'catalog') world.values.isDamaged = true;
+    else if (!this.#damageLog(world, kind)) return false;
+    world.isDamaged = true;
+    return true;
+  }
+
+  #damageLog({ disk, options }: Machine['world'], kind: Kind): boolean {
+    const random = this.#random;
+    const paths = (disk.list(logFolder) ?? [])
+      .filter((name) => name.endsWith('.wal'))
+      .map((name) => `${logFolder}/${name}`);
+    if (kind === 'logRemoved') {
+      for (const path of paths) disk.removeNow(path);
+      disk.syncDirectoryNow(logFolder);
+      return true;
+    }
+    const path = paths.at(random.oneIn(4) ? -2 : -1);
+    const bytes = path === undefined ? undefined : disk.peek(path);
+    if (path === undefined || bytes === undefined || bytes.length === 0) return false;
+    const at = random.below(Math.max(1, lastWritten(bytes, 0, bytes.length)));
+    const start = at - (at % sectorBytes);
+    const bit = 1 << random.below(8);
+    // Doing it twice takes it back.
+    const toggle = () => {
+      if (kind === 'logBit') disk.rot(path, at, bit);
+      else
+        for (const [i, byte] of bytes.subarray(start, start + sectorBytes).entries()) disk.rot(path, start + i, byte);
+    };
+    toggle();
+    const reading = readingOnly(disk);
+    const newest = new SnapDirectory(reading, `${memberFolder}/snap`, crc32c, silentLogger).newest()?.metadata;
+    const place = { disk: reading, directory: logFolder, checksum: crc32c, segmentBytes: options.segmentBytes };
+    const isNoticed = !openWalAt(place, newest).ok;
+    if (!isNoticed) toggle();
+    return isNoticed;
+  }
+}
+
+/** Makes a member behave towards a damaged peer as a Go etcd does. */
+export function behaveLikeEtcd(host: SimHost): void {
+  const { serve, received } = host;
+  host.serve = (request, answer) =>
+    request.path === repairPath ? answer({ status: 404, body: noBytes }) : serve.call(host, request, answer);
+  host.received = (message) =>
+    received.call(host, message.type === messageType.appResp ? { ...message, context: undefined } : message);
+}
+
+function identityOn(disk: SimDisk) {
+  const bytes = disk.peek(identityFileIn(memberFolder));
+  return bytes && decodeIdentity(bytes);
+}

@@ -1,0 +1,30 @@
+/**
+ * Decides whether a planted fault was detected.
+ *
+ * A fault counts as detected only if a rule that it is expected to break is reported, by the checker (`Violation`) or by a
+ * `check` (`BrokenInvariant`). Any other exception is a bug in the plant, the simulator or the member, and says nothing
+ * about that rule.
+ */
+import { BrokenInvariant } from '../../base/check.js';
+import { Violation } from '../checkers/checker.js';
+
+/**
+ * Returns the first seed whose run reports an `expected` violation, or undefined if every run passes. Throws if a run
+ * fails in any other way.
+ */
+export function firstSeedThatShows(
+  expected: readonly RegExp[],
+  seeds: Iterable<number>,
+  run: (seed: number) => void,
+): number | undefined {
+  for (const seed of seeds) {
+    try {
+      run(seed);
+    } catch (cause) {
+      const isViolation = cause instanceof Violation || cause instanceof BrokenInvariant;
+      if (isViolation && expected.some((violation) => violation.test(cause.message))) return seed;
+      throw new Error(`seed ${seed}: expected ${expected.join(' or ')}, but got ${cause}`, { cause });
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,253 @@
+/**
+ * Injects faults into a simulated cluster: into links, processes, disks and clocks. Each fault starts at a time drawn
+ * from the seed, lasts for a while and ends by itself. The mix of faults differs from seed to seed.
+ *
+ * Limits: only the operator (`operator.ts`) destroys disks, and never those of a quorum. Every other fault may hit all
+ * members at once.
+ */
+import type { MemberId } from '../../base/ids.js';
+import type { Random } from '../../base/random.js';
+import { DiskFailure } from '../../wire/wal/disk.js';
+import type { CrashMode } from '../machine/disk.js';
+import type { Machine } from '../machine/machine.js';
+import type { SimCluster } from '../runs/cluster.js';
+
+const modes: readonly CrashMode[] = ['drop', 'keep', 'tear', 'tear', 'tear'];
+
+type Kind =
+  | 'quality'
+  | 'oneWay'
+  | 'isolate'
+  | 'split'
+  | 'flap'
+  | 'sleep'
+  | 'depose'
+  | 'kill'
+  | 'stop'
+  | 'powerFails'
+  | 'powerFailsSoon'
+  | 'allPowerFails'
+  | 'syncError'
+  | 'fullDisk'
+  | 'slowDisk'
+  | 'wallJump'
+  | 'moveLeader';
+
+const kinds: readonly Kind[] = [
+  'quality',
+  'oneWay',
+  'isolate',
+  'split',
+  'flap',
+  'sleep',
+  'depose',
+  'kill',
+  'stop',
+  'powerFails',
+  'powerFailsSoon',
+  'syncError',
+  'fullDisk',
+  'slowDisk',
+  'wallJump',
+  'moveLeader',
+];
+
+export class FaultInjector {
+  readonly #cluster: SimCluster;
+  readonly #random: Random;
+  /** The faults of this run. One that is listed more often is more likely. */
+  readonly #bag: readonly Kind[];
+  readonly #everyMs: number;
+  readonly counts = new Map<Kind, number>();
+
+  constructor(cluster: SimCluster) {
+    this.#cluster = cluster;
+    this.#random = cluster.random.fork();
+    const random = this.#random;
+    // Each run has only a few kinds of faults, so that every kind has some runs in which the others do not mask it.
+    const chosen = random.shuffle([...kinds]).slice(0, 2 + random.below(kinds.length - 2));
+    this.#bag = [...chosen, ...chosen.slice(0, 3), 'quality', ...(random.oneIn(3) ? (['allPowerFails'] as const) : [])];
+    this.#everyMs = random.pick([300, 800, 2000, 5000]);
+    this.#later();
+  }
+
+  #later(): void {
+    const { schedule } = this.#cluster;
+    schedule.after(this.#random.below(2 * this.#everyMs), () => {
+      if (this.#cluster.healing) return;
+      this.#strike(this.#random.pick(this.#bag));
+      this.#later();
+    });
+  }
+
+  #strike(kind: Kind): void {
+    this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
+    const random = this.#random;
+    const victim = this.#victim();
+    if (victim === undefined) return;
+    switch (kind) {
+      case 'quality':
+        return this.#quality();
+      case 'oneWay':
+        return this.#cut([[victim.id, this.#other(victim)]]);
+      case 'isolate':
+        return this.#isolate(victim);
+      case 'split':
+        return this.#split();
+      case 'flap':
+        return this.#flap(victim.id, this.#other(victim), 2 + random.below(10));
+      case 'sleep':
+        return this.#sleep(victim);
+      case 'depose':
+        return this.#depose();
+      case 'kill':
+        return victim.kill();
+      case 'stop':
+        return victim.stop();
+      case 'powerFails':
+        return victim.powerFails(random.pick(modes));
+      case 'powerFailsSoon':
+        victim.world.disk.crashAtCall = victim.world.disk.calls + 1 + random.below(60);
+        return;
+      case 'allPowerFails':
+        for (const machine of this.#cluster.machines) machine.powerFails(random.pick(modes));
+        return;
+      case 'syncError':
+        return this.#diskFails(victim, 'EIO', 1);
+      case 'fullDisk':
+        return this.#diskFails(victim, 'ENOSPC', 200 + random.below(6000));
+      case 'slowDisk':
+        return this.#slow(victim);
+      case 'wallJump':
+        victim.world.wallOffsetMs += (random.below(2001) - 1000) * random.pick([1, 60, 3600]);
+        return;
+      case 'moveLeader':
+        return this.#moveLeader();
+    }
+  }
+
+  /** Draws the member to hit. It is the leader more often than any other. */
+  #victim(): Machine | undefined {
+    const { leader } = this.#cluster;
+    if (leader !== undefined && this.#random.oneIn(2)) return leader;
+    const there = this.#cluster.machines.filter(({ retired }) => !retired);
+    return there.length > 0 ? this.#random.pick(there) : undefined;
+  }
+
+  #other(than: Machine): MemberId {
+    const others = this.#cluster.machines.filter((machine) => machine !== than && !machine.retired);
+    return others.length > 0 ? this.#random.pick(others).id : than.id;
+  }
+
+  #quality(): void {
+    const random = this.#random;
+    const { quality } = this.#cluster.network;
+    quality.latencyMs = random.pick([0.3, 0.3, 1, 1, 5, 30]);
+    quality.lossOneIn = random.pick([0, 0, 0, 1000, 200, 30]);
+    quality.doubleOneIn = random.pick([0, 0, 5]);
+  }
+
+  /** Blocks the given directions for a while, or until the run heals. */
+  #cut(ways: readonly (readonly [MemberId, MemberId])[]): void {
+    const { network, schedule } = this.#cluster;
+    const random = this.#random;
+    for (const [from, to] of ways) network.block(from, to);
+    schedule.after(100 + random.below(random.pick([500, 3000, 12_000])), () => {
+      for (const [from, to] of ways) network.open(from, to);
+    });
+  }
+
+  /** `way`: 0 blocks messages from the victim, 1 blocks messages to it, and 2 blocks both. */
+  #isolate(victim: Machine, way = this.#random.below(3)): void {
+    const ways: [MemberId, MemberId][] = [];
+    for (const { id } of this.#cluster.machines) {
+      if (id === victim.id) continue;
+      if (way !== 1) ways.push([victim.id, id]);
+      if (way !== 0) ways.push([id, victim.id]);
+    }
+    this.#cut(ways);
+  }
+
+  #split(): void {
+    const { machines } = this.#cluster;
+    const side = machines.map(() => this.#random.oneIn(2));
+    const ways: [MemberId, MemberId][] = [];
+    machines.forEach((from, at) => {
+      machines.forEach((to, other) => {
+        if (side[at] !== side[other]) ways.push([from.id, to.id]);
+      });
+    });
+    this.#cut(ways);
+  }
+
+  #flap(from: MemberId, to: MemberId, times: number): void {
+    const { network, schedule } = this.#cluster;
+    if (times === 0 || this.#cluster.healing) return network.open(from, to);
+    if (times % 2 === 0) network.block(from, to);
+    else network.open(from, to);
+    schedule.after(10 + this.#random.below(400), () => this.#flap(from, to, times - 1));
+  }
+
+  #sleep(victim: Machine): void {
+    victim.sleep();
+    this.#cluster.schedule.after(50 + this.#random.below(this.#random.pick([500, 3000, 8000])), () => victim.wake());
+  }
+
+  /**
+   * Lets a leader sleep or isolates it until there is another one. Then clients read from it, before it learns that it
+   * was deposed.
+   */
+  #depose(): void {
+    const { leader, schedule, clients } = this.#cluster;
+    const host = leader?.host;
+    if (leader === undefined || host === undefined) return;
+    const random = this.#random;
+    const asleep = random.oneIn(2);
+    if (asleep) leader.sleep();
+    else this.#isolate(leader, 2);
+    const ms = 1000 + random.below(3000);
+    schedule.after(ms, () => {
+      for (let times = 3; times > 0; times--) clients.readFrom(host);
+    });
+    schedule.after(ms + random.below(1000), () => leader.wake());
+  }
+
+  /** Makes every call that would reach the disk fail. ENOSPC ends after `ms`, other errors after one call. */
+  #diskFails(victim: Machine, code: string, ms: number): void {
+    const { disk } = victim.world;
+    disk.fails = ({ kind, path }) =>
+      kind === 'write' || kind === 'sync' || kind === 'commit' || kind === 'writeValues'
+        ? new DiskFailure(code, path, `${code}: ${kind}, ${path}`)
+        : undefined;
+    const end = () => {
+      disk.fails = () => undefined;
+    };
+    if (code === 'ENOSPC') this.#cluster.schedule.after(ms, end);
+    else {
+      // Only one call fails.
+      const { fails } = disk;
+      disk.fails = (call) => {
+        const failure = fails(call);
+        if (failure !== undefined) end();
+        return failure;
+      };
+    }
+  }
+
+  #slow(victim: Machine): void {
+    const random = this.#random;
+    const { schedule } = this.#cluster;
+    if (random.oneIn(2)) victim.diskStallsToMs = schedule.nowMs + random.below(random.pick([300, 2500]));
+    victim.diskMs = random.pick([2, 10, 40]);
+    schedule.after(500 + random.below(8000), () => {
+      victim.diskMs = 0.3;
+    });
+  }
+
+  #moveLeader(): void {
+    const { leader } = this.#cluster;
+    if (leader === undefined) return;
+    const to = this.#other(leader);
+    leader.enter((host) => host.assembled.member.node.transferLeader(to));
+  }
+}

@@ -1,0 +1,443 @@
+/**
+ * A machine in a simulated cluster: whether a process runs on it, and when that process does its work.
+ *
+ *     down -> [start] -> up -> [pause] -> asleep -> [wake] -> up -> [power fails, killed, disk fails, removed] -> down
+ *
+ * Within a process, the member's lifecycle starts and halts servers, as in production.
+ *
+ * Input for a sleeping process is queued, like bytes in a socket. The process checks its timers only after it wakes,
+ * when all of them are late.
+ */
+import { check } from '../../base/check.js';
+import type { MemberId } from '../../base/ids.js';
+import type { Random } from '../../base/random.js';
+import type { Ending } from '../../member/lifecycle/lifecycle.js';
+import { type SupervisedMachine, Supervisor } from '../../member/lifecycle/supervisor.js';
+import { memberDefaults } from '../../member/options.js';
+import { DiskFailure } from '../../wire/wal/disk.js';
+import { rule } from '../checkers/checker.js';
+import type { ClusterChecker } from '../checkers/cluster-checker.js';
+import type { NetworkHost, SimNetwork } from '../network/network.js';
+import type { Schedule } from '../schedule.js';
+import { type CrashMode, SimCrash } from './disk.js';
+import { SimHost } from './host.js';
+import type { PeerProcess } from './peer-process.js';
+import { HaltedProcess, logFolder, repairDirectoryOf, stoppedFilesOf } from './repairs.js';
+import { rowsOf, SimDamage, valuesDamage } from './values.js';
+import { watchedDecisions, watchedLog } from './watched-lifecycle.js';
+import type { LogObserver, SimWorld } from './world.js';
+
+/** A sleeping process queues at most this much input. The rest is lost with its connections. */
+const heldMax = 2000;
+
+const isSegment = (name: string): boolean => name.endsWith('.wal');
+
+export interface MachineParts {
+  readonly schedule: Schedule;
+  readonly random: Random;
+  readonly network: SimNetwork;
+  readonly checker: Pick<ClusterChecker, 'begins' | 'look' | 'follow'> & { viewOf(id: MemberId): LogObserver };
+  /** Called when something has happened in the process, so that its output can be read. */
+  readonly looked: (host: SimHost) => void;
+  readonly begun: (host: SimHost) => void;
+  /** Called when a process has ended. `host` is undefined if the process failed to start. */
+  readonly ended: (machine: Machine, host: SimHost | undefined, how: ExitReason) => void;
+}
+
+interface DeferredAction {
+  readonly act: () => void;
+  readonly ofClient: boolean;
+}
+
+/** `halted` ends only a server. The process goes on. */
+export type ExitReason = 'power failed' | 'killed' | 'disk failed' | 'stopped' | 'removed' | 'halted';
+
+export class Machine implements NetworkHost {
+  host: SimHost | undefined;
+  life = 0;
+  asleep = false;
+  /** The member was removed or its disk is lost, so the machine never starts again. */
+  retired = false;
+  /** The speed of the disk in milliseconds per call. */
+  diskMs = 0.3;
+  diskStallsToMs = 0;
+  readonly #parts: MachineParts;
+  #supervisor: Supervisor | undefined;
+  /** Set while the process runs no server. */
+  #halted: HaltedProcess | undefined;
+  /** What the lifecycle has asked for, to be done once the member's current call has returned. */
+  #pending: (() => void) | undefined;
+  #lives = 0;
+  #held: DeferredAction[] = [];
+  #tickDue = false;
+  #turnDue = false;
+  #stoppingLife = -1;
+  #restedAtMs = Number.POSITIVE_INFINITY;
+  #diskDue = false;
+
+  constructor(
+    readonly world: SimWorld,
+    parts: MachineParts,
+  ) {
+    this.#parts = parts;
+  }
+
+  get id(): MemberId {
+    return this.world.site.own.id;
+  }
+
+  get up(): boolean {
+    return this.#supervisor !== undefined;
+  }
+
+  get state() {
+    return this.#supervisor?.lifecycle.state;
+  }
+
+  get isServing(): boolean {
+    return this.state === 'serving';
+  }
+
+  describe(): string {
+    const { site, isDamaged } = this.world;
+    const state = this.retired ? 'retired' : this.asleep ? 'asleep' : (this.state ?? 'down');
+    const { cause = '', detail = '' } = this.#supervisor?.directory?.progress.status ?? {};
+    return `${site.own.name} ${state}${isDamaged ? ` damaged (${cause}: ${detail})` : ''}`;
+  }
+
+  /** Starts a process. A disk failure or a power failure may end it at once. */
+  start(): void {
+    check(!this.up && !this.retired, 'one process at a time');
+    const { schedule, random } = this.#parts;
+    const { world } = this;
+    const { heartbeatMs, electionMs } = memberDefaults;
+    this.#beginLife();
+    world.nowMs = schedule.nowMs;
+    try {
+      const machine = this.#supervised();
+      const files = stoppedFilesOf(world, (act) => this.#after(random.below(50), () => this.deliver(act)));
+      const directory = world.options.repairs ? repairDirectoryOf(world, watchedLog, () => machine.nowMs()) : undefined;
+      const parts = { machine, stored: directory && { directory, files }, log: watchedLog, electionMs };
+      this.#supervisor = new Supervisor({ ...parts, decisions: watchedDecisions(world) });
+      this.#supervisor.start();
+    } catch (error) {
+      this.#failed(error);
+      return;
+    }
+    this.#tickAfter(random.below(heartbeatMs), heartbeatMs / world.clockRate, this.#supervisor);
+    this.#runPending();
+    this.enter(() => {});
+  }
+
+  /** Each server, and each time between two, has connections of its own. */
+  #beginLife(): void {
+    this.life = ++this.#lives;
+    this.#held = [];
+    this.asleep = this.#tickDue = this.#turnDue = this.#diskDue = false;
+    this.#restedAtMs = Number.POSITIVE_INFINITY;
+  }
+
+  #supervised(): SupervisedMachine {
+    const host = () => this.host;
+    return {
+      get assembled() {
+        return host()?.assembled;
+      },
+      nowMs: () => this.#parts.schedule.nowMs * this.world.clockRate,
+      damageOf: (cause) => (cause instanceof SimDamage ? cause.damage : undefined),
+      open: (done) => done(this.#open()),
+      serveClients() {},
+      standBy() {},
+      connect: () => {
+        check(this.#halted !== undefined, 'the server was closed');
+        const { peers, send } = this.world.site.network.begin(this.#halted);
+        return Object.assign(peers, { send });
+      },
+      close: (done) => {
+        this.#pending = () => this.#close(done);
+      },
+      stop: (ending) => {
+        this.#pending = () => this.#exit(ending);
+      },
+    };
+  }
+
+  #open(): { readonly cause: unknown } | undefined {
+    const { checker, begun } = this.#parts;
+    const { world } = this;
+    const assembled = (host: SimHost) => {
+      this.host = host;
+      this.#halted = undefined;
+      begun(host);
+      checker.begins(host);
+    };
+    try {
+      if (world.hasLostLog && world.disk.list(logFolder)?.some(isSegment) !== true)
+        throw new SimDamage({ cause: 'log', path: logFolder, error: 'there is no log' });
+      new SimHost(world, checker.viewOf(this.id), assembled, this.#supervisor);
+      return undefined;
+    } catch (cause) {
+      if (cause instanceof SimDamage) return { cause };
+      throw cause;
+    }
+  }
+
+  #close(done: () => void): void {
+    const { host, world } = this;
+    check(this.#supervisor !== undefined, 'a process runs');
+    this.host = undefined;
+    this.#halted = new HaltedProcess(world, this.#supervisor);
+    const { crashAtCall } = world.disk;
+    world.kill();
+    world.disk.crashAtCall = crashAtCall;
+    this.#beginLife();
+    this.#parts.network.ended(this.id);
+    this.#parts.ended(this, host, 'halted');
+    this.deliver(done);
+    this.enter(() => {});
+  }
+
+  #exit(ending: Ending): void {
+    if (ending.why === 'failed') throw ending.cause;
+    if (ending.why === 'removed') return this.#end('removed', () => this.world.kill());
+    rule(ending.why !== 'diverged' || this.world.mayDiverge, () => 'a member finds a conflict where there is none');
+    // The operator has to replace a member that does not know its peers.
+    if (this.world.isDamaged) this.lose();
+    else this.kill();
+  }
+
+  /** Returns false if there was nothing to do. */
+  #runPending(): boolean {
+    const pending = this.#pending;
+    this.#pending = undefined;
+    pending?.();
+    return pending !== undefined;
+  }
+
+  deliver(act: (process: PeerProcess) => void): void {
+    const halted = this.#halted;
+    if (halted === undefined) return this.enter(act);
+    this.world.nowMs = this.#parts.schedule.nowMs;
+    try {
+      act(halted);
+      while (this.#halted === halted && this.#pending === undefined && this.world.disk.runSoon());
+    } catch (error) {
+      return this.#failed(error);
+    }
+    if (!this.#runPending()) this.#arrange(false);
+  }
+
+  hasRemoved(id: MemberId): boolean {
+    return this.host?.assembled.members.isRemoved(id) === true;
+  }
+
+  /**
+   * Runs something in the process, or queues it while the process sleeps. `ofClient`: it comes from a client, not from
+   * a member.
+   */
+  enter(act: (host: SimHost) => void, ofClient = false): void {
+    const { host } = this;
+    if (host === undefined) return;
+    if (!this.asleep) {
+      this.#run(() => act(host));
+      return;
+    }
+    if (this.#held.length >= heldMax) return;
+    this.#held.push({ act: () => this.#run(() => act(host)), ofClient });
+  }
+
+  sleep(): void {
+    if (this.host !== undefined) this.asleep = true;
+  }
+
+  /** Wakes the process. Queued input and late timers are handled in a random order. */
+  wake(): void {
+    if (!this.asleep) return;
+    this.asleep = false;
+    const held = this.#held;
+    this.#held = [];
+    const { life } = this;
+    const { random } = this.#parts;
+    const ticks = () => {
+      if (this.#tickDue && this.life === life) this.#tick();
+      this.#tickDue = false;
+    };
+    if (random.oneIn(2)) ticks();
+    const doAll = (some: readonly DeferredAction[]) => {
+      for (const { act } of some) if (this.life === life) act();
+    };
+    // Each connection keeps its own order, but the order between connections is random.
+    const ofClients = held.filter(({ ofClient }) => ofClient);
+    const ofMembers = held.filter(({ ofClient }) => !ofClient);
+    if (random.oneIn(2)) doAll(ofClients.splice(0));
+    doAll(ofMembers);
+    doAll(ofClients);
+    ticks();
+    if (this.life === life) this.enter(() => {});
+  }
+
+  powerFails(mode: CrashMode): void {
+    this.#end('power failed', () => this.world.crash(mode));
+  }
+
+  kill(): void {
+    this.#end('killed', () => this.world.kill());
+  }
+
+  /** Stops the process in an orderly way: it transfers leadership and makes everything applied durable. */
+  stop(): void {
+    const { life } = this;
+    this.enter((host) => {
+      this.#stoppingLife = life;
+      host.beforeStop(() =>
+        // This must not run inside the member's current call.
+        this.#parts.schedule.after(0, () => {
+          if (this.life === life) this.#leave(host);
+        }),
+      );
+    });
+  }
+
+  /** A transfer of leadership that fails delays a stop by seconds. */
+  get isStopping(): boolean {
+    return this.life === this.#stoppingLife;
+  }
+
+  #leave(host: SimHost): void {
+    try {
+      // An entry that takes several turns is finished before the process stops.
+      try {
+        host.stop();
+      } finally {
+        this.#parts.checker.follow(host);
+      }
+      this.#end('stopped', () => this.world.kill());
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  /** Destroys the machine and its disk. */
+  lose(): void {
+    this.retired = true;
+    this.kill();
+  }
+
+  #end(how: ExitReason, then: () => void): void {
+    const { host } = this;
+    if (this.life === 0) return;
+    this.life = 0;
+    this.host = undefined;
+    this.#supervisor = this.#halted = this.#pending = undefined;
+    this.asleep = false;
+    then();
+    this.#parts.network.ended(this.id);
+    if (how === 'removed') this.retired = true;
+    this.#parts.ended(this, host, how);
+  }
+
+  /** `more`: this was input and not the end of a turn, so a turn has to follow. */
+  #run(act: () => void, more = true): void {
+    const { host, life } = this;
+    if (host === undefined) return;
+    this.world.nowMs = this.#parts.schedule.nowMs;
+    try {
+      act();
+      while (this.world.disk.runSoon());
+    } catch (error) {
+      this.#parts.looked(host);
+      this.#failed(error);
+      return;
+    }
+    this.#parts.checker.look(host);
+    this.#parts.looked(host);
+    if (this.life !== life) return;
+    if (this.#runPending()) return;
+    if (this.isServing) {
+      this.world.hasLostLog = false;
+      this.world.isDamaged = this.world.values.badBlocks.size > 0;
+    }
+    this.#arrange(more);
+  }
+
+  #failed(error: unknown): void {
+    const { random } = this.#parts;
+    if (error instanceof SimCrash) this.powerFails(random.pick(['drop', 'keep', 'tear', 'tear']));
+    else if (error instanceof DiskFailure) this.#end('disk failed', () => this.world.kill());
+    else throw error;
+  }
+
+  /** Schedules the work that follows from what has just happened. */
+  #arrange(more: boolean): void {
+    const { schedule, random } = this.#parts;
+    if (more && !this.#turnDue) {
+      this.#turnDue = true;
+      this.#after(random.below(1500) / 1000, () => {
+        this.#turnDue = false;
+        this.#endTurn();
+      });
+    }
+    if (!this.#diskDue && !this.world.disk.idle) {
+      this.#diskDue = true;
+      const stalledMs = Math.max(0, this.diskStallsToMs - schedule.nowMs);
+      this.#after(stalledMs + this.diskMs * (0.3 + random.below(1000) / 700), () => {
+        this.#diskDue = false;
+        this.deliver((running) => running.diskTurn());
+      });
+    }
+  }
+
+  #endTurn(): void {
+    const { host } = this;
+    if (this.asleep) this.enter(() => {});
+    else if (host !== undefined) this.#run(() => this.#restAfter(host.endTurn()), false);
+  }
+
+  /** Schedules one turn at the earliest time that any resting work has asked for. */
+  #restAfter(restMs: number): void {
+    const { nowMs } = this.#parts.schedule;
+    const atMs = nowMs + Math.max(0.1, restMs / this.world.clockRate);
+    if (atMs >= this.#restedAtMs) return;
+    this.#restedAtMs = atMs;
+    this.#after(atMs - nowMs, () => {
+      if (this.#restedAtMs !== atMs) return;
+      this.#restedAtMs = Number.POSITIVE_INFINITY;
+      this.enter(() => {});
+    });
+  }
+
+  #tickAfter(ms: number, periodMs: number, supervisor: Supervisor): void {
+    this.#parts.schedule.after(ms, () => {
+      if (this.#supervisor !== supervisor) return;
+      this.#tickAfter(periodMs, periodMs, supervisor);
+      if (this.asleep) this.#tickDue = true;
+      else this.#tick();
+    });
+  }
+
+  #tick(): void {
+    this.deliver((running) => {
+      running.tick();
+      this.#scrub();
+      this.#supervisor?.tick();
+    });
+  }
+
+  /** Finds damaged blocks now and then. One that a compaction has dropped is gone. */
+  #scrub(): void {
+    const { values } = this.world;
+    if (values.badBlocks.size === 0 || !this.isServing || !this.#parts.random.oneIn(10)) return;
+    const rows = rowsOf(values.load());
+    for (const main of values.badBlocks.keys()) {
+      if (!rows.some((row) => row.main === main)) values.badBlocks.delete(main);
+      else this.#supervisor?.report({ kind: 'scrubbed', damage: valuesDamage(`block ${main} is damaged`) });
+    }
+  }
+
+  #after(ms: number, act: () => void): void {
+    const { life } = this;
+    this.#parts.schedule.after(ms, () => {
+      if (this.life === life) act();
+    });
+  }
+}

@@ -1,0 +1,40 @@
+/** The place of a simulated machine: its member, its cluster, and its connection to the other members. */
+import type { ClusterId } from '../../base/ids.js';
+import { clusterIdOf, memberIdOf } from '../../cluster/ids.js';
+import type { Member as ClusterMember } from '../../cluster/member.js';
+import { noPeers } from '../../member/peers/peers.js';
+import type { World } from '../../member/world.js';
+import type { PeerProcess } from './peer-process.js';
+
+/** The member of a machine, and the members that it can reach. */
+export interface Site {
+  readonly own: ClusterMember;
+  readonly clusterId: ClusterId;
+  /** Empty if the cluster already exists and the member joins it. */
+  readonly founders: readonly ClusterMember[];
+  /** The members that it contacts until the log says who the members are. */
+  readonly known: readonly ClusterMember[];
+  readonly network: SimPort;
+}
+
+/** The network as one machine sees it. */
+export interface SimPort {
+  /** Called when a process starts. Messages for it are delivered to `host`. */
+  begin(host: PeerProcess): Pick<World, 'send' | 'sendSnapshot' | 'peers'>;
+}
+
+export function founder(name: string, peerUrl: string): ClusterMember {
+  const id = memberIdOf([peerUrl], 'simulated', undefined);
+  return { id, name, peerUrls: [peerUrl], clientUrls: [], isLearner: false };
+}
+
+const alone = founder('solo', 'http://localhost:2380');
+export const soloSite: Site = {
+  own: alone,
+  clusterId: clusterIdOf([alone.id]),
+  founders: [alone],
+  known: [],
+  network: {
+    begin: () => ({ send: () => {}, sendSnapshot: (_to, _message, dump) => dump.close(), peers: noPeers }),
+  },
+};

@@ -1,0 +1,372 @@
+/**
+ * The network between simulated members. As in rafthttp, each member receives from every other member over two streams,
+ * one for appends and one for all other messages. Without a stream, messages are sent as separate posts. Everything is
+ * encoded by the real codecs, and the bytes are split at random places.
+ *
+ *     stream   in order and complete up to the point where it breaks; a blocked link delays its data until it opens
+ *     post     independent of each other: delayed, reordered, duplicated or lost
+ *
+ * A link has one direction. `LinkQuality` decides how much is lost or delayed.
+ */
+import { concatBytes } from '../../base/bytes.js';
+import type { MemberId } from '../../base/ids.js';
+import type { Random } from '../../base/random.js';
+import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/peers/peers.js';
+import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
+import { AppendDecoder, AppendEncoder } from '../../wire/peer/append-stream.js';
+import { MessageDecoder, MessageEncoder, writeUint64 } from '../../wire/peer/message-stream.js';
+import { SnapshotPostReader } from '../../wire/peer/snapshot-post.js';
+import { Writer } from '../../wire/proto/writer.js';
+import { messageSize, writeMessage } from '../../wire/raftpb/codec.js';
+import { type Message, messageType } from '../../wire/raftpb/types.js';
+import type { PeerProcess } from '../machine/peer-process.js';
+import type { SimPort } from '../machine/site.js';
+import type { Schedule } from '../schedule.js';
+import { Post, Stream } from './link.js';
+
+/** A machine as the network sees it. */
+export interface NetworkHost {
+  readonly id: MemberId;
+  /** Changes with every process; 0 while none is running. */
+  readonly life: number;
+  /** Whether the machine's process knows that a member was removed. */
+  hasRemoved(id: MemberId): boolean;
+  /** Runs something in the process, now or when it wakes. Does nothing if there is no process. */
+  deliver(act: (host: PeerProcess) => void): void;
+}
+
+/** The present quality of all links. */
+export interface LinkQuality {
+  latencyMs: number;
+  /** On average, one in this many chunks breaks its stream, and one in this many posts is lost. 0: none. */
+  lossOneIn: number;
+  /** On average, one in this many posts is duplicated. 0: none. */
+  doubleOneIn: number;
+}
+
+/** Network faults that a correct member could not tolerate; see `cluster-faults.ts`. */
+export interface Tampering {
+  /** Replaces an arriving message. */
+  arrives?(message: Message): readonly Message[];
+}
+
+export class SimNetwork {
+  readonly quality: LinkQuality = { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 };
+  tampering: Tampering = {};
+  /** Members do without these, as they do with Go members. */
+  unannounced: readonly PeerFeature[] = [];
+  /** Called for each message when it is sent. */
+  onSend: (from: MemberId, message: Message) => void = () => {};
+  messages = 0;
+  snapshots = 0;
+  /** For each request in flight, what fails it, and the member that is to answer it. */
+  readonly requests = new Map<() => void, MemberId>();
+  readonly #stations = new Map<MemberId, NetworkHost>();
+  readonly #links = new Map<string, Link>();
+  readonly #blocked = new Set<string>();
+
+  constructor(
+    readonly schedule: Schedule,
+    readonly random: Random,
+  ) {}
+
+  attach(station: NetworkHost): SimPort {
+    this.#stations.set(station.id, station);
+    return { begin: (host) => this.#begin(station, host) };
+  }
+
+  station(id: MemberId): NetworkHost | undefined {
+    return this.#stations.get(id);
+  }
+
+  isBlocked(from: MemberId, to: MemberId): boolean {
+    return this.#blocked.has(keyOf(from, to));
+  }
+
+  block(from: MemberId, to: MemberId): void {
+    this.#blocked.add(keyOf(from, to));
+  }
+
+  open(from: MemberId, to: MemberId): void {
+    if (this.#blocked.delete(keyOf(from, to))) this.#links.get(keyOf(from, to))?.opened();
+  }
+
+  openAll(): void {
+    this.#blocked.clear();
+    for (const link of this.#links.values()) link.opened();
+  }
+
+  /** Breaks all connections of a machine whose process has ended. */
+  ended(id: MemberId): void {
+    for (const [fail, to] of this.requests) if (to === id) this.schedule.after(1, fail);
+    for (const link of this.#links.values()) if (link.from.id === id || link.to.id === id) link.cut();
+  }
+
+  link(from: NetworkHost, to: NetworkHost): Link {
+    const key = keyOf(from.id, to.id);
+    const known = this.#links.get(key);
+    if (known !== undefined) return known;
+    const made = new Link(this, from, to);
+    this.#links.set(key, made);
+    return made;
+  }
+
+  #begin(station: NetworkHost, host: PeerProcess): ReturnType<SimPort['begin']> {
+    const peers = new SimPeers(this, station, host);
+    const send = (to: MemberId, message: Message) => {
+      const other = this.#stations.get(to);
+      if (other === undefined || peers.removed.has(to)) return;
+      this.messages++;
+      this.onSend(station.id, message);
+      this.link(station, other).send(message);
+    };
+    const sendSnapshot = (to: MemberId, message: Message, dump: DatabaseDump, done: (arrived: boolean) => void) => {
+      const other = this.#stations.get(to);
+      if (other === undefined || peers.removed.has(to)) {
+        dump.close();
+        station.deliver(() => done(false));
+        return;
+      }
+      this.snapshots++;
+      this.onSend(station.id, message);
+      this.link(station, other).sendSnapshot(message, dump, done);
+    };
+    return { send, sendSnapshot, peers };
+  }
+}
+
+const keyOf = (from: MemberId, to: MemberId): string => `${from} ${to}`;
+
+/** The peers of one process. */
+class SimPeers implements Peers {
+  readonly removed = new Set<MemberId>();
+  readonly #known = new Set<MemberId>();
+
+  constructor(
+    readonly network: SimNetwork,
+    readonly own: NetworkHost,
+    readonly host: PeerProcess,
+  ) {}
+
+  add(id: MemberId): void {
+    this.#known.add(id);
+    this.#connect(id);
+  }
+
+  update(id: MemberId): void {
+    this.#connect(id);
+  }
+
+  remove(id: MemberId): void {
+    this.#known.delete(id);
+    this.removed.add(id);
+    // If the removed member reconnects, it learns why it was disconnected.
+    const other = this.network.station(id);
+    if (other !== undefined) this.network.link(this.own, other).cut();
+  }
+
+  supports(_id: MemberId, feature: PeerFeature): boolean {
+    return !this.network.unannounced.includes(feature);
+  }
+
+  activeSinceMs(id: MemberId): number | undefined {
+    const other = this.network.station(id);
+    if (other === undefined || !this.#known.has(id)) return undefined;
+    const sinceMs = this.network.link(other, this.own).attachedSinceMs;
+    // A real member keeps dialing, also to a follower that sends it nothing.
+    if (sinceMs === undefined && other.life !== 0) this.#connect(id);
+    return sinceMs === undefined ? undefined : this.host.clockMs - (this.network.schedule.nowMs - sinceMs);
+  }
+
+  ask(id: MemberId, request: PeerRequest, answered: (answer: PeerAnswer | undefined) => void): void {
+    const { network, own } = this;
+    const other = network.station(id);
+    const { life } = own;
+    let open = true;
+    const answer = (found: PeerAnswer | undefined) => {
+      network.requests.delete(fail);
+      if (!open || own.life !== life) return;
+      open = false;
+      own.deliver(() => answered(found));
+    };
+    const fail = () => answer(undefined);
+    network.requests.set(fail, id);
+    network.schedule.after(request.timeoutMs / this.host.rate, fail);
+    if (other === undefined || !this.#known.has(id)) {
+      network.schedule.after(0, () => answer(undefined));
+      return;
+    }
+    network
+      .link(own, other)
+      .carry(() =>
+        other.deliver((host) => host.serve(request, (found) => network.link(other, own).carry(() => answer(found)))),
+      );
+  }
+
+  #connect(id: MemberId): void {
+    const other = this.network.station(id);
+    if (other !== undefined) this.network.link(other, this.own).connect();
+  }
+}
+
+/** How much of a database is read, and how much is planned, in one step. */
+const pieceBytes = 16 << 10;
+const planBytes = 64 << 10;
+const answerWithinMs = 10_000;
+
+/** One direction between two machines. */
+class Link {
+  readonly #appends: Stream;
+  readonly #messages: Stream;
+  readonly #post: Post;
+
+  constructor(
+    readonly network: SimNetwork,
+    readonly from: NetworkHost,
+    readonly to: NetworkHost,
+  ) {
+    const make = () => ({ encoder: new AppendEncoder(), decoder: new AppendDecoder(to.id, from.id) });
+    this.#appends = new Stream(this, make);
+    this.#messages = new Stream(this, () => ({ encoder: new MessageEncoder(), decoder: new MessageDecoder() }));
+    this.#post = new Post(this);
+  }
+
+  get blocked(): boolean {
+    return this.network.isBlocked(this.from.id, this.to.id);
+  }
+
+  get attachedSinceMs(): number | undefined {
+    return this.#messages.attachedSinceMs;
+  }
+
+  /** Draws the delay of a message. */
+  latencyMs(): number {
+    const { random, quality } = this.network;
+    const ms = quality.latencyMs * (0.2 + random.below(1000) / 600);
+    return random.oneIn(50) ? ms * 10 : ms;
+  }
+
+  get lost(): boolean {
+    const { random, quality } = this.network;
+    return quality.lossOneIn > 0 && random.oneIn(quality.lossOneIn);
+  }
+
+  send(message: Message): void {
+    const stream = message.type === messageType.app && this.#appends.attached ? this.#appends : this.#messages;
+    if (stream.attached) stream.send(message);
+    else {
+      this.#post.send(message);
+      this.connect();
+    }
+  }
+
+  connect(): void {
+    this.#appends.connect();
+    this.#messages.connect();
+  }
+
+  cut(): void {
+    this.#appends.break();
+    this.#messages.break();
+    this.connect();
+  }
+
+  opened(): void {
+    this.#appends.pump();
+    this.#messages.pump();
+  }
+
+  /** Delivers a message. */
+  arrive(message: Message): void {
+    for (const each of this.#tampered(message))
+      this.to.deliver((host) => {
+        if (!host.isRemoved(this.from.id)) host.received(each);
+        else this.#notifyRemoved();
+      });
+  }
+
+  #tampered(message: Message): readonly Message[] {
+    return this.network.tampering.arrives?.(message) ?? [message];
+  }
+
+  /** Tells the sender that it was removed, as the response to its message does in production. */
+  #notifyRemoved(): void {
+    const { life } = this.from;
+    this.network.schedule.after(this.latencyMs(), () => {
+      const { from, to, network } = this;
+      if (from.life === life && !network.isBlocked(to.id, from.id)) from.deliver((host) => host.removedByPeer());
+    });
+  }
+
+  /** Tells the sender after a while that a message was not delivered. */
+  failed(): void {
+    const { life } = this.from;
+    this.network.schedule.after(this.network.random.below(500), () => {
+      if (this.from.life === life) this.from.deliver((host) => host.unreachable(this.to.id));
+    });
+  }
+
+  /** Carries a request or a response, which is lost if the link is blocked or loses it. */
+  carry(arrived: () => void): void {
+    this.network.schedule.after(this.latencyMs(), () => {
+      if (!this.blocked && !this.lost) arrived();
+    });
+  }
+
+  /** Sends a snapshot. The dump is read piece by piece, and the receiver uses the database only once it is complete. */
+  sendSnapshot(message: Message, dump: DatabaseDump, done: (arrived: boolean) => void): void {
+    const { schedule, random } = this.network;
+    const [fromLife, toLife] = [this.from.life, this.to.life];
+    const reader = new SnapshotPostReader();
+    const pieces: Uint8Array[] = [];
+    let planned = false;
+    let first: Uint8Array | undefined = headOf(message);
+    let open = true;
+    const ended = (arrived: boolean) => {
+      if (this.from.life !== fromLife || !open) return;
+      open = false;
+      this.from.deliver(() => {
+        dump.close();
+        done(arrived);
+      });
+    };
+    const next = () => {
+      if (this.from.life !== fromLife) return;
+      if (this.blocked || this.lost || this.to.life !== toLife || toLife === 0) return ended(false);
+      this.from.deliver(() => {
+        const isPlanned = planned;
+        const piece = first ?? (isPlanned ? dump.next(1 + random.below(pieceBytes)) : undefined);
+        if (!isPlanned) planned = dump.plan(planBytes);
+        first = undefined;
+        if (piece !== undefined) for (const part of cut(piece.slice(), random)) pieces.push(reader.add(part));
+        if (!isPlanned || piece !== undefined) return schedule.after(this.latencyMs(), next);
+        const [arrived] = reader.message === undefined ? [] : this.#tampered(reader.message);
+        if (arrived === undefined) return ended(false);
+        // A missing response counts as a failure.
+        schedule.after(answerWithinMs, () => ended(false));
+        this.to.deliver((host) =>
+          host.receivedSnapshot(arrived, concatBytes(pieces), () =>
+            schedule.after(this.latencyMs(), () => ended(true)),
+          ),
+        );
+      });
+    };
+    schedule.after(this.latencyMs(), next);
+  }
+}
+
+function headOf(message: Message): Uint8Array {
+  const size = messageSize(message);
+  const writer = new Writer(size + 8);
+  writeUint64(writer, size);
+  writeMessage(writer, message);
+  return writer.copy();
+}
+
+function* cut(bytes: Uint8Array, random: Random): Iterable<Uint8Array> {
+  const at = random.below(bytes.length + 1);
+  if (at > 0) yield bytes.subarray(0, at);
+  if (at < bytes.length) yield bytes.subarray(at);
+}
+
+export type { Link };

@@ -1,0 +1,242 @@
+/**
+ * Checks a raft cluster from outside, by what its nodes send, store, commit and apply. It does not depend on how they
+ * do it.
+ *
+ * It checks the rules of the thesis, figure 3.2: election safety, log matching, leader completeness and state-machine
+ * safety. It also checks what the thesis takes for granted: one vote per term, no promise before it is stored, no
+ * commit before a quorum has stored the entry, and reads that miss nothing.
+ */
+import { check } from '../../base/check.js';
+import { crc32c } from '../../base/crc32c.js';
+import { type MemberId, noMember } from '../../base/ids.js';
+import { type Configuration, describeConfiguration } from '../../raft/configuration.js';
+import { checkInvariants } from '../../raft/fixtures/invariants.js';
+import type { MemoryStorage, RawNode } from '../../raft/index.js';
+import { type Entry, type Message, messageType } from '../../wire/raftpb/types.js';
+
+/** The parts of a node that the checker may inspect. */
+export interface ObservedNode {
+  readonly id: MemberId;
+  readonly node: RawNode;
+  /** The state that has reached the disk. */
+  readonly storage: MemoryStorage;
+}
+
+export class Checker {
+  readonly #leaders = new Map<number, MemberId>();
+  /** By node and term: the candidate that the node has sent its vote to. */
+  readonly #votes = new Map<string, MemberId>();
+  /** By term and index: the content of the entry, and the term of the entry before it. */
+  readonly #written = new Map<string, string>();
+  /** By index: the term and the content of the committed entry. */
+  readonly #committedTerms: number[] = [];
+  readonly #committedTexts: string[] = [];
+  /** By index: the term of the leader that committed the entry. */
+  readonly #committedIn: number[] = [];
+  /** By index of a change: the configuration after it. */
+  readonly #configurations = new Map<number, string>();
+  readonly #lastTerm = new Map<MemberId, number>();
+  readonly #lastVote = new Map<MemberId, { readonly term: number; readonly vote: MemberId }>();
+  readonly #lastConfiguration = new Map<MemberId, Configuration>();
+  readonly #lastCommit = new Map<MemberId, number>();
+  /** By the read's own mark: the commit index when it was requested. */
+  readonly #reads = new Map<string, number>();
+  /** How often each rule was checked. A simulation in which nothing happens must not pass. */
+  readonly counts = { elections: 0, commits: 0, applied: 0, promises: 0, reads: 0, configurations: 0 };
+  committed: number;
+
+  /** All nodes start with a snapshot at `index`. */
+  constructor(index: number, term: number) {
+    this.committed = index;
+    for (let at = 0; at <= index; at++) {
+      this.#committedTerms.push(at === index ? term : 0);
+      this.#committedTexts.push('');
+      this.#committedIn.push(0);
+    }
+  }
+
+  /** Records the entries that all nodes have in their logs from the start. */
+  founded(entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      this.#committedTerms.push(entry.term);
+      this.#committedTexts.push(textOf(entry));
+      this.#committedIn.push(0);
+      this.committed = entry.index;
+    }
+  }
+
+  /** Checks a node. Must be called after each of its steps. */
+  look(witness: ObservedNode, all: readonly ObservedNode[], thoroughly = true): void {
+    const { raft } = witness.node;
+    const { id } = witness;
+    check(raft.term >= (this.#lastTerm.get(id) ?? 0), `node ${id}: the term never falls`);
+    this.#lastTerm.set(id, raft.term);
+    const held = this.#lastVote.get(id);
+    if (held === undefined || held.term !== raft.term || held.vote !== raft.vote) {
+      check(
+        held === undefined || held.term !== raft.term || held.vote === noMember,
+        `node ${id} changes its vote in term ${raft.term}`,
+      );
+      this.#lastVote.set(id, { term: raft.term, vote: raft.vote });
+    }
+    if (thoroughly) checkInvariants(raft);
+    const { log } = raft;
+    const last = this.#lastCommit.get(id) ?? 0;
+    check(log.committed >= last, `node ${id}: the commit index never falls while it runs`);
+    if (log.committed > last) {
+      this.#lastCommit.set(id, log.committed);
+      this.#commits(witness, last, all);
+    }
+    this.#lastConfiguration.set(id, raft.tracker.configuration);
+    if (raft.role === 'leader') this.#leads(witness);
+  }
+
+  /** Called when a node restarts. It knows only what was stored, which may be less than it knew before. */
+  restarted(id: MemberId): void {
+    this.#lastTerm.delete(id);
+    this.#lastVote.delete(id);
+    this.#lastCommit.delete(id);
+  }
+
+  /** Checks election safety and leader completeness. */
+  #leads({ id, node }: ObservedNode): void {
+    const { raft } = node;
+    const before = this.#leaders.get(raft.term);
+    check(before === undefined || before === id, `nodes ${before} and ${id} both lead term ${raft.term}`);
+    if (before !== undefined) return;
+    this.#leaders.set(raft.term, id);
+    this.counts.elections++;
+    // The leader must have everything that was committed in earlier terms. Other members may be ahead by now, because
+    // its votes may have been delayed. By log matching, the last of these entries vouches for all before it.
+    let due = this.committed;
+    while (due > 0 && (this.#committedIn[due] as number) >= raft.term) due--;
+    const { log } = raft;
+    check(
+      log.firstIndex() > due || log.matches(due, this.#committedTerms[due] as number),
+      `node ${id} leads term ${raft.term} without the committed entry ${due}`,
+    );
+  }
+
+  /** Checks state-machine safety, and that a quorum has stored what is committed. */
+  #commits({ id, node }: ObservedNode, before: number, all: readonly ObservedNode[]): void {
+    const { log } = node.raft;
+    const from = Math.max(before + 1, log.firstIndex());
+    const entries = from > log.committed ? [] : log.slice(from, log.committed + 1, Number.POSITIVE_INFINITY);
+    check(typeof entries !== 'string', 'committed entries can be read');
+    for (const entry of entries) {
+      const { index, term } = entry;
+      if (index <= this.committed) {
+        check(
+          this.#committedTerms[index] === term && this.#committedTexts[index] === textOf(entry),
+          `node ${id} commits another entry at ${index} than was committed before`,
+        );
+        continue;
+      }
+      check(
+        index === this.committed + 1,
+        `node ${id} commits ${index}, but nobody has committed ${this.committed + 1}`,
+      );
+      this.#committedTerms.push(term);
+      this.#committedTexts.push(textOf(entry));
+      this.#committedIn.push(node.raft.term);
+      this.committed = index;
+      this.counts.commits++;
+      // Only a leader commits an entry first, so its configuration decides.
+      check(node.raft.role === 'leader', `node ${id} is the first to commit ${index}, but does not lead`);
+      const { configuration } = node.raft.tracker;
+      // One step may both commit entries and apply a membership change, so the configuration before the step counts as
+      // well.
+      const earlier = this.#lastConfiguration.get(id) ?? configuration;
+      const held = all.filter(({ storage }) => holds(storage, index, term)).map((each) => each.id);
+      check(
+        isQuorum(held, configuration) || isQuorum(held, earlier),
+        `entry ${index} is committed, but stored by ${held.join()} of ${describeConfiguration(configuration)}`,
+      );
+    }
+  }
+
+  /** Checks log matching: an entry with a given term and index is the same on all nodes, and follows the same entry. */
+  writes(storage: MemoryStorage, entries: readonly Entry[]): void {
+    let previous = entries[0] === undefined ? 0 : storage.term(entries[0].index - 1);
+    for (const entry of entries) {
+      const key = `${entry.term}/${entry.index}`;
+      const text = `${previous} ${textOf(entry)}`;
+      const before = this.#written.get(key);
+      check(before === undefined || before === text, `entry ${key} is written as "${text}", and was "${before}"`);
+      this.#written.set(key, text);
+      previous = entry.term;
+    }
+  }
+
+  /** Checks that the promise in a message has reached the disk. */
+  sends({ id, storage }: ObservedNode, message: Message): void {
+    if (message.reject) return;
+    if (message.type === messageType.appResp && message.index > 0) {
+      this.counts.promises++;
+      // An acknowledgement of an earlier term is stale. The log may have been truncated since then, and the next leader
+      // was elected with the votes of members that knew what it had.
+      const term = storage.initialState().hardState?.term ?? 0;
+      const stale = message.term < term;
+      check(
+        stale || storage.lastIndex() >= message.index,
+        `node ${id} acknowledges ${message.index} before it is stored`,
+      );
+    } else if (message.type === messageType.voteResp) {
+      this.counts.promises++;
+      const stored = storage.initialState().hardState;
+      check(
+        stored !== undefined &&
+          (stored.term > message.term || (stored.term === message.term && stored.vote === message.to)),
+        `node ${id} votes in term ${message.term} before its vote is stored`,
+      );
+      const key = `${id} ${message.term}`;
+      const before = this.#votes.get(key);
+      check(before === undefined || before === message.to, `node ${id} votes twice in term ${message.term}`);
+      this.#votes.set(key, message.to);
+    }
+  }
+
+  applies(id: MemberId, entry: Entry): void {
+    this.counts.applied++;
+    check(entry.index <= this.committed, `node ${id} applies ${entry.index}, which is not committed`);
+    check(
+      this.#committedTerms[entry.index] === entry.term && this.#committedTexts[entry.index] === textOf(entry),
+      `node ${id} applies another entry at ${entry.index} than was committed`,
+    );
+  }
+
+  reconfigures(id: MemberId, index: number, configuration: Configuration): void {
+    this.counts.configurations++;
+    const text = describeConfiguration(configuration);
+    const before = this.#configurations.get(index);
+    check(before === undefined || before === text, `node ${id} has ${text} at ${index}, another has ${before}`);
+    this.#configurations.set(index, text);
+  }
+
+  asks(mark: string): void {
+    this.#reads.set(mark, this.committed);
+  }
+
+  /** Checks linearizability: a read sees everything that was committed when it was requested. */
+  answers(mark: string, index: number): void {
+    const due = this.#reads.get(mark);
+    check(due !== undefined, `read ${mark} was never asked`);
+    this.counts.reads++;
+    check(index >= due, `read ${mark} is answered at ${index}, but ${due} was committed when it was asked`);
+  }
+}
+
+function textOf({ type, data }: Entry): string {
+  return `${type} ${data.length < 40 ? String.fromCharCode(...data) : `${data.length} bytes ${crc32c(data)}`}`;
+}
+
+function isQuorum(held: readonly MemberId[], { voters, outgoing }: Configuration): boolean {
+  const most = (of: readonly MemberId[]) =>
+    of.length === 0 || of.filter((id) => held.includes(id)).length > of.length / 2;
+  return most(voters) && most(outgoing);
+}
+
+function holds(storage: MemoryStorage, index: number, term: number): boolean {
+  const stored = storage.term(index);
+  return stored === term || stored === 'compacted' || storage.firstIndex() > index;
+}

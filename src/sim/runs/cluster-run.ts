@@ -1,0 +1,153 @@
+/** Runs whole clusters: faults for a minute, then recovery, with the checker watching all the time. */
+
+import { Violation } from '../checkers/checker.js';
+import { type ClusterFault, clusterViolations, type TestedFault } from '../faults/cluster-faults.js';
+import { DamageInjector, noDamageCounts } from '../faults/damage-injector.js';
+import { firstSeedThatShows } from '../faults/detection.js';
+import { FaultInjector } from '../faults/fault-injector.js';
+import { incidentFaults, repairFaults } from '../faults/faults.js';
+import { usesV2 } from '../v2/users.js';
+import { SimCluster } from './cluster.js';
+import { simulateIncident } from './incidents.js';
+import { seedsFrom } from './runs.js';
+
+export const clusterRunMs = 60_000;
+
+export interface ClusterTotals {
+  runs: number;
+  simulatedSeconds: number;
+  starts: number;
+  powerFailures: number;
+  kills: number;
+  diskFailures: number;
+  removed: number;
+  elections: number;
+  entries: number;
+  answers: number;
+  unknown: number;
+  watchEvents: number;
+  compactions: number;
+  expired: number;
+  keys: number;
+  indexesKept: number;
+  added: number;
+  promoted: number;
+  left: number;
+  lost: number;
+  moved: number;
+  messages: number;
+  received: number;
+  /** Changes of the v2 store, those of them that were expiries, and events that users who waited were told of. */
+  v2Changes: number;
+  v2Expired: number;
+  v2Events: number;
+}
+
+export function noClusterTotals(): ClusterTotals {
+  const none = { runs: 0, simulatedSeconds: 0, starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0 };
+  const more = { elections: 0, entries: 0, answers: 0, unknown: 0, watchEvents: 0, compactions: 0, expired: 0 };
+  const members = { added: 0, promoted: 0, left: 0, lost: 0, moved: 0 };
+  return {
+    ...none,
+    ...more,
+    ...members,
+    keys: 0,
+    indexesKept: 0,
+    messages: 0,
+    received: 0,
+    v2Changes: 0,
+    v2Expired: 0,
+    v2Events: 0,
+  };
+}
+
+export function simulateCluster(
+  seed: number,
+  totals: ClusterTotals,
+  fault: ClusterFault = 'none',
+  ms = clusterRunMs,
+): void {
+  const cluster = new SimCluster(seed, fault);
+  new FaultInjector(cluster);
+  cluster.run(ms);
+  cluster.heal();
+  add(cluster, totals);
+}
+
+export const noRepairTotals = () => ({
+  ...noClusterTotals(),
+  ...noDamageCounts(),
+  repaired: 0,
+  reloaded: 0,
+  incidents: 0,
+  beyondRepair: 0,
+});
+export type RepairTotals = ReturnType<typeof noRepairTotals>;
+
+/**
+ * Runs one incident, and then a cluster as `simulateCluster` does, but with damage to its disks too. With too much
+ * damage, that cluster need not recover.
+ */
+export function simulateDamage(
+  seed: number,
+  totals: RepairTotals,
+  fault: ClusterFault = 'none',
+  ms = clusterRunMs,
+): void {
+  const ofIncident = incidentFaults.find((each) => each === fault);
+  if (ofIncident !== undefined || fault === 'none') simulateIncident(seed, ofIncident);
+  if (ofIncident !== undefined) return;
+  totals.incidents++;
+  const cluster = new SimCluster(seed, fault, true);
+  new FaultInjector(cluster);
+  const damages = new DamageInjector(cluster);
+  cluster.run(ms);
+  try {
+    cluster.heal();
+  } catch (cause) {
+    if (!(cause instanceof Violation && cause.message.startsWith('timed out') && damages.isTooMuch)) throw cause;
+    totals.beyondRepair++;
+  }
+  add(cluster, totals);
+  for (const { world } of cluster.machines) {
+    totals.repaired += world.counts.rebuilds;
+    totals.reloaded += world.counts.reloads;
+  }
+  let name: keyof typeof damages.counts;
+  for (name in damages.counts) totals[name] += damages.counts[name];
+}
+
+/** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
+export function seedThatShows(fault: TestedFault, seedsMax: number, ms = clusterRunMs): number | undefined {
+  const seeds = seedsFrom(1, seedsMax).filter((seed) => !fault.startsWith('v2') || usesV2(seed));
+  const simulate = repairFaults.some((each) => each === fault) ? simulateDamage : simulateCluster;
+  const run = (seed: number) => simulate(seed, noRepairTotals(), fault, ms);
+  return firstSeedThatShows(clusterViolations[fault], seeds, run);
+}
+
+function add(cluster: SimCluster, totals: ClusterTotals): void {
+  const { counts, checker, clients, network } = cluster;
+  totals.runs++;
+  totals.simulatedSeconds += Math.round(cluster.nowMs / 1000);
+  for (const name of ['starts', 'powerFailures', 'kills', 'diskFailures', 'removed'] as const)
+    totals[name] += counts[name];
+  totals.elections += checker.raft.counts.elections;
+  totals.entries += checker.lastIndex;
+  totals.answers += clients.answers;
+  totals.unknown += clients.unknown;
+  for (const { events } of clients.watches) totals.watchEvents += events;
+  if (checker.model.store.compacted > 0) totals.compactions++;
+  totals.expired += checker.expired;
+  for (const { world } of cluster.machines) totals.indexesKept += world.values.index.loaded;
+  totals.keys += checker.model.store.keysOf('', '', checker.revision).length;
+  totals.added += cluster.operator.counts.added;
+  totals.promoted += cluster.operator.counts.promoted;
+  totals.left += cluster.operator.counts.removed;
+  totals.lost += cluster.operator.counts.lost;
+  totals.moved += cluster.operator.counts.moved;
+  totals.messages += network.messages;
+  totals.received += checker.received;
+  totals.v2Changes += checker.model.v2.changes;
+  totals.v2Expired += checker.model.v2.expired;
+  totals.v2Events += cluster.v2?.events ?? 0;
+}

@@ -1,0 +1,23 @@
+// Proves: what `cluster.test.ts` proves, for more and longer runs. It also proves that the checker reports each planted
+// fault as a violation of the rule that the fault breaks.
+import { ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { type ClusterFault, clusterFaults } from '../faults/cluster-faults.js';
+import { repairFaults } from '../faults/faults.js';
+import { noClusterTotals, seedThatShows, simulateCluster } from './cluster-run.js';
+import { checkTotals, forRuns } from './runs.js';
+
+test('clusters keep their rules under faults, and recover', () => {
+  const totals = noClusterTotals();
+  forRuns('node tools/sim.js cluster', [11, 12, 13, 23], (seed) => simulateCluster(seed, totals));
+  checkTotals(totals, { elections: 6, entries: 300, answers: 300, starts: 12 });
+  checkTotals(totals, { v2Changes: 100, v2Expired: 5, v2Events: 100 });
+});
+
+/** Faults that take many runs to find. `tools/sim.js cluster --planted` covers them. */
+const rare: readonly ClusterFault[] = ['staleReads', 'watchSkipsSnapshot', 'snapshotTooNew', 'confChangeLost'];
+
+for (const fault of clusterFaults) {
+  if (rare.includes(fault) || repairFaults.some((each) => each === fault)) continue;
+  test(`the checker sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 20, 20_000) !== undefined));
+}

@@ -1,0 +1,49 @@
+// Proves: a cluster of production members keeps every rule through all kinds of faults, and recovers soon after they
+// end. `cluster.long.test.ts` has more runs, and `node tools/sim.js cluster` runs for as long as you like.
+import { equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { messageType } from '../../wire/raftpb/types.js';
+import { SimCluster } from './cluster.js';
+import { noClusterTotals, simulateCluster } from './cluster-run.js';
+import { checkTotals, forRuns } from './runs.js';
+
+test('a cluster keeps its rules under faults, and recovers', () => {
+  const totals = noClusterTotals();
+  forRuns('node tools/sim.js cluster --seconds 30', [3], (seed) => simulateCluster(seed, totals, 'none', 30_000));
+  checkTotals(totals, { elections: 2, entries: 100, answers: 50, starts: 4, v2Changes: 30, v2Events: 30 });
+});
+
+// A member rightly refuses requests while the leader changes, and the checker once took that for a fault.
+test('the final inspection waits for the end of a leadership transfer', () => {
+  const cluster = new SimCluster(1);
+  cluster.run(3000);
+  // The clients stop, so that only the transfer can delay the inspection.
+  cluster.healing = true;
+  cluster.run(3000);
+  const { leader } = cluster;
+  const next = cluster.machines.find((machine) => machine !== leader);
+  ok(leader?.host !== undefined && next !== undefined);
+  const { member } = leader.host.assembled;
+  // The successor is never told to campaign, so the transfer lasts until it times out.
+  cluster.network.tampering.arrives = (message) => (message.type === messageType.timeoutNow ? [] : [message]);
+  leader.enter(() => member.transferLeader(next.id));
+  ok(member.isHandingOver);
+  let calls = 0;
+  for (const host of cluster.serving) {
+    const { call } = host;
+    host.call = (path, headers) => {
+      calls++;
+      ok(!member.isHandingOver, `${path} is called during the transfer`);
+      return call.call(host, path, headers);
+    };
+  }
+  cluster.heal();
+  ok(calls > 0);
+});
+
+test('the same seed gives the same run', () => {
+  const [once, again] = [noClusterTotals(), noClusterTotals()];
+  simulateCluster(7, once, 'none', 5000);
+  simulateCluster(7, again, 'none', 5000);
+  equal(JSON.stringify(once), JSON.stringify(again));
+});

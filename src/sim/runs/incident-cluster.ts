@@ -1,0 +1,161 @@
+/**
+ * A simulated cluster for incidents that break what raft assumes: data that is silently wrong, and volumes that go back
+ * in time. The checker of clusters would report the incident itself, so `incidents.ts` judges what members store and
+ * answer.
+ */
+import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import { text, utf8 } from '../../base/bytes.js';
+import type { Random } from '../../base/random.js';
+import { clusterIdOf } from '../../cluster/ids.js';
+import type { Member } from '../../cluster/member.js';
+import { MemberAddRequestSchema, PutRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { RecordingCall } from '../../server/fixtures/recording-call.js';
+import { rule } from '../checkers/checker.js';
+import type { Fault } from '../faults/faults.js';
+import { Machine } from '../machine/machine.js';
+import type { PeerProcess } from '../machine/peer-process.js';
+import { founder } from '../machine/site.js';
+import { rowsOf } from '../machine/values.js';
+import { SimWorld, type WorldOptions } from '../machine/world.js';
+import { SimNetwork } from '../network/network.js';
+import { Schedule } from '../schedule.js';
+
+const none = () => {};
+const noChecker = { viewOf: () => ({ appended: none, recovered: none }), begins: none, look: none, follow: none };
+
+export class IncidentCluster {
+  readonly schedule = new Schedule();
+  readonly network: SimNetwork;
+  readonly machines: Machine[] = [];
+  readonly voters: readonly Machine[];
+  /** Machines that stay down. All others are started again when they end. */
+  readonly down = new Set<Machine>();
+  readonly #founders: readonly Member[];
+  readonly #options: WorldOptions;
+  #writes = 0;
+
+  constructor(
+    readonly random: Random,
+    fault: Fault,
+  ) {
+    this.network = new SimNetwork(this.schedule, random.fork());
+    this.network.quality.latencyMs = random.pick([0.3, 1, 5]);
+    const log = {
+      snapshotCount: random.pick([5, 5, 1000]),
+      catchUpEntries: random.pick([1, 1, 200]),
+      segmentBytes: 8192,
+    };
+    const member = { hashCheckMs: 3000, strictReconfigCheck: true, preVote: !random.oneIn(4) };
+    const rest = { walsMax: 2, snapshotsMax: 2, compactionBatchLimit: 1000, diskPace: 3 };
+    this.#options = { fault, repairs: true, member, ...log, ...rest };
+    this.#founders = Array.from({ length: random.pick([3, 3, 3, 5]) }, (_, at) =>
+      founder(`m${at}`, `http://m${at}:2380`),
+    );
+    this.voters = this.#founders.map((own) => this.#add(own, this.#founders));
+  }
+
+  get leader(): Machine {
+    const find = () =>
+      this.machines.find(({ host, asleep }) => host?.ready && !asleep && host.assembled.member.isLeader);
+    for (;;) {
+      const leader = find();
+      if (leader !== undefined) return leader;
+      this.until('rule 2: a leader', () => find() !== undefined);
+    }
+  }
+
+  get isAlarmed(): boolean {
+    return this.machines.some(({ host }) => host?.assembled.alarms.corrupt);
+  }
+
+  start(machines: readonly Machine[]): void {
+    for (const machine of machines) {
+      this.down.delete(machine);
+      if (!machine.up && !machine.retired) machine.start();
+    }
+  }
+
+  stop(machines: readonly Machine[]): void {
+    for (const machine of machines) {
+      this.down.add(machine);
+      machine.kill();
+      machine.world.crash('keep');
+    }
+  }
+
+  run(ms: number): void {
+    const untilMs = this.schedule.nowMs + ms;
+    while (this.schedule.step(untilMs));
+  }
+
+  /** Returns whether `holds` has come true in time. */
+  within(ms: number, holds: () => boolean): boolean {
+    for (let left = ms; left > 0 && !holds(); left -= 20) this.run(20);
+    return holds();
+  }
+
+  until(what: string, holds: () => boolean): void {
+    rule(
+      this.within(90_000, holds),
+      () => `${what}: timed out\n${this.machines.map((each) => each.describe()).join('\n')}`,
+    );
+  }
+
+  call<Q extends DescMessage>(machine: Machine, name: string, schema: Q, request: MessageInitShape<Q>) {
+    const call: RecordingCall | undefined = machine.isServing ? machine.host?.call(`/etcdserverpb.${name}`) : undefined;
+    machine.enter(() => call?.write(toBinary(schema, create(schema, request))));
+    return call;
+  }
+
+  /** Returns whether the call has succeeded. */
+  ask<Q extends DescMessage>(machine: Machine, name: string, schema: Q, request: MessageInitShape<Q>): boolean {
+    const call = this.call(machine, name, schema, request);
+    this.within(5000, () => call?.ended !== false);
+    return call?.status?.code === 0;
+  }
+
+  /** Writes `count` new keys, and waits until the values are committed. Returns those that were acknowledged. */
+  write(count: number): string[] {
+    const values = Array.from({ length: count }, () => `<right ${++this.#writes}>`);
+    const put = (value: string, at: number) =>
+      this.ask(this.leader, 'KV/Put', PutRequestSchema, { key: utf8(`${this.#writes}/${at}`), value: utf8(value) });
+    const acknowledged = values.filter(put);
+    this.run(500);
+    return acknowledged;
+  }
+
+  addLearner(): void {
+    const request = { peerURLs: ['http://learner:2380'], isLearner: true };
+    this.run(5000);
+    this.ask(this.leader, 'Cluster/MemberAdd', MemberAddRequestSchema, request);
+    const added = this.leader.host?.assembled.members.list().find(({ isLearner }) => isLearner);
+    if (added !== undefined) this.start([this.#add({ ...added, name: 'learner' }, [])]);
+  }
+
+  #add(own: Member, founders: readonly Member[]): Machine {
+    const { random, schedule, network } = this;
+    const clusterId = clusterIdOf(this.#founders.map(({ id }) => id));
+    const port = { begin: (host: PeerProcess) => attached.begin(host) };
+    const site = { own, clusterId, founders, known: this.#founders, network: port };
+    const machine: Machine = new Machine(new SimWorld(random.fork(), this.#options, site), {
+      schedule,
+      random: random.fork(),
+      network,
+      checker: noChecker,
+      looked: none,
+      begun: none,
+      ended: () => schedule.after(100, () => this.down.has(machine) || this.start([machine])),
+    });
+    const attached = network.attach(machine);
+    this.machines.push(machine);
+    return machine;
+  }
+}
+
+/** Whether the committed values on a machine's disk have all of these texts. */
+export function stores({ world }: Machine, values: readonly string[]): boolean {
+  const all = rowsOf(world.values.load())
+    .map(({ value }) => text(value))
+    .join();
+  return values.every((value) => all.includes(value));
+}

@@ -1,0 +1,245 @@
+/**
+ * Runs of one simulated member. It starts, works for clients and ends repeatedly, and the checker checks it all the time.
+ *
+ *     simulate(seed)              some lives, each ended by a power failure, a kill or a stop, as the seed decides
+ *     crashEverywhere(seed)       one small workload, repeated with a power failure at every call of its disk
+ */
+import { Random } from '../../base/random.js';
+import { rule } from '../checkers/checker.js';
+import { Inspection } from '../checkers/inspection.js';
+import { SoloChecker } from '../checkers/solo-checker.js';
+import { Clients } from '../clients/clients.js';
+import { isOrdinary, ordinaryOptions } from '../clients/ordinary-client.js';
+import { firstSeedThatShows } from '../faults/detection.js';
+import { type Fault, type MemberFault, memberViolations } from '../faults/faults.js';
+import { type CrashMode, SimCrash } from '../machine/disk.js';
+import { SimHost } from '../machine/host.js';
+import { SimWorld, type WorldOptions } from '../machine/world.js';
+
+const modes: readonly CrashMode[] = ['drop', 'keep', 'tear'];
+/** Torn writes find the most faults, so they are drawn more often. */
+const anyMode: readonly CrashMode[] = ['drop', 'keep', 'tear', 'tear', 'tear'];
+
+export interface Totals {
+  runs: number;
+  crashes: number;
+  starts: number;
+  snapshots: number;
+  cuts: number;
+  purges: number;
+  repairs: number;
+  entries: number;
+  answers: number;
+  unknown: number;
+  watchEvents: number;
+  compactions: number;
+  expired: number;
+  /** The number of keys alive at the end. */
+  keys: number;
+  /** The number of starts that used the index saved by the last stop. */
+  indexesKept: number;
+}
+
+export function noTotals(): Totals {
+  const none = { runs: 0, crashes: 0, starts: 0, snapshots: 0, cuts: 0, purges: 0, repairs: 0, entries: 0 };
+  return { ...none, answers: 0, unknown: 0, watchEvents: 0, compactions: 0, expired: 0, keys: 0, indexesKept: 0 };
+}
+
+/** The result of a life: a process that still runs, or a crash. */
+type ProcessResult = { readonly host: SimHost } | 'crashed';
+
+class Run {
+  readonly random: Random;
+  readonly world: SimWorld;
+  readonly checker: SoloChecker;
+  readonly clients: Clients;
+  crashes = 0;
+
+  constructor(seed: number, fault: Fault) {
+    this.random = new Random(seed);
+    const [world, options] = [this.random.fork(), worldOptions(this.random.fork(), fault)];
+    this.world = new SimWorld(world, { ...options, ...(isOrdinary(seed) && ordinaryOptions) });
+    const nowMs = () => this.world.nowMs;
+    this.checker = new SoloChecker(nowMs);
+    this.clients = new Clients(this.random.fork(), this.checker, nowMs, { ordinary: isOrdinary(seed) });
+  }
+
+  /** Starts a process and works for some turns, unless the power fails at the disk call `crashAt`, counted from now. */
+  live(turns: number, crashAt: number, inspect: boolean): ProcessResult {
+    const { world, clients } = this;
+    let host: SimHost | undefined;
+    world.disk.crashAtCall = world.disk.calls + crashAt;
+    try {
+      const begun = new SimHost(world, this.checker);
+      host = begun;
+      begun.until(() => begun.ready, 'a member that serves');
+      clients.meet(begun);
+      if (inspect) this.inspect(begun);
+      for (let turn = 0; turn < turns; turn++) this.#turn(begun);
+      return { host: begun };
+    } catch (error) {
+      if (!(error instanceof SimCrash)) throw error;
+      // Answers given before the power failure count.
+      if (host !== undefined) clients.listen(host);
+      return 'crashed';
+    }
+  }
+
+  #turn(host: SimHost): void {
+    this.clients.act();
+    host.turn();
+    this.clients.listen(host);
+  }
+
+  inspect(host: SimHost): void {
+    host.settle();
+    new Inspection(host, this.checker, this.random).run();
+  }
+
+  crash(mode: CrashMode): void {
+    this.crashes++;
+    this.world.crash(mode);
+  }
+
+  /**
+   * Ends the run with a life without failures, a stop and another start. After each start everything must be there, and
+   * clients can go on working.
+   */
+  end(turns: number): void {
+    const life = this.live(turns, Number.POSITIVE_INFINITY, true);
+    if (life === 'crashed') throw new Error('the power did not fail');
+    this.#rest(life.host);
+    life.host.stop();
+    this.world.kill();
+    const again = this.live(0, Number.POSITIVE_INFINITY, true);
+    if (again === 'crashed') throw new Error('the power did not fail');
+    this.#rest(again.host);
+    if (this.random.oneIn(3)) this.#outliveLeases(again.host);
+  }
+
+  /** Lets time pass without renewals. Every lease must expire and delete its keys. */
+  #outliveLeases(host: SimHost): void {
+    this.world.nowMs += 20_000;
+    host.until(() => {
+      this.clients.listen(host);
+      return this.checker.model.leases.size === 0 && host.atRest;
+    }, 'the end of all leases');
+  }
+
+  /** Waits until all clients have their answers and every watch has caught up. */
+  #rest(host: SimHost): void {
+    const { clients, checker } = this;
+    host.until(() => {
+      clients.listen(host);
+      return !clients.waiting && host.atRest && clients.watches.every((watch) => watch.caughtUp);
+    }, 'clients that have been answered');
+    rule(checker.revision === host.assembled.member.revision, () => 'revisions differ at the end');
+  }
+
+  add(totals: Totals): void {
+    const { world, clients, checker } = this;
+    const { starts, snapshots, cuts, purges, repairs } = world.counts;
+    totals.runs++;
+    totals.crashes += this.crashes;
+    totals.starts += starts;
+    totals.snapshots += snapshots;
+    totals.cuts += cuts;
+    totals.purges += purges;
+    totals.repairs += repairs;
+    totals.entries += checker.lastIndex;
+    totals.answers += clients.answers;
+    totals.unknown += clients.unknown;
+    for (const { events } of clients.watches) totals.watchEvents += events;
+    if (checker.model.store.compacted > 0) totals.compactions++;
+    totals.expired += checker.expired;
+    totals.indexesKept += world.values.index.loaded;
+    totals.keys += checker.model.store.keysOf('', '', checker.revision).length;
+  }
+}
+
+export function simulate(seed: number, totals: Totals, fault: Fault = 'none'): void {
+  const run = new Run(seed, fault);
+  const { random } = run;
+  const long = random.oneIn(4);
+  const calls = long ? [30, 100, 300, 1000] : [30, 100, 200];
+  for (let lives = 1 + random.below(long ? 6 : 2); lives > 0; lives--) {
+    const turns = 10 + random.below(long ? 120 : 50);
+    const life = run.live(turns, 1 + random.below(random.pick(calls)), random.oneIn(3));
+    if (life === 'crashed' || random.oneIn(3)) run.crash(random.pick(anyMode));
+    else if (random.oneIn(2)) run.world.kill();
+    else stop(run, life.host);
+  }
+  run.end(30);
+  run.add(totals);
+}
+
+/** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
+export function seedThatShows(fault: MemberFault, seeds: Iterable<number>): number | undefined {
+  return firstSeedThatShows(memberViolations[fault], seeds, (seed) => simulate(seed, noTotals(), fault));
+}
+
+/** Stops the process. The power may fail during that too. */
+function stop(run: Run, host: SimHost): void {
+  try {
+    host.stop();
+    run.world.kill();
+  } catch (error) {
+    if (!(error instanceof SimCrash)) throw error;
+    run.crash(run.random.pick(anyMode));
+  }
+}
+
+export interface CrashPoint {
+  readonly call: number;
+  readonly mode: CrashMode;
+}
+
+/**
+ * Repeats the workload with a power failure at every call of the disk, in every mode. `only` selects one of these runs,
+ * to reproduce a failure.
+ */
+export function crashEverywhere(seed: number, totals: Totals, fault: Fault = 'none', only?: CrashPoint): void {
+  for (const mode of modes)
+    for (let call = 1, crashed = true; crashed; call++) {
+      if (only !== undefined && (only.call !== call || only.mode !== mode)) {
+        if (call > only.call || only.mode !== mode) break;
+        continue;
+      }
+      try {
+        crashed = crashAt(seed, { call, mode }, totals, fault);
+      } catch (cause) {
+        const text = cause instanceof Error ? cause.message : String(cause);
+        throw new Error(`call ${call}, ${mode}: ${text}`, { cause });
+      }
+    }
+}
+
+/** Returns false if the workload makes fewer calls. */
+function crashAt(seed: number, { call, mode }: CrashPoint, totals: Totals, fault: Fault): boolean {
+  const run = new Run(seed, fault);
+  const crashed = run.live(40, call, false) === 'crashed';
+  run.crash(mode);
+  // Half of the runs crash a second time, while the member starts or soon after.
+  const second = new Random(seed * 1000 + call);
+  if (second.oneIn(2)) {
+    run.live(10, 1 + second.below(40), true);
+    run.crash(second.pick(anyMode));
+  }
+  run.end(8);
+  run.add(totals);
+  return crashed;
+}
+
+function worldOptions(random: Random, fault: Fault): WorldOptions {
+  return {
+    fault,
+    snapshotCount: 5 + random.below(random.pick([5, 16, 40])),
+    catchUpEntries: random.below(8),
+    segmentBytes: random.pick([1024, 2048, 4096]),
+    walsMax: 1 + random.below(3),
+    snapshotsMax: 1 + random.below(3),
+    compactionBatchLimit: random.pick([2, 5, 1000]),
+    diskPace: random.pick([2, 3, 5]),
+    member: { sliceCost: random.pick([40, 400, 8000]) },
+  };
+}

@@ -1,0 +1,20 @@
+// Proves: members with damaged disks repair themselves while every rule holds, and the checker finds mistakes that are
+// planted into the repair. `node tools/sim.js cluster --damage` runs for as long as you like.
+import { ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { repairFaults } from '../faults/faults.js';
+import { noRepairTotals, seedThatShows, simulateDamage } from './cluster-run.js';
+import { checkTotals, forRuns, seedsFrom } from './runs.js';
+
+const runMs = 6000;
+
+test('clusters keep their rules while disks are damaged, and recover', () => {
+  const totals = noRepairTotals();
+  const command = `node tools/sim.js cluster --damage --seconds ${runMs / 1000}`;
+  forRuns(command, seedsFrom(1, 40), (seed) => simulateDamage(seed, totals, 'none', runMs));
+  checkTotals(totals, { repaired: 15, damagedValues: 10, damagedLogs: 10, damagedDuringRepair: 3, damagedTwo: 1 });
+});
+
+for (const fault of repairFaults) {
+  test(`the checker sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 60, runMs) !== undefined));
+}

@@ -1,0 +1,30 @@
+/** Series of seeded runs in tests: their seeds, the report of a failure, and the least that must happen in them. */
+import { rule } from '../checkers/checker.js';
+
+/** `count` consecutive seeds. */
+export function seedsFrom(first: number, count: number): number[] {
+  return Array.from({ length: count }, (_, at) => first + at);
+}
+
+/** Adds the command that reproduces a failure to its message. `command` is that command without the seed. */
+export function forRuns(command: string, seeds: Iterable<number>, run: (seed: number) => void): void {
+  for (const seed of seeds) {
+    try {
+      run(seed);
+    } catch (cause) {
+      const text = cause instanceof Error ? cause.message : String(cause);
+      throw new Error(`${command} --seed ${seed}: ${text}`, { cause });
+    }
+  }
+}
+
+/** Checks that each total has reached its minimum, because a simulation in which nothing happens proves nothing. */
+export function checkTotals<Name extends string>(
+  totals: Readonly<Record<NoInfer<Name>, number>>,
+  minimums: Record<Name, number>,
+): void {
+  for (const name in minimums) {
+    const minimum = minimums[name];
+    rule(totals[name] >= minimum, () => `${name}: ${totals[name]}, wanted at least ${minimum}`);
+  }
+}

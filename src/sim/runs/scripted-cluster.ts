@@ -1,0 +1,248 @@
+/**
+ * A small cluster of production members that follows a script instead of a random run. The usual checker of clusters
+ * checks it.
+ *
+ *     new ScriptedCluster(...)   the cluster is founded, has a leader, and every member serves
+ *     ...                        the script: requests, partitions, crashes
+ *     cluster.end()              all faults end, and the complete state of every member is checked
+ */
+import { noMember } from '../../base/ids.js';
+import { Random } from '../../base/random.js';
+import { clusterIdOf } from '../../cluster/ids.js';
+import type { MemberOptions } from '../../member/options.js';
+import { rule, same } from '../checkers/checker.js';
+import { ClusterChecker } from '../checkers/cluster-checker.js';
+import { Inspection } from '../checkers/inspection.js';
+import { ScriptedClient } from '../clients/scripted-client.js';
+import type { Fault } from '../faults/faults.js';
+import type { CrashMode } from '../machine/disk.js';
+import type { SimHost } from '../machine/host.js';
+import { Machine } from '../machine/machine.js';
+import type { PeerProcess } from '../machine/peer-process.js';
+import { founder } from '../machine/site.js';
+import { SimWorld } from '../machine/world.js';
+import { SimNetwork } from '../network/network.js';
+import { Schedule } from '../schedule.js';
+import { foundingEntry } from './cluster.js';
+
+const timeoutMs = 60_000;
+const numbersPerClient = 1_000_000;
+
+export interface ScriptedClusterOptions {
+  readonly size?: number;
+  readonly snapshotCount?: number;
+  readonly snapshotsMax?: number;
+  readonly compactionBatchLimit?: number;
+  readonly member?: Partial<MemberOptions>;
+}
+
+/** Called for each process when it starts, before the member does anything. */
+export type Plant = (host: SimHost, cluster: ScriptedCluster) => void;
+export type ScriptedFault = Plant | Fault;
+
+export class ScriptedCluster {
+  readonly schedule = new Schedule();
+  readonly random: Random;
+  readonly network: SimNetwork;
+  readonly checker: ClusterChecker;
+  readonly machines: readonly Machine[];
+  readonly #clients = new Map<Machine, ScriptedClient>();
+  readonly #fault: ScriptedFault;
+
+  constructor(seed: number, { size = 3, ...options }: ScriptedClusterOptions, fault: ScriptedFault = 'none') {
+    this.random = new Random(seed);
+    this.#fault = fault;
+    this.network = new SimNetwork(this.schedule, this.random.fork());
+    this.checker = new ClusterChecker(() => this.schedule.nowMs);
+    this.network.onSend = (from, message) => this.checker.sends(from, message);
+    const founders = Array.from({ length: size }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
+    this.checker.founded(founders.map(foundingEntry));
+    this.machines = founders.map((own) => this.#machineOf(own, founders, options));
+    for (const machine of this.machines) machine.start();
+    this.settle();
+  }
+
+  /** The leader with the highest term. */
+  get leader(): Machine {
+    const leaders = this.machines.filter(({ host }) => host?.assembled.member.isLeader === true);
+    const termOf = ({ host }: Machine) => host?.assembled.member.term ?? 0;
+    const [newest] = leaders.sort((a, b) => termOf(b) - termOf(a));
+    rule(newest !== undefined, () => 'there is no leader');
+    return newest as Machine;
+  }
+
+  get follower(): Machine {
+    const { leader } = this;
+    return this.machines.find((machine) => machine !== leader) as Machine;
+  }
+
+  /** The process that runs on a machine. */
+  hostOf(machine: Machine): SimHost {
+    const { host } = machine;
+    if (host === undefined) throw new Error('the script asks for a process that is not there');
+    return host;
+  }
+
+  clientOf(machine: Machine): ScriptedClient {
+    const known = this.#clients.get(machine);
+    if (known !== undefined) return known;
+    const client = new ScriptedClient({
+      checker: this.checker,
+      nowMs: () => this.schedule.nowMs,
+      reach: (host, act) => this.reach(host, act),
+      firstNumber: (this.#clients.size + 1) * numbersPerClient,
+    });
+    this.#clients.set(machine, client);
+    if (machine.host?.ready === true) client.join(machine.host);
+    return client;
+  }
+
+  /** Lets a process handle an external event. Does nothing once the process has ended. */
+  reach(host: SimHost, act: () => void): void {
+    this.machines.find((machine) => machine.host === host)?.enter(act, true);
+  }
+
+  run(ms: number): void {
+    const untilMs = this.schedule.nowMs + ms;
+    while (this.schedule.step(untilMs));
+  }
+
+  until(holds: () => boolean, what: string): void {
+    const untilMs = this.schedule.nowMs + timeoutMs;
+    while (!holds()) if (!this.schedule.step(untilMs)) rule(holds(), () => `timed out waiting for ${what}`);
+  }
+
+  /** Waits until every request has a response. */
+  answered(): void {
+    this.until(() => [...this.#clients.values()].every(({ waiting }) => !waiting), 'responses');
+  }
+
+  /** Writes `count` times. Each write waits for the previous one, so that each gets its own turn and entry. */
+  write(machine: Machine, count: number): void {
+    const client = this.clientOf(machine);
+    for (let i = 0; i < count; i++) {
+      client.put(`k${i % 7}`, `v${i}`);
+      this.until(() => !client.waiting, 'a response to a write');
+    }
+  }
+
+  /** Blocks all links between this machine and the others. */
+  cutOff({ id }: Machine): void {
+    for (const other of this.machines) {
+      if (other.id === id) continue;
+      this.network.block(id, other.id);
+      this.network.block(other.id, id);
+    }
+  }
+
+  /**
+   * Cuts a follower off until it has missed so much that only a snapshot can bring it up to date. `meanwhile` runs
+   * while it is cut off.
+   */
+  fallBehind(machine: Machine, meanwhile: () => void = () => {}): void {
+    this.cutOff(machine);
+    meanwhile();
+    this.write(this.leader, 40);
+    // The leader keeps entries for a follower while its connections last, and for some time afterwards.
+    this.network.ended(machine.id);
+    this.run(2500);
+    this.write(this.leader, 40);
+  }
+
+  /** Turns the power off and on again. */
+  powerFails(machine: Machine, mode: CrashMode): void {
+    machine.powerFails(mode);
+    this.run(20);
+    machine.start();
+  }
+
+  settle(): void {
+    this.until(() => this.#atRest(), 'members to settle and watches to catch up');
+  }
+
+  end(): void {
+    this.network.openAll();
+    for (const machine of this.machines) {
+      machine.wake();
+      if (!machine.up) machine.start();
+    }
+    this.settle();
+    for (const machine of this.machines) this.#inspect(this.hostOf(machine));
+    for (const { host } of this.machines)
+      same('revision', String(host?.assembled.member.revision), String(this.checker.revision));
+  }
+
+  #inspect(host: SimHost): void {
+    const until = (holds: () => boolean, what: string) => this.until(holds, what);
+    const reach = (act: () => void) => this.reach(host, act);
+    new Inspection(host, this.checker, this.random, {
+      until,
+      reach,
+      settle: () => this.settle(),
+      revisionsMax: 6,
+    }).run();
+  }
+
+  #atRest(): boolean {
+    const { checker } = this;
+    return (
+      [...this.#clients.values()].every(({ waiting, caughtUp }) => !waiting && caughtUp) &&
+      this.machines.every(({ host }) => {
+        const member = host?.assembled.member;
+        return (
+          host?.ready === true && host.quiet && member?.leader !== noMember && member?.applied === checker.lastIndex
+        );
+      })
+    );
+  }
+
+  #machineOf(
+    own: ReturnType<typeof founder>,
+    founders: readonly (typeof own)[],
+    options: ScriptedClusterOptions,
+  ): Machine {
+    const { random, schedule, network, checker } = this;
+    // The network port is needed before the machine exists, so it is resolved later.
+    const port = { begin: (host: PeerProcess) => attached.begin(host) };
+    const site = { own, clusterId: clusterIdOf(founders.map(({ id }) => id)), founders, known: [], network: port };
+    const world = new SimWorld(random.fork(), worldOptions(options, this.#fault), site);
+    const machine: Machine = new Machine(world, {
+      schedule,
+      random: random.fork(),
+      network,
+      checker,
+      begun: (host) => {
+        if (typeof this.#fault === 'function') this.#fault(host, this);
+      },
+      looked: (host) => this.#looked(machine, host),
+      ended: (_machine, host, how) => {
+        rule(how !== 'disk failed', () => 'a process ended itself although its disk works');
+        if (host !== undefined) this.#clients.get(machine)?.leave(host);
+      },
+    });
+    const attached = network.attach(machine);
+    return machine;
+  }
+
+  #looked(machine: Machine, host: SimHost): void {
+    const client = this.#clients.get(machine);
+    if (client === undefined) return;
+    if (host.ready && machine.host === host) client.join(host);
+    client.listen(host);
+  }
+}
+
+function worldOptions(options: ScriptedClusterOptions, fault: ScriptedFault) {
+  const { snapshotCount = 20, snapshotsMax = 2, compactionBatchLimit = 1000, member } = options;
+  return {
+    fault: typeof fault === 'function' ? ('none' as const) : fault,
+    snapshotCount,
+    catchUpEntries: 5,
+    segmentBytes: 32_768,
+    walsMax: 2,
+    snapshotsMax,
+    compactionBatchLimit,
+    diskPace: 3,
+    ...(member && { member }),
+  };
+}

@@ -6,6 +6,10 @@ export interface DiskSpace {
   readonly shortage: Fields | undefined;
   /** The space that is left before a shortage, in multiples of the part of it that is kept for updates. */
   readonly headroom: number;
+  /** The space that is left before the part that is kept for updates. */
+  readonly growthBytes: number;
+  /** Whether the file system has refused a write, so that the member lives on its reserve. */
+  readonly isExhausted: boolean;
   /** Set while the cluster can do without this member. There is no `shortage` then, and every request is admitted. */
   mayFill: boolean;
   /** Whether a write waits for space, because the reserve is used up. */

@@ -170,3 +170,7 @@ export function tryLock(descriptor: number, kind: 'exclusive' | 'shared'): boole
     throw cause;
   }
 }
+
+/** The unit of the block counts of `statfs`. Older versions of Node lack `frsize`, which differs from `bsize` on virtiofs. */
+export const blockBytesOf = (stats: { readonly bsize: number; readonly frsize?: number }): number =>
+  stats.frsize || stats.bsize;

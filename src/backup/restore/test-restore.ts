@@ -4,6 +4,7 @@ import { statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
+import { blockBytesOf } from '../../disk/platform.js';
 import { readChain } from '../chain.js';
 import { BackupError, Damage } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';
@@ -41,10 +42,11 @@ async function verify(request: VerifyRequest): Promise<VerifyResult> {
 }
 
 function requireRoom({ scratch }: VerifyRequest, neededBytes: number): void {
-  const { bavail, blocks, bsize } = statfsSync(dirname(scratch));
-  const reserve = Math.max(384 << 20, Math.min(2 * 1024 ** 3, (blocks * bsize) / 10));
-  if (bavail * bsize < neededBytes + reserve)
+  const stats = statfsSync(dirname(scratch));
+  const freeBytes = stats.bavail * blockBytesOf(stats);
+  const reserve = Math.max(384 << 20, Math.min(2 * 1024 ** 3, (stats.blocks * blockBytesOf(stats)) / 10));
+  if (freeBytes < neededBytes + reserve)
     throw new BackupError(
-      `not enough disk space to verify: it needs ${printBytes(neededBytes + reserve)} in the data directory, but only ${printBytes(bavail * bsize)} is free`,
+      `not enough disk space to verify: it needs ${printBytes(neededBytes + reserve)} in the data directory, but only ${printBytes(freeBytes)} is free`,
     );
 }

@@ -129,6 +129,14 @@ export class MemberSpace implements DiskSpace {
     return leftBytes() / this.#updateBytes;
   }
 
+  get growthBytes(): number {
+    return Math.max(0, this.#headroomBytes - 2 * this.#inFlightBytes - this.#updateBytes);
+  }
+
+  get isExhausted(): boolean {
+    return this.data.isExhausted || this.log.isExhausted;
+  }
+
   get isWaiting(): boolean {
     return this.data.isWaiting || this.log.isWaiting;
   }

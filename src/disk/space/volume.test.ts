@@ -37,6 +37,13 @@ test('the reserve follows the data, within an eighth of the volume and 128 MiB',
   deepEqual([target(16, 0), target(10_000, 0), target(10_000, 50), target(10_000, 2000)], [2, 8, 58, 128]);
 });
 
+test('blocks are counted in fragments where the system names both sizes', (t) => {
+  const { volume, stats } = volumeOf(t);
+  Object.assign(stats, { bsize: mebibyte, frsize: 4096 });
+  volume.measure();
+  deepEqual([volume.sizeBytes, volume.availableBytes], [8 * mebibyte, 8 * mebibyte]);
+});
+
 test('a quota that statfs does not show is met from the reserve, until the reserve is whole again', async (t) => {
   const { volume, held } = volumeOf(t);
   volume.refill(mebibyte);

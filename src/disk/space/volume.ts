@@ -10,6 +10,7 @@ import { statfsSync, utimes } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
+import { blockBytesOf } from '../platform.js';
 import { Reserve, spareFilesMax } from './reserve.js';
 import { type DiskReserve, isDiskFull } from './room.js';
 
@@ -78,8 +79,8 @@ export class Volume implements DiskReserve {
     }
     // Some virtual file systems report nothing but zeroes.
     if (stats.blocks === 0) return;
-    this.sizeBytes = stats.blocks * stats.bsize;
-    this.availableBytes = stats.bavail * stats.bsize;
+    this.sizeBytes = stats.blocks * blockBytesOf(stats);
+    this.availableBytes = stats.bavail * blockBytesOf(stats);
     this.#freeFiles = stats.files > 0 ? stats.ffree : Number.POSITIVE_INFINITY;
   }
 
@@ -101,6 +102,11 @@ export class Volume implements DiskReserve {
   /** The bytes that can be written before the volume counts as low. */
   get headroomBytes(): number {
     return this.#reserveAtRefusal === undefined ? this.#reportedHeadroom : 0;
+  }
+
+  /** Whether the system has refused a write, and the volume has not recovered yet. */
+  get isExhausted(): boolean {
+    return this.#reserveAtRefusal !== undefined;
   }
 
   get #reportedHeadroom(): number {

@@ -6,8 +6,10 @@
  * space than the disk has left. The quota check closes views too before it refuses a write. A slow reader is left alone
  * while there is enough space. The reasons are in docs/internals/decisions/held-views.md.
  */
+
 import { statfsSync } from 'node:fs';
 import type { DiskCounters } from '../../base/counters.js';
+import { blockBytesOf } from '../platform.js';
 import type { StoredView } from './stored-view.js';
 import type { ValueFile } from './value-file.js';
 
@@ -111,8 +113,8 @@ export class HeldFiles {
 /** Space left for files in the folder, or `Infinity` when the file system does not report it. */
 export function freeBytesOf(folder: string): number {
   try {
-    const { bavail, bsize } = statfsSync(folder);
-    return bavail * bsize;
+    const stats = statfsSync(folder);
+    return stats.bavail * blockBytesOf(stats);
   } catch {
     return Number.POSITIVE_INFINITY;
   }

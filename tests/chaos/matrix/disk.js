@@ -1,7 +1,7 @@
 // @ts-check
 /** A member's own ext4 on a loop device. Its image is in memory, so one member's syncs do not delay another's. */
 import { match, ok, throws } from 'node:assert/strict';
-import { existsSync, mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { outputOf, run, startProcess } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
@@ -84,6 +84,12 @@ export class Disk {
       match(filler.stderr, /No space left/);
       rmSync(file);
     };
+  }
+
+  /** @param {number} freeBytes What stays free. */
+  async fillUpTo(freeBytes) {
+    const { bavail, bsize } = statfsSync(this.path);
+    await outputOf(['fallocate', '-l', String(bavail * bsize - freeBytes), join(this.path, 'foreign')]);
   }
 
   /** Reports an error to ext4, which then refuses every change. The end of this fault needs all files closed. */

@@ -2,9 +2,12 @@
 /** The rows of the matrix. Where a fault could miss its member without notice, it checks that it has hit. */
 import { equal, ok } from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ControlGroup } from '../../harness/control-group.js';
+import { Member } from '../../harness/member.js';
 import { outputOf, run } from '../../harness/processes.js';
+import { waitFor } from '../../harness/wait.js';
 import { ownClock } from './clock.js';
 import { Firewall } from './firewall.js';
 
@@ -12,7 +15,7 @@ import { Firewall } from './firewall.js';
  * @typedef {object} Victim
  * @property {import('../../harness/scope.js').Scope} scope
  * @property {import('../../harness/cluster.js').Cluster} cluster
- * @property {import('../../harness/member.js').Member} member
+ * @property {Member} member
  * @property {import('./disk.js').Disk} disk
  *
  * @typedef {() => unknown} End
@@ -21,6 +24,7 @@ import { Firewall } from './firewall.js';
  * @typedef {object} Fault
  * @property {string} title
  * @property {(victim: Victim) => Begin | Promise<Begin>} prepare Runs before the member starts.
+ * @property {string[]} [roles] By default, the leader and a follower.
  * @property {number} [seconds]
  * @property {true} [isPlanned] The other members' clients must not lose a request.
  * @property {true} [isSilent] Requests to the victim hang. A Go follower then loses leases or not, by chance.
@@ -63,6 +67,12 @@ const faults = {
     userFlags: ['-value-bytes=16000'],
     prepare: absent,
   },
+  'short-stalls': { title: 'disk stalls briefly, again and again', prepare: repeated(onDisk((disk) => disk.freeze())) },
+  'short-pauses': { title: 'paused briefly, again and again', prepare: repeated(paused) },
+  'less-memory': { title: 'less memory than the data needs', roles: ['follower'], prepare: outgrown },
+  'small-learner': { title: 'less memory than the data needs', roles: ['learner'], seconds: 16, prepare: smallLearner },
+  distant: { title: 'killed, beside a distant member', roles: ['leader'], faultyLinks: true, prepare: besideDistant },
+  'low-disk': { title: 'disk low, while another member restarts', roles: ['follower'], seconds: 16, prepare: lowDisk },
 };
 
 /** @type {Record<string, Fault>} */
@@ -75,7 +85,9 @@ const faultsOfAll = {
 
 /** @type {(rows: Record<string, Fault>, roles: string[]) => Cell[]} */
 const cellsOf = (rows, roles) =>
-  Object.entries(rows).flatMap(([row, fault]) => roles.map((role) => ({ name: `${row}.${role}`, role, fault })));
+  Object.entries(rows).flatMap(([row, fault]) =>
+    (fault.roles ?? roles).map((role) => ({ name: `${row}.${role}`, role, fault })),
+  );
 
 export const cells = [...cellsOf(faults, ['leader', 'follower']), ...cellsOf(faultsOfAll, ['all'])];
 
@@ -85,6 +97,30 @@ export const cells = [...cellsOf(faults, ['leader', 'follower']), ...cellsOf(fau
  */
 function onDisk(begin) {
   return (victim) => () => begin(victim.disk);
+}
+
+/**
+ * Repeats a fault for three quarters of an election timeout, at a time when the dead holders' leases still run.
+ *
+ * @param {Fault['prepare']} prepare
+ * @returns {Fault['prepare']}
+ */
+function repeated(prepare) {
+  return async (victim) => {
+    const begin = await prepare(victim);
+    const repeat = async () => {
+      for (const pauseMs of [4000, 1000, 1000]) {
+        await sleep(pauseMs);
+        const end = await begin();
+        await sleep(700);
+        await end();
+      }
+    };
+    return () => {
+      const repeating = repeat();
+      return () => repeating;
+    };
+  };
 }
 
 /**
@@ -242,5 +278,96 @@ async function absent({ cluster, member }) {
     await member.stop('SIGKILL');
     await firewall.throttle(30);
     return () => cluster.start(member);
+  };
+}
+
+/**
+ * Gives a member a budget of 16 MiB for its keys. etcd has no such setting, and goes on until it is killed.
+ *
+ * @param {Member} member
+ */
+function giveLittleMemory(member) {
+  if (member.program === 'quorate') member.flags = [...member.flags, `--memory-limit-bytes=${64 << 20}`];
+}
+
+/**
+ * Writes 20 MB of keys. The users report it if the cluster refuses writes.
+ *
+ * @param {Member} through
+ */
+async function writeLongKeys(through) {
+  const etcd = through.connect();
+  for (let i = 0; i < 200; i++) await etcd.put(`/long/${i}`.padEnd(100_000, '.'), '').catch(() => {});
+  await etcd.close();
+}
+
+/** @param {Member} member */
+async function requireOutgrown(member) {
+  if (member.program === 'quorate')
+    ok(Number(await member.metric('quorate_memory_pressure')) >= 2, 'the keys have fit');
+}
+
+/** @param {Victim} victim */
+function outgrown({ member }) {
+  giveLittleMemory(member);
+  return () => {
+    const writing = writeLongKeys(member);
+    return () => writing.then(() => requireOutgrown(member));
+  };
+}
+
+/**
+ * A fourth member joins, and the keys then outgrow it.
+ *
+ * @param {Victim} victim
+ */
+async function smallLearner({ scope, cluster, member }) {
+  const learner = await Member.create(scope, { program: member.program, dir: dirname(member.logFile), name: 'm4' });
+  giveLittleMemory(learner);
+  const join = async () => {
+    const etcd = member.connect();
+    // A cluster takes no member in its first seconds.
+    await waitFor('the learner', () => etcd.cluster.add([learner.peerUrl], { isLearner: true }).catch(() => false));
+    await etcd.close();
+    await cluster.join(learner).ready();
+    await writeLongKeys(member);
+  };
+  return () => {
+    const joining = join();
+    return () => joining.then(() => requireOutgrown(learner));
+  };
+}
+
+/**
+ * The third member is 50 ms away, and has twice the election timeout, so that it seldom leads.
+ *
+ * @param {Victim} victim
+ */
+function besideDistant(victim) {
+  const { links, members } = victim.cluster;
+  const distant = members[2];
+  ok(distant);
+  distant.flags = [...distant.flags, '--election-timeout=2000'];
+  const kill = stopped('SIGKILL')(victim);
+  return () => {
+    for (const near of members.slice(0, 2)) {
+      links.delay(near, distant, 50);
+      links.delay(distant, near, 50);
+    }
+    return kill();
+  };
+}
+
+/**
+ * The quorum needs the victim while the third member is away. Its disk stays low after that.
+ *
+ * @param {Victim} victim
+ */
+function lowDisk(victim) {
+  const member = victim.cluster.members[2];
+  ok(member);
+  return async () => {
+    await victim.disk.fillUpTo(24 << 20);
+    return stopped('SIGKILL')({ ...victim, member })();
   };
 }

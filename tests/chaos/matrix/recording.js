@@ -3,7 +3,8 @@
 
 /**
  * @typedef {object} Event
- * @property {string} kind One of `requests`, or readyz, livez, lock, leaseLost, exit, audit or violation.
+ * @property {string} kind One of `requests`, or readyz, livez, lock, expiry, leaseLost, exit, audit or violation. The
+ * watches and locks of the user with all endpoints are numbered, as in `watch0`.
  * @property {number} member
  * @property {number} atMs When it ended.
  * @property {number} tookMs
@@ -16,6 +17,7 @@
  * @property {number} holdersDiedMs
  * @property {number} endedMs The end of the fault.
  * @property {number} stoppedMs The end of the load.
+ * @property {number} leaderChanges As the second member saw them. 0 if the fault hits all members.
  * @property {Diagnosis | undefined} doctorDuring Only for a cluster without Go members.
  * @property {Diagnosis | undefined} doctorAfter
  * @property {Event[]} events
@@ -24,8 +26,11 @@
 export const recordingsFile = 'recordings.json';
 export const requests = ['write', 'read', 'watch', 'renewal'];
 export const everyone = [0, 1, 2];
+/** The `member` in the events of the user with all endpoints. */
+export const failover = 3;
 export const leaseSeconds = 10;
 export const lockSeconds = 3;
+export const expirySeconds = 6;
 /** In this last part of a fault, elections and etcd's request timeout of 7 s are over. */
 export const settledMs = 3000;
 const promptMs = 1000;
@@ -49,7 +54,7 @@ export function clustersOf(role) {
  *
  * @param {string} role
  */
-export const othersOf = (role) => (role === 'all' ? everyone : everyone.slice(1));
+export const othersOf = (role) => (role === 'all' || role === 'learner' ? everyone : everyone.slice(1));
 
 /** @type {(events: Event[], kind: string, members: number[]) => Event[]} */
 export const select = (events, kind, members) =>
@@ -101,6 +106,10 @@ export function lockWaitMs({ events, holdersDiedMs }, members) {
   return Math.max(...members.map((member) => select(events, 'lock', [member])[0]?.atMs ?? Infinity)) - holdersDiedMs;
 }
 
+/** @type {(recording: Recording) => number} */
+export const expiryMs = ({ events, holdersDiedMs }) =>
+  (select(events, 'expiry', everyone)[0]?.atMs ?? Infinity) - holdersDiedMs;
+
 /**
  * Returns the times in milliseconds, with `Infinity` for what never happened.
  *
@@ -112,6 +121,7 @@ export function timesOf(recording, members) {
   return {
     ...Object.fromEntries(requests.map((kind) => [kind, longestGapMs(recording, kind, members)])),
     lock: lockWaitMs(recording, members),
+    expiry: expiryMs(recording),
     recovery: (recoveredAtMs(recording.events, recording.endedMs) ?? Infinity) - recording.endedMs,
   };
 }

@@ -2,7 +2,7 @@
 /** The matrix in words: each cell for the terminal, and all of them as the manual's table. */
 import { ok } from 'node:assert/strict';
 import { everyone, othersOf, requests, select, timesOf } from './recording.js';
-import { doctorsMistakesOf, failuresOf, harmsOf, problemsOf } from './verdict.js';
+import { doctorsMistakesOf, failoverOf, failuresOf, harmsOf, problemsOf } from './verdict.js';
 
 /** @import { Cell } from './faults.js' */
 /** @import { Recording } from './recording.js' */
@@ -30,14 +30,20 @@ export function linesOf(cell, recordings) {
     const times = Object.entries(timesOf(recording, others)).map(
       ([kind, ms]) => `${kind} ${seconds(ms).padStart(4)}${isSlow(ms, etcd[kind] ?? 0) ? '*' : ' '}`,
     );
-    const counts = `failed ${failuresOf(recording, others).length}, leases lost ${leasesLost(cell, recording)}`;
+    const counts = [
+      `failed ${failuresOf(recording, others).length}`,
+      `leases lost ${leasesLost(cell, recording)}`,
+      `leaders ${recording.leaderChanges}`,
+      `failover ${failoverText(recording)}`,
+    ].join(', ');
     return `${name.padEnd(18)} ${times.join(' ')} ${counts}; ${summaryOf(harmsOf(cell, recording))}`;
   });
 }
 
 /** @param {{ cell: Cell, recordings: Record<string, Recording> }[]} results */
 export function tableOf(results) {
-  const head = ['fault', 'on', ...requests, 'lock', 'recovery', 'leases lost', 'mixed', 'Quorate', 'etcd'];
+  const figures = [...requests, 'lock', 'expiry', 'recovery', 'leases lost', 'new leaders', 'failover', 'mixed'];
+  const head = ['fault', 'on', ...figures, 'Quorate', 'etcd'];
   const rows = [head, head.map(() => '---'), ...results.map(({ cell, recordings }) => rowOf(cell, recordings))];
   return rows.map((row) => `| ${row.join(' | ')} |\n`).join('');
 }
@@ -62,6 +68,8 @@ function rowOf(cell, recordings) {
     cell.role,
     ...times,
     `${leasesLost(cell, quorate)} / ${leasesLost(cell, etcd)}`,
+    cell.role === 'all' ? '' : `${quorate.leaderChanges} / ${etcd.leaderChanges}`,
+    `${failoverText(quorate)} / ${failoverText(etcd)}`,
     Object.values(mixed)
       .map((recording) => marked(timesOf(recording, others).write, theirs.write))
       .join(', '),
@@ -71,13 +79,23 @@ function rowOf(cell, recordings) {
 }
 
 /**
+ * Failed requests, plus silent watches.
+ *
+ * @param {Recording} recording
+ */
+function failoverText(recording) {
+  const { failed, silent } = failoverOf(recording);
+  return `${failed}+${silent}`;
+}
+
+/**
  * Through the other members, plus through the victim.
  *
  * @param {Cell} cell
  * @param {Recording} recording
  */
 function leasesLost({ role }, { events }) {
-  const groups = role === 'all' ? [everyone] : [othersOf(role), [0]];
+  const groups = othersOf(role).includes(0) ? [everyone] : [othersOf(role), [0]];
   return groups.map((members) => select(events, 'leaseLost', members).length).join('+');
 }
 

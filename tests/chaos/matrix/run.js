@@ -17,7 +17,7 @@ import { problemsOf } from './verdict.js';
 
 /** @import { Cell } from './faults.js' */
 
-const usage = `usage: node tests/chaos/matrix/run.js [--resume] [--write] [CELL | FAULT | leader | follower | all]...
+const usage = `usage: node tests/chaos/matrix/run.js [--resume] [--write] [CELL | FAULT | leader | follower | learner | all]...
 
   --resume  judge the cells that are recorded in tmp/matrix without running them again
   --write   put the table into the manual, once every cell is recorded

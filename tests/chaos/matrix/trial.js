@@ -10,7 +10,7 @@ import { commandOf } from '../../harness/programs.js';
 import { defer } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
 import { Disk } from './disk.js';
-import { leaseSeconds, lockSeconds, recoveredAtMs, settledMs } from './recording.js';
+import { everyone, expirySeconds, leaseSeconds, lockSeconds, recoveredAtMs, settledMs } from './recording.js';
 
 /** @import { Cluster } from '../../harness/cluster.js' */
 /** @import { TestProcess } from '../../harness/processes.js' */
@@ -81,6 +81,7 @@ export class Trial {
    */
   async suffer() {
     ok((await this.#cluster.leader()) === this.#firstLeader, 'the leader changed before the fault');
+    const changesBefore = await this.#leaderChanges();
     this.#watchMembers();
     if (this.#cell.fault.isPlanned) {
       // At the usual pace, no write would be in flight.
@@ -95,20 +96,30 @@ export class Trial {
     this.#users?.signal('SIGUSR1');
     await lasting;
     const [doctorDuring] = await Promise.all([this.#doctor(), sleep(settledMs)]);
-    return async () => ({ beganMs, holdersDiedMs, doctorDuring, ...(await this.#recover(ends)) });
+    return async () => ({ beganMs, holdersDiedMs, doctorDuring, ...(await this.#recover(ends, changesBefore)) });
   }
 
-  /** @param {End[]} ends */
-  async #recover(ends) {
+  /**
+   * @param {End[]} ends
+   * @param {number} changesBefore
+   */
+  async #recover(ends, changesBefore) {
     const endedMs = Date.now();
     await Promise.all(ends.map((end) => end()));
     await this.#awaitRecovery(Date.now());
     const doctorAfter = await this.#doctor();
+    const leaderChanges = (await this.#leaderChanges()) - changesBefore;
     const stoppedMs = Date.now();
     this.#isOver = true;
     ok((await this.#users?.stop()) === 0, this.#users?.stderr);
     await this.#cluster.stop('SIGKILL');
-    return { endedMs, stoppedMs, doctorAfter, events: this.#events };
+    return { endedMs, stoppedMs, doctorAfter, leaderChanges, events: this.#events };
+  }
+
+  /** Only a fault of all members restarts the second one, and with it the count. */
+  async #leaderChanges() {
+    const witness = this.#cell.role === 'all' ? undefined : this.#cluster.members[1];
+    return (await witness?.metric('etcd_server_leader_changes_seen_total')) ?? 0;
   }
 
   get #firstLeader() {
@@ -126,7 +137,8 @@ export class Trial {
   }
 
   async #startUsers() {
-    const flags = [`-lease-ttl=${leaseSeconds}`, `-lock-ttl=${lockSeconds}`, ...(this.#cell.fault.userFlags ?? [])];
+    const ttls = [`-lease-ttl=${leaseSeconds}`, `-lock-ttl=${lockSeconds}`, `-expiry-ttl=${expirySeconds}`];
+    const flags = [...ttls, ...(this.#cell.fault.userFlags ?? [])];
     const users = startProcess(this.#scope, commandOf('cluster/users', ...flags, ...this.#cluster.urls), {
       onOutput: (child) => {
         const lines = child.stdout.split('\n');
@@ -199,7 +211,8 @@ export class Trial {
   async #awaitRecovery(sinceMs) {
     const hasRecovered = () =>
       recoveredAtMs(this.#events, sinceMs) !== undefined &&
-      this.#events.filter(({ kind }) => kind === 'lock').length === this.#cluster.members.length;
+      this.#events.some(({ kind }) => kind === 'expiry') &&
+      this.#events.filter(({ kind }) => kind === 'lock').length === everyone.length;
     while (!hasRecovered() && Date.now() < sinceMs + recoveryTimeoutMs) await sleep(200);
     // A member that returns may disturb the others.
     await sleep(1000);

@@ -6,6 +6,8 @@
 import {
   clustersOf,
   everyone,
+  expiryMs,
+  failover,
   lockSeconds,
   lockWaitMs,
   othersOf,
@@ -22,6 +24,10 @@ import {
 
 /** A new leader restarts the TTL and adds an election timeout, and the election may take two rounds. */
 const lateLockMs = 2 * lockSeconds * 1000 + 4000;
+/** Two clusters draw their election timeouts apart, and an election may take two rounds. */
+const electionsMs = 3000;
+/** What the user with all endpoints sends in one election timeout. Two elections can differ by that much. */
+const failuresByChance = 30;
 
 /**
  * Returns what fails the cell.
@@ -44,9 +50,45 @@ export function problemsOf(cell, recordings) {
     const isChance = cell.fault.isSilent && programs[1] === 'etcd';
     const excused = [...harmsOf(cell, etcd), ...(isChance ? ['leases lost'] : [])];
     const worse = harmsOf(cell, recording, withVictim).filter((harm) => !excused.includes(harm));
+    const more = excessOf(recording, etcd, withVictim);
     const broken = [...lossesOf(recording), ...(name === 'quorate' ? brokenPromisesOf(cell, recording) : [])];
-    return [...new Set([...worse, ...broken])].map((text) => `${name}: ${text}`);
+    return [...new Set([...worse, ...more, ...broken])].map((text) => `${name}: ${text}`);
   });
+}
+
+/**
+ * Returns what both clusters may suffer, but this one has suffered more of.
+ *
+ * @param {Recording} recording
+ * @param {Recording} etcd
+ * @param {boolean} withVictim
+ */
+function excessOf(recording, etcd, withVictim) {
+  const [own, theirs] = [failoverOf(recording), failoverOf(etcd)];
+  return named({
+    'expiry late': expiryMs(recording) > expiryMs(etcd) + electionsMs,
+    // Once a leader is gone, a second election is a matter of chance.
+    'more leader changes': recording.leaderChanges > 2 * etcd.leaderChanges,
+    'failover: more requests failed': withVictim && own.failed > theirs.failed + failuresByChance,
+    'failover: more watches silent': withVictim && own.silent > theirs.silent,
+    // While some requests hang, it is chance whether those of a waiter do.
+    'failover: lock not passed on': withVictim && own.locksHeldUp > 0 && theirs.isWell,
+  });
+}
+
+/**
+ * Returns what the user with all endpoints has seen.
+ *
+ * @param {Recording} recording
+ */
+export function failoverOf(recording) {
+  const late = settled(recording);
+  const during = recording.events.filter(({ atMs }) => atMs < recording.endedMs);
+  const silent = everyone.filter((i) => !serves(late, `watch${i}`, failover)).length;
+  const locksHeldUp = everyone.filter((i) => !serves(during, `lock${i}`, failover)).length;
+  const isFailing = requests.some((kind) => !select(late, kind, [failover]).every(wasPrompt));
+  const isWell = silent + locksHeldUp === 0 && !isFailing;
+  return { failed: failuresOf(recording, [failover]).length, silent, locksHeldUp, isWell };
 }
 
 /**
@@ -60,7 +102,7 @@ export function harmsOf({ role, fault }, recording, withVictim = true) {
   const others = othersOf(role);
   return [
     ...harmsOn(recording, others),
-    ...(withVictim && role !== 'all' ? harmsOn(recording, [0]).map((harm) => `victim: ${harm}`) : []),
+    ...(withVictim && !others.includes(0) ? harmsOn(recording, [0]).map((harm) => `victim: ${harm}`) : []),
     ...named({
       'lock late': lockWaitMs(recording, others) > lateLockMs,
       'requests failed': fault.isPlanned === true && failuresOf(recording, others).length > 0,
@@ -92,7 +134,7 @@ function lossesOf(recording) {
   const { events, holdersDiedMs } = recording;
   const audited = select(events, 'audit', everyone).filter(succeeded);
   return [
-    ...select(events, 'violation', everyone).map(({ member, error }) => `m${member + 1}: ${error}`),
+    ...select(events, 'violation', [...everyone, failover]).map(({ member, error }) => `m${member + 1}: ${error}`),
     ...named({
       'a lock had two holders': select(events, 'lock', everyone).some(({ atMs }) => atMs < holdersDiedMs),
       'the data could not be audited': hasRecovered(recording) && audited.length < everyone.length,

@@ -1,23 +1,26 @@
 // Proves: the matrix fails each bad outcome that etcd does not share, and lost data or a wrong probe in any case.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { everyone, requests } from './recording.js';
+import { everyone, failover, requests } from './recording.js';
 import { problemsOf } from './verdict.js';
 
 const event = (kind, member, atMs, error) => ({ kind, member, atMs, tookMs: 1, ...(error && { error }) });
 
 /** A fault from 2 to 14 s that nobody notices, except as the arguments say. */
-function recording({ without = () => false, plus = [], isBroken = false } = {}) {
+function recording({ without = () => false, plus = [], isBroken = false, leaderChanges = 0 } = {}) {
   const events = everyone.flatMap((member) => [
     ...[...requests, 'readyz', 'livez'].flatMap((kind) =>
       Array.from({ length: 32 }, (_, i) => event(kind, member, i * 500)),
     ),
+    ...Array.from({ length: 32 }, (_, i) => event(`watch${member}`, failover, i * 500)),
     event('lock', member, 6000),
+    event(`lock${member}`, failover, 6000),
     event('audit', member, 17_000),
   ]);
+  events.push(event('expiry', 1, 9000));
   const times = { beganMs: 2000, holdersDiedMs: 3000, endedMs: 14_000, stoppedMs: 16_000 };
   const doctor = { doctorDuring: { isBroken }, doctorAfter: { isBroken: false } };
-  return { ...times, ...doctor, events: [...events.filter((each) => !without(each)), ...plus] };
+  return { ...times, ...doctor, leaderChanges, events: [...events.filter((each) => !without(each)), ...plus] };
 }
 
 const during =
@@ -32,6 +35,11 @@ for (const [problem, change, isExcusable] of [
   ['victim: exits', { plus: [event('exit', 0, 9000, '1')] }, true],
   ['lock late', { without: during('lock'), plus: [event('lock', 1, 15_000)] }, true],
   ['/livez fails', { without: during('livez') }, true],
+  ['expiry late', { without: during('expiry'), plus: [event('expiry', 1, 12_500)] }, true],
+  ['more leader changes', { leaderChanges: 1 }, true],
+  ['failover: more requests failed', { plus: Array(31).fill(event('read', failover, 9000, 'timeout')) }, true],
+  ['failover: more watches silent', { without: ({ kind, atMs }) => kind === 'watch2' && atMs > 9000 }, true],
+  ['failover: lock not passed on', { without: ({ kind }) => kind === 'lock2' }, true],
   ['/readyz wrong', { without: during('readyz'), plus: [event('readyz', 1, 13_000, 'status 503')] }, false],
   ['requests failed', { plus: [event('write', 1, 7000, 'timeout')] }, false],
   ['m1: lost', { plus: [event('violation', 0, 17_000, 'lost')] }, false],

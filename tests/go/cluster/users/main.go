@@ -1,4 +1,5 @@
 // Command users is the workload of the fault matrix: what users do with etcd's own client, through every member.
+// One more user has all endpoints, and reports under the number after the last member's.
 //
 // It prints what each user sees as lines of JSON, and leaves the verdict to its caller. SIGUSR1 makes the holders of
 // the locks die. SIGUSR2 starts a burst of writes. SIGTERM ends the load and audits the members' data.
@@ -20,6 +21,7 @@ var (
 	valueBytes = flag.Int("value-bytes", 1000, "the size of a value")
 	leaseTTL   = flag.Int("lease-ttl", 10, "of the leases that are kept alive, in seconds")
 	lockTTL    = flag.Int("lock-ttl", 3, "of the lease of a lock's holder, in seconds")
+	expiryTTL  = flag.Int("expiry-ttl", 6, "of the lease whose end is timed, in seconds")
 )
 
 type event struct {
@@ -61,11 +63,13 @@ func main() {
 	var users []*user
 	var started sync.WaitGroup
 	for member, endpoint := range flag.Args() {
-		u := newUser(member, endpoint, written)
+		u := newUser(member, []string{endpoint}, written)
 		users = append(users, u)
 		started.Go(func() { u.start(running, holding) })
 		context.AfterFunc(calm, u.burst)
 	}
+	started.Go(func() { newUser(len(users), flag.Args(), written).startWithFailover(running, holding) })
+	started.Go(func() { users[1].expire(running, holding) })
 	started.Wait()
 	report("started", 0, 0, nil)
 	<-running.Done()

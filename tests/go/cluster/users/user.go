@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"strconv"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -11,6 +12,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/metadata"
 )
 
 const (
@@ -22,21 +24,21 @@ const (
 	longTTL = 3600
 )
 
-// user talks to one member only, so that a failover of the client cannot hide what that member does.
+// user usually talks to one member only, so that a failover of the client cannot hide what that member does.
 type user struct {
 	member  int
 	client  *clientv3.Client
 	written *ledger
 }
 
-func newUser(member int, endpoint string, written *ledger) *user {
+func newUser(member int, endpoints []string, written *ledger) *user {
 	// With the default, the time to recover would be that of the client's backoff.
 	redial := grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: pace, Multiplier: 1, MaxDelay: pace},
 		MinConnectTimeout: requestTimeout,
 	})
 	client, err := clientv3.New(clientv3.Config{
-		Endpoints:   []string{endpoint},
+		Endpoints:   endpoints,
 		Logger:      zap.NewNop(),
 		DialOptions: []grpc.DialOption{redial},
 	})
@@ -45,16 +47,9 @@ func newUser(member int, endpoint string, written *ledger) *user {
 }
 
 func (u *user) start(running, holding context.Context) {
-	lease, err := u.client.Grant(running, longTTL)
-	must(err)
-	go u.watch(running)
-	go u.repeat(running, "write", u.write)
-	go u.repeat(running, "read", u.read)
-	go u.repeat(running, "renewal", func(ctx context.Context) error {
-		_, err := u.client.KeepAliveOnce(ctx, lease.ID)
-		return err
-	})
-	u.contend(running, holding)
+	go u.watch(running, "watch")
+	u.load(running)
+	u.contend(running, holding, "lock")
 	for range leasesEach {
 		session := u.session(*leaseTTL)
 		go func() {
@@ -64,6 +59,60 @@ func (u *user) start(running, holding context.Context) {
 		// A fault then meets the leases at different points between two renewals.
 		time.Sleep(time.Duration(*leaseTTL) * time.Second / 3 / leasesEach)
 	}
+}
+
+// startWithFailover is for the user with all endpoints. It has a watch and a lock's waiter on each member.
+func (u *user) startWithFailover(running, holding context.Context) {
+	endpoints := u.client.Endpoints()
+	// The client takes turns among the members that it is connected to.
+	for seen := map[uint64]bool{}; len(seen) < len(endpoints); time.Sleep(pace / 10) {
+		response, err := u.client.Get(running, keyPrefix, clientv3.WithSerializable())
+		must(err)
+		seen[response.Header.MemberId] = true
+	}
+	var streams []context.Context
+	for i := range endpoints {
+		// Watches with equal metadata share a stream.
+		stream := metadata.AppendToOutgoingContext(running, "stream", strconv.Itoa(i))
+		<-u.client.Watch(stream, "/unused", clientv3.WithCreatedNotify())
+		go u.watch(stream, fmt.Sprint("watch", i))
+		streams = append(streams, stream)
+	}
+	for i, stream := range streams {
+		u.contend(stream, holding, fmt.Sprint("lock", i))
+	}
+	u.load(running)
+}
+
+func (u *user) load(running context.Context) {
+	lease, err := u.client.Grant(running, longTTL)
+	must(err)
+	go u.repeat(running, "write", u.write)
+	go u.repeat(running, "read", u.read)
+	go u.repeat(running, "renewal", func(ctx context.Context) error {
+		_, err := u.client.KeepAliveOnce(ctx, lease.ID)
+		return err
+	})
+}
+
+// expire renews a lease often until holding ends, so that its deadline is known, and reports when its key is gone.
+func (u *user) expire(running, holding context.Context) {
+	const key = "/expiring"
+	lease, err := u.client.Grant(running, int64(*expiryTTL))
+	must(err)
+	put, err := u.client.Put(running, key, "", clientv3.WithLease(lease.ID))
+	must(err)
+	go func() {
+		for ticks := time.Tick(pace); holding.Err() == nil; <-ticks {
+			go u.client.KeepAliveOnce(holding, lease.ID)
+		}
+	}()
+	go func() {
+		response := <-u.client.Watch(running, key, clientv3.WithRev(put.Header.Revision+1))
+		if len(response.Events) > 0 {
+			report("expiry", u.member, 0, nil)
+		}
+	}()
 }
 
 // repeat does not wait for responses, so a gap between two successes is the member's and not a timeout of ours.
@@ -112,7 +161,7 @@ func (u *user) read(ctx context.Context) error {
 }
 
 // watch expects each revision once and in order, because every change of this workload has one key.
-func (u *user) watch(running context.Context) {
+func (u *user) watch(running context.Context, kind string) {
 	next := int64(2)
 	for response := range u.client.Watch(running, "", clientv3.WithPrefix(), clientv3.WithRev(next)) {
 		for _, change := range response.Events {
@@ -121,20 +170,20 @@ func (u *user) watch(running context.Context) {
 			}
 			next = change.Kv.ModRevision + 1
 		}
-		report("watch", u.member, 0, response.Err())
+		report(kind, u.member, 0, response.Err())
 	}
 }
 
 // contend takes a lock, and has another session wait for it. The holder dies without unlocking when holding ends.
-func (u *user) contend(running, holding context.Context) {
-	name := fmt.Sprintf("/lock/%d", u.member)
+func (u *user) contend(running, holding context.Context, kind string) {
+	name := fmt.Sprintf("/%s/%d", kind, u.member)
 	holder, waiter := u.session(*lockTTL), u.session(longTTL)
 	must(concurrency.NewMutex(holder, name).Lock(running))
 	context.AfterFunc(holding, holder.Orphan)
 	go func() {
 		for ; running.Err() == nil; time.Sleep(pace) {
 			if concurrency.NewMutex(waiter, name).Lock(running) == nil {
-				report("lock", u.member, 0, nil)
+				report(kind, u.member, 0, nil)
 				return
 			}
 		}

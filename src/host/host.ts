@@ -36,7 +36,7 @@ import { watchCertificates } from './credentials/certificate-watch.js';
 import { LifecycleLog, type MemberUrls } from './logging/lifecycle-log.js';
 import { Loop } from './loop.js';
 import { type MemberTls, Ports } from './ports.js';
-import { cpuMs, fdLimit, ProcessWatch } from './process/process-stats.js';
+import { fdLimit, ProcessWatch } from './process/process-stats.js';
 import { adviceFor } from './repair/damage-advice.js';
 import { reportingFileIntake, reportingIntake } from './repair/repair-intake.js';
 import { startScrub } from './repair/scrubbing.js';
@@ -364,7 +364,6 @@ function worldOf({ storage, turn }: HostParts, peers: PeerTransport, server: () 
   return {
     nowMs: () => performance.now(),
     wallMs: () => Date.now(),
-    cpuMs,
     random: (below) => randomInt(below),
     persist: storage.append,
     logFiles: storage.logFiles?.(() => turn.begin()),

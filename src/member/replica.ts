@@ -196,6 +196,11 @@ export class Replica implements MemberApi {
     return this.#logWriter.waitsSinceMs;
   }
 
+  /** Whether new writes are held back until the value store has caught up. */
+  get isStoreBehind(): boolean {
+    return this.#admission.isStoreBehind;
+  }
+
   get revision(): number {
     return this.#parts.applier.revision;
   }

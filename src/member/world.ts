@@ -20,8 +20,6 @@ export interface World {
   nowMs(): number;
   /** Milliseconds since 1970. This clock may jump. */
   wallMs(): number;
-  /** The CPU time that the process has used. */
-  readonly cpuMs?: () => number;
   /** A random integer in [0, below). */
   random(below: number): number;
   /** Writes a batch to the log. `Replica.persisted` is called later, once per batch and in order. */

@@ -128,9 +128,3 @@ function proc(file: string): string {
     return '';
   }
 }
-
-/** The CPU time that all threads of the process have used. */
-export function cpuMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1000;
-}

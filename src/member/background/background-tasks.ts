@@ -30,7 +30,6 @@ import { DiskTask } from './disk-task.js';
 import { ElectionAdvance } from './election-advance.js';
 import type { LeaderTransfer } from './leader-transfer.js';
 import type { LeaseTasks } from './lease-tasks.js';
-import { LostLeader } from './lost-leader.js';
 import { type Ended, proposeOwn } from './own-requests.js';
 import { Publication } from './publication.js';
 import type { Reconfiguration } from './reconfiguration.js';
@@ -63,7 +62,6 @@ export class BackgroundTasks implements ReplicaListener {
   readonly publication: Publication;
   readonly #versions: ClusterVersionMonitor;
   readonly #advance: ElectionAdvance;
-  readonly #lostLeader: LostLeader;
   readonly #stalledLeader: StalledLeader;
   readonly #removedAlarms: RemovedAlarms;
   readonly #disk: DiskTask | undefined;
@@ -78,7 +76,6 @@ export class BackgroundTasks implements ReplicaListener {
     parts.restoring.follow(this.publication);
     this.#versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
     this.#advance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
-    this.#lostLeader = new LostLeader(options, { ...parts, peers: parts.world.peers });
     this.#stalledLeader = new StalledLeader(options, parts);
     this.#removedAlarms = new RemovedAlarms(parts);
     const { space } = parts.world.values;
@@ -112,7 +109,6 @@ export class BackgroundTasks implements ReplicaListener {
   tick(nowMs: number): void {
     const { member, store, reconfiguration, transfer, departure, leases, restoring, v2 } = this.#parts;
     this.#advance.tick(nowMs);
-    this.#lostLeader.tick();
     this.#stalledLeader.tick(nowMs);
     reconfiguration.tick(nowMs);
     transfer.tick(nowMs);

@@ -1,27 +1,27 @@
-// Proves: a leader whose disk stalls hands over within an election timeout, but only to a member that does better.
+// Proves: a leader whose disk stalls hands over after two election timeouts, but only to a member that does better.
 import { equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 
-function started(size = 3) {
-  const few = new MemoryCluster(size);
+function started(size = 3, options = {}) {
+  const few = new MemoryCluster(size, options);
   const leader = few.untilLed();
   few.settle();
   const followers = few.members.filter((member) => member !== leader) as [TestMember, TestMember, ...TestMember[]];
-  const write = (ms: number) => {
+  const write = (ms: number, value?: string) => {
     for (let passedMs = 0; passedMs < ms; passedMs += 50) {
-      few.leader?.put('k');
+      few.leader?.put('k', value);
       few.pass(50);
     }
   };
   return { few, leader, followers, write, term: leader.replica.term };
 }
 
-test('the successor is prompt, and expires leases within a second', () => {
+test('the successor is prompt, and expires leases at once', () => {
   const { few, leader, followers, write } = started(5);
-  followers[0].diskMs = 300;
+  followers[0].diskMs = 900;
   leader.isStalled = true;
-  write(450);
+  write(1950);
   equal(few.leader?.id, leader.id);
   write(450);
   ok(followers.slice(1).some(({ parts }) => parts.deadlines.leading));
@@ -31,7 +31,7 @@ test('one write is enough to notice a stall', () => {
   const { few, leader, followers } = started();
   leader.isStalled = true;
   leader.put('k');
-  few.pass(900);
+  few.pass(2400);
   ok(followers.some(({ replica }) => replica.isLeader));
 });
 
@@ -59,7 +59,7 @@ for (const diskMs of [200, 700, 3000])
     equal(few.leader?.replica.term, term);
   });
 
-test('short stalls that follow the leadership stop moving it, and a long one still does', () => {
+test('a stall that an etcd leader could outlast never moves the leadership, and a longer one always does', () => {
   const { few, write, term } = started();
   const stall = (ms: number) => {
     const leader = few.untilLed();
@@ -68,11 +68,10 @@ test('short stalls that follow the leadership stop moving it, and a long one sti
     leader.isStalled = false;
     write(2000);
   };
-  for (let i = 0; i < 10; i++) stall(800);
-  const settled = few.untilLed();
-  ok(settled.replica.term <= term + 3);
-  stall(2500);
-  notEqual(few.untilLed().id, settled.id);
+  for (const ms of [600, 800, 1200, 1900, 800]) stall(ms);
+  equal(few.untilLed().replica.term, term);
+  for (let i = 0; i < 3; i++) stall(2400);
+  equal(few.untilLed().replica.term, term + 3);
 });
 
 test('a pause of the thread is no stall of the disk', () => {
@@ -81,18 +80,18 @@ test('a pause of the thread is no stall of the disk', () => {
   write(300);
   few.pass(100);
   // The write ends during the pause, but the tick comes first.
-  few.nowMs += 500;
+  few.nowMs += 2000;
   leader.isStalled = false;
   write(1000);
   equal(leader.replica.term, term);
 });
 
-test('a leader hands over if only the disk of its values has stalled', () => {
-  const { few, leader, write } = started();
+test('a leader whose values have stalled hands over once writes wait for them', () => {
+  const { few, leader, write } = started(3, { bufferScale: 1 / 64 });
   leader.values.finishCommits = () => {};
-  write(4500);
+  write(10_000);
   equal(few.leader?.id, leader.id);
-  write(1500);
+  write(2000, 'v'.repeat(100_000));
   notEqual(few.untilLed().id, leader.id);
 });
 
@@ -106,26 +105,4 @@ test('a member is not elected in a term that it has not stored', () => {
   followers[0].isStalled = false;
   few.pass(90);
   equal(few.leader?.id, followers[0].id);
-});
-
-/** Lets the members tick at a third of their rate, and returns how many terms have begun meanwhile. */
-function termsWhileLate(few: MemoryCluster, late: readonly TestMember[], cpuShare: number): number {
-  const { term } = few.untilLed().replica;
-  for (const member of late) member.options = { ...member.options, heartbeatMs: 300 };
-  for (let passedMs = 0; passedMs < 20_000; passedMs += 100) {
-    for (const member of late) member.cpuMs += 100 * cpuShare;
-    few.pass(100);
-  }
-  return few.untilLed().replica.term - term;
-}
-
-test('a leader that is starved of CPU hands over, and a busy one does not', () => {
-  const [starved, busy] = [started(), started()];
-  equal(termsWhileLate(starved.few, [starved.leader], 0.05), 1);
-  equal(termsWhileLate(busy.few, [busy.leader], 0.5), 0);
-});
-
-test('if all members are starved, the leadership moves once', () => {
-  const { few } = started();
-  equal(termsWhileLate(few, few.members, 0.05), 1);
 });

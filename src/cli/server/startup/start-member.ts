@@ -31,7 +31,6 @@ import { logTls, tlsOf } from '../settings/tls.js';
 import { tracingOf } from '../settings/tracing.js';
 import { startFaults } from '../validation/start-fault.js';
 import { tuneCollector } from './collector.js';
-import { pauseOptimizerWhileStarved } from './optimizer.js';
 import { startConfiguredHost } from './replacement.js';
 import { startFields } from './start-fields.js';
 
@@ -40,7 +39,6 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   if (faults.length > 0) throw new Error(faults.join('\n'));
   const limitBytes = config.memoryLimitBytes > 0 ? config.memoryLimitBytes : memoryLimitBytes();
   tuneCollector(limitBytes);
-  pauseOptimizerWhileStarved();
   const sizes = memorySizes(limitBytes, config.maxRequestBytes);
   logMemorySizes(limitBytes, sizes, log);
   const tls = tlsOf(config, log);

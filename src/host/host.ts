@@ -371,6 +371,7 @@ function worldOf({ storage, turn }: HostParts, peers: PeerTransport, server: () 
     release: (index) => storage.release(index),
     send: (to, message) => peers.send(to, message),
     sendSnapshot: (to, message, dump, done) => peers.sendSnapshot(to, message, dump, done),
+    cancelSnapshot: (to) => peers.cancelSnapshot(to),
     sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
     loadIndex: () => storage.loadIndex(),
     restore(index, done) {

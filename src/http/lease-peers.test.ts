@@ -31,6 +31,7 @@ class Leader {
   failure: 'timeoutAppliedIndex' | undefined = undefined;
   readonly store = new LeaseStore(new MemoryValues(), 2);
   readonly deadlines = new Deadlines(this.store, () => this.clockMs);
+  readonly revocations = new Set<bigint>();
   readonly #routes;
 
   constructor() {
@@ -39,8 +40,9 @@ class Leader {
     const catchUp = { whenApplied };
     const proof = { isSure: true, whenSure: (waiter: ReadWaiter) => waiter.confirmed() };
     const { store, deadlines } = this;
-    const lessor = new Lessor({ store, deadlines, catchUp, proof, taskQueue: new TaskQueue(), leader: noOtherLeader });
-    this.#routes = new Map(leasePeerRoutes({ lessor, catchUp }));
+    const parts = { store, deadlines, catchUp, proof, revocations: this.revocations };
+    const lessor = new Lessor({ ...parts, taskQueue: new TaskQueue(), leader: noOtherLeader });
+    this.#routes = new Map(leasePeerRoutes({ lessor }));
     this.deadlines.promote(0);
     store.grant(7n as LeaseId, 60);
     store.attach(7n as LeaseId, utf8('a'));
@@ -82,6 +84,9 @@ test('a renewal', () => {
   equal(shown(leader.renew(8n)), '404 lease not found\n');
   leader.failure = 'timeoutAppliedIndex';
   const late = '408 waiting for node to catch up its applied index has timed out\n';
+  equal(leader.renew(7n)?.status, 200, 'a known lease waits for no other entry');
+  equal(shown(leader.renew(8n)), late);
+  leader.revocations.add(7n);
   equal(shown(leader.renew(7n)), late);
   equal(shown(leader.timeToLive(7n)), late);
 });
@@ -95,7 +100,6 @@ test('a renewal of an expired lease is answered when the lease is revoked, or wh
   const routes = new Map(
     leasePeerRoutes({
       lessor: { renewAllHere() {}, renewHere: (_id, waiter) => waiter.failed('notPrimaryLessor'), timeToLiveHere() {} },
-      catchUp: { whenApplied: (waiter) => waiter.confirmed() },
     }),
   );
   routes.get('/leases')?.(request, (response) => {

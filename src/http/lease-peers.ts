@@ -10,7 +10,6 @@ import type { LeaseId } from '../base/ids.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalRequestSchema } from '../gen/leasepb/lease_pb.js';
 import type { Lessor } from '../lease/lessor.js';
-import type { ReadWaiter } from '../member/member-api.js';
 import { leaseBodyType, leaseNotFound, leasesInternalPath, leasesPath } from '../member/peers/peer-lessor.js';
 import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
 import { type ErrorName, errors } from '../wire/errors.js';
@@ -31,7 +30,6 @@ const notAppliedInTime = errorResponse(408, 'waiting for node to catch up its ap
 
 export interface LeasePeerParts {
   readonly lessor: Pick<Lessor, 'renewHere' | 'renewAllHere' | 'timeToLiveHere'>;
-  readonly catchUp: { whenApplied(waiter: ReadWaiter): void };
   /** A Go member passes on what its clients ask about any lease. */
   readonly internal?: InternalLeases;
 }
@@ -52,27 +50,17 @@ function posted(handle: (body: Uint8Array, respond: Respond) => void): Handler {
   };
 }
 
-function renew(
-  { lessor, catchUp, internal = noInternalLeases }: LeasePeerParts,
-  body: Uint8Array,
-  respond: Respond,
-): void {
+function renew({ lessor, internal = noInternalLeases }: LeasePeerParts, body: Uint8Array, respond: Respond): void {
   const decoded = decodeGenerated(LeaseKeepAliveRequestSchema, body, 0, body.length);
   if (!decoded.ok) return respond(malformed);
   const id = decoded.message.ID as LeaseId;
-  catchUp.whenApplied({
-    confirmed: () =>
-      lessor.renewHere(internal.visible(id), {
-        renewed: (ttlSeconds) => {
-          if (ttlSeconds === 0) respond(noSuchLease);
-          else {
-            const renewed = create(LeaseKeepAliveResponseSchema, { ID: id, TTL: BigInt(ttlSeconds) });
-            respond(answerOf(toBinary(LeaseKeepAliveResponseSchema, renewed)));
-          }
-        },
-        failed: (error) => respond(refusal(error, 400)),
-      }),
-    failed: () => respond(notAppliedInTime),
+  lessor.renewHere(internal.visible(id), {
+    renewed(ttlSeconds) {
+      if (ttlSeconds === 0) return respond(noSuchLease);
+      const renewed = create(LeaseKeepAliveResponseSchema, { ID: id, TTL: BigInt(ttlSeconds) });
+      respond(answerOf(toBinary(LeaseKeepAliveResponseSchema, renewed)));
+    },
+    failed: (error) => respond(refusal(error, 400)),
   });
 }
 

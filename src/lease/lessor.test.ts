@@ -17,6 +17,7 @@ test('a stopped leader renews nothing', () => {
     deadlines,
     taskQueue: new TaskQueue(),
     catchUp: { whenApplied: (waiter) => waiter.confirmed() },
+    revocations: new Set(),
     leader: {
       renew: (id, waiter) => lessor.renew(id, waiter),
       timeToLive: (id, withKeys, waiter) => lessor.timeToLive(id, withKeys, waiter),

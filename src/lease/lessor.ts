@@ -4,6 +4,9 @@
  * Only the leader knows when leases expire. A lease that has expired but is not revoked yet can no longer be renewed.
  * The caller waits until it is revoked, and then learns that it is gone. If this member stops leading in the meantime,
  * the next leader is asked.
+ *
+ * Invariant: a renewal that begins after a revocation was committed never succeeds. Apart from that, the renewal of a
+ * known lease waits for no entry, so a slow disk costs no lease.
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
@@ -72,6 +75,8 @@ export interface LessorParts {
   readonly store: LeaseStore;
   readonly deadlines: Deadlines;
   readonly catchUp: CatchUp;
+  /** The leases whose revocation is committed but not yet applied. */
+  readonly revocations: { has(id: LeaseId): boolean };
   readonly leader: LeaderLessor;
   readonly proof: LeaderProof;
   readonly taskQueue: TaskQueue;
@@ -114,22 +119,23 @@ export class Lessor implements LeaseFollower {
   }
 
   /**
-   * Renews many leases for another member, once all committed entries are applied. The result is undefined for each
-   * lease that would have to wait for a further entry; it needs `renewHere`.
+   * Renews many leases for another member. The result is undefined for each lease whose renewal has to wait. That member
+   * asks again for it, with `renewHere`.
    */
   renewAllHere(ids: readonly LeaseId[], waiter: BatchWaiter): void {
-    const { proof, catchUp, deadlines, store } = this.#parts;
-    const failed = (error: ErrorName) => waiter.failed(error);
+    const { proof, deadlines } = this.#parts;
     const renew = (id: LeaseId) => {
-      const slot = store.slotOf(id);
-      if (slot < 0) return 0;
-      if (deadlines.isDue(slot) || (this.#parts.forgetCheckpoint !== undefined && this.#hasCheckpoint(slot)))
-        return undefined;
-      deadlines.renew(slot);
-      return store.ttlSecondsOf(slot);
+      let ttlSeconds: number | undefined;
+      const renewed = (seconds: number) => {
+        ttlSeconds = seconds;
+      };
+      this.#renewSure({ id, waiter: { renewed, failed() {} }, asksLeader: false });
+      return ttlSeconds;
     };
-    const confirmed = () => (deadlines.leading ? waiter.renewed(ids.map(renew)) : failed('notPrimaryLessor'));
-    catchUp.whenApplied({ confirmed: () => proof.whenSure({ confirmed, failed }), failed });
+    proof.whenSure({
+      confirmed: () => (deadlines.leading ? waiter.renewed(ids.map(renew)) : waiter.failed('notPrimaryLessor')),
+      failed: (error) => waiter.failed(error),
+    });
   }
 
   /** A member that no longer leads must not extend any lease. */
@@ -144,10 +150,11 @@ export class Lessor implements LeaseFollower {
   }
 
   #renewSure(renewal: Renewal): void {
-    const { store, catchUp, alwaysCatchUp = false } = this.#parts;
+    const { store, deadlines, catchUp, revocations, alwaysCatchUp = false } = this.#parts;
+    if (!deadlines.leading) return this.#notLeading(renewal);
     const slot = store.slotOf(renewal.id);
-    if (slot >= 0 && !alwaysCatchUp) return this.#renewSlot(renewal, slot);
-    // The lease may have been granted already, but not yet applied on this member.
+    if (slot >= 0 && !alwaysCatchUp && !revocations.has(renewal.id)) return this.#renewSlot(renewal, slot);
+    // An unknown lease may have been granted already. A revocation may still be refused when it is applied.
     catchUp.whenApplied({
       confirmed: () => this.#renewSlot(renewal, store.slotOf(renewal.id)),
       failed: (error) => renewal.waiter.failed(error),

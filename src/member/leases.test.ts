@@ -10,7 +10,6 @@ import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../gen/etcdse
 import { newMessage } from '../raft/message.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
-import { PendingRevocations } from './reads/pending-revocations.js';
 
 const lease = 7n as LeaseId;
 
@@ -178,33 +177,27 @@ function goneAfterSurvivors(few: MemoryCluster, dead: TestMember): number {
   return few.nowMs - fromMs;
 }
 
-test("a forwarded renewal waits for the leader's disk only behind a revocation", () => {
+test('a leader whose disk has stalled does not end a lease that has taken the ID of an expired one', () => {
   const { few, leader } = led();
   const follower = few.member(leader.id === 1n ? 2 : 1);
-  grant(leader, lease, 60n);
-  few.settle();
-  const revocations = new PendingRevocations(leader.replica);
-  const seen: unknown[] = [];
-  const renew = () =>
-    revocations.whenApplied({
-      confirmed: () => seen.push(leader.parts.leases.has(lease)),
-      failed: (error) => seen.push(error),
-    });
-  const answered = (outcomes: string[]) => few.until(() => outcomes.length > 0, 'the response');
-
+  grant(leader, lease, 2n);
+  few.pass(1400);
   leader.isStalled = true;
-  answered(follower.put('a'));
-  ok(leader.replica.applied < leader.replica.committed);
-  renew();
-  renew();
-  deepEqual(seen.splice(0), [true, true]);
-
-  answered(follower.propose(requestField.leaseRevoke, revocation(lease)));
-  renew();
-  answered(follower.put('b'));
-  renew();
-  equal(seen.length, 0);
+  follower.propose(requestField.leaseRevoke, revocation(lease));
+  grant(follower, lease, 60n);
+  few.pass(1800);
   leader.isStalled = false;
   few.settle();
-  deepEqual(seen, [false, false]);
+  ok(follower.parts.leases.has(lease));
+});
+
+test('a leader whose disk has stalled ends leases on time', () => {
+  const { few, leader } = led();
+  const follower = few.member(leader.id === 1n ? 2 : 1);
+  grant(leader, lease, 2n);
+  few.pass(1000);
+  leader.isStalled = true;
+  follower.put('a');
+  few.pass(1800);
+  deepEqual([leader.replica.isLeader, follower.parts.leases.has(lease)], [true, false]);
 });

@@ -36,6 +36,8 @@ export interface ProposalWaiter {
 export interface ReadWaiter {
   /** This member's state is now at least as new as any response that was sent before the read began. */
   confirmed(): void;
+  /** A quorum has confirmed the leader, but this member's state may still be behind. It is not always called. */
+  leaderConfirmed?(): void;
   failed(error: ErrorName): void;
 }
 

@@ -583,6 +583,8 @@ export class Replica implements MemberApi {
     this.#peerMessages.leaderChanged();
     if (leader !== noMember) this.#reads.leaderChanged();
     this.#listener?.leaderChanged(leader, this.isLeader);
-    if (!this.isLeader) this.#proposer.dropLeaderOnly();
+    if (this.isLeader) return;
+    this.#proposer.dropLeaderOnly();
+    this.#parts.snapshotSends.cancel();
   }
 }

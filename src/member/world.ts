@@ -38,6 +38,8 @@ export interface World {
    * closes `dump`. `done` is called in a later turn, and says whether everything arrived.
    */
   sendSnapshot(to: MemberId, message: Message, dump: DatabaseDump, done: (arrived: boolean) => void): void;
+  /** Makes the transfer to `to` fail as soon as possible. */
+  cancelSnapshot?(to: MemberId): void;
   /**
    * Replaces all values and records with the database that was received with the snapshot at `index`. This happens
    * completely or not at all: after a crash, the next start finishes it. `done` is called in a later turn, when the new

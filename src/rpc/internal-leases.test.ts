@@ -64,7 +64,7 @@ test('a Go member that asks on the peer port does not find it either', () => {
     renewHere: (id: bigint) => sought.push(id),
     timeToLiveHere: (id: bigint) => sought.push(id),
   };
-  const routes = leasePeerRoutes({ lessor, catchUp: parts.member, internal: internalLeases(parts) });
+  const routes = leasePeerRoutes({ lessor, internal: internalLeases(parts) });
   const bodies = [
     toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: storeLease })),
     encodeLeaseBatch([storeLease]),

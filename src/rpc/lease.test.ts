@@ -64,6 +64,7 @@ class Server {
       leader,
       proof,
       catchUp: member,
+      revocations: new Set(),
       taskQueue: this.taskQueue,
       forgetCheckpoint,
     });

@@ -35,7 +35,6 @@ import { KeyRequests, keyRequestFamilies, storeFamilies } from '../http/v2/metri
 import { v2Routes } from '../http/v2/routes.js';
 import type { Assembled } from '../member/assembly.js';
 import { hashKvPath } from '../member/background/peer-hashes.js';
-import { PendingRevocations } from '../member/reads/pending-revocations.js';
 import { internalLeases } from '../v2/internal-leases.js';
 import { readMetrics } from './member-metrics.js';
 import { MemberProbe } from './member-probe.js';
@@ -158,7 +157,7 @@ export function endpointsOf(
           repairPeerRoute(assembled.repair),
           revisionsRoute(assembled.repair),
           checkYourselfRoute(parts.services.hashCheck),
-          ...leasePeerRoutes({ lessor, catchUp: new PendingRevocations(member), internal: internalLeases(assembled) }),
+          ...leasePeerRoutes({ lessor, internal: internalLeases(assembled) }),
           ...peerViewRoutes(assembled, instruments),
           [hashKvPath, hashKvHandler({ clusterId: member.clusterId, hashing, log })] as const,
           ...peerRoutes({

@@ -183,6 +183,7 @@ function lessorOf({ member, leases, deadlines, leaseTasks, peers, options }: Ass
     store: leases,
     deadlines,
     catchUp: member,
+    revocations: leaseTasks.revocations,
     leader,
     proof: leaseTasks.leadership,
     alwaysCatchUp: !options.fastLeaseKeepAlive,

@@ -61,13 +61,16 @@ export class Leadership {
     const askedMs = this.#front.nowMs();
     const question = { waiter };
     this.#waiting.add(question);
+    const confirmed = () => {
+      if (!this.#waiting.delete(question)) return;
+      if (!this.#front.isLeader) return waiter.failed('notPrimaryLessor');
+      this.#provenMs = Math.max(this.#provenMs, askedMs);
+      waiter.confirmed();
+    };
     this.#front.readIndex({
-      confirmed: () => {
-        if (!this.#waiting.delete(question)) return;
-        if (!this.#front.isLeader) return waiter.failed('notPrimaryLessor');
-        this.#provenMs = Math.max(this.#provenMs, askedMs);
-        waiter.confirmed();
-      },
+      // Applying waits for this member's disk, and says nothing about who leads.
+      leaderConfirmed: confirmed,
+      confirmed,
       failed: (error) => {
         if (this.#waiting.delete(question)) waiter.failed(error === 'stopped' ? error : 'notPrimaryLessor');
       },

@@ -18,6 +18,7 @@ import { Expiry } from '../../lease/expiry.js';
 import type { LeaseStore } from '../../lease/store.js';
 import { errors } from '../../wire/errors.js';
 import type { ProposalWaiter, ReadWaiter } from '../member-api.js';
+import { PendingRevocations } from '../reads/pending-revocations.js';
 import type { Replica } from '../replica.js';
 import { Leadership, type LeadershipTimes } from './leadership.js';
 
@@ -35,6 +36,7 @@ export interface LeaseTaskParts {
 export class LeaseTasks {
   readonly #parts: LeaseTaskParts;
   readonly leadership: Leadership;
+  readonly revocations: PendingRevocations;
   readonly expiry: Expiry;
   readonly #checkpointer: Checkpointer | undefined;
   #asking = false;
@@ -51,6 +53,7 @@ export class LeaseTasks {
     this.#parts = parts;
     const { member, leases: store, deadlines, times, checkpointMs: intervalMs } = parts;
     this.leadership = new Leadership(member, times);
+    this.revocations = new PendingRevocations(member);
     this.expiry = new Expiry(deadlines, { revoke: (id) => this.#revoke(id) });
     if (intervalMs === 0) return;
     const propose = (checkpoints: readonly LeaseCheckpoint[]) => this.#checkpoint(checkpoints);
@@ -126,6 +129,8 @@ export class LeaseTasks {
   }
 
   #revoke(id: LeaseId): void {
+    // Its ID may have been granted again since that revocation.
+    if (this.revocations.has(id)) return this.expiry.ended();
     const bytes = toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID: id }));
     this.#parts.member.proposeAsLeader(requestField.leaseRevoke, bytes, {
       caller: this.#parts.guard.self,

@@ -95,7 +95,10 @@ export class Reads {
     const rest = this.#questions.slice(at + 1);
     this.#questions = rest.filter(({ newest }) => newest !== question.newest);
     for (const round of this.#rounds) {
-      round.index ??= index;
+      if (round.index === undefined) {
+        round.index = index;
+        for (const waiter of round.waiters) waiter.leaderConfirmed?.();
+      }
       if (round === question.newest) break;
     }
     return true;

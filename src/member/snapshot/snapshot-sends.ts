@@ -19,11 +19,10 @@ const underWayMax = 2;
 const keepMs = 30_000;
 
 export interface SnapshotSendsParts {
-  readonly world: Pick<World, 'sendSnapshot' | 'nowMs'>;
+  readonly world: Pick<World, 'sendSnapshot' | 'cancelSnapshot' | 'nowMs'>;
   readonly applier: Pick<Applier, 'applied' | 'appliedTerm' | 'confState' | 'image'>;
   readonly log: Logger;
-  /** Begins a dump of the current state. */
-  /** Undefined if that is not possible now. */
+  /** Begins a dump of the current state. Undefined if that is not possible now. */
   readonly beginDump: () => DatabaseDump | undefined;
   /** Tells raft whether the snapshot arrived: in a later turn, or at once if it was not even started. */
   readonly report: (to: MemberId, arrived: boolean) => void;
@@ -33,6 +32,8 @@ export class SnapshotSends {
   readonly #parts: SnapshotSendsParts;
   /** For each follower, the index after which it will need entries. */
   readonly #underWay = new Map<MemberId, number>();
+  /** The receivers of the snapshots that raft has asked for. A repair's snapshot has no term, and needs no leader. */
+  readonly #forRaft = new Set<MemberId>();
   readonly #arrived: { readonly index: number; readonly untilMs: number }[] = [];
 
   constructor(parts: SnapshotSendsParts) {
@@ -53,6 +54,11 @@ export class SnapshotSends {
     return this.#underWay.has(to);
   }
 
+  /** This member no longer leads, so its followers would discard what it sends. */
+  cancel(): void {
+    for (const to of this.#forRaft) this.#parts.world.cancelSnapshot?.(to);
+  }
+
   /** Sends a current snapshot instead of the one in raft's `message`. */
   send(message: Message): void {
     const { world, applier, log, beginDump, report } = this.#parts;
@@ -64,6 +70,7 @@ export class SnapshotSends {
     const { index } = metadata;
     // Raft continues after the snapshot that it knows of, which is older.
     this.#underWay.set(to, Math.min(index, message.snapshot?.metadata.index ?? index));
+    if (message.term !== 0) this.#forRaft.add(to);
     const beganMs = world.nowMs();
     const fields = { from: idToHex(message.from), to: idToHex(to), 'snapshot-index': index };
     log.info('sending merged snapshot', fields);
@@ -71,6 +78,7 @@ export class SnapshotSends {
       const nowMs = world.nowMs();
       const kept = this.#underWay.get(to) ?? index;
       this.#underWay.delete(to);
+      this.#forRaft.delete(to);
       if (arrived) this.#arrived.push({ index: kept, untilMs: nowMs + keepMs });
       const took = printDuration(nowMs - beganMs);
       if (arrived) log.info('sent merged snapshot', { ...fields, ...sizeOf(dump), took });

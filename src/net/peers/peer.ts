@@ -18,7 +18,7 @@ import { PeerStatus } from './peer-status.js';
 import { UrlPicker } from './peer-url.js';
 import { Pipeline } from './pipeline.js';
 import { Prober } from './prober.js';
-import { SnapshotSender } from './snapshot-sender.js';
+import { canceled, SnapshotSender } from './snapshot-sender.js';
 
 export type StreamKind = 'msgapp' | 'message';
 
@@ -113,6 +113,10 @@ export class Peer {
 
   sendSnapshot(message: Message, dump: DatabaseDump, done: (arrived: boolean) => void): void {
     this.#snapshots.send(message, dump, done);
+  }
+
+  cancelSnapshot(): void {
+    this.#snapshots.stop(canceled);
   }
 
   update(urls: readonly string[]): void {

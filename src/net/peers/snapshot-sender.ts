@@ -33,6 +33,7 @@ const pieceBytes = 256 * 1024;
 const stalledMs = 60_000;
 const savingMs = 10 * 60_000;
 const answerBytesMax = 64 * 1024;
+export const canceled = 'this member no longer leads';
 
 export class SnapshotSender {
   readonly #setup: PeerSetup;
@@ -67,8 +68,8 @@ export class SnapshotSender {
     sending.begin(this.#http, address);
   }
 
-  stop(): void {
-    for (const sending of this.#sending) sending.end('stopped');
+  stop(why = 'stopped'): void {
+    for (const sending of this.#sending) sending.end(why);
   }
 
   #arrived(sending: Sending, seconds: number): void {
@@ -83,11 +84,12 @@ export class SnapshotSender {
   #failed(sending: Sending, error: string, address: PeerAddress | undefined): void {
     const { count, id } = this.#status;
     this.#setup.log.warn('failed to send database snapshot', { ...sending.fields(), error });
+    count.snapshotsUnsent++;
+    if (error === canceled) return;
     this.#picker.unreachable(address);
     this.#status.deactivate('sendMsgSnap', 'post', error);
     this.#setup.events.unreachable(id);
     count.sendFailures++;
-    count.snapshotsUnsent++;
   }
 }
 

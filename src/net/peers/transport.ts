@@ -100,6 +100,10 @@ export class PeerTransport implements Peers {
     setImmediate(done, false);
   }
 
+  cancelSnapshot(to: MemberId): void {
+    this.#peers.get(to)?.cancelSnapshot();
+  }
+
   ask(id: MemberId, request: PeerRequest, answered: (answer: PeerAnswer | undefined) => void): void {
     const addresses = this.#peers.get(id)?.picker.addresses ?? [];
     if (addresses.length > 0) this.#askAt(addresses, request, answered);

@@ -4,7 +4,7 @@
  *     an acknowledged write     is in the log, once, with the outcome that the model computes
  *     a refused write           is in the log with that outcome, or never
  *     revisions                 an answer is no older than the state when the request was sent, and not from the future
- *     leases                    no lease ends before the time last promised for it
+ *     leases                    no lease ends before the time last promised for it, or is renewed once it has ended
  *
  * The subclasses decide where the log comes from: `solo-checker.ts`, `cluster-checker.ts`.
  */

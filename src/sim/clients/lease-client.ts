@@ -16,6 +16,8 @@ import { type Exchange, keepAlive } from './exchange.js';
 import { at, revisionOf } from './kv-client.js';
 
 export class LeaseClient {
+  /** The last lease whose revocation a member has acknowledged. */
+  revoked: bigint | undefined;
   readonly #exchange: Exchange;
   readonly #checker: Checker;
   readonly #nowMs: () => number;
@@ -36,7 +38,10 @@ export class LeaseClient {
 
   revoke(ID: bigint): void {
     const schemas = [LeaseRevokeRequestSchema, LeaseRevokeResponseSchema] as const;
-    this.#exchange.write('Lease/LeaseRevoke', schemas, { ID }, (answer) => `revoked ${at(answer)}`);
+    this.#exchange.write('Lease/LeaseRevoke', schemas, { ID }, (answer) => {
+      this.revoked = ID;
+      return `revoked ${at(answer)}`;
+    });
   }
 
   keepAlive(ID: bigint): void {

@@ -44,6 +44,9 @@ export class RandomClient {
 
   act(): void {
     const { random, kv, leases, watches } = this.#parts;
+    // A leader with a slow disk may not have applied the revocation yet.
+    if (leases.revoked !== undefined) leases.keepAlive(leases.revoked);
+    leases.revoked = undefined;
     const dice = random.below(100);
     if (dice < 30) this.#put();
     else if (dice < 38) this.#delete();

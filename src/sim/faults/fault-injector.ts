@@ -237,7 +237,7 @@ export class FaultInjector {
   #slow(victim: Machine): void {
     const random = this.#random;
     const { schedule } = this.#cluster;
-    if (random.oneIn(2)) victim.diskStallsToMs = schedule.nowMs + random.below(random.pick([300, 2500]));
+    if (random.oneIn(2)) victim.diskStallsToMs = schedule.nowMs + random.below(random.pick([300, 2500, 4000]));
     victim.diskMs = random.pick([2, 10, 40]);
     schedule.after(500 + random.below(8000), () => {
       victim.diskMs = 0.3;

@@ -6,6 +6,47 @@ import type { Scenario } from '../runs/scenario.js';
 const lease = 7n as LeaseId;
 
 export const leases: readonly Scenario[] = [
+  ...(['leader', 'follower'] as const).map(
+    (role): Scenario => ({
+      holds: `a lease that is revoked ahead of the leader's disk is not renewed through the ${role}`,
+      /** A renewal looks only at what the leader has applied. */
+      fault({ assembled: { leaseTasks } }) {
+        leaseTasks.revocations.has = () => false;
+      },
+      seen: /lease 7 had ended and is renewed/,
+      play(cluster) {
+        const { leader, follower } = cluster;
+        const client = cluster.clientOf(cluster[role]);
+        client.leases.grant(lease, 600);
+        cluster.settle();
+        leader.diskStallsToMs = cluster.schedule.nowMs + 700;
+        cluster.clientOf(follower).leases.revoke(lease);
+        cluster.answered();
+        rule(cluster.hostOf(leader).assembled.leases.has(lease), () => 'the leader has applied the revocation');
+        client.leases.keepAlive(lease);
+        cluster.answered();
+      },
+    }),
+  ),
+  {
+    holds: "a renewal waits neither for the leader's disk nor for the revocation of another lease",
+    fault({ assembled: { leaseTasks } }) {
+      leaseTasks.revocations.has = () => true;
+    },
+    seen: /a renewal has waited/,
+    play(cluster) {
+      const { leader, follower, schedule } = cluster;
+      for (const id of [lease, 8n]) cluster.clientOf(leader).leases.grant(id, 600);
+      cluster.settle();
+      leader.diskStallsToMs = schedule.nowMs + 1800;
+      cluster.clientOf(follower).leases.revoke(8n);
+      // By then, the leader has needed a new confirmation.
+      cluster.run(1000);
+      for (const machine of [leader, follower]) cluster.clientOf(machine).leases.keepAlive(lease);
+      cluster.answered();
+      rule(schedule.nowMs < leader.diskStallsToMs, () => 'a renewal has waited for the disk');
+    },
+  },
   {
     holds: 'a leader that stops refuses a waiting renewal, and does not forward it to itself',
     /** The lessor takes a stop for a lost leadership, and so forwards the renewal to the leader that it knows. */

@@ -30,15 +30,15 @@ class ValueWalk {
   #left = 0;
   #cut = false;
   #visit: ValueVisitor = () => true;
-  readonly #bounded: ValueVisitor = (main, sub, tombstone, value) => {
+  readonly #bounded: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
     if (this.#left <= 0) {
       this.#main = main;
       this.#sub = sub;
       this.#cut = true;
       return false;
     }
-    this.#left -= value.length + visitBytes;
-    return this.#visit(main, sub, tombstone, value);
+    this.#left -= value.length + skippedBytes + visitBytes;
+    return this.#visit(main, sub, tombstone, value, skippedBytes);
   };
 
   /** Returns true when it has reached `endMain`. */

@@ -59,14 +59,14 @@ export class StoreLoader {
     return true;
   }
 
-  readonly #visit: ValueVisitor = (main, sub, tombstone, value) => {
+  readonly #visit: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
     if (this.#budget-- <= 0) {
       this.#main = main;
       this.#sub = sub;
       this.#cut = true;
       return false;
     }
-    this.#budget -= value.length >>> bytesPerStepLog2;
+    this.#budget -= (value.length + skippedBytes) >>> bytesPerStepLog2;
     const kv = this.#kv;
     const state = this.#state;
     check(kv.decode(value, 0, value.length) === decodeFailure.none, 'a stored value is a KeyValue');

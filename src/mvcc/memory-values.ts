@@ -40,7 +40,7 @@ export class MemoryValues implements ValueStore {
     for (let at = this.#placeOf(main, sub); at < this.#rows.length; at++) {
       const row = this.#rows[at] as Revision;
       if (row.main >= endMain) return;
-      if (row.value !== undefined && !visit(row.main, row.sub, row.tombstone, row.value)) return;
+      if (row.value !== undefined && !visit(row.main, row.sub, row.tombstone, row.value, 0)) return;
     }
   }
 

@@ -18,8 +18,17 @@ import type { Checksum } from '../wire/wal/format.js';
 /**
  * Called for each value of a scan, with the `tombstone` flag it was appended with. The bytes are valid only during the
  * call. Return false to stop.
+ *
+ * `skippedBytes` is what it cost to pass the dropped revisions before this one. A scan that runs in slices must charge
+ * it along with the value, because a few small values may lie among gigabytes of dropped ones.
  */
-export type ValueVisitor = (main: number, sub: number, tombstone: boolean, value: Bytes) => boolean;
+export type ValueVisitor = (
+  main: number,
+  sub: number,
+  tombstone: boolean,
+  value: Bytes,
+  skippedBytes: number,
+) => boolean;
 
 /**
  * Called for each record of a scan. The bytes are valid only during the call. There may be millions of records: return

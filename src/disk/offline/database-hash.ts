@@ -33,7 +33,7 @@ class DatabaseValues extends MemoryValues {
     let isWanted = true;
     const append = (here: number, part: number, tombstone: boolean, value: Bytes) => {
       if (!isWanted || here < main || (here === main && part < sub)) return;
-      isWanted = here < endMain && visit(here, part, tombstone, value);
+      isWanted = here < endMain && visit(here, part, tombstone, value, 0);
     };
     const reading = new DatabaseImport(this.#file, { append, setRecord() {} });
     while (isWanted && !reading.step(1 << 20));

@@ -1,15 +1,24 @@
-/** Reads the blocks of all value files in order, fetching many blocks per read. */
+/**
+ * Reads the blocks of all value files in order, fetching many blocks per read. Blocks whose rows are all dropped are
+ * passed without opening them.
+ */
 import { readSync } from 'node:fs';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { viewed } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
-import { Block, type BlockWriter } from './block.js';
+import { Block, type BlockWriter, rowHeaderBytes } from './block.js';
 import { type ValueFile, valueFileOf } from './value-file.js';
 import { type UnwrittenBlock, unwrittenAt } from './write-blocks.js';
 
 /** The first read is small, because most scans are short. Each further read is twice as large. */
 const firstReadBytes = 32 << 10;
 const readBytesMax = 1 << 20;
+
+/** Passing a dropped block in memory costs as much as reading this many bytes. */
+const passedBlockBytes = 16;
+
+/** The rows of a file that count as dropped: those of now, or those of the moment when a view was opened. */
+export type DroppedRows = Pick<ValueFile, 'droppedRows' | 'droppedWord'>;
 
 export class ScanReader {
   readonly block = new Block();
@@ -19,7 +28,8 @@ export class ScanReader {
   readonly #valueFiles: readonly ValueFile[];
   readonly #unwritten: readonly UnwrittenBlock[];
   readonly #writer: BlockWriter;
-  readonly #passesDropped: boolean;
+  readonly #droppedIn: (valueFile: ValueFile) => DroppedRows;
+  #skippedBytes = 0;
   #valueFileAt = 0;
   #blockAt = 0;
   #readBytes = firstReadBytes;
@@ -28,18 +38,16 @@ export class ScanReader {
   #held: ValueFile | undefined;
   #from = 0;
   #to = 0;
+  /** The end of the last block that was opened in `#buffer`. */
+  #usedTo = 0;
 
-  /**
-   * With `passesDropped`, the reader skips blocks in which all rows have been dropped. Views need these blocks, because
-   * they show an earlier state.
-   */
   constructor(
     valueFiles: readonly ValueFile[],
     unwritten: readonly UnwrittenBlock[],
     writer: BlockWriter,
-    passesDropped = false,
+    droppedIn = (valueFile: ValueFile): DroppedRows => valueFile,
   ) {
-    this.#passesDropped = passesDropped;
+    this.#droppedIn = droppedIn;
     this.#valueFiles = valueFiles;
     this.#unwritten = unwritten;
     this.#writer = writer;
@@ -75,13 +83,25 @@ export class ScanReader {
     this.#buffer = viewed(bytes);
   }
 
+  /** Counts the current row of `block` as skipped. */
+  skipRow(): void {
+    this.#skippedBytes += rowHeaderBytes + this.block.valueLength;
+  }
+
+  /** The cost of all that was skipped since the last call. */
+  takeSkippedBytes(): number {
+    const bytes = this.#skippedBytes;
+    this.#skippedBytes = 0;
+    return bytes;
+  }
+
   nextBlock(): void {
     this.#blockAt++;
     this.#open();
   }
 
   #open(): void {
-    if (this.#passesDropped) this.#passDropped();
+    this.#passDropped();
     const last = this.#valueFiles.length - 1;
     while (
       this.#valueFileAt < last &&
@@ -89,7 +109,7 @@ export class ScanReader {
     ) {
       this.#valueFileAt++;
       this.#blockAt = 0;
-      if (this.#passesDropped) this.#passDropped();
+      this.#passDropped();
     }
     const valueFile = this.#valueFiles[this.#valueFileAt] as ValueFile;
     this.valueFile = valueFile;
@@ -109,11 +129,14 @@ export class ScanReader {
   #passDropped(): void {
     const valueFile = this.#valueFiles[this.#valueFileAt] as ValueFile;
     const { count } = valueFile.index;
-    if (valueFile.droppedRows === 0) return;
+    const dropped = this.#droppedIn(valueFile);
+    if (dropped.droppedRows === 0) return;
     // In the last file, `droppedRows` includes rows of the block that is still being filled.
     const isLast = this.#valueFileAt === this.#valueFiles.length - 1;
-    if (!isLast && valueFile.droppedRows === valueFile.rows) this.#blockAt = count;
-    while (this.#blockAt < count && valueFile.isBlockDropped(this.#blockAt)) this.#blockAt++;
+    if (!isLast && dropped.droppedRows === valueFile.rows) this.#blockAt = count;
+    const from = this.#blockAt;
+    while (this.#blockAt < count && valueFile.isBlockDropped(this.#blockAt, dropped)) this.#blockAt++;
+    this.#skippedBytes += (this.#blockAt - from) * passedBlockBytes;
   }
 
   /** Opens the block that is still being filled. It comes last. */
@@ -127,12 +150,20 @@ export class ScanReader {
   #openStored(valueFile: ValueFile, offset: number): void {
     const end = valueFile.endOf(this.#blockAt);
     if (this.#held !== valueFile || this.#to < end || this.#from > offset) this.#read(valueFile, offset, end);
+    else this.#skippedBytes += Math.max(0, offset - this.#usedTo);
+    this.#usedTo = end;
     const damage = () => damagedBytes(valueFile.path, offset, end);
     if (!this.block.openStored(this.#buffer, offset - this.#from, end - this.#from, valueFile.dictionary, damage))
       throw damage();
   }
 
   #read(valueFile: ValueFile, offset: number, end: number): void {
+    const isAfterGap = this.#held !== undefined && (this.#held !== valueFile || offset > this.#usedTo);
+    if (isAfterGap) {
+      // The rest of the last read was wasted, so reading ahead starts small again.
+      this.#skippedBytes += this.#to - this.#usedTo;
+      this.#readBytes = end - offset;
+    }
     const length = Math.max(end - offset, Math.min(this.#readBytes, valueFile.writtenBytes - offset));
     if (this.buffer.length < length) {
       // Not a `Buffer`: callers copy values with `slice`, and `Buffer.slice` does not copy.

@@ -215,7 +215,7 @@ export class StoredValues implements ValueStore {
 
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void {
     const { valueFiles, changes } = this.#content;
-    const reader = new ScanReader(valueFiles.all, changes.blocks, this.#writer, true);
+    const reader = new ScanReader(valueFiles.all, changes.blocks, this.#writer);
     // A visitor may begin another scan, which then gets a buffer of its own.
     reader.buffer = this.#scanBuffer;
     this.#scanBuffer = noBytes;
@@ -230,8 +230,8 @@ export class StoredValues implements ValueStore {
       for (; block.hasRow; block.next()) {
         const here = block.main;
         if (here >= endMain) return;
-        if (valueFile.droppedRows > 0 && valueFile.isDropped(rowsBefore + block.position)) continue;
-        if (!visit(here, block.sub, block.isTombstone, block.value())) return;
+        if (valueFile.droppedRows > 0 && valueFile.isDropped(rowsBefore + block.position)) reader.skipRow();
+        else if (!visit(here, block.sub, block.isTombstone, block.value(), reader.takeSkippedBytes())) return;
       }
     }
   }

@@ -8,7 +8,7 @@ import type { RecordVisitor, ValuesView, ValueVisitor } from '../../mvcc/value-s
 import type { BlockWriter } from './block.js';
 import { hasBit } from './block-index.js';
 import type { RecordsView } from './catalog.js';
-import { ScanReader } from './scan-reader.js';
+import { type DroppedRows, ScanReader } from './scan-reader.js';
 import type { ValueFile } from './value-file.js';
 import type { UnwrittenBlock } from './write-blocks.js';
 
@@ -26,7 +26,7 @@ export class StoredView implements ValuesView {
   readonly #reader: ScanReader;
   /** Each value file's row count and dropped rows when the view was opened. */
   readonly #rows = new Map<ValueFile, number>();
-  readonly #dropped = new Map<ValueFile, Uint32Array>();
+  readonly #dropped = new Map<ValueFile, DroppedRows & { readonly bits: Uint32Array }>();
   #recordsClosed = false;
   #closed = false;
   /** Time of the last read. */
@@ -35,10 +35,20 @@ export class StoredView implements ValuesView {
   constructor(parts: StoredViewParts) {
     this.#parts = parts;
     this.readMs = parts.nowMs();
-    this.#reader = new ScanReader(parts.valueFiles, parts.unwritten, parts.writer);
+    this.#reader = new ScanReader(
+      parts.valueFiles,
+      parts.unwritten,
+      parts.writer,
+      (file) => this.#dropped.get(file) as DroppedRows,
+    );
     for (const valueFile of parts.valueFiles) {
       this.#rows.set(valueFile, valueFile.rows);
-      this.#dropped.set(valueFile, valueFile.droppedBits([]));
+      const bits = valueFile.droppedBits([]);
+      this.#dropped.set(valueFile, {
+        bits,
+        droppedRows: valueFile.droppedRows,
+        droppedWord: (word) => bits[word] ?? 0,
+      });
     }
   }
 
@@ -48,7 +58,7 @@ export class StoredView implements ValuesView {
   }
 
   droppedIn(valueFile: ValueFile): Uint32Array {
-    return this.#dropped.get(valueFile) as Uint32Array;
+    return this.#dropped.get(valueFile)?.bits as Uint32Array;
   }
 
   /** Records activity for a caller that reads the files directly. Returns false if the view is closed. */
@@ -69,8 +79,12 @@ export class StoredView implements ValuesView {
         const row = rowsBefore + block.position;
         const here = block.main;
         if (row >= rows || here >= endMain) return;
-        if (hasBit(dropped, row)) continue;
-        if (!visit(here, block.sub, block.isTombstone, lengthsOnly ? block.placeholder() : block.value())) return;
+        if (hasBit(dropped, row)) {
+          reader.skipRow();
+          continue;
+        }
+        const value = lengthsOnly ? block.placeholder() : block.value();
+        if (!visit(here, block.sub, block.isTombstone, value, reader.takeSkippedBytes())) return;
       }
     }
   }

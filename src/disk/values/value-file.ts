@@ -91,13 +91,14 @@ export class ValueFile {
   }
 
   /** Whether every row of the block was dropped, so that there is nothing left to read. */
-  isBlockDropped(block: number): boolean {
+  isBlockDropped(block: number, dropped: Pick<ValueFile, 'droppedWord'> = this): boolean {
     const from = this.index.rowsBefore(block);
     const to = from + this.rowsOf(block);
     for (let row = from; row < to; row++) {
-      // Skip 32 rows at a time where all of them are dropped.
-      if ((row & 31) === 0 && row + 32 <= to && this.#dropped[row >>> 5] === 0xffff_ffff) row += 31;
-      else if (!this.isDropped(row)) return false;
+      const word = dropped.droppedWord(row >>> 5);
+      // Skip the rest of a word in which all rows are dropped.
+      if (word === 0xffff_ffff) row |= 31;
+      else if (((word >>> (row & 31)) & 1) === 0) return false;
     }
     return true;
   }

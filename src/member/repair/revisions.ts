@@ -55,10 +55,10 @@ export function readRevisions(
   const { values, revision, compactedRevision } = store;
   const rows: Row[] = [];
   let bytes = 0;
-  values.scan(from.main, from.sub, Math.min(to.main, revision) + 1, (main, sub, isTombstone, value) => {
+  values.scan(from.main, from.sub, Math.min(to.main, revision) + 1, (main, sub, isTombstone, value, skippedBytes) => {
     if (compareRevisions({ main, sub }, to) >= 0) return false;
     rows.push({ main, sub, isTombstone, isDropped: false, value: value.slice() });
-    bytes += headBytes + value.length;
+    bytes += headBytes + value.length + skippedBytes;
     return bytes < pageBytes;
   });
   return { rows, isComplete: bytes < pageBytes, revision, compacted: Math.max(0, compactedRevision) };

@@ -21,7 +21,10 @@ export interface DatabaseDump {
   omitRevisions(): void;
   /** The size of the file. */
   readonly sizeBytes: number;
-  /** Returns the next piece, about `bytes` long, or undefined at the end of the file. */
+  /**
+   * Returns the next piece, about `bytes` long, or undefined at the end of the file. The piece is empty if the slice
+   * was spent on passing dropped revisions.
+   */
   next(bytes: number): Bytes | undefined;
   /**
    * Registers a callback for the case that the dump is given up, because the disk needs the space that it holds. The

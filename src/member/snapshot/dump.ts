@@ -35,6 +35,8 @@ import { snapshotKey } from './long-names.js';
 
 /** The cost of visiting an entry, in addition to its bytes. */
 const visitBytes = 200;
+/** Enough to fill a piece with the smallest entries, unless they lie among many dropped ones. */
+const stepsPerPieceMax = 8;
 
 export interface DumpPosition extends AppliedPosition {
   readonly revision: number;
@@ -118,7 +120,8 @@ class ValuesDump implements DatabaseDump {
   next(bytes: number): Bytes | undefined {
     check(this.#layout !== undefined && !this.#closed, 'a dump is planned, then read, then closed');
     const writer = this.#writer ?? this.#begin(this.#layout, bytes);
-    while (!this.#whole && writer.readyBytes === 0) {
+    for (let steps = 0; !this.#whole && writer.readyBytes === 0; steps++) {
+      if (steps === stepsPerPieceMax) return noBytes;
       this.#whole = this.#walk.step(bytes);
       if (this.#whole) writer.end();
     }
@@ -253,14 +256,14 @@ class Walk {
     return true;
   }
 
-  readonly #visitRevision: ValueVisitor = (main, sub, tombstone, value) => {
+  readonly #visitRevision: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
     if (this.#left <= 0) {
       this.#main = main;
       this.#sub = sub;
       this.#cut = true;
       return false;
     }
-    this.#left -= value.length + visitBytes;
+    this.#left -= value.length + skippedBytes + visitBytes;
     this.#sink.revision(main, sub, tombstone, value);
     return true;
   };

@@ -95,7 +95,7 @@ export class HistoryScan {
     return this.#revisions === this.#limits.revisionsMax || this.#eventBytes >= this.#subscribers.eventBytesMax;
   }
 
-  readonly #visit: ValueVisitor = (main, sub, tombstone, value) => {
+  readonly #visit: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
     const isWhole = main !== this.#main;
     if (this.#isSpent || (isWhole && this.#isFull)) {
       this.cursor = main;
@@ -105,7 +105,7 @@ export class HistoryScan {
     if (isWhole) this.#revisions++;
     this.#main = main;
     this.#values++;
-    this.#bytes += value.length;
+    this.#bytes += value.length + skippedBytes;
     this.#note(main, tombstone, value);
     return true;
   };

@@ -287,10 +287,10 @@ test('a slice of history stays within its limits, for unwatched values, for look
   const done = { values: 0, bytes: 0, lookUps: 0 };
   const scan = history.values.scan.bind(history.values);
   history.values.scan = (from, sub, end, visit) =>
-    scan(from, sub, end, (main, at, tombstone, value) => {
+    scan(from, sub, end, (main, at, tombstone, value, skippedBytes) => {
       done.values++;
       done.bytes += value.length;
-      return visit(main, at, tombstone, value);
+      return visit(main, at, tombstone, value, skippedBytes);
     });
   const valueAt = history.valueAt.bind(history);
   history.valueAt = (key, revision) => {

@@ -170,9 +170,9 @@ export class SimValues extends MemoryValues {
   }
 
   #reading(visit: ValueVisitor): ValueVisitor {
-    return (main, sub, tombstone, value) => {
+    return (main, ...rest) => {
       this.#read(main);
-      return visit(main, sub, tombstone, value);
+      return visit(main, ...rest);
     };
   }
 

@@ -11,7 +11,10 @@
  *     write `finishedCompactRev`
  *
  * If `scheduledCompactRev` is above `finishedCompactRev` after a restart, the compaction starts again and finds less to
- * do. Further requests queue up. The two records need not be durable at once, because the value store commits in order.
+ * do. The two records need not be durable at once, because the value store commits in order.
+ *
+ * Compaction keeps up with writes in two ways. Requests that arrive while one compaction runs are merged into a single
+ * one, so at most two are unfinished. And every write adds to the work that is owed, see `CompactionDebt`.
  *
  * `index/compaction.ts` decides which revisions a key keeps, and shows it by an example. The rule is etcd's, except in
  * one case: when a transaction at the target deletes a key and puts it again, etcd 3.7.5 drops the new value although
@@ -22,6 +25,7 @@ import { printDuration } from '../base/go-text.js';
 import type { ErrorName } from '../wire/errors.js';
 import { AliveSearch } from './alive-search.js';
 import { buckets, finishedCompactionKey, scheduledCompactionKey } from './buckets.js';
+import { CompactionDebt, rowBytes } from './compaction-debt.js';
 import type { KvHash } from './compaction-hashes.js';
 import type { DroppedVisitor } from './key-index.js';
 import { KvHasher } from './kv-hasher.js';
@@ -42,15 +46,20 @@ export interface CompactionWaiter {
 }
 
 interface Job {
-  readonly revision: number;
+  revision: number;
   readonly previous: number;
-  /**
-   * False when this compaction was interrupted and begins again, because its hash would lack what it has already dropped.
-   * etcd also discards the hash of a compaction that had to wait for another, so its answers depend on timing.
-   */
-  readonly keepHash: boolean;
+  /** The targets of earlier requests that were merged into this one. */
+  readonly merged: number[];
+  /** True when this compaction was interrupted and begins again. */
+  readonly isResumed: boolean;
   readonly waiters: CompactionWaiter[];
 }
+
+/**
+ * The hash of a resumed compaction would lack what it has already dropped. That of a merged one would include what
+ * other members dropped in between. A wrong hash makes etcd raise CORRUPT, so neither has one.
+ */
+const hasHash = ({ isResumed, merged }: Job): boolean => !isResumed && merged.length === 0;
 
 type Phase = 'wait' | 'index' | 'alive' | 'values';
 
@@ -58,7 +67,9 @@ export class Compactor {
   readonly #store: Store;
   readonly #batchLimit: number;
   readonly #sleepMs: number;
+  /** The running compaction, and the one that follows it. */
   readonly #jobs: Job[] = [];
+  readonly #debt: CompactionDebt;
   /** Waiters of the jobs that `reset` dropped. */
   readonly #left: CompactionWaiter[] = [];
 
@@ -91,15 +102,23 @@ export class Compactor {
     this.#alive = new AliveSearch(store, 0);
     this.#batchLimit = options.compactionBatchLimit;
     this.#sleepMs = options.compactionSleepMs;
+    this.#debt = new CompactionDebt(this.#batchLimit);
   }
 
   get idle(): boolean {
     return this.#jobs.length === 0;
   }
 
-  /** Whether a client or another compaction waits for the current one. */
-  get isAwaited(): boolean {
-    return this.#jobs.length > 1 || this.#jobs.some(({ waiters }) => waiters.length > 0);
+  /** True when writes have outrun the work. The next slice is then due at once, whatever `nextStepAtMs` says. */
+  get isBehind(): boolean {
+    return this.#debt.isDue && this.#waitsSinceMs < 0;
+  }
+
+  /** Called for each revision that is written, with the length of its value. */
+  wrote(bytes: number): void {
+    if (this.#jobs.length === 0) return;
+    const next = this.#jobs[1];
+    this.#debt.wrote(bytes, next === undefined ? 1 : 2 + next.merged.length);
   }
 
   /** Decides a compaction to `revision`. The work begins with the next step. */
@@ -107,19 +126,25 @@ export class Compactor {
     const store = this.#store;
     if (revision <= store.compactedRevision) return 'compacted';
     if (revision > store.revision) return 'futureRevision';
-    this.#add(revision, true, nowMs);
+    this.#add(revision, false, nowMs);
     return undefined;
   }
 
   /** Restarts a compaction that was interrupted when the process ended. */
   resume(revision: number): void {
-    this.#add(revision, false, 0);
+    this.#add(revision, true, 0);
     this.#store.log.info('resume scheduled compaction', { 'scheduled-compact-revision': revision });
   }
 
-  #add(revision: number, keepHash: boolean, nowMs: number): void {
+  #add(revision: number, isResumed: boolean, nowMs: number): void {
     const store = this.#store;
-    this.#jobs.push({ revision, previous: store.compactedRevision, keepHash, waiters: [] });
+    const next = this.#jobs[1];
+    if (next === undefined)
+      this.#jobs.push({ revision, previous: store.compactedRevision, merged: [], isResumed, waiters: [] });
+    else {
+      next.merged.push(next.revision);
+      next.revision = revision;
+    }
     store.compactedRevision = revision;
     scheduleCompaction(store.values, revision);
     this.nextStepAtMs = Math.min(this.nextStepAtMs, nowMs);
@@ -169,6 +194,7 @@ export class Compactor {
 
   #walkIndex(job: Job, nowMs: number): void {
     this.#nextKey = this.#store.index.compact(job.revision, this.#nextKey, this.#batchLimit, this.#drop);
+    this.#debt.paid(this.#batchLimit * rowBytes);
     this.nextStepAtMs = nowMs;
     if (this.#nextKey !== undefined) return;
     this.#phase = 'alive';
@@ -177,7 +203,10 @@ export class Compactor {
 
   #lookForAlive(job: Job, nowMs: number): void {
     this.nextStepAtMs = nowMs;
-    if (!this.#alive.step(this.#batchLimit)) return;
+    if (!this.#alive.step(this.#batchLimit)) {
+      this.#debt.paid(this.#batchLimit * rowBytes);
+      return;
+    }
     this.#phase = 'values';
     const { found } = this.#alive;
     this.#hasher.begin(job.previous, job.revision, found);
@@ -198,21 +227,21 @@ export class Compactor {
     return any;
   }
 
-  readonly #visit: ValueVisitor = (main, sub, tombstone, value) => {
+  readonly #visit: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
     if (this.#seen === this.#batchLimit || this.#seenBytes >= sliceBytesMax) {
       this.#nextMain = main;
       this.#nextSub = sub;
       return false;
     }
     this.#seen++;
-    this.#seenBytes += value.length;
+    this.#seenBytes += value.length + skippedBytes;
     const job = this.#jobs[0] as Job;
     // Every tombstone below the target is dropped, even one that the index does not report. There is such a tombstone
     // when a transaction at an earlier target deleted a key and put it again: it stayed in the values, but not in the
     // index.
     const drop = tombstone ? main < job.revision : this.#dropped.has(main, sub);
     if (drop) this.#gone.push(main, sub, tombstone ? 1 : 0, value.length);
-    if (main > job.previous || !drop || !this.#anyKept) this.#hasher.add(main, sub, tombstone, value);
+    if (hasHash(job) && (main > job.previous || !drop || !this.#anyKept)) this.#hasher.add(main, sub, tombstone, value);
     return true;
   };
 
@@ -223,6 +252,7 @@ export class Compactor {
     this.#gone = [];
     const [main, sub] = [this.#nextMain, this.#nextSub];
     values.scan(main, sub, job.revision + 1, this.#visit);
+    this.#debt.paid(this.#seen * rowBytes + this.#seenBytes);
     const gone = this.#gone;
     for (let i = 0; i < gone.length; i += 4)
       values.drop(gone[i] as number, gone[i + 1] as number, gone[i + 2] === 1, gone[i + 3]);
@@ -236,27 +266,33 @@ export class Compactor {
   #finish(job: Job, nowMs: number): void {
     const store = this.#store;
     store.values.setRecord(buckets.meta, finishedCompactionKey, encodeRevision(job.revision));
-    const hash = this.#hasher.end();
+    const hash = hasHash(job) ? this.#hasher.end() : undefined;
     this.#logFinished(job, hash, nowMs);
-    if (job.keepHash) store.hashes.add(hash);
+    if (hash !== undefined) store.hashes.add(hash);
     this.#dropped = new RevisionSet();
     this.#phase = 'wait';
     check(this.#jobs.shift() === job, 'compactions finish in the order in which they were scheduled');
     this.nextStepAtMs = this.#jobs.length > 0 ? nowMs : Number.POSITIVE_INFINITY;
+    if (this.idle) this.#debt.clear();
     for (const waiter of job.waiters) waiter.compacted();
   }
 
-  #logFinished({ revision, keepHash }: Job, { hash, compactRevision }: KvHash, nowMs: number): void {
+  /** Logs a line for each request. The last one of a merged compaction counts all the dropped revisions. */
+  #logFinished({ revision, merged, isResumed }: Job, kept: KvHash | undefined, nowMs: number): void {
     const { log, values } = this.#store;
-    log.info('finished scheduled compaction', {
-      'compact-revision': revision,
-      took: printDuration(nowMs - this.#beganMs),
-      'number-of-keys-compacted': this.droppedTotal - this.#droppedBefore,
-      hash,
-      ...sizeFields(values),
-    });
-    if (keepHash) log.info('storing new hash', { hash, revision, 'compact-revision': compactRevision });
-    else log.info('previous compaction was interrupted, skip storing compaction hash value');
+    const sizes = sizeFields(values);
+    for (const target of [...merged, revision]) {
+      log.info('finished scheduled compaction', {
+        'compact-revision': target,
+        took: printDuration(nowMs - this.#beganMs),
+        'number-of-keys-compacted': target === revision ? this.droppedTotal - this.#droppedBefore : 0,
+        ...(kept !== undefined && { hash: kept.hash }),
+        ...sizes,
+      });
+    }
+    if (kept !== undefined)
+      log.info('storing new hash', { hash: kept.hash, revision, 'compact-revision': kept.compactRevision });
+    else if (isResumed) log.info('previous compaction was interrupted, skip storing compaction hash value');
   }
 
   /**
@@ -265,6 +301,7 @@ export class Compactor {
    */
   reset(): void {
     for (const { waiters } of this.#jobs.splice(0)) this.#left.push(...waiters);
+    this.#debt.clear();
     this.#phase = 'wait';
     this.#waitsSinceMs = -1;
     this.#dropped = new RevisionSet();

@@ -72,6 +72,7 @@ export class WriteTxn {
     const stored = this.#encode();
     store.index.setStoredBytes(stored.length);
     store.values.append(main, sub, false, stored);
+    store.compactor.wrote(stored.length);
     if (lease !== replaced) {
       if (lease === noLease) store.leases.detach(key);
       else store.leases.attach(lease, key);
@@ -171,6 +172,7 @@ export class WriteTxn {
     kv.createRevision = kv.modRevision = kv.version = kv.leaseLo = kv.leaseHi = 0;
     const stored = this.#encode();
     store.values.append(this.#main, sub, true, stored);
+    store.compactor.wrote(stored.length);
     if (leased) store.leases.detach(key);
     store.listener?.changed(this.#main, sub, true, key, stored);
   }

@@ -9,49 +9,25 @@ export interface Clock {
   wallMs(): number;
 }
 
-/** At this rate of writes, a compaction that can wait takes only this share of the time. */
-const busy = { revisionsPerMs: 2, share: 0.03, windowMs: 200 };
+/** While compaction is behind, a turn runs up to this many of its slices: about 7 MiB of values, or 32,000 keys. */
+const slicesPerTurnMax = 32;
 
 export class CompactionTask implements BackgroundTask {
   /** Start of the running compaction. Undefined if there is none. */
   #sinceMs: number | undefined;
-  #restsUntilMs = 0;
-  #window = { sinceMs: 0, revision: 0, isBusy: false };
 
   constructor(
     readonly store: Store,
     readonly counters: MvccCounters,
     readonly clock: Clock,
-    readonly quotaBytes = 0,
   ) {}
-
-  get isDue(): boolean {
-    return !this.store.compactor.idle;
-  }
 
   step(nowMs: number): number {
     const { compactor } = this.store;
-    if (nowMs < this.#restsUntilMs) return this.#restsUntilMs - nowMs;
-    if (compactor.nextStepAtMs <= nowMs) this.#slice(nowMs);
+    if (compactor.nextStepAtMs <= nowMs || compactor.isBehind) this.#slice(nowMs);
+    for (let slices = 1; slices < slicesPerTurnMax && compactor.isBehind; slices++) this.#slice(this.clock.nowMs());
+    if (compactor.isBehind) return 0;
     return compactor.idle ? Number.POSITIVE_INFINITY : Math.max(0, compactor.nextStepAtMs - nowMs);
-  }
-
-  #isBusy(nowMs: number): boolean {
-    const [{ revision }, passedMs] = [this.store, nowMs - this.#window.sinceMs];
-    if (passedMs >= busy.windowMs)
-      this.#window = {
-        sinceMs: nowMs,
-        revision,
-        isBusy: revision - this.#window.revision >= busy.revisionsPerMs * passedMs,
-      };
-    return this.#window.isBusy;
-  }
-
-  /** Its memory is freed, nobody waits for it, and neither the quota nor the disk is near. */
-  get #canWait(): boolean {
-    const { compactor, values } = this.store;
-    const hasRoom = 8 * values.sizeBytes() < this.quotaBytes && (values.space?.headroom ?? 0) > 64;
-    return hasRoom && !compactor.isInIndex && !compactor.isAwaited;
   }
 
   #slice(nowMs: number): void {
@@ -62,8 +38,6 @@ export class CompactionTask implements BackgroundTask {
     const pauseMs = compactor.isInIndex ? counters.indexCompactionPauseMs : counters.compactionPauseMs;
     compactor.step(nowMs);
     pauseMs.observe(clock.nowMs() - nowMs);
-    if (this.#isBusy(nowMs) && this.#canWait)
-      this.#restsUntilMs = nowMs + Math.min(busy.windowMs, (clock.nowMs() - nowMs) / busy.share);
     if (!compactor.idle) return;
     counters.compactionTotalMs.observe(clock.nowMs() - this.#sinceMs);
     counters.lastCompactionSeconds = Math.floor(clock.wallMs() / 1000);

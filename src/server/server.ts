@@ -101,7 +101,7 @@ export class Server {
     const { httpApart, bodyBytesMax } = options;
     const plain = httpApart ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };
     this.grpc = createGrpcServer(methods, { ...plain, ...calls });
-    this.#compaction = new CompactionTask(assembled.store, assembled.counters.mvcc, world, options.member.quotaBytes);
+    this.#compaction = new CompactionTask(assembled.store, assembled.counters.mvcc, world);
     this.#catchUp = { step: () => this.#catchUpWatchers() };
     assembled.hub.onBehind = () => this.#taskQueue.wake(this.#catchUp);
   }
@@ -155,12 +155,13 @@ export class Server {
   }
 
   #endTurn(): boolean {
-    const { member, hub, restoring } = this.assembled;
+    const { member, hub, restoring, store } = this.assembled;
     const { shares } = this.services;
     if (!restoring.active) shares.endTurn();
     member.endTurn();
     if (hub.isBehind) this.#taskQueue.wake(this.#catchUp);
-    if (this.#compaction.isDue) this.#taskQueue.add(this.#compaction);
+    if (store.compactor.isBehind) this.#taskQueue.wake(this.#compaction);
+    else if (!store.compactor.idle) this.#taskQueue.add(this.#compaction);
     return this.#taskQueue.busy || shares.hasWork || member.isApplying || restoring.wantsStep;
   }
 

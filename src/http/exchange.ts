@@ -83,7 +83,7 @@ export abstract class Exchange {
   abstract readonly writable: boolean;
   /** Sends the head at once. Otherwise it may wait for the first part of the body. */
   sendHead(): void {}
-  /** The next `lengthBytes` bytes form one chunk of HTTP/1.1, however many writes they take. */
+  /** The next `lengthBytes` bytes form one chunk of HTTP/1.1 or one WebSocket frame, however many writes they take. */
   beginChunk(_lengthBytes: number): void {}
   /** Takes over the bytes: the caller must not change them afterwards. */
   abstract write(bytes: Bytes): void;

@@ -87,7 +87,12 @@ export class Server {
     this.#slowRequests = new SlowRequests(() => world.wallMs());
     const methods = this.#offered();
     const calls = this.#callOptions(options, parts, methods);
-    this.gateway = new Gateway(methods, { ...calls, guard: assembled.guard, bufferScale: options.member.bufferScale });
+    this.gateway = new Gateway(methods, {
+      ...calls,
+      guard: assembled.guard,
+      bufferScale: options.member.bufferScale,
+      taskQueue: this.#taskQueue,
+    });
     const gateway = options.endpoints.gateway ? this.gateway.serve : undefined;
     const recorder = new Recorder(assembled, () => world.wallMs());
     this.http = endpointsOf(assembled, parts.around, options.endpoints, {

@@ -24,8 +24,8 @@ const partBytes = 65_536;
 /** Converts messages that are complete. */
 const whole = new ResponseJson();
 
-/** Measuring a longer message would block the other clients. */
-const oneChunkBytesMax = 8 << 20;
+/** A watch response is measured in slices of this many parts, so that it does not block the other clients. */
+const measuredPartsMax = 16;
 
 export class GatewayCall implements Call {
   readonly path: string;
@@ -166,19 +166,32 @@ export class GatewayCall implements Call {
     }
     this.#held.push(part.buffer === this.#part?.buffer ? part.slice() : part);
     if (this.#held.reduce((bytes, { length }) => bytes + length, 0) < this.#answerBytes) return;
-    // Clients such as etcd3gw parse each HTTP chunk alone. The line is converted twice, so that it is never in memory.
     const parts = this.#held.splice(0);
-    if (this.#answerBytes <= oneChunkBytesMax) this.#exchange.beginChunk(this.#lineBytesOf(parts));
+    // Thousands of watchers may be sent this message in one turn, so little of it is measured at once.
+    this.#measureLine(parts, this.#lineOf(parts), 0, 1);
+  }
+
+  /**
+   * Some clients parse each HTTP chunk or WebSocket frame alone, so a line has to be one of them, which begins with its
+   * length. The line is converted twice, so that it is never in memory.
+   */
+  #measureLine(parts: readonly Bytes[], line: Generator<ResponseJson>, measuredBytes: number, partsMax: number): void {
+    const { taskQueue } = this.#endpoint.state.options;
+    let lineBytes = measuredBytes;
+    for (let next = line.next(), count = 1; next.done !== true; next = line.next(), count++) {
+      lineBytes += next.value.out.at;
+      next.value.out.reset();
+      if (count < partsMax || next.value.done || this.method.standing !== true || taskQueue === undefined) continue;
+      this.#backlog.push(() => this.#measureLine(parts, line, lineBytes, measuredPartsMax));
+      return taskQueue.wake({ usage: this.usage, step: () => this.#measureOn() });
+    }
+    this.#exchange.beginChunk(lineBytes);
     this.#writeLine(this.#lineOf(parts));
   }
 
-  #lineBytesOf(parts: readonly Bytes[]): number {
-    let lineBytes = 0;
-    for (const { out } of this.#lineOf(parts)) {
-      lineBytes += out.at;
-      out.reset();
-    }
-    return lineBytes;
+  #measureOn(): number {
+    if (!this.ended) this.drained();
+    return Number.POSITIVE_INFINITY;
   }
 
   /** Yields whenever there is more of the line to take. */

@@ -3,6 +3,7 @@ import type { DescMethod } from '@bufbuild/protobuf';
 import type { Guard } from '../../auth/guard.js';
 import { check } from '../../base/check.js';
 import { type ClientCounters, MethodCounters } from '../../base/counters.js';
+import type { TaskQueue } from '../../base/task-queue.js';
 import type { Method, Services } from '../../wire/grpc/service.js';
 import { type SlowCallOptions, SlowCalls } from '../../wire/grpc/slow-calls.js';
 import type { GatewayCall } from './call.js';
@@ -19,6 +20,8 @@ export interface GatewayOptions {
   readonly slow: SlowCallOptions;
   /** If set, the duration of every call is measured. */
   readonly clock?: () => number;
+  /** Spreads the conversion of a large watch response over several turns. */
+  readonly taskQueue?: TaskQueue;
   readonly guard: Pick<Guard, 'isOpen'>;
 }
 

@@ -110,11 +110,10 @@ function bigEndian(bytes: Bytes, start: number, count: number): number {
   return value;
 }
 
-/** A frame of the server, which has no mask. */
-export function frameOf(code: number, isFinal: boolean, payload: Bytes): Bytes {
-  const { length } = payload;
+/** A frame of the server, which has no mask. If `length` is above that of `payload`, the rest has to follow. */
+export function frameOf(code: number, isFinal: boolean, payload: Bytes, length = payload.length): Bytes {
   const extraBytes = length < shortLengths ? 0 : length < 0x1_0000 ? 2 : 8;
-  const frame = new Uint8Array(2 + extraBytes + length);
+  const frame = new Uint8Array(2 + extraBytes + payload.length);
   frame[0] = code | (isFinal ? finalBit : 0);
   frame[1] = extraBytes === 0 ? length : extraBytes === 2 ? shortLengths : shortLengths + 1;
   for (let i = 0, rest = length; i < extraBytes; i++, rest = Math.floor(rest / 256))

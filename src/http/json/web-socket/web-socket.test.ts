@@ -29,9 +29,9 @@ function framesOf(socket: JsonCall): string[] {
   const bytes = concatBytes(socket.written);
   const frames: string[] = [];
   for (let at = 0; at < bytes.length; ) {
-    const isLong = bytes[at + 1] === 126;
-    const start = at + (isLong ? 4 : 2);
-    const length = isLong ? (bytes[at + 2] as number) * 256 + (bytes[at + 3] as number) : (bytes[at + 1] as number);
+    const short = bytes[at + 1] as number;
+    const start = at + (short < 126 ? 2 : short === 126 ? 4 : 10);
+    const length = short < 126 ? short : bytes.subarray(at + 2, start).reduce((sum, byte) => sum * 256 + byte, 0);
     frames.push(`${(bytes[at] as number) & 0xf} ${text(bytes.subarray(start, start + length))}`);
     at = start + length;
   }
@@ -65,6 +65,50 @@ test('a watch', () => {
   client.post('/v3/kv/put', { key });
   servers.turn();
   equal(socket.written.length, before);
+});
+
+/** A watch whose next response has the previous values of `keys` deleted keys, each of 300 KB. */
+function beforeLargeResponse(keys: number) {
+  const servers = new MemoryServers(1);
+  const client = new JsonClient(servers);
+  const value = 'QUFB'.repeat(100_000);
+  for (let i = 0; i < keys; i++) client.post('/v3/kv/put', { key: btoa(`k${i}`), value });
+  const range = { key, range_end: 'AA==' };
+  const socket = open(client, '/v3/watch');
+  say(socket, opcode.text, JSON.stringify({ create_request: { ...range, prev_kv: true } }));
+  servers.turn();
+  const deleteAll = () => {
+    client.post('/v3/kv/deleterange', range);
+    servers.pass(1000);
+  };
+  return { socket, deleteAll };
+}
+
+for (const keys of [1, 5, 40]) {
+  test(`a response of ${keys * 300} KB is one frame`, () => {
+    const { socket, deleteAll } = beforeLargeResponse(keys);
+    deleteAll();
+    equal(framesOf(socket).length, 2);
+    equal(messagesOf(socket)[1].result.events.length, keys);
+  });
+}
+
+test('a pong waits for the end of a frame that the client reads slowly, and a close does not get into it', () => {
+  for (const code of [opcode.ping, opcode.close]) {
+    const { socket, deleteAll } = beforeLargeResponse(5);
+    const write = socket.write.bind(socket);
+    socket.write = (bytes) => {
+      write(bytes);
+      socket.writable = false;
+    };
+    deleteAll();
+    say(socket, code, '');
+    equal(socket.isAborted, code === opcode.close);
+    if (code === opcode.close) continue;
+    for (let i = 0; i < 100; i++) socket.drain();
+    equal(messagesOf(socket)[1].result.events.length, 5);
+    deepEqual(framesOf(socket).slice(2), [`${opcode.pong} `]);
+  }
 });
 
 test('a request with one response', () => {

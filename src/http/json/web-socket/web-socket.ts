@@ -59,7 +59,7 @@ class WebSocketReceiver implements Receiver, FrameSink {
   }
 
   ping(payload: Bytes): void {
-    this.#exchange.control(opcode.pong, payload);
+    this.#exchange.pong(payload);
   }
 
   closed(code: number, reason: string): void {
@@ -74,6 +74,10 @@ class MessageExchange extends Exchange {
   readonly #outer: Exchange;
   #isInMessage = false;
   #isClosed = false;
+  /** The unwritten bytes of the frame that `beginChunk` began. No other frame may come between them. */
+  #frameBytesLeft = 0;
+  /** The answer to the last ping that arrived during that frame. */
+  #pong: Bytes | undefined;
 
   constructor(outer: Exchange) {
     const { head, bodyBytesMax } = outer;
@@ -94,8 +98,19 @@ class MessageExchange extends Exchange {
   /** There is no status and no header in a message. */
   protected writeHead(): void {}
 
+  /** The chunk is one line. It becomes one frame, as in etcd, because some clients parse each frame alone. */
+  override beginChunk(lengthBytes: number): void {
+    if (this.ended) return;
+    this.#frameBytesLeft = lengthBytes - 1;
+    this.#outer.write(frameOf(opcode.text, true, noBytes, this.#frameBytesLeft));
+  }
+
   write(bytes: Bytes): void {
-    this.#send(withoutLineEnd(bytes), bytes.at(-1) === lineEnd);
+    if (this.#frameBytesLeft === 0) return this.#send(withoutLineEnd(bytes), bytes.at(-1) === lineEnd);
+    const payload = withoutLineEnd(bytes);
+    this.#frameBytesLeft -= payload.length;
+    this.#outer.write(payload);
+    if (this.#pong !== undefined) this.pong(this.#pong);
   }
 
   end(last: Bytes = noBytes): void {
@@ -116,13 +131,15 @@ class MessageExchange extends Exchange {
     this.#outer.resume();
   }
 
-  control(code: number, payload: Bytes): void {
-    if (!this.ended) this.#outer.write(frameOf(code, true, payload));
+  pong(payload: Bytes): void {
+    this.#pong = this.#frameBytesLeft > 0 ? payload : undefined;
+    if (this.#pong === undefined && !this.ended) this.#outer.write(frameOf(opcode.pong, true, payload));
   }
 
   close(code: number, reason: string): void {
     if (this.ended) return;
-    this.control(opcode.close, Uint8Array.of(code >> 8, code & 0xff, ...utf8(reason)));
+    if (this.#frameBytesLeft > 0) return this.abort();
+    this.#outer.write(frameOf(opcode.close, true, Uint8Array.of(code >> 8, code & 0xff, ...utf8(reason))));
     this.#isClosed = true;
     this.#outer.end();
   }

@@ -31,6 +31,7 @@ import { type HostBackup, loadBackups } from './backups.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import type { Bootstrap, BootstrapContext } from './bootstrap/bootstrap.js';
 import { warnIfCopied } from './bootstrap/copied-directory.js';
+import { answerWhileComparing } from './bootstrap/peer-states.js';
 import { isEmpty, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
 import { LifecycleLog, type MemberUrls } from './logging/lifecycle-log.js';
@@ -228,7 +229,7 @@ class RunningHost implements Run {
         parts.turn.begin();
       });
       const hasOwnData = !isEmpty(startState.recovered) && parts.link.directory?.progress.isActive !== true;
-      if (options.initialCorruptCheck === true && hasOwnData) await compareAtStart(server);
+      if (options.initialCorruptCheck === true && hasOwnData) await compareAtStart(server, parts.ports);
     } catch (cause) {
       // The data cannot be served, at least with these options.
       peers.stop();
@@ -425,7 +426,8 @@ function transportOf(
  * Compares data hashes with the peers, and rejects if this member must not serve. Nothing else is running yet, so the
  * comparison is driven here.
  */
-async function compareAtStart(server: Server): Promise<void> {
+async function compareAtStart(server: Server, ports: Ports): Promise<void> {
+  answerWhileComparing(ports, server.http.peer);
   let found: { readonly fault: string | undefined } | undefined;
   server.compareAtStart((fault) => {
     found = { fault };

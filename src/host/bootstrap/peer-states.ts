@@ -10,6 +10,7 @@ import type { PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { errorResponse, type HttpResponse, notFound, textType } from '../../http/message.js';
+import { hashKvPath } from '../../member/background/peer-hashes.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { clusterIn } from '../../net/running-cluster.js';
 
@@ -60,6 +61,16 @@ export function answerAsEmpty(ports: EarlyPorts, founds: ClusterId | undefined, 
   const headers = { [emptyHeader]: founds === undefined ? 'none' : idToHex(founds), Connection: 'close' };
   ports.servePeers(bodiless((_, respond) => respond(errorResponse(503, waitingText, headers))));
   ports.serveMetrics(bodiless(({ path }, respond) => respond(probeAnswer(path, isReplacing()))));
+}
+
+/**
+ * Answers what other members ask while they start, before raft runs here. Members that start together would otherwise
+ * wait for each other's hash until their timeouts.
+ */
+export function answerWhileComparing(ports: Pick<EarlyPorts, 'servePeers'>, serve: Serve): void {
+  const busy = errorResponse(503, 'this member is comparing its data with its peers', { Connection: 'close' });
+  const refuse = bodiless((_, respond) => respond(busy));
+  ports.servePeers((exchange) => (['/members', hashKvPath].includes(exchange.head.path) ? serve : refuse)(exchange));
 }
 
 /** Answers a health probe. Liveness passes, because a restart would not help. */

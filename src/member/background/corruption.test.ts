@@ -107,7 +107,9 @@ test('before a member serves, only a different hash of the same history counts a
     undefined,
   );
   equal(start(refuses(400, 'mvcc: required revision has been compacted'), refuses(500, 'what')), undefined);
-  equal(start(says(hashed(10, 7, 3)), says(hashed(10, 8, 3))), '1 found data inconsistency with peers');
+  equal(start(says(hashed(10, 7, 3)), says(hashed(10, 8, 3))), undefined, 'a majority has its hash');
+  equal(start(undefined, says(hashed(10, 8, 3))), '1 found data inconsistency with peers');
+  equal(start(says(hashed(10, 8, 3)), says(hashed(10, 8, 3))), '1 found data inconsistency with peers');
   equal(cluster.atStart(), '1 failed to fetch hash (etcdserver: mvcc: required revision has been compacted)');
   deepEqual(cluster.alarms, []);
 });

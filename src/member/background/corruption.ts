@@ -3,7 +3,8 @@
  *
  * There are three checks, as in etcd (`corrupt.go`):
  *
- * - A restarted member compares itself with the others before it serves.
+ * - A restarted member compares itself with the others before it serves. Unlike in etcd, it serves if a majority has its
+ *   hash. Otherwise one corrupt member would stop all those that start together with it.
  * - The leader regularly compares its newest history with that of all others.
  * - The leader also compares the hashes that finished compactions have left, because these no longer change.
  *
@@ -13,6 +14,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Fields } from '../../base/logger.js';
+import { quorumOf } from '../../cluster/readiness.js';
 import { compareHashes } from '../../diagnosis/hash-verdict.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -54,7 +56,9 @@ export class CorruptionChecker {
       askPeerHashes(this.#parts, local.revision, (peers) => {
         let differs = 0;
         for (const peer of peers) if (this.#differsAtStart(local, peer)) differs++;
-        if (differs > 0) return done(`${own['local-member-id']} found data inconsistency with peers`);
+        const sharing = 1 + peers.filter((peer) => peer.kind === 'hash' && peer.hash.hash === local.hash).length;
+        if (differs > 0 && sharing < quorumOf(peers.length + 1))
+          return done(`${own['local-member-id']} found data inconsistency with peers`);
         log.info('initial corruption checking passed; no corruption', own);
         done(undefined);
       });

@@ -6,9 +6,9 @@ import { checkFirstStart, foundedBy, lostMajority, type PeerState } from './firs
 import { joiningMembers } from './initial.js';
 import type { Member } from './member.js';
 
-function namedAs(names: string) {
+function namedAs(names: string, token = 't') {
   const initialCluster = [...names].map((name) => `${name}=http://${name}:2380`).join();
-  const named = joiningMembers({ name: 'a', initialCluster, token: 't' });
+  const named = joiningMembers({ name: 'a', initialCluster, token });
   ok(named.ok);
   return named.value;
 }
@@ -24,13 +24,13 @@ function knowing(names: string, isCurrent = false, change = (member: Member) => 
 }
 
 /** The verdicts for member `a`, without and with `--replace-lost-member`. */
-function verdicts(said: Record<string, PeerState>, named = three, mayFound = true): string[] {
+function verdicts(said: Record<string, PeerState>, named = three, mayFound = true, hasOwnToken = true): string[] {
   const answers = new Map<Member, PeerState>();
   for (const member of named.members) {
     const state = said[member.name];
     if (state !== undefined) answers.set(member, state);
   }
-  return [false, true].map((replaces) => checkFirstStart({ ...named, mayFound, replaces }, answers).kind);
+  return [false, true].map((replaces) => checkFirstStart({ ...named, mayFound, hasOwnToken, replaces }, answers).kind);
 }
 
 const changeA = (fields: Partial<Member>) => (member: Member) =>
@@ -67,6 +67,25 @@ test('a founder whose flags have grown since joins under its id', () => {
 
 test('a member that only joins never founds', () => {
   equal(verdicts({ b: empty, c: empty }, three, false)[1], 'wait');
+});
+
+test('a new token founds a cluster only beside one that still consists of its founders', () => {
+  const old = knowing('abc');
+  const rebuilt = namedAs('abc', 'new');
+  deepEqual(verdicts({ b: old, c: old }, rebuilt), ['found', 'lost']);
+  equal(verdicts({ b: old, c: old }, rebuilt, false)[0], 'lost', 'the state is existing');
+  equal(verdicts({ b: old, c: old }, rebuilt, true, false)[0], 'lost', 'the token was left out');
+  const running = (id: ClusterId, members: readonly Member[]): PeerState => ({
+    kind: 'running',
+    cluster: { id, members: members.map(started) },
+    isCurrent: false,
+  });
+  const others = {
+    'restored with another token': running(9n as ClusterId, three.members),
+    'grown from a member that has left since': running(foundedBy(namedAs('a', 'new')), three.members),
+    'the new cluster has seen it run': running(foundedBy(rebuilt), rebuilt.members),
+  };
+  for (const [name, state] of Object.entries(others)) equal(verdicts({ b: old, c: state }, rebuilt)[0], 'lost', name);
 });
 
 test('lost data is hopeless only if the rest is no quorum', () => {

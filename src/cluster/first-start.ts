@@ -25,6 +25,8 @@ export interface FirstStart extends Named {
   readonly mayFound: boolean;
   /** `--replace-lost-member`. Nobody watches such a start, so it takes no risk that etcd's rule takes. */
   readonly replaces: boolean;
+  /** `--initial-cluster-token` is not the default. */
+  readonly hasOwnToken: boolean;
 }
 
 export type Verdict =
@@ -53,11 +55,25 @@ export function entryOf(own: Member, members: readonly Member[], byName: boolean
 
 export const foundedBy = ({ members }: Named): ClusterId => clusterIdOf(members.map(({ id }) => id));
 
+/** True if no member of the cluster has an ID that these flags give. */
+export const hasOtherIds = ({ members }: Named, cluster: RunningCluster): boolean =>
+  !cluster.members.some(({ id }) => members.some((named) => named.id === id));
+
+/**
+ * True if the flags ask for a new cluster beside this one. Members that were added or restored have other IDs too, so
+ * the cluster must still consist of its founders. Only then does its own ID follow from theirs.
+ */
+export function isOfOtherToken(start: FirstStart, cluster: RunningCluster): boolean {
+  if (!start.mayFound || !start.hasOwnToken || start.replaces) return false;
+  return hasOtherIds(start, cluster) && cluster.id === clusterIdOf(cluster.members.map(({ id }) => id));
+}
+
 /** `answers` has what each of the other members has last said since this process started. */
 export function checkFirstStart(start: FirstStart, answers: ReadonlyMap<Member, PeerState>): Verdict {
   const running = [...answers.values()].filter((state) => state.kind === 'running');
   const views = running.map((state) => ({ ...state, own: entryOf(start.own, state.cluster.members, start.replaces) }));
-  for (const { cluster, own } of views) if (own !== undefined && hasRun(own)) return { kind: 'lost', cluster, own };
+  for (const { cluster, own } of views)
+    if (own !== undefined && hasRun(own) && !isOfOtherToken(start, cluster)) return { kind: 'lost', cluster, own };
   const others = start.members.filter((member) => member !== start.own);
   const silent = others.filter((member) => !answers.has(member));
   return start.replaces ? checkUnattended(start, answers, views) : checkAsEtcd(start, views, silent);

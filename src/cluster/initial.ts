@@ -5,6 +5,8 @@ import { memberIdOf } from './ids.js';
 import type { Member } from './member.js';
 import { differenceOf, type Resolve } from './same-urls.js';
 
+export const defaultClusterToken = 'etcd-cluster';
+
 /** Returns the members sorted by id. A name that occurs twice belongs to one member with two URLs. */
 export function initialMembers(initialCluster: string, token: string): Parsed<readonly Member[]> {
   const urlsByName = new Map<string, string[]>();

@@ -1,4 +1,5 @@
 /** Implements `startMember`. */
+import { defaultClusterToken } from '../cluster/initial.js';
 import { takeDataDir } from '../disk/data-dir.js';
 import type { DataDirLock } from '../disk/data-dir-lock.js';
 import { memberDefaults, requestDefaults } from '../member/options.js';
@@ -33,7 +34,7 @@ export async function startEmbedded(
     },
     cluster: () => ({
       initialCluster: options.initialCluster ?? peerUrls.map((url) => `${name}=${url}`).join(),
-      token: options.initialClusterToken ?? 'etcd-cluster',
+      token: options.initialClusterToken ?? defaultClusterToken,
       discovery: options.discovery,
       state: options.initialClusterState ?? 'new',
     }),

@@ -9,6 +9,8 @@ import { Certificates } from '../harness/certificates.js';
 import { startCluster } from '../harness/cluster.js';
 import { Member } from '../harness/member.js';
 import { pageOf } from '../harness/page.js';
+import { outputOf } from '../harness/processes.js';
+import { commandOf } from '../harness/programs.js';
 import { tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
 
@@ -123,6 +125,69 @@ test('while the others are silent, a lost member waits, and is refused when one 
   await checkRefused(c, /has already been bootstrapped/);
   c.flags = ['--initial-cluster-state=existing'];
   await checkRefused(c.start(), /has already been bootstrapped/);
+});
+
+test('with a new token, the members are rebuilt one at a time as a new cluster', async (t) => {
+  const { members } = await startWithData(t);
+  for (const member of members) {
+    await loseDisk(member);
+    member.flags = ['--initial-cluster-token=new'];
+    await untilSaid(member.start(), 'starting local member');
+  }
+  await Promise.all(members.map((member) => member.ready()));
+  for (const member of members) equal(await member.connect().get('kept'), undefined);
+});
+
+test('a lost disk founds no cluster beside one that was restored with another token, or has grown', async (t) => {
+  const flags = ['--initial-cluster-token=own'];
+  const { members } = await startWithData(t, { flags });
+  const [a, b, c] = members;
+  const file = join(tempDir(t), 'backup.db');
+  await outputOf(commandOf('quoratectl', `--endpoints=${a.url}`, 'snapshot', 'save', file));
+  for (const member of members) await loseDisk(member);
+  for (const { name, dataDir, peerUrl, initialCluster } of members) {
+    const own = [`--name=${name}`, `--data-dir=${dataDir}`, `--initial-advertise-peer-urls=${peerUrl}`];
+    await outputOf(commandOf('quorateutl', 'snapshot', 'restore', file, ...own, `--initial-cluster=${initialCluster}`));
+  }
+  await Promise.all(members.map((member) => member.start().ready()));
+  for (const member of members) await member.connect().get('kept');
+  await loseDisk(c);
+  await checkRefused(c.start(), /has already been bootstrapped; to found a new cluster .* stop all members/);
+
+  for (const member of [a, b]) await loseDisk(member);
+  const grown = await startCluster(t, { programs: ['quorate'], flags });
+  const [founder] = grown.members;
+  ok(founder);
+  for (const member of [b, c]) {
+    // A cluster accepts a voter only when its members have been connected for some seconds.
+    await waitFor('a healthy cluster', () =>
+      founder
+        .connect()
+        .cluster.add([member.peerUrl])
+        .catch(() => false),
+    );
+    await grown.join(member).ready();
+  }
+  await b.connect().get('kept');
+  await loseDisk(c);
+  c.flags = flags;
+  await checkRefused(c.start(), /has already been bootstrapped/);
+});
+
+test('members that start together check their hashes against each other', async (t) => {
+  const { members } = await startWithData(t, { flags: ['--feature-gates=InitialCorruptCheck=true'] });
+  for (const member of members) await member.stop();
+  const [a, b, c] = members;
+  await untilSaid(c.start(), 'initial corruption checking passed');
+  // The first member now waits for the paused one, and the second asks it meanwhile.
+  c.pause();
+  for (const member of [a, b]) member.flags = [...member.flags, '--election-timeout=50000'];
+  for (const member of [a, b]) await untilSaid(member.start(), 'starting initial corruption check');
+  const page = await fetch(`${a.peerUrl}/members`);
+  ok(page.ok && !a.process?.stderr.includes('initial corruption checking passed'), 'it answers during its check');
+  c.resume();
+  await Promise.all(members.map((member) => member.ready()));
+  deepEqual(b.process?.logLines('failed hash kv request'), []);
 });
 
 test('a replacement survives a kill at each step, and a second loss of the disk', async (t) => {

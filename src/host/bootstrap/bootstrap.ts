@@ -10,8 +10,14 @@ import { idToHex, type MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
-import { foundedBy, hasRun } from '../../cluster/first-start.js';
-import { bootstrapMembers, joiningMembers, type Local, type Named } from '../../cluster/initial.js';
+import { foundedBy, hasOtherIds, hasRun } from '../../cluster/first-start.js';
+import {
+  bootstrapMembers,
+  defaultClusterToken,
+  joiningMembers,
+  type Local,
+  type Named,
+} from '../../cluster/initial.js';
 import { type Incompatibility, incompatibility, memberAmong } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
 import { type Resolve, unresolved } from '../../cluster/same-urls.js';
@@ -108,11 +114,13 @@ async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   if (!mayFound && members.length === 1) throw new Error('--initial-cluster names no other member to join');
   let isReplacing = false;
   if (members.length > 1) answerAsEmpty(ports, mayFound ? clusterId : undefined, () => isReplacing);
-  const verdict = await pollPeers({ ...named, mayFound, replaces: replacement !== undefined }, options);
+  const hasOwnToken = options.token !== defaultClusterToken;
+  const verdict = await pollPeers({ ...named, mayFound, hasOwnToken, replaces: replacement !== undefined }, options);
   if (verdict.kind === 'found') return { identity: { memberId: own.id, clusterId }, founders: members, members };
   if (verdict.kind === 'join') return joinAs(verdict, options);
   const { cluster } = verdict;
-  if (replacement === undefined) throw bootstrappedBefore(verdict.kind === 'lost' ? verdict.own : own, log);
+  if (replacement === undefined)
+    throw bootstrappedBefore(verdict.kind === 'lost' ? verdict.own : own, log, hasOtherIds(named, cluster));
   isReplacing = true;
   if (verdict.kind === 'lost')
     log.warn('this member has lost its data and is replacing itself', { 'lost-member-id': idToHex(verdict.own.id) });
@@ -126,11 +134,13 @@ async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   return bootstrapOf(await replacement.join({ ...request, learnersMax: options.learnersMax }));
 }
 
-function bootstrappedBefore({ id }: Member, log: Logger): Error {
+/** `mayRebuild`: the flags may be those of a new cluster. */
+function bootstrappedBefore({ id }: Member, log: Logger, mayRebuild = false): Error {
   log.info('this member has run before, but its data is gone', {
     'what-to-do': 'check --data-dir; if the data is lost, start with --replace-lost-member',
   });
-  return new Error(`member ${idToHex(id)} has already been bootstrapped`);
+  const rebuilding = mayRebuild ? '; to found a new cluster at its URLs, stop all members of the old one first' : '';
+  return new Error(`member ${idToHex(id)} has already been bootstrapped${rebuilding}`);
 }
 
 async function joinCluster(options: BootstrapOptions): Promise<Bootstrap> {

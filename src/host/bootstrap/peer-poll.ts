@@ -6,6 +6,7 @@ import {
   entryOf,
   type FirstStart,
   hasRun,
+  isOfOtherToken,
   type PeerState,
   sharesUrl,
   type Verdict,
@@ -103,7 +104,7 @@ class PeerPoll {
   }
 
   #weightOf(state: PeerState | undefined): number {
-    if (state?.kind !== 'running') return 0;
+    if (state?.kind !== 'running' || isOfOtherToken(this.#start, state.cluster)) return 0;
     const own = entryOf(this.#start.own, state.cluster.members, this.#start.replaces);
     return own !== undefined && hasRun(own) ? 3 : state.isCurrent ? 2 : 1;
   }

@@ -1,0 +1,70 @@
+// @ts-check
+/** etcd's own test suites, compiled from their Go module. None of their code is kept in this repository. */
+import { ok } from 'node:assert/strict';
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { outputOf } from './processes.js';
+import { root } from './programs.js';
+
+/** @import { Command } from './programs.js' */
+
+const tests = { module: 'go.etcd.io/etcd/tests/v3', version: 'v3.7.4' };
+
+/** @type {(dir: string, ...args: string[]) => Promise<string>} */
+const go = (dir, ...args) =>
+  outputOf(['go', ...args], {
+    cwd: dir,
+    env: { CGO_ENABLED: '0', GOWORK: 'off', GOFLAGS: '-mod=mod' },
+    timeoutMs: 30 * 60_000,
+  });
+
+/**
+ * Compiles a folder of the module into a test program in `dir`. The program must run in `cwd`, because it finds its
+ * certificates relative to its sources.
+ *
+ * @param {string} suite
+ * @param {string} dir
+ * @returns {Promise<{ program: string, cwd: string }>}
+ */
+export async function compileEtcdSuite(suite, dir) {
+  mkdirSync(dir, { recursive: true });
+  // With the versions of `tests/go`, most packages are in Go's build cache already.
+  for (const name of ['go.mod', 'go.sum']) copyFileSync(join(root, 'tests', 'go', name), join(dir, name));
+  await go(dir, 'get', `${tests.module}@${tests.version}`);
+  await patchProxy(dir);
+  const program = join(dir, `${suite}.test`);
+  // The tag makes `common` start real programs instead of embedded servers.
+  await go(dir, 'test', '-vet=off', '-tags=e2e', '-c', '-o', program, `${tests.module}/${suite}`);
+  const source = (await go(dir, 'list', '-m', '-f', '{{.Dir}}', tests.module)).trim();
+  return { program, cwd: join(source, suite) };
+}
+
+/**
+ * Returns a line of a shell script that becomes `command`, with the script's arguments. The suites take only the paths
+ * of programs, and pass hardly any variable on to them.
+ *
+ * @param {Command} command
+ */
+export function execLine(command) {
+  return `exec ${command.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ')} "$@"`;
+}
+
+/**
+ * The suites' peer proxy puts each failed dial into a channel of 16 that nobody reads, and accepts no connection once it
+ * is full. A member that took two seconds to restart would stay unreachable for good.
+ *
+ * @param {string} dir
+ */
+async function patchProxy(dir) {
+  const [module, copy] = ['go.etcd.io/etcd/pkg/v3', join(dir, 'pkg')];
+  await go(dir, 'mod', 'download', module);
+  const original = (await go(dir, 'list', '-m', '-f', '{{.Dir}}', module)).trim();
+  rmSync(copy, { recursive: true, force: true });
+  await outputOf(['cp', '-R', original, copy]);
+  await outputOf(['chmod', '-R', 'u+w', copy]);
+  const file = join(copy, 'proxy', 'server.go');
+  const [text, channel] = [readFileSync(file, 'utf8'), 'chan error, 16'];
+  ok(text.includes(channel), `${file} has changed`);
+  writeFileSync(file, text.replace(channel, 'chan error, 1<<16'));
+  await go(dir, 'mod', 'edit', `-replace=${module}=${copy}`);
+}

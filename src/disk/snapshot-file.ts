@@ -1,8 +1,10 @@
 /** Writes a dump as a snapshot file, like `etcdctl snapshot save`: the database, followed by its SHA-256 digest. */
+import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Bytes } from '../base/bytes.js';
 import { sha256 } from '../base/digest.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
+import { requireRoom } from './offline/tool-failure.js';
 import type { Progress } from './offline/verify/findings.js';
 import { UnfinishedFile } from './unfinished-file.js';
 
@@ -45,6 +47,7 @@ export async function writeDump(
   { progress, wrote, tail }: WriteDumpOptions,
 ): Promise<number> {
   while (!dump.plan(planBytes)) await nextTurn();
+  requireRoom(dirname(path), dump.sizeBytes);
   const file = new UnfinishedFile(path, '.part');
   const write = (piece: Bytes) => {
     file.write(piece);

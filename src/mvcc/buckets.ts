@@ -27,6 +27,8 @@
  *     v2                 (see v2/records.ts)      events and nodes             v2/records.ts
  *     local              "skippedEntries"         text: marks of log entries   member/applying/skipped-entries.ts
  *                        "carriedV2"              number: an index of the log  member/old-v2-store.ts
+ *                        "appliedRevision"        an index and its revision    member/applying/applied-revision.ts
+ *                        "compactionSamples"      ages and revisions           member/background/auto-compaction.ts
  *                        "indexCheckpoint"        checksum                     unused since format 4
  *
  * The bucket `key` exists only in databases in etcd's format, which are snapshots and backups. The value store keeps
@@ -93,6 +95,8 @@ export const v2TakenKey = utf8('taken');
 // Keys in `local`.
 export const skippedEntriesKey = utf8('skippedEntries');
 export const carriedV2Key = utf8('carriedV2');
+export const appliedRevisionKey = utf8('appliedRevision');
+export const compactionSamplesKey = utf8('compactionSamples');
 export const savedIndexKey = utf8('indexCheckpoint');
 
 /** Reads a record that is a number. Returns 0 if there is none. */

@@ -9,7 +9,7 @@
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { onFatal, rejectOnWriteFailure } from '../../disk/offline/tool-failure.js';
+import { onFatal, rejectOnWriteFailure, requireRoom } from '../../disk/offline/tool-failure.js';
 import { importDatabase } from '../../disk/restore-values.js';
 import { committed, openStoredValues, type StoredValues } from '../../disk/values/stored-values.js';
 import { Damage, onlyDamage } from '../errors.js';
@@ -84,6 +84,7 @@ class Replay {
   async run({ snapshot, changes: files }: FileSet): Promise<RestoredState> {
     // The snapshot counts twice: it is downloaded, then imported.
     this.#totalBytes = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 2 * databaseBytesOf(snapshot));
+    requireRoom(this.#options.scratch, 2 * databaseBytesOf(snapshot));
     await this.#import(snapshot);
     let state: RestoredState | undefined;
     for await (const [file, changes] of readAhead(this.#repository, files)) {

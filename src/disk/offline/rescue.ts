@@ -30,7 +30,7 @@ import { hashOf } from './database-hash.js';
 import { salvageValues } from './salvage.js';
 import { copyValues } from './scratch-values.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
-import { onFatal, rejectOnWriteFailure } from './tool-failure.js';
+import { NoRoom, onFatal, rejectOnWriteFailure } from './tool-failure.js';
 import type { Progress } from './verify/findings.js';
 
 export interface RescueOptions {
@@ -183,7 +183,10 @@ class Rescue {
     // Reading the log from the start can reveal damage before the newest snapshot.
     const isCut = hasAll && whole.tail.lastIndex < (log.entries.at(-1)?.index ?? log.snapshot.index);
     if (!hasAll || isCut || this.#lost.length > 0) {
-      const around = await this.#readableValues(log).catch(() => undefined);
+      const around = await this.#readableValues(log).catch((failure: unknown) => {
+        if (failure instanceof NoRoom) throw failure;
+        return undefined;
+      });
       if (around !== undefined) return around;
     }
     if (!hasAll) throw cause;
@@ -197,10 +200,12 @@ class Rescue {
   /** Copies the readable values. Rejects if the catalog cannot be read. */
   async #readableValues(log: RecoveredLog): Promise<Source> {
     const place = { dataDir: this.#options.dataDir, scratch: this.#scratch };
-    const { values, lost, risks } = await salvageValues(place);
+    const hasLogAfter = (index: number) => log.snapshot.index <= index && index < (log.entries.at(-1)?.index ?? 0);
+    const { values, lost, risks, takesLog } = await salvageValues(place, hasLogAfter);
     for (const what of lost) this.#lose(what);
     this.#risks = risks;
-    return { values, recovered: this.#beyond(values, log) };
+    if (!takesLog) this.#lose('the log, because it is unknown which of its entries the values include');
+    return { values, recovered: this.#beyond(values, takesLog ? log : emptyLog) };
   }
 
   #lose(what: string): void {

@@ -16,12 +16,14 @@ import { encodeContext, encodeMember, type Member } from '../../cluster/member.j
 import { snapshotImage } from '../../cluster/snapshot-image.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { encodeConfState } from '../../member/membership/conf-state-record.js';
+import { DatabaseImport } from '../../member/snapshot/database-import.js';
 import { appliedKey, authEnabledKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import { scheduleCompaction } from '../../mvcc/compaction.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { encodeConfChange } from '../../raft/conf-change-codec.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
 import { Records } from '../../v2/records.js';
+import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import { confChangeType, type Entry, type Snapshot } from '../../wire/raftpb/types.js';
 import { makeDataDirectory } from '../../wire/wal/data-directory.js';
 import { temporaryNames } from '../../wire/wal/directory.js';
@@ -32,6 +34,7 @@ import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
 import { recordFormat } from '../data-format.js';
+import { DatabaseFile } from '../database-file.js';
 import { NodeDisk } from '../disk.js';
 import { makeFolders } from '../make-folders.js';
 import { identityOf } from '../member-log.js';
@@ -39,9 +42,11 @@ import { isVacant, makeDirectory, removeEmpty } from '../new-directory.js';
 import { inheritOwner } from '../owner.js';
 import { importDatabase } from '../restore-values.js';
 import { digestFault, digestOf } from '../snapshot-digest.js';
+import { rowHeaderBytes } from '../values/block.js';
+import { freeBytesOf } from '../values/held-files.js';
 import { committed, openStoredValues } from '../values/stored-values.js';
 import { openStoppedLog } from './stopped-log.js';
-import { onFatal } from './tool-failure.js';
+import { onFatal, requireRoom } from './tool-failure.js';
 
 export interface RestoreOptions {
   readonly file: string;
@@ -144,6 +149,7 @@ function originOf(options: RestoreOptions): Bytes {
 
 async function make(options: RestoreOptions, identity: WalMetadata): Promise<void> {
   const { dataDir, walDir, founders, log } = options;
+  requireRoomFor(options.file, dataDir);
   const disk = new NodeDisk();
   const folders = makeDataDirectory(disk, dataDir);
   recordFormat(dataDir);
@@ -177,6 +183,27 @@ async function make(options: RestoreOptions, identity: WalMetadata): Promise<voi
     snaps.save(snapshot, (failure) => (failure === undefined ? resolve() : reject(failure))),
   );
   await writeLog(disk, walDir, metadataBytes(identity), founders, snapshot);
+}
+
+/** A database of etcd may consist mostly of free pages, so its content is measured if the file itself would not fit. */
+function requireRoomFor(file: string, dataDir: string): void {
+  const source = new DatabaseFile(file);
+  try {
+    if (source.sizeBytes <= freeBytesOf(dataDir)) return;
+    let bytes = 0;
+    const measuring = new DatabaseImport(new BoltFile(source), {
+      append: (_main, _sub, _tombstone, value) => {
+        bytes += rowHeaderBytes + value.length;
+      },
+      setRecord: (_bucket, key, value) => {
+        bytes += key.length + value.length;
+      },
+    });
+    while (!measuring.step(Number.POSITIVE_INFINITY));
+    requireRoom(dataDir, bytes);
+  } finally {
+    source.close();
+  }
 }
 
 function removeMembers(values: ValueStore, log: Logger): void {

@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
-import { noBytes, text, utf8 } from '../../base/bytes.js';
+import { noBytes, text, uint64Bytes, utf8 } from '../../base/bytes.js';
 import { KeyValueSchema } from '../../gen/mvccpb/kv_pb.js';
-import { finishedCompactionKey } from '../../mvcc/buckets.js';
+import { recordAppliedRevision } from '../../member/applying/applied-revision.js';
+import { appliedKey, finishedCompactionKey } from '../../mvcc/buckets.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import { StoreLoader } from '../../mvcc/loader.js';
 import { encodeRevision } from '../../mvcc/revision-bytes.js';
@@ -50,14 +51,19 @@ function stage(t: TestContext, fileBytes = 1 << 20) {
     defragment: () => new Promise((resolve) => values.defragment(resolve)),
     loseLastCommit: () => damages.push([catalogIn(folder), (values.manifest?.length ?? 0) - 1]),
     loseLastBlock: () => damages.push([join(folder, valueFileName(1)), (values.files?.last.length ?? 0) - 1]),
-    async salvage() {
+    /** Records the applied index, which equals the revision here, for the next commit. */
+    applied(index: number) {
+      values.setRecord('meta', appliedKey, uint64Bytes(index));
+      recordAppliedRevision(values, index, index);
+    },
+    async salvage(hasLog = true) {
       await values.close();
       for (const [path, at] of damages)
         writeFileSync(
           path,
           readFileSync(path).map((byte, i) => (i === at ? ~byte : byte)),
         );
-      const saved = await salvageValues({ dataDir, scratch: join(dataDir, 'scratch') });
+      const saved = await salvageValues({ dataDir, scratch: join(dataDir, 'scratch') }, () => hasLog);
       const leases = { has: () => true, attach() {}, detach() {} };
       const store = new Store({ index: new PagedKeyIndex(), values: saved.values, leases });
       new StoreLoader(store).step(Infinity);
@@ -66,7 +72,13 @@ function stage(t: TestContext, fileBytes = 1 << 20) {
       store.index.scan(noBytes, undefined, 0, (key) => keys.push(text(key)) > 0);
       saved.values.scan(0, 0, Infinity, (each) => revisions.push(each) > 0);
       await saved.values.close();
-      return { keys: keys.join(''), revisions, lost: saved.lost.join('\n'), risks: saved.risks.join('\n') };
+      return {
+        keys: keys.join(''),
+        revisions,
+        takesLog: saved.takesLog,
+        lost: saved.lost.join('\n'),
+        risks: saved.risks.join('\n'),
+      };
     },
   };
 }
@@ -147,4 +159,29 @@ test('an unlisted copy is left out if a later copy has replaced it', async (t) =
   await member.defragment();
   writeFileSync(path, outdated);
   equal((await member.salvage()).keys, 'bcdefg');
+});
+
+for (const hasLog of [true, false]) {
+  test(`revisions beyond an outdated applied index are ${hasLog ? 'left to the log' : 'kept if there is no log'}`, async (t) => {
+    const member = stage(t);
+    member.applied(4);
+    await member.write('a', 'a', 'b');
+    await member.compact(2);
+    member.applied(6);
+    await member.write('c', 'd');
+    member.loseLastCommit();
+    // The commit that puts the copy in place lists all revisions, but has no applied index.
+    await member.defragment();
+    const { revisions, takesLog } = await member.salvage(hasLog);
+    deepEqual([revisions, takesLog], [hasLog ? [3, 4] : [3, 4, 5, 6], true]);
+  });
+}
+
+test('the log is not applied to values whose applied index is lost', async (t) => {
+  const member = stage(t);
+  member.applied(3);
+  await member.write('a', 'b');
+  member.loseLastCommit();
+  await member.write('c');
+  equal((await member.salvage()).takesLog, false);
 });

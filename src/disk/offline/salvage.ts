@@ -3,12 +3,15 @@
  *
  * A key is deleted by a tombstone, and after a compaction by a drop list. Losing either can bring the key back.
  *
+ * Losing the newest applied index leaves revisions that the log would create a second time. They are left to the log.
+ *
  * Rule: every loss is reported together with what it may have done to the data.
  */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { readAppliedRevision } from '../../member/applying/applied-revision.js';
 import { compareRevisions, type Position } from '../../member/repair/revisions.js';
-import { buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
+import { appliedKey, buckets, finishedCompactionKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { readCompactions, scheduleCompaction } from '../../mvcc/compaction.js';
 import { valuesFolderOf } from '../member-folders.js';
 import { catalogIn } from '../values/catalog-entries.js';
@@ -19,7 +22,7 @@ import { committed, openStoredValues, type StoredValues } from '../values/stored
 import { valueFileName } from '../values/value-file.js';
 import { salvagedFiles, valueFilesIn } from './salvaged-files.js';
 import type { ValuesPaths } from './scratch-values.js';
-import { onFatal } from './tool-failure.js';
+import { onFatal, requireRoom } from './tool-failure.js';
 
 export interface Salvaged {
   readonly values: StoredValues;
@@ -27,15 +30,20 @@ export interface Salvaged {
   readonly lost: readonly string[];
   /** One line for each way in which the values may be wrong as a result. */
   readonly risks: readonly string[];
+  /** False if the values include an unknown part of the log, which must then not be applied to them. */
+  readonly takesLog: boolean;
 }
+
+/** Tells whether the log has the entries that follow an index. */
+export type LogAfter = (index: number) => boolean;
 
 const ofLostChanges = 'may be missing, have an older value, or be back after a deletion';
 
 /** Rejects if the catalog cannot be read at all. */
-export async function salvageValues({ dataDir, scratch }: ValuesPaths): Promise<Salvaged> {
+export async function salvageValues({ dataDir, scratch }: ValuesPaths, hasLogAfter: LogAfter): Promise<Salvaged> {
   const salvage = new Salvage(folderInUse(valuesFolderOf(dataDir)), openStoredValues(scratch, { onFatal }));
   try {
-    await salvage.run();
+    await salvage.run(scratch, hasLogAfter);
     return salvage;
   } catch (cause) {
     await salvage.values.close();
@@ -46,7 +54,10 @@ export async function salvageValues({ dataDir, scratch }: ValuesPaths): Promise<
 class Salvage implements Salvaged {
   readonly lost: string[] = [];
   readonly risks: string[] = [];
+  takesLog = true;
   #isCatalogWhole = true;
+  /** Later revisions are left to the log. */
+  #revisionMax = Number.POSITIVE_INFINITY;
   /** The last row that was read, and whether anything after it was lost. */
   #last: Position = { main: 0, sub: 0 };
   #isInGap = false;
@@ -56,21 +67,23 @@ class Salvage implements Salvaged {
     readonly values: StoredValues,
   ) {}
 
-  async run(): Promise<void> {
+  async run(scratch: string, hasLogAfter: LogAfter): Promise<void> {
     const { folder, values } = this;
     let files = readCatalog(
       folder,
       (bucket, key, value) => values.setRecord(bucket, key, value),
       (from, to) => this.#lose(catalogIn(folder), from, to),
     );
+    // The values are written twice, without compression: to the working copy, and to the snapshot file.
+    requireRoom(scratch, 2 * files.reduce((bytes, file) => bytes + file.plainBytes - file.droppedBytes, 0));
     this.#isCatalogWhole = this.lost.length === 0 && files.every((file) => file.dropLists === file.dropListsFound);
     if (!this.#isCatalogWhole) {
       files = salvagedFiles(folder, files);
       this.risks.push(
         `leases, users, roles, alarms and v2 keys ${ofLostChanges}`,
         'keys that were deleted and then compacted may be back, and compacted revisions may be readable in part',
-        'if the catalog lost its last commits, their requests may have been applied twice',
       );
+      this.#meetLog(files, hasLogAfter);
       this.#reportUnlisted(files);
       this.#repeatCompaction();
     }
@@ -85,6 +98,20 @@ class Salvage implements Salvaged {
     await committed(values);
   }
 
+  /** Decides where the values end and the log takes over. */
+  #meetLog(files: readonly ListedFile[], hasLogAfter: LogAfter): void {
+    const applied = readRecordedNumber(this.values, appliedKey);
+    const revision = readAppliedRevision(this.values);
+    const { scheduled, finished } = readCompactions(this);
+    if (applied === 0) this.takesLog = files.every(({ rows }) => rows === 0);
+    else if (!hasLogAfter(applied)) return;
+    else if (revision === undefined)
+      this.risks.push('if the catalog lost its last commits, their requests may have been applied twice');
+    // A later compaction has dropped revisions that the entries would have to be applied to.
+    else if (Math.max(scheduled, finished) > revision) this.takesLog = false;
+    else this.#revisionMax = revision;
+  }
+
   #copy(file: ListedFile): void {
     const path = join(this.folder, valueFileName(file.number));
     if (!existsSync(path)) return this.#loseRows(path, 0, file.length);
@@ -93,7 +120,7 @@ class Salvage implements Salvaged {
       if (block === undefined) this.#loseRows(path, offset, end);
       for (; block?.hasRow; block.next()) {
         const { main, sub, isTombstone } = block;
-        if (!this.#advance({ main, sub })) continue;
+        if (main > this.#revisionMax || !this.#advance({ main, sub })) continue;
         // A dropped tombstone still has to delete the puts whose own drop was lost.
         const isKept = !dropped.has(rowsBefore + block.position) || (isTombstone && !this.#isCatalogWhole);
         if (isKept) this.values.append(main, sub, isTombstone, block.value().slice());

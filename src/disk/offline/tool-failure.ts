@@ -3,6 +3,8 @@
  * error.
  */
 import { faultText } from '../../base/fault.js';
+import { printBytes } from '../../base/go-text.js';
+import { freeBytesOf } from '../values/held-files.js';
 
 let abandon: (cause: unknown) => void = (cause) => {
   throw cause;
@@ -17,6 +19,22 @@ export function rejectOnWriteFailure<T>(work: () => Promise<T>): Promise<T> {
     abandon = reject;
     work().then(resolve, reject);
   });
+}
+
+/** The refusal of work that would fill the disk. It is reported like the failed write that it prevents. */
+export class NoRoom extends Error {
+  readonly code = 'ENOSPC';
+}
+
+/**
+ * Throws unless the disk of `folder` has room for `bytes`. Tools write without compression, so the disk that held a
+ * member's data may be too small for them.
+ */
+export function requireRoom(folder: string, bytes: number): void {
+  const free = freeBytesOf(folder);
+  if (free >= bytes) return;
+  const sizes = `${printBytes(Math.ceil(bytes))}, but only ${printBytes(free)} is free`;
+  throw new NoRoom(`no space left on device. The uncompressed data needs ${sizes}`);
 }
 
 /**

@@ -31,6 +31,7 @@ import { type ConfState, type Entry, entryType } from '../../wire/raftpb/types.j
 import type { ClusterEvents } from '../membership/cluster-events.js';
 import { encodeConfState } from '../membership/conf-state-record.js';
 import type { CommittedState } from '../snapshot/state-committer.js';
+import { recordAppliedRevision } from './applied-revision.js';
 import { entryMark } from './entry-mark.js';
 import type { SkippedEntries } from './skipped-entries.js';
 
@@ -244,6 +245,7 @@ export class Applier implements CommittedState {
   record(): void {
     this.#machine.record();
     this.#values.setRecord(buckets.meta, appliedKey, uint64Bytes(this.applied));
+    recordAppliedRevision(this.#values, this.applied, this.revision);
     this.#values.setRecord(buckets.meta, termKey, uint64Bytes(this.appliedTerm));
     if (this.confState === this.#recordedConfState) return;
     this.#recordedConfState = this.confState;

@@ -124,7 +124,7 @@ export class ValuesImage {
  * Each member records its own progress in the first of these buckets, and chooses itself when it writes the second. The
  * users of the v2 store check its content.
  */
-const unshared: ReadonlySet<string> = new Set([buckets.meta, buckets.v2]);
+const unshared: ReadonlySet<string> = new Set([buckets.meta, buckets.v2, buckets.local]);
 /** With the fault `commitReportedEarly`, this many commits are held back before any is written. */
 const commitsHeldBack = 8;
 

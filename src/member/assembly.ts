@@ -20,7 +20,6 @@ import type { Member as ClusterMember } from '../cluster/member.js';
 import type { MembershipStore } from '../cluster/store.js';
 import { Deadlines } from '../lease/deadlines.js';
 import type { LeaseStore } from '../lease/store.js';
-import { autoCompactor } from '../mvcc/auto-compaction.js';
 import type { Store } from '../mvcc/store.js';
 import { WatchHub } from '../mvcc/watch/hub.js';
 import type { MemoryStorage } from '../raft/memory-storage.js';
@@ -280,7 +279,6 @@ function backgroundTasksOf(
     departure,
     leases: leaseTasks,
     v2: new V2Tasks({ guard, member, world, log, leases, members, v2 }, options.servesV2),
-    autoCompactor: autoCompactor(options.autoCompaction),
   });
   const watched = { ...core, peers: world.peers, background, log, counters: counters.server };
   const resources = new ResourceMonitor(options.memoryLimitBytes, watched);

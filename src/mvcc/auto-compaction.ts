@@ -8,6 +8,8 @@
  *                every 6 minutes), and each period (at least every hour) compacts to the sample of one retention ago
  *     revision   keeps a number of revisions. It checks every 5 minutes
  *
+ * Only time in which the member runs counts, and the samples can be carried over a restart.
+ *
  * A follower may call `tick` with `leads` false, so that it already has samples when it becomes the leader.
  */
 import { check } from '../base/check.js';
@@ -25,10 +27,20 @@ export type AutoCompaction =
   | { readonly mode: 'revision'; readonly retention: number };
 
 /** Returns undefined when automatic compaction is off: no mode, or a retention of 0. */
-export function autoCompactor(wanted: AutoCompaction | undefined): AutoCompactor | undefined {
+export function autoCompactor(
+  wanted: AutoCompaction | undefined,
+  earlier: readonly Sample[] = [],
+): AutoCompactor | undefined {
   if (wanted === undefined) return undefined;
-  if (wanted.mode === 'periodic') return wanted.retentionMs > 0 ? new PeriodicCompactor(wanted.retentionMs) : undefined;
+  if (wanted.mode === 'periodic')
+    return wanted.retentionMs > 0 ? new PeriodicCompactor(wanted.retentionMs, earlier) : undefined;
   return wanted.retention > 0 ? new RevisionCompactor(wanted.retention) : undefined;
+}
+
+/** The store had reached `revision` at least `ageMs` ago. */
+export interface Sample {
+  readonly ageMs: number;
+  readonly revision: number;
 }
 
 /** The last proposal that `tick` returned. */
@@ -38,39 +50,49 @@ const hourMs = 3_600_000;
 const samplesPerPeriod = 10;
 
 export class PeriodicCompactor implements AutoCompactor {
+  readonly sampleMs: number;
+  readonly #retentionMs: number;
   readonly #periodMs: number;
-  readonly #sampleMs: number;
-  readonly #samplesMax: number;
+  readonly #earlier: readonly Sample[];
   /** Oldest first. */
-  readonly #samples: number[] = [];
+  #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #nextAtMs = 0;
-  #lastSuccessMs = 0;
+  #lastSuccessMs = Number.NEGATIVE_INFINITY;
   #lastRevision = 0;
-  /** Time that has to pass before the next compaction. For the first one, it is the whole retention. */
-  #waitMs: number;
   #proposal: Proposal | undefined;
 
-  constructor(retentionMs: number) {
+  /** `earlier` are the samples from before a restart, oldest first. They continue to age with the first `tick`. */
+  constructor(retentionMs: number, earlier: readonly Sample[] = []) {
     check(retentionMs > 0, 'automatic compaction has a retention above 0');
-    this.#waitMs = retentionMs;
+    this.#retentionMs = retentionMs;
     this.#periodMs = Math.min(retentionMs, hourMs);
-    this.#sampleMs = this.#periodMs / samplesPerPeriod;
-    this.#samplesMax = Math.floor(retentionMs / this.#sampleMs) + 1;
+    this.sampleMs = this.#periodMs / samplesPerPeriod;
+    this.#earlier = earlier;
+  }
+
+  samplesAt(nowMs: number): Sample[] {
+    return this.#samples.map(({ atMs, revision }) => ({ ageMs: nowMs - atMs, revision }));
   }
 
   tick(nowMs: number, revision: number, leads = true): number | undefined {
     if (this.#samples.length === 0) {
-      this.#lastSuccessMs = nowMs;
+      this.#samples = this.#earlier.map(({ ageMs, revision }) => ({ atMs: nowMs - ageMs, revision }));
       this.#sample(nowMs, revision);
+      // The member may not run until the next sample.
+      if (this.#earlier.length > 0) this.#nextAtMs = nowMs;
     } else if (this.#proposal !== undefined) this.#settle(this.#proposal, nowMs, revision);
     else if (nowMs >= this.#nextAtMs) return this.#look(nowMs, revision, leads);
     return undefined;
   }
 
   #sample(nowMs: number, revision: number): void {
-    this.#samples.push(revision);
-    if (this.#samples.length > this.#samplesMax) this.#samples.shift();
-    this.#nextAtMs = nowMs + this.#sampleMs;
+    this.#samples.push({ atMs: nowMs, revision });
+    while (this.#hasExpired(1, nowMs)) this.#samples.shift();
+    this.#nextAtMs = nowMs + this.sampleMs;
+  }
+
+  #hasExpired(sample: number, nowMs: number): boolean {
+    return nowMs - (this.#samples[sample]?.atMs ?? nowMs) >= this.#retentionMs;
   }
 
   /**
@@ -78,13 +100,12 @@ export class PeriodicCompactor implements AutoCompactor {
    * retention.
    */
   #look(nowMs: number, revision: number, leads: boolean): number | undefined {
-    const oldest = this.#samples[0] ?? 0;
-    const due = nowMs - this.#lastSuccessMs >= this.#waitMs && oldest !== this.#lastRevision;
-    if (!leads || !due) {
+    const oldest = this.#samples[0]?.revision ?? 0;
+    const isDue = this.#hasExpired(0, nowMs) && nowMs - this.#lastSuccessMs >= this.#periodMs;
+    if (!leads || !isDue || oldest === this.#lastRevision) {
       this.#sample(nowMs, revision);
       return undefined;
     }
-    this.#waitMs = this.#periodMs;
     this.#proposal = { revision: oldest, state: 'underWay' };
     return oldest;
   }

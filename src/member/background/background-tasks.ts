@@ -14,10 +14,8 @@ import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequestSchema,
   AlarmType,
-  CompactionRequestSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Deadlines } from '../../lease/deadlines.js';
-import type { AutoCompactor } from '../../mvcc/auto-compaction.js';
 import type { Store } from '../../mvcc/store.js';
 import type { PermanentStop } from '../membership/permanent-stop.js';
 import type { MemberOptions } from '../options.js';
@@ -25,6 +23,7 @@ import type { Replica, ReplicaListener } from '../replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
 import type { StateCommitter } from '../snapshot/state-committer.js';
 import type { World } from '../world.js';
+import { AutoCompactionTask } from './auto-compaction.js';
 import { ClusterVersionMonitor } from './cluster-version.js';
 import { DiskTask } from './disk-task.js';
 import { ElectionAdvance } from './election-advance.js';
@@ -52,13 +51,12 @@ export interface BackgroundTaskParts {
   readonly transfer: LeaderTransfer;
   readonly departure: PermanentStop;
   readonly v2: V2Tasks;
-  readonly autoCompactor: AutoCompactor | undefined;
 }
 
 export class BackgroundTasks implements ReplicaListener {
   readonly #options: MemberOptions;
   readonly #parts: BackgroundTaskParts;
-  readonly #compactor: AutoCompactor | undefined;
+  readonly #autoCompaction: AutoCompactionTask | undefined;
   readonly publication: Publication;
   readonly #versions: ClusterVersionMonitor;
   readonly #advance: ElectionAdvance;
@@ -71,7 +69,7 @@ export class BackgroundTasks implements ReplicaListener {
   constructor(options: MemberOptions, parts: BackgroundTaskParts) {
     this.#options = options;
     this.#parts = parts;
-    this.#compactor = parts.autoCompactor;
+    this.#autoCompaction = options.autoCompaction && new AutoCompactionTask(options.autoCompaction, parts);
     this.publication = new Publication(options, parts.member, parts.log);
     parts.restoring.follow(this.publication);
     this.#versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
@@ -107,7 +105,7 @@ export class BackgroundTasks implements ReplicaListener {
   }
 
   tick(nowMs: number): void {
-    const { member, store, reconfiguration, transfer, departure, leases, restoring, v2 } = this.#parts;
+    const { member, reconfiguration, transfer, departure, leases, restoring, v2 } = this.#parts;
     this.#advance.tick(nowMs);
     this.#stalledLeader.tick(nowMs);
     reconfiguration.tick(nowMs);
@@ -120,8 +118,7 @@ export class BackgroundTasks implements ReplicaListener {
     this.#versions.tick(nowMs);
     if (!restoring.active) this.#removedAlarms.check();
     this.#disk?.tick(nowMs);
-    const revision = this.#compactor?.tick(nowMs, store.revision, member.isLeader);
-    if (revision !== undefined) this.#compact(revision);
+    if (!restoring.active) this.#autoCompaction?.tick(nowMs);
   }
 
   /** Raises the NOSPACE alarm for this member. */
@@ -152,20 +149,6 @@ export class BackgroundTasks implements ReplicaListener {
    */
   appliedWithoutRoom(): void {
     if (!this.#parts.alarms.noSpace) this.outOfSpace();
-  }
-
-  #compact(revision: number): void {
-    const { log } = this.#parts;
-    const what = `auto ${this.#options.autoCompaction?.mode ?? ''} compaction`;
-    log.info(`starting ${what}`, { revision });
-    const request = create(CompactionRequestSchema, { revision: BigInt(revision) });
-    this.#propose(requestField.compaction, toBinary(CompactionRequestSchema, request), (error) => {
-      // `compacted` means that another compaction was faster, and the history is already gone.
-      const done = error === undefined || error === 'compacted';
-      this.#compactor?.ended(done);
-      if (done) log.info(`completed ${what}`, { revision });
-      else log.warn(`failed ${what}`, { revision, error });
-    });
   }
 
   #propose(field: RequestField, bytes: Uint8Array, ended: Ended): void {

@@ -201,6 +201,11 @@ export class StateCommitter {
     this.commit();
   }
 
+  /** A record has changed although no entry was applied, so the next commit must not be skipped. */
+  recordChanged(): void {
+    this.#recordedChanges = -1;
+  }
+
   /** Starts to commit the applied state, unless a commit is in progress or nothing has changed. */
   commit(done: () => void = () => {}): void {
     if (this.#committing || this.#paused || this.#state.isPartlyApplied) return;

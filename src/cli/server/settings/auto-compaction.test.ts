@@ -2,7 +2,7 @@
 // duration.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { autoCompactionOf } from './auto-compaction.js';
+import { autoCompactionOf, isDurationAsRevisions } from './auto-compaction.js';
 
 const read = (autoCompactionMode: 'periodic' | 'revision', autoCompactionRetention: string) =>
   autoCompactionOf({ autoCompactionMode, autoCompactionRetention });
@@ -14,6 +14,16 @@ test('an integer means hours or revisions', () => {
 
 test('a duration', () => {
   deepEqual(read('periodic', '30m'), { ok: true, value: { mode: 'periodic', retentionMs: 1_800_000 } });
+});
+
+test('only a duration in revision mode deserves a warning', () => {
+  const warns = (autoCompactionMode: 'periodic' | 'revision', autoCompactionRetention: string) =>
+    isDurationAsRevisions({ autoCompactionMode, autoCompactionRetention });
+  deepEqual(
+    ['5m', '1000', '0', '0s', ''].map((text) => warns('revision', text)),
+    [true, false, false, false, false],
+  );
+  deepEqual(warns('periodic', '5m'), false);
 });
 
 test('zero compacts nothing', () => {

@@ -9,10 +9,14 @@ import type { Config } from '../options.js';
 const hourMs = 3_600_000;
 const nanosecondsPerMs = 1e6;
 
+type Flags = Pick<Config, 'autoCompactionMode' | 'autoCompactionRetention'>;
+
+/** Whether a retention such as `5m` is given in revision mode, where it means 300 billion revisions. */
+export const isDurationAsRevisions = ({ autoCompactionMode, autoCompactionRetention }: Flags): boolean =>
+  autoCompactionMode === 'revision' && (parseDurationMs(autoCompactionRetention) ?? 0) > 0;
+
 /** Returns undefined if automatic compaction is off. */
-export function autoCompactionOf(
-  config: Pick<Config, 'autoCompactionMode' | 'autoCompactionRetention'>,
-): Parsed<AutoCompaction | undefined> {
+export function autoCompactionOf(config: Flags): Parsed<AutoCompaction | undefined> {
   const { autoCompactionMode: mode } = config;
   const text = config.autoCompactionRetention || '0';
   const isCount = /^\+?\d+$/.test(text);

@@ -3,12 +3,14 @@
  *
  * Errors use etcd's messages. Questionable settings produce notes instead.
  */
+
 import { printDuration, quote } from '../../../base/go-text.js';
 import { parseIp } from '../../../base/ip.js';
 import { parseMemberUrl, splitHostPort } from '../../../base/urls.js';
 import { featureEnabled } from '../feature-gates.js';
 import { replacementFaults } from '../options/replacement.js';
 import type { Config } from '../options.js';
+import { isDurationAsRevisions } from '../settings/auto-compaction.js';
 import { backupFlagFaults } from '../settings/backup.js';
 import type { Note } from './note.js';
 
@@ -32,7 +34,7 @@ export function* validationErrors(config: Config, notes: Note[]): Faults {
   yield* timingFaults(config);
   if (config.listenClientUrls.length > 0 && config.advertiseClientUrls.length === 0 && config.proxy === 'off')
     yield unsetAdvertiseClientUrls;
-  yield* compactionFaults(config);
+  yield* compactionFaults(config, notes);
   if (config.enableDistributedTracing) yield* tracingFaults(config);
   yield* featureFaults(config, notes);
   if (config.name === 'default') notes.push({ level: 'warn', msg: defaultName, fields: { name: config.name } });
@@ -89,7 +91,13 @@ function* timingFaults({ heartbeatIntervalMs: heartbeat, electionTimeoutMs: elec
     yield `--election-timeout[${election}ms] is too long, and should be set less than ${electionTimeoutMsMax}ms`;
 }
 
-function* compactionFaults({ autoCompactionMode: mode }: Config): Faults {
+const durationAsRevisions =
+  '--auto-compaction-retention is a duration, which revision mode reads as one revision per nanosecond, so history may never be compacted; give a number of revisions, or use --auto-compaction-mode=periodic';
+
+function* compactionFaults(config: Config, notes: Note[]): Faults {
+  const { autoCompactionMode: mode, autoCompactionRetention: retention } = config;
+  if (isDurationAsRevisions(config))
+    notes.push({ level: 'warn', msg: durationAsRevisions, fields: { 'auto-compaction-retention': retention } });
   if (mode === '') yield 'undefined auto-compaction-mode';
   else if (mode !== 'periodic' && mode !== 'revision') yield `unknown auto-compaction-mode ${quote(mode)}`;
 }

@@ -51,11 +51,11 @@ const every = options.every || only !== undefined;
 const plantedSeedsMax = 60;
 const again = isCluster ? `cluster ${options.damage ? '--damage ' : ''}--seconds ${options.seconds} ` : '';
 
-function run(seed) {
+async function run(seed) {
   const simulateAll = options.damage ? simulateDamage : simulateCluster;
-  if (isCluster) simulateAll(seed, totals, options.fault, Number(options.seconds) * 1000);
-  else if (every) crashEverywhere(seed, totals, options.fault, only);
-  else simulate(seed, totals, options.fault);
+  if (isCluster) await simulateAll(seed, totals, options.fault, Number(options.seconds) * 1000);
+  else if (every) await crashEverywhere(seed, totals, options.fault, only);
+  else await simulate(seed, totals, options.fault);
 }
 
 function report(seeds) {
@@ -66,7 +66,7 @@ function report(seeds) {
 
 if (options.planted) {
   for (const fault of clusterFaults.filter((each) => repairFaults.includes(each) === options.damage)) {
-    const seed = seedThatShows(fault, plantedSeedsMax);
+    const seed = await seedThatShows(fault, plantedSeedsMax);
     if (seed === undefined) {
       console.error(`${fault} was not detected in ${plantedSeedsMax} runs`);
       process.exit(1);
@@ -79,7 +79,7 @@ let ran = 0;
 for (let seed = first; seed <= last; seed++) {
   if (options.ordinary && !isOrdinary(seed)) continue;
   try {
-    run(seed);
+    await run(seed);
   } catch (error) {
     console.error(error);
     console.error(`to reproduce: node tools/sim.js ${again}--seed ${seed}${every ? ' --every' : ''}`);

@@ -9,6 +9,13 @@ interface Event {
   readonly act: () => void;
 }
 
+/**
+ * Resolves when every promise that can settle without a new event has settled. Their order is fixed by the language,
+ * so a run stays deterministic.
+ */
+export const promisesSettled = (): Promise<void> =>
+  new Promise((resolve) => queueMicrotask(() => process.nextTick(resolve)));
+
 export class Schedule {
   nowMs = 0;
   readonly #heap: Event[] = [];
@@ -27,6 +34,16 @@ export class Schedule {
       at = parent;
     }
     heap[at] = event;
+  }
+
+  /**
+   * Runs events for `ms`, or until `holds` returns true. Each event ends with the promises that it has settled. Resolves
+   * to whether `holds` has come true.
+   */
+  async run(ms: number, holds: () => boolean = () => false): Promise<boolean> {
+    const untilMs = this.nowMs + ms;
+    for (await promisesSettled(); !holds(); await promisesSettled()) if (!this.step(untilMs)) return holds();
+    return true;
   }
 
   /** Runs the next event, unless it is later than `untilMs`. In that case it returns false. */

@@ -10,20 +10,20 @@ import { DiskFailure } from '../../wire/wal/disk.js';
 import { RetainedLog } from './retained-log.js';
 
 for (const isReadable of [true, false])
-  test(`a follower returns to a leader whose log is ${isReadable ? '' : 'not '}readable`, (t) => {
-    const cluster = new ScriptedCluster(1, { member: { catchUpEntries: 5000, logBytesMax: 2000 } });
+  test(`a follower returns to a leader whose log is ${isReadable ? '' : 'not '}readable`, async (t) => {
+    const cluster = await ScriptedCluster.start(1, { member: { catchUpEntries: 5000, logBytesMax: 2000 } });
     const { leader, follower } = cluster;
     const snapshots = t.mock.method(cluster.hostOf(follower), 'receivedSnapshot');
-    cluster.fallBehind(follower, () => {
+    await cluster.fallBehind(follower, async () => {
       for (let i = 0; i < 60; i++) {
         cluster.clientOf(leader).put('large', `${i}`.padEnd(3000));
-        cluster.run(50);
+        await cluster.run(50);
       }
     });
     ok(cluster.hostOf(leader).assembled.storage.firstIndex() > cluster.hostOf(follower).assembled.member.applied + 50);
     if (!isReadable)
       leader.world.disk.fails = ({ kind, path }) => (kind === 'read' ? new DiskFailure('EIO', path, 'EIO') : undefined);
-    cluster.end();
+    await cluster.end();
     equal(snapshots.mock.callCount(), isReadable ? 0 : 1);
   });
 

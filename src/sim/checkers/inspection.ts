@@ -43,8 +43,8 @@ const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 export interface InspectionDriver {
   /** If more revisions than this are left, only a selection is read. */
   readonly revisionsMax?: number;
-  until(holds: () => boolean, what: string): void;
-  settle(): void;
+  until(holds: () => boolean, what: string): Promise<void>;
+  settle(): Promise<void>;
   /** Runs something in the process. */
   reach(act: () => void): void;
 }
@@ -65,7 +65,7 @@ export class Inspection {
   }
 
   /** Runs the inspection. The member must be at rest, with its whole log applied. */
-  run(): void {
+  async run(): Promise<void> {
     const checker = this.#checker;
     checker.follow(this.#host);
     same('applied', String(checker.model.applied), String(checker.lastIndex));
@@ -75,13 +75,13 @@ export class Inspection {
     );
     const { index } = this.#host.assembled.store;
     if (index instanceof PagedKeyIndex) checkIndex(index);
-    this.#leases();
+    await this.#leases();
     for (const revision of this.#revisions()) {
-      this.#range(revision);
-      this.#hash(revision);
+      await this.#range(revision);
+      await this.#hash(revision);
     }
-    this.#hash(0);
-    this.#watch();
+    await this.#hash(0);
+    await this.#watch();
   }
 
   /** The revisions to read: the newest, those that are left, and one that has been compacted. */
@@ -96,12 +96,12 @@ export class Inspection {
     return compacted > 1 ? [compacted - 1, ...left, 0] : [...left, 0];
   }
 
-  #range(revision: number): void {
+  async #range(revision: number): Promise<void> {
     const checker = this.#checker;
     const serializable = this.#random.oneIn(4);
     const asked = serializable ? 0 : checker.seenRevision;
     const request = { ...everyKey, revision: BigInt(revision), serializable };
-    const answer = this.#ask('KV/Range', RangeRequestSchema, request, RangeResponseSchema);
+    const answer = await this.#ask('KV/Range', RangeRequestSchema, request, RangeResponseSchema);
     if (revision > 0 && revision < checker.model.store.compacted) {
       same(`range at ${revision}`, typeof answer === 'string' ? answer : 'an answer', errors.compacted.text);
       return;
@@ -113,8 +113,8 @@ export class Inspection {
     checker.read({ key: '', end: '', revision: revision || shown, limit: 0 }, answerLine(answer));
   }
 
-  #hash(revision: number): void {
-    const answer = this.#ask(
+  async #hash(revision: number): Promise<void> {
+    const answer = await this.#ask(
       'Maintenance/HashKV',
       HashKVRequestSchema,
       { revision: BigInt(revision) },
@@ -126,10 +126,10 @@ export class Inspection {
     } else this.#checker.hash(Number(answer.hashRevision), Number(answer.compactRevision), answer.hash);
   }
 
-  #leases(): void {
+  async #leases(): Promise<void> {
     const { model } = this.#checker;
     // A lease may end during the call. The model knows about that by the time of the answer.
-    const listed = this.#ask('Lease/LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
+    const listed = await this.#ask('Lease/LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
     if (typeof listed === 'string') return rule(false, () => listed);
     const ids = listed.leases.map(({ ID }) => String(ID)).sort();
     const ofClients = [...model.leases].filter(([ID]) => ID >> 48n !== BigInt(markBits));
@@ -141,12 +141,12 @@ export class Inspection {
         .sort()
         .join(' '),
     );
-    for (const [ID, seconds] of ofClients) this.#lease(ID, seconds);
+    for (const [ID, seconds] of ofClients) await this.#lease(ID, seconds);
   }
 
-  #lease(ID: bigint, seconds: number): void {
+  async #lease(ID: bigint, seconds: number): Promise<void> {
     const schema = LeaseTimeToLiveRequestSchema;
-    const answer = this.#ask('Lease/LeaseTimeToLive', schema, { ID, keys: true }, LeaseTimeToLiveResponseSchema);
+    const answer = await this.#ask('Lease/LeaseTimeToLive', schema, { ID, keys: true }, LeaseTimeToLiveResponseSchema);
     if (typeof answer === 'string') return rule(false, () => answer);
     const { model } = this.#checker;
     if (!model.leases.has(ID)) return;
@@ -155,11 +155,11 @@ export class Inspection {
   }
 
   /** Watches from the oldest revision that is left, and checks that every event since then arrives. */
-  #watch(): void {
+  async #watch(): Promise<void> {
     const checker = this.#checker;
     const watch = new WatchClient(checker, { key: '', end: '' }, Math.max(1, checker.model.store.compacted));
     this.#drive.reach(() => watch.open(this.#host, this.#host.call('/etcdserverpb.Watch/Watch')));
-    this.#drive.settle();
+    await this.#drive.settle();
     checker.follow(this.#host);
     watch.listen();
     rule(watch.caughtUp, () => 'a watch from the oldest revision is not told of all');
@@ -167,16 +167,16 @@ export class Inspection {
   }
 
   /** Returns the answer, or the text of the refusal. */
-  #ask<Q extends DescMessage, A extends DescMessage>(
+  async #ask<Q extends DescMessage, A extends DescMessage>(
     name: string,
     schema: Q,
     request: MessageInitShape<Q>,
     answers: A,
-  ): MessageShape<A> | string {
+  ): Promise<MessageShape<A> | string> {
     const host = this.#host;
     const call = host.call(`/etcdserverpb.${name}`);
     this.#drive.reach(() => call.write(toBinary(schema, create(schema, request))));
-    this.#drive.until(() => call.ended, `an answer to ${name}`);
+    await this.#drive.until(() => call.ended, `an answer to ${name}`);
     this.#checker.follow(host);
     const { status, sent } = call;
     return status?.code === 0 ? fromBinary(answers, sent[0] ?? noBytes) : (status?.text ?? '');

@@ -39,22 +39,25 @@ function dropDeletionsAfterSteps({ assembled: { store } }: SimHost, when: () => 
  * Puts and deletes keys, compacts up to the last deletion, and lets the power fail meanwhile: at the first disk call,
  * in the next round at the second, and so on. `check` is called with the revision before each crash.
  */
-function crashDuringCompactions(cluster: ScriptedCluster, check: (revision: number) => void): void {
+async function crashDuringCompactions(
+  cluster: ScriptedCluster,
+  check: (revision: number) => Promise<void> | void,
+): Promise<void> {
   const client = cluster.clientOf(cluster.leader);
   for (let call = 1; call <= callsOfCompaction; call++) {
     const { leader } = cluster;
-    cluster.write(leader, 3);
+    await cluster.write(leader, 3);
     for (let i = 0; i < 3; i++) client.delete(`k${i}`);
-    cluster.answered();
+    await cluster.answered();
     const { disk } = leader.world;
     disk.crashAtCall = disk.calls + call;
     const { revision } = cluster.checker;
     client.kv.compact(revision, true);
-    cluster.run(1500);
+    await cluster.run(1500);
     if (leader.up) leader.powerFails('drop');
     leader.start();
-    cluster.settle();
-    check(revision);
+    await cluster.settle();
+    await check(revision);
   }
 }
 
@@ -68,8 +71,8 @@ export const compactions: readonly EtcdIssue[] = [
     issue: 17780,
     holds: 'the revision never decreases after a crash during a compaction',
     cluster: alone,
-    play(cluster) {
-      crashDuringCompactions(cluster, (before) => {
+    async play(cluster) {
+      await crashDuringCompactions(cluster, (before) => {
         const { revision } = cluster.hostOf(cluster.leader).assembled.member;
         rule(revision >= before, () => `revision ${revision} comes after ${before}`);
       });
@@ -91,18 +94,18 @@ export const compactions: readonly EtcdIssue[] = [
     cluster: { size: 1 },
     fault: (host) => dropDeletionsAfterSteps(host, () => host.assembled.store.compactor.idle),
     seen: /events from 5 to 6: found k=v .* wanted k gone 5/,
-    play(cluster) {
+    async play(cluster) {
       const client = cluster.clientOf(cluster.leader);
       for (let i = 0; i < 3; i++) client.put('k');
       client.delete('k');
-      cluster.answered();
+      await cluster.answered();
       const deleted = cluster.checker.revision;
       client.put('k');
-      cluster.answered();
+      await cluster.answered();
       client.kv.compact(deleted, true);
-      cluster.answered();
+      await cluster.answered();
       const watch = client.watch(deleted);
-      cluster.settle();
+      await cluster.settle();
       rule(watch.events === 2, () => `${watch.events} events instead of a deletion and a put`);
     },
   },
@@ -110,11 +113,11 @@ export const compactions: readonly EtcdIssue[] = [
     issue: 19179,
     holds: 'a deletion at the compacted revision survives a compaction that resumes after a crash',
     cluster: alone,
-    play(cluster) {
+    async play(cluster) {
       const client = cluster.clientOf(cluster.leader);
-      crashDuringCompactions(cluster, () => {
+      await crashDuringCompactions(cluster, async () => {
         client.watch(Math.max(1, cluster.checker.model.store.compacted));
-        cluster.settle();
+        await cluster.settle();
       });
     },
     fault(host) {
@@ -144,16 +147,16 @@ export const compactions: readonly EtcdIssue[] = [
       };
     },
     seen: /what entry \d+ changes on member/,
-    play(cluster) {
+    async play(cluster) {
       const client = cluster.clientOf(cluster.follower);
-      cluster.write(cluster.leader, 20);
+      await cluster.write(cluster.leader, 20);
       client.kv.compact(cluster.checker.revision, true);
-      cluster.answered();
+      await cluster.answered();
       const [key, value] = [utf8('k'), utf8('v')];
       for (const revision of [10n, 0n, 1000n]) {
         const read = op('requestRange', { key, rangeEnd: noBytes, revision });
         client.kv.txn(create(TxnRequestSchema, { success: [op('requestPut', { key, value }), read] }));
-        cluster.answered();
+        await cluster.answered();
       }
     },
   },

@@ -18,16 +18,16 @@ export const crashes: readonly EtcdIssue[] = [
     holds: 'the applied index never becomes durable before the values of its entries',
     fault: 'recordsAhead',
     seen: /what entry \d+ changes on member/,
-    play(cluster) {
+    async play(cluster) {
       const { follower } = cluster;
       const client = cluster.clientOf(cluster.leader);
       // A slow disk makes it likely that the power fails during a commit.
       follower.diskMs = 25;
       for (let round = 0; round < 12; round++) {
         for (let i = 0; i < 30; i++) client.put(`k${i % 5}`, `${round}`);
-        cluster.run(20 + cluster.random.below(150));
-        cluster.powerFails(follower, 'tear');
-        cluster.answered();
+        await cluster.run(20 + cluster.random.below(150));
+        await cluster.powerFails(follower, 'tear');
+        await cluster.answered();
       }
     },
   },
@@ -37,11 +37,11 @@ export const crashes: readonly EtcdIssue[] = [
     cluster: { size: 1 },
     fault: 'reportedBeforeDurable',
     seen: /lost entry .* which was durable/,
-    play(cluster) {
+    async play(cluster) {
       for (let round = 0; round < 5; round++) {
-        cluster.write(cluster.leader, 1);
-        cluster.powerFails(cluster.leader, 'drop');
-        cluster.settle();
+        await cluster.write(cluster.leader, 1);
+        await cluster.powerFails(cluster.leader, 'drop');
+        await cluster.settle();
       }
     },
   },
@@ -52,12 +52,12 @@ export const crashes: readonly EtcdIssue[] = [
       committer.record = () => {};
     },
     seen: /what entry \d+ changes on member/,
-    play(cluster) {
+    async play(cluster) {
       for (let round = 0; round < 5; round++) {
         const { follower } = cluster;
         const host = cluster.hostOf(follower);
-        cluster.write(cluster.leader, 5);
-        cluster.until(
+        await cluster.write(cluster.leader, 5);
+        await cluster.until(
           () => host.assembled.member.applied === cluster.checker.lastIndex,
           'the follower to apply all entries',
         );
@@ -67,9 +67,9 @@ export const crashes: readonly EtcdIssue[] = [
             done = true;
           }),
         );
-        cluster.until(() => done, 'the end of a defragmentation');
-        cluster.powerFails(follower, 'drop');
-        cluster.settle();
+        await cluster.until(() => done, 'the end of a defragmentation');
+        await cluster.powerFails(follower, 'drop');
+        await cluster.settle();
       }
     },
   },

@@ -15,5 +15,5 @@ const scenarios = [...crashes, ...compactions, ...watches, ...snapshots, ...leas
 for (const scenario of scenarios.sort((a, b) => a.issue - b.issue)) {
   const { issue, holds } = scenario;
   test(`etcd#${issue} ${holds}`, () => runScenario(scenario));
-  test(`etcd#${issue} fails with the mistake planted: ${holds}`, () => ok(detectsMistake(scenario)));
+  test(`etcd#${issue} fails with the mistake planted: ${holds}`, async () => ok(await detectsMistake(scenario)));
 }

@@ -14,21 +14,21 @@ export const leases: readonly EtcdIssue[] = [
       member.proposeAsLeader = (field, bytes, waiter) => member.propose(field, bytes, 0, bytes.length, waiter);
     },
     seen: /lease \d+ ends at/,
-    play(cluster) {
+    async play(cluster) {
       for (let id = 1n; id <= 4n; id++) {
         const { leader } = cluster;
         cluster.clientOf(leader).leases.grant(id, 5);
-        cluster.settle();
+        await cluster.settle();
         leader.sleep();
-        cluster.until(() => cluster.leader !== leader, 'a new leader');
+        await cluster.until(() => cluster.leader !== leader, 'a new leader');
         // The lease has expired by the old leader's clock. By the new leader's it has not, and it has just been
         // renewed.
-        cluster.run(4500);
+        await cluster.run(4500);
         cluster.clientOf(cluster.leader).leases.keepAlive(id);
-        cluster.answered();
+        await cluster.answered();
         leader.wake();
-        cluster.run(1000);
-        cluster.settle();
+        await cluster.run(1000);
+        await cluster.settle();
       }
     },
   },
@@ -47,19 +47,19 @@ export const leases: readonly EtcdIssue[] = [
       };
     },
     seen: /a revoked lease has 600 seconds/,
-    play(cluster) {
+    async play(cluster) {
       const host = cluster.hostOf(cluster.leader);
       const client = cluster.clientOf(cluster.leader);
       client.leases.grant(7n, 600);
       // By then a checkpoint of the remaining time has been recorded, and a renewal has to reset it through the log.
-      cluster.run(3000);
+      await cluster.run(3000);
       client.leases.revoke(7n);
       const call = host.call('/etcdserverpb.Lease/LeaseKeepAlive');
       cluster.reach(host, () =>
         call.write(toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: 7n }))),
       );
       rule(call.sent.length === 0, () => 'the renewal did not wait');
-      cluster.until(() => call.sent.length > 0, 'a response to the renewal');
+      await cluster.until(() => call.sent.length > 0, 'a response to the renewal');
       const { TTL } = fromBinary(LeaseKeepAliveResponseSchema, call.sent[0] ?? noBytes);
       rule(TTL === 0n, () => `a revoked lease has ${TTL} seconds`);
     },

@@ -11,20 +11,20 @@ export const reads: readonly EtcdIssue[] = [
       Object.defineProperty(member.node.raft, 'committedInTerm', { get: () => true });
     },
     seen: /revision \d+ is from before \d+/,
-    play(cluster) {
+    async play(cluster) {
       const { follower: next, network } = cluster;
       const known = cluster.checker.lastIndex;
       // The next leader has every entry, but does not learn that they are committed.
       network.tampering.arrives = (message) => [
         message.to === next.id ? { ...message, commit: Math.min(message.commit, known) } : message,
       ];
-      cluster.write(cluster.leader, 5);
+      await cluster.write(cluster.leader, 5);
       // Slow disks delay the commit of its own first entry.
       for (const machine of cluster.machines) machine.diskMs = 30;
       cluster.leader.enter((host) => host.assembled.member.transferLeader(next.id));
-      cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');
+      await cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');
       cluster.clientOf(next).readAll();
-      cluster.answered();
+      await cluster.answered();
       network.tampering = {};
     },
   },
@@ -39,7 +39,7 @@ export const reads: readonly EtcdIssue[] = [
         acknowledge.call(readOnly, from, readOnly.heartbeatContext() ?? context);
     },
     seen: /revision \d+ is from before \d+/,
-    play(cluster) {
+    async play(cluster) {
       const { leader, follower: slow, network } = cluster;
       const late: Message[] = [];
       network.tampering.arrives = (message) => {
@@ -49,22 +49,22 @@ export const reads: readonly EtcdIssue[] = [
       };
       const client = cluster.clientOf(leader);
       client.readAll();
-      cluster.until(
+      await cluster.until(
         () => !client.waiting && late.length > 0,
         'a read that one member confirms in time and the other late',
       );
       leader.sleep();
       cluster.cutOff(leader);
-      cluster.until(() => cluster.leader !== leader, 'a new leader');
-      cluster.write(cluster.leader, 5);
+      await cluster.until(() => cluster.leader !== leader, 'a new leader');
+      await cluster.write(cluster.leader, 5);
       leader.wake();
       client.readAll();
-      cluster.run(5);
+      await cluster.run(5);
       rule(cluster.hostOf(leader).assembled.member.isLeader, () => 'the old leader has already stepped down');
       leader.enter((host) => {
         for (const message of late) host.received(message);
       });
-      cluster.run(50);
+      await cluster.run(50);
       network.tampering = {};
       network.openAll();
     },

@@ -15,14 +15,14 @@ export const snapshots: readonly EtcdIssue[] = [
       leases.load = () => true;
     },
     seen: /what entry \d+ changes on member/,
-    play(cluster) {
+    async play(cluster) {
       const { follower } = cluster;
-      cluster.fallBehind(follower, () => {
+      await cluster.fallBehind(follower, async () => {
         cluster.clientOf(cluster.leader).leases.grant(7n, 600);
-        cluster.answered();
+        await cluster.answered();
       });
       cluster.network.openAll();
-      cluster.settle();
+      await cluster.settle();
       for (const machine of cluster.machines) cluster.clientOf(machine).put('k', 'v', 7n);
     },
   },
@@ -43,19 +43,19 @@ export const snapshots: readonly EtcdIssue[] = [
         });
     },
     seen: /a process ended itself/,
-    play(cluster) {
+    async play(cluster) {
       const { follower } = cluster;
-      cluster.fallBehind(follower);
+      await cluster.fallBehind(follower);
       // The disk is so slow that the leader times out several times, and sends a newer snapshot each time.
       follower.diskMs = 8000;
       cluster.network.openAll();
       for (let seconds = 0; seconds < 50; seconds++) {
-        cluster.run(1000);
-        cluster.write(cluster.leader, 5);
+        await cluster.run(1000);
+        await cluster.write(cluster.leader, 5);
       }
       rule(cluster.network.snapshots > 1, () => 'no second snapshot arrived');
       follower.diskMs = 0.3;
-      cluster.settle();
+      await cluster.settle();
     },
   },
   {
@@ -75,13 +75,13 @@ export const snapshots: readonly EtcdIssue[] = [
       };
     },
     seen: /the database of the recovered snapshot exists/,
-    play(cluster) {
+    async play(cluster) {
       const { follower } = cluster;
       const host = cluster.hostOf(follower);
-      cluster.write(cluster.leader, 100);
-      cluster.settle();
+      await cluster.write(cluster.leader, 100);
+      await cluster.settle();
       cluster.clientOf(cluster.leader).kv.compact(cluster.checker.revision - 1, false);
-      cluster.until(() => !host.assembled.store.compactor.idle, 'a compaction');
+      await cluster.until(() => !host.assembled.store.compactor.idle, 'a compaction');
       // The defragmentation waits for the compaction, which the snapshot interrupts.
       let done = false;
       cluster.reach(host, () =>
@@ -89,12 +89,12 @@ export const snapshots: readonly EtcdIssue[] = [
           done = true;
         }),
       );
-      cluster.fallBehind(follower);
+      await cluster.fallBehind(follower);
       rule(!done, () => 'the compaction ended before the snapshot arrived');
       cluster.network.openAll();
-      cluster.until(() => done, 'the end of the defragmentation');
-      cluster.powerFails(follower, 'keep');
-      cluster.settle();
+      await cluster.until(() => done, 'the end of the defragmentation');
+      await cluster.powerFails(follower, 'keep');
+      await cluster.settle();
     },
   },
 ];

@@ -32,36 +32,36 @@ function watchersOf({ assembled: { hub } }: SimHost): Watcher[] {
 }
 
 /** Cuts a member off and restores it from a snapshot, while a watch on it stays open. */
-function watchAcrossSnapshot(cluster: ScriptedCluster): void {
+async function watchAcrossSnapshot(cluster: ScriptedCluster): Promise<void> {
   const { follower } = cluster;
   const watch = cluster.clientOf(follower).watch();
-  cluster.settle();
-  cluster.write(cluster.leader, 5);
-  cluster.settle();
-  cluster.fallBehind(follower);
+  await cluster.settle();
+  await cluster.write(cluster.leader, 5);
+  await cluster.settle();
+  await cluster.fallBehind(follower);
   const { received } = cluster.checker;
   cluster.network.openAll();
-  cluster.settle();
+  await cluster.settle();
   rule(cluster.checker.received > received, () => 'no snapshot was needed');
   rule(watch.events === 85, () => `${watch.events} events of 85`);
 }
 
 /** A client knows a new revision from other members, and watches from there on a member that is behind. */
-function watchAhead(cluster: ScriptedCluster): void {
+async function watchAhead(cluster: ScriptedCluster): Promise<void> {
   const { follower } = cluster;
   const host = cluster.hostOf(follower);
-  cluster.fallBehind(follower);
+  await cluster.fallBehind(follower);
   const next = cluster.checker.revision + 10;
   const { watch, call } = watchByHand(cluster, host, next);
   // Long enough for idle watches to receive progress notifications.
-  cluster.run(12_000);
+  await cluster.run(12_000);
   cluster.network.openAll();
-  cluster.settle();
-  cluster.run(12_000);
+  await cluster.settle();
+  await cluster.run(12_000);
   // The first response confirms the watch.
   rule(call.sent.length === 1, () => `${call.sent.length - 1} answers before revision ${next}`);
-  cluster.write(cluster.leader, 15);
-  cluster.settle();
+  await cluster.write(cluster.leader, 15);
+  await cluster.settle();
   watch.listen();
   rule(watch.events === 6, () => `${watch.events} events of 6`);
 }
@@ -84,18 +84,18 @@ export const watches: readonly EtcdIssue[] = [
       hub.areAllCurrent = () => true;
     },
     seen: /events from 2 to 21: found , wanted k0/,
-    play(cluster) {
+    async play(cluster) {
       const host = cluster.hostOf(cluster.leader);
-      cluster.write(cluster.leader, 20);
+      await cluster.write(cluster.leader, 20);
       const { watch, call } = watchByHand(cluster, host, 2);
       // The request arrives in the same turn as the watch, which has not read its history yet.
       cluster.reach(host, () => watch.askProgress());
-      cluster.settle();
+      await cluster.settle();
       watch.listen();
       rule(watch.caughtUp, () => 'the watch has not received all events');
       const answers = call.sent.length;
       cluster.reach(host, () => watch.askProgress());
-      cluster.until(() => call.sent.length > answers, 'progress after the watch has received all events');
+      await cluster.until(() => call.sent.length > answers, 'progress after the watch has received all events');
       watch.listen();
     },
   },
@@ -126,16 +126,16 @@ export const watches: readonly EtcdIssue[] = [
         scan.call(values, main, sub, end, (...value) => visit(...value) && (value[1] === 0 || visit(...value)));
     },
     seen: /events from .* found a=0 .*, b=0 .*, b=0 .*, wanted/,
-    play(cluster) {
+    async play(cluster) {
       const client = cluster.clientOf(cluster.leader);
       for (let round = 0; round < 10; round++) {
         const put = (key: string) => op('requestPut', { key: utf8(key), value: utf8(`${round}`) });
         client.kv.txn({ success: [put('a'), put('b'), put('c')] });
         // Some watches receive the transaction as it happens, others read it from the store.
         client.watch(round % 2 === 0 ? 0 : 1 + cluster.random.below(cluster.checker.revision));
-        cluster.run(cluster.random.below(5));
+        await cluster.run(cluster.random.below(5));
       }
-      cluster.settle();
+      await cluster.settle();
     },
   },
   {
@@ -154,20 +154,20 @@ export const watches: readonly EtcdIssue[] = [
       };
     },
     seen: /events from 7 to 27: found k0=v0 2\/27/,
-    play(cluster) {
+    async play(cluster) {
       const { leader } = cluster;
       const host = cluster.hostOf(leader);
-      cluster.write(leader, 5);
+      await cluster.write(leader, 5);
       const { watch, call } = watchByHand(cluster, host, 2);
-      cluster.settle();
+      await cluster.settle();
       watch.listen();
       call.writable = false;
-      cluster.write(leader, 20);
+      await cluster.write(leader, 20);
       cluster.clientOf(leader).kv.compact(cluster.checker.revision - 2, true);
-      cluster.answered();
+      await cluster.answered();
       cluster.reach(host, () => call.drain());
-      cluster.write(leader, 1);
-      cluster.settle();
+      await cluster.write(leader, 1);
+      await cluster.settle();
       watch.listen();
       rule(watch.compactions === 1, () => 'the watch was not told that events were compacted');
     },

@@ -12,14 +12,14 @@ import { Violation } from '../checkers/checker.js';
  * Returns the first seed whose run reports an `expected` violation, or undefined if every run passes. Throws if a run
  * fails in any other way.
  */
-export function firstSeedThatShows(
+export async function firstSeedThatShows(
   expected: readonly RegExp[],
   seeds: Iterable<number>,
-  run: (seed: number) => void,
-): number | undefined {
+  run: (seed: number) => Promise<void> | void,
+): Promise<number | undefined> {
   for (const seed of seeds) {
     try {
-      run(seed);
+      await run(seed);
     } catch (cause) {
       const isViolation = cause instanceof Violation || cause instanceof BrokenInvariant;
       if (isViolation && expected.some((violation) => violation.test(cause.message))) return seed;

@@ -26,6 +26,7 @@ import { Server, type ServerOptions } from '../../server/server.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import { rule } from '../checkers/checker.js';
+import { promisesSettled } from '../schedule.js';
 import { answerPeer, type PeerProcess } from './peer-process.js';
 import type { ReceivedDatabases } from './received.js';
 import { SimStorage } from './storage.js';
@@ -174,7 +175,7 @@ export class SimHost implements PeerProcess {
    * Runs one turn of the event loop: some time passes, the disk completes some calls, and the member handles the
    * results.
    */
-  turn(): void {
+  async turn(): Promise<void> {
     const world = this.#world;
     const { random } = world;
     world.nowMs += random.oneIn(40) ? random.below(2000) : random.below(30);
@@ -185,15 +186,19 @@ export class SimHost implements PeerProcess {
     // Sometimes the disk stalls for a while, so that many batches are combined into one write.
     if (random.oneIn(30)) this.#stalledToMs = world.nowMs + random.below(600);
     if (world.nowMs >= this.#stalledToMs)
-      for (let turns = random.below(world.options.diskPace); turns > 0; turns--) this.#world.disk.turn();
+      for (let turns = random.below(world.options.diskPace); turns > 0; turns--) {
+        this.#world.disk.turn();
+        await promisesSettled();
+      }
     this.endTurn();
+    await promisesSettled();
   }
 
   /** Runs turns until `holds` returns true. */
-  until(holds: () => boolean, what: string): void {
+  async until(holds: () => boolean, what: string): Promise<void> {
     for (let turns = 0; !holds(); turns++) {
       rule(turns < turnsMax, () => `timed out waiting for: ${what}`);
-      this.turn();
+      await this.turn();
     }
   }
 
@@ -202,8 +207,8 @@ export class SimHost implements PeerProcess {
     act();
   }
 
-  settle(): void {
-    this.until(() => this.atRest, 'a member at rest');
+  async settle(): Promise<void> {
+    await this.until(() => this.atRest, 'a member at rest');
   }
 
   /** Transfers leadership, as the production host does before it stops. */

@@ -16,18 +16,18 @@ export const hashes: readonly Scenario[] = [
         hashKv.call(hashing, revision, (answer) => done(answer.ok ? { ...answer, ofNothing: false } : answer));
     },
     seen: /alarms: found CORRUPT/,
-    play(cluster) {
+    async play(cluster) {
       const { leader, follower } = cluster;
       const client = cluster.clientOf(leader);
-      cluster.write(leader, 20);
+      await cluster.write(leader, 20);
       for (let i = 0; i < 7; i++) client.delete(`k${i}`);
-      cluster.settle();
+      await cluster.settle();
       // The follower begins its compaction later than the others.
       follower.sleep();
       client.kv.compact(cluster.checker.revision, false);
-      cluster.run(500);
+      await cluster.run(500);
       follower.wake();
-      cluster.settle();
+      await cluster.settle();
       const alarms = cluster.hostOf(leader).assembled.alarms.list(AlarmType.NONE);
       same('alarms', alarms.map(({ alarm }) => AlarmType[alarm]).join(), '');
     },

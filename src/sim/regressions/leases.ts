@@ -60,14 +60,14 @@ export const leases: readonly Scenario[] = [
         });
     },
     seen: /the leader forwards a renewal to itself/,
-    play(cluster) {
+    async play(cluster) {
       const { leader } = cluster;
       const host = cluster.hostOf(leader);
       cluster.clientOf(leader).leases.grant(lease, 600);
-      cluster.settle();
+      await cluster.settle();
       // Without a quorum the leader cannot confirm that it still leads, so the renewal has to wait.
       cluster.cutOff(leader);
-      cluster.until(() => !host.assembled.leaseTasks.leadership.isSure, 'the last confirmation to expire');
+      await cluster.until(() => !host.assembled.leaseTasks.leadership.isSure, 'the last confirmation to expire');
       const { lessor } = host.server.services;
       const results: string[] = [];
       cluster.reach(host, () =>
@@ -90,23 +90,23 @@ export const leases: readonly Scenario[] = [
       Object.defineProperty(leaseTasks, 'hasPendingCheckpoint', { get: () => false });
     },
     seen: /lease 7 ends at/,
-    play(cluster) {
+    async play(cluster) {
       const { leader, follower: next } = cluster;
       const { member, leases: store } = cluster.hostOf(leader).assembled;
       const client = cluster.clientOf(leader);
       client.leases.grant(lease, 12);
-      cluster.settle();
-      cluster.until(() => member.pendingProposals > 0, 'the proposal of a checkpoint');
+      await cluster.settle();
+      await cluster.until(() => member.pendingProposals > 0, 'the proposal of a checkpoint');
       rule(
         store.checkpointedSecondsOf(store.slotOf(lease)) === 0,
         () => 'the checkpoint was applied before the renewal',
       );
       client.leases.keepAlive(lease);
-      cluster.until(() => !client.waiting && member.pendingProposals === 0, 'the renewal and the checkpoint');
+      await cluster.until(() => !client.waiting && member.pendingProposals === 0, 'the renewal and the checkpoint');
       // The next leader starts from the checkpoint, if there is one. The checker knows what the renewal promised.
       leader.enter(() => member.transferLeader(next.id));
-      cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');
-      cluster.until(() => !cluster.checker.model.leases.has(lease), 'the end of the lease');
+      await cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');
+      await cluster.until(() => !cluster.checker.model.leases.has(lease), 'the end of the lease');
     },
   },
 ];

@@ -9,5 +9,5 @@ import { snapshots } from './snapshots.js';
 
 for (const scenario of [...leases, ...snapshots, ...hashes]) {
   test(scenario.holds, () => runScenario(scenario));
-  test(`fails with the mistake planted: ${scenario.holds}`, () => ok(detectsMistake(scenario)));
+  test(`fails with the mistake planted: ${scenario.holds}`, async () => ok(await detectsMistake(scenario)));
 }

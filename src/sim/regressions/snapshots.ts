@@ -20,10 +20,10 @@ export const snapshots: readonly Scenario[] = [
       };
     },
     seen: /a process ended itself/,
-    play(cluster) {
+    async play(cluster) {
       const { follower } = cluster;
       const host = cluster.hostOf(follower);
-      cluster.fallBehind(follower);
+      await cluster.fallBehind(follower);
       // The databases are stored, but raft does not get their messages.
       const { received } = host;
       const held: Message[] = [];
@@ -33,9 +33,9 @@ export const snapshots: readonly Scenario[] = [
       };
       const indexOf = (message: Message | undefined) => message?.snapshot?.metadata.index ?? 0;
       cluster.network.openAll();
-      cluster.until(() => held.length > 0, 'a snapshot');
-      cluster.write(cluster.leader, 40);
-      cluster.until(() => indexOf(held.at(-1)) > indexOf(held[0]), 'a newer snapshot');
+      await cluster.until(() => held.length > 0, 'a snapshot');
+      await cluster.write(cluster.leader, 40);
+      await cluster.until(() => indexOf(held.at(-1)) > indexOf(held[0]), 'a newer snapshot');
       cluster.cutOff(follower);
       const [older, newer] = [indexOf(held[0]), indexOf(held.at(-1))];
       rule(host.databases.has(older) && host.databases.has(newer), () => 'the follower does not have both databases');
@@ -43,8 +43,8 @@ export const snapshots: readonly Scenario[] = [
       cluster.reach(host, () => {
         for (const message of held.slice(0, 1)) host.received(message);
       });
-      cluster.until(() => host.assembled.member.applied === older, 'the older snapshot to be restored');
-      cluster.powerFails(follower, 'drop');
+      await cluster.until(() => host.assembled.member.applied === older, 'the older snapshot to be restored');
+      await cluster.powerFails(follower, 'drop');
     },
   },
 ];

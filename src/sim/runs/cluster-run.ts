@@ -61,16 +61,16 @@ export function noClusterTotals(): ClusterTotals {
   };
 }
 
-export function simulateCluster(
+export async function simulateCluster(
   seed: number,
   totals: ClusterTotals,
   fault: ClusterFault = 'none',
   ms = clusterRunMs,
-): void {
+): Promise<void> {
   const cluster = new SimCluster(seed, fault);
   new FaultInjector(cluster);
-  cluster.run(ms);
-  cluster.heal();
+  await cluster.run(ms);
+  await cluster.heal();
   add(cluster, totals);
 }
 
@@ -88,22 +88,22 @@ export type RepairTotals = ReturnType<typeof noRepairTotals>;
  * Runs one incident, and then a cluster as `simulateCluster` does, but with damage to its disks too. With too much
  * damage, that cluster need not recover.
  */
-export function simulateDamage(
+export async function simulateDamage(
   seed: number,
   totals: RepairTotals,
   fault: ClusterFault = 'none',
   ms = clusterRunMs,
-): void {
+): Promise<void> {
   const ofIncident = incidentFaults.find((each) => each === fault);
-  if (ofIncident !== undefined || fault === 'none') simulateIncident(seed, ofIncident);
+  if (ofIncident !== undefined || fault === 'none') await simulateIncident(seed, ofIncident);
   if (ofIncident !== undefined) return;
   totals.incidents++;
   const cluster = new SimCluster(seed, fault, true);
   new FaultInjector(cluster);
   const damages = new DamageInjector(cluster);
-  cluster.run(ms);
+  await cluster.run(ms);
   try {
-    cluster.heal();
+    await cluster.heal();
   } catch (cause) {
     if (!(cause instanceof Violation && cause.message.startsWith('timed out') && damages.isTooMuch)) throw cause;
     totals.beyondRepair++;
@@ -118,7 +118,11 @@ export function simulateDamage(
 }
 
 /** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
-export function seedThatShows(fault: TestedFault, seedsMax: number, ms = clusterRunMs): number | undefined {
+export async function seedThatShows(
+  fault: TestedFault,
+  seedsMax: number,
+  ms = clusterRunMs,
+): Promise<number | undefined> {
   const seeds = seedsFrom(1, seedsMax).filter((seed) => !fault.startsWith('v2') || usesV2(seed));
   const simulate = repairFaults.some((each) => each === fault) ? simulateDamage : simulateCluster;
   const run = (seed: number) => simulate(seed, noRepairTotals(), fault, ms);

@@ -7,9 +7,9 @@ import { repairFaults } from '../faults/faults.js';
 import { noClusterTotals, seedThatShows, simulateCluster } from './cluster-run.js';
 import { checkTotals, forRuns } from './runs.js';
 
-test('clusters keep their rules under faults, and recover', () => {
+test('clusters keep their rules under faults, and recover', async () => {
   const totals = noClusterTotals();
-  forRuns('node tools/sim.js cluster', [11, 12, 13, 23], (seed) => simulateCluster(seed, totals));
+  await forRuns('node tools/sim.js cluster', [11, 12, 13, 23], (seed) => simulateCluster(seed, totals));
   checkTotals(totals, { elections: 6, entries: 300, answers: 300, starts: 12 });
   checkTotals(totals, { v2Changes: 100, v2Expired: 5, v2Events: 100 });
 });
@@ -19,5 +19,6 @@ const rare: readonly ClusterFault[] = ['staleReads', 'watchSkipsSnapshot', 'snap
 
 for (const fault of clusterFaults) {
   if (rare.includes(fault) || repairFaults.some((each) => each === fault)) continue;
-  test(`the checker sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 20, 20_000) !== undefined));
+  test(`the checker sees the planted fault: ${fault}`, async () =>
+    ok((await seedThatShows(fault, 20, 20_000)) !== undefined));
 }

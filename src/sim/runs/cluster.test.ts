@@ -7,19 +7,19 @@ import { SimCluster } from './cluster.js';
 import { noClusterTotals, simulateCluster } from './cluster-run.js';
 import { checkTotals, forRuns } from './runs.js';
 
-test('a cluster keeps its rules under faults, and recovers', () => {
+test('a cluster keeps its rules under faults, and recovers', async () => {
   const totals = noClusterTotals();
-  forRuns('node tools/sim.js cluster --seconds 30', [3], (seed) => simulateCluster(seed, totals, 'none', 30_000));
+  await forRuns('node tools/sim.js cluster --seconds 30', [3], (seed) => simulateCluster(seed, totals, 'none', 30_000));
   checkTotals(totals, { elections: 2, entries: 100, answers: 50, starts: 4, v2Changes: 30, v2Events: 30 });
 });
 
 // A member rightly refuses requests while the leader changes, and the checker once took that for a fault.
-test('the final inspection waits for the end of a leadership transfer', () => {
+test('the final inspection waits for the end of a leadership transfer', async () => {
   const cluster = new SimCluster(1);
-  cluster.run(3000);
+  await cluster.run(3000);
   // The clients stop, so that only the transfer can delay the inspection.
   cluster.healing = true;
-  cluster.run(3000);
+  await cluster.run(3000);
   const { leader } = cluster;
   const next = cluster.machines.find((machine) => machine !== leader);
   ok(leader?.host !== undefined && next !== undefined);
@@ -37,13 +37,13 @@ test('the final inspection waits for the end of a leadership transfer', () => {
       return call.call(host, path, headers);
     };
   }
-  cluster.heal();
+  await cluster.heal();
   ok(calls > 0);
 });
 
-test('the same seed gives the same run', () => {
+test('the same seed gives the same run', async () => {
   const [once, again] = [noClusterTotals(), noClusterTotals()];
-  simulateCluster(7, once, 'none', 5000);
-  simulateCluster(7, again, 'none', 5000);
+  await simulateCluster(7, once, 'none', 5000);
+  await simulateCluster(7, again, 'none', 5000);
   equal(JSON.stringify(once), JSON.stringify(again));
 });

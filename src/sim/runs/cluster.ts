@@ -153,23 +153,20 @@ export class SimCluster {
     return machine;
   }
 
-  run(ms: number): void {
-    const untilMs = this.nowMs + ms;
-    while (this.schedule.step(untilMs));
+  async run(ms: number): Promise<void> {
+    await this.schedule.run(ms);
   }
 
   /** Lets time pass until `holds` returns true. */
-  until(holds: () => boolean, what: string, withinMs = restWithinMs): void {
-    const untilMs = this.nowMs + withinMs;
-    while (!holds())
-      if (!this.schedule.step(untilMs)) rule(holds(), () => `timed out waiting for: ${what}\n${this.dump()}`);
+  async until(holds: () => boolean, what: string, withinMs = restWithinMs): Promise<void> {
+    rule(await this.schedule.run(withinMs, holds), () => `timed out waiting for: ${what}\n${this.dump()}`);
   }
 
   /**
    * Ends all faults, and checks that the cluster recovers completely within a limited time. After damage, only the
    * repaired members are inspected, and the run does not wait for leases to end.
    */
-  heal(): void {
+  async heal(): Promise<void> {
     const { network, clients, checker } = this;
     this.healing = true;
     network.openAll();
@@ -185,7 +182,7 @@ export class SimCluster {
     }
     const isLed = () => this.#members().some(({ host }) => host?.assembled.member.isLeader);
     // An election may need members that have been added but not started yet.
-    this.until(
+    await this.until(
       () => {
         this.operator.startAdded();
         return isLed();
@@ -194,26 +191,26 @@ export class SimCluster {
       // Damage is proven and repaired first, by one member after the other.
       this.#options.repairs === true ? restWithinMs : leaderWithinMs,
     );
-    this.until(() => this.operator.tidy(), 'a machine for each member');
-    this.until(() => this.#atRest() && !clients.waiting, 'clients that have been answered, and members at rest');
-    this.until(() => clients.watches.every((watch) => watch.caughtUp), 'watches that have seen all');
-    this.until(() => this.v2?.atRest !== false, 'users of the v2 store that know of all events');
+    await this.until(() => this.operator.tidy(), 'a machine for each member');
+    await this.until(() => this.#atRest() && !clients.waiting, 'clients that have been answered, and members at rest');
+    await this.until(() => clients.watches.every((watch) => watch.caughtUp), 'watches that have seen all');
+    await this.until(() => this.v2?.atRest !== false, 'users of the v2 store that know of all events');
     const settle = () => this.until(() => this.#atRest(), 'members at rest');
-    settle();
+    await settle();
     this.#compare();
     const { repairs = false } = this.#options;
     for (const { host, world } of this.#members()) {
       if (host === undefined || (repairs && world.counts.rebuilds === 0)) continue;
       const until = (holds: () => boolean, what: string) => this.until(holds, what);
       const reach = (act: () => void) => this.reach(host, act);
-      new Inspection(host, checker, this.random, { until, settle, reach, revisionsMax }).run();
-      this.v2?.inspect(host, until);
+      await new Inspection(host, checker, this.random, { until, settle, reach, revisionsMax }).run();
+      await this.v2?.inspect(host, until);
     }
     if (repairs) return;
     const isForV2 = (lease: bigint) => lease >> 48n === storeLease >> 48n;
-    this.until(() => [...checker.model.leases.keys()].every(isForV2), 'the end of all leases', leasesEndWithinMs);
-    this.v2?.endAll((holds, what) => this.until(holds, what));
-    settle();
+    await this.until(() => [...checker.model.leases.keys()].every(isForV2), 'the end of all leases', leasesEndWithinMs);
+    await this.v2?.endAll((holds, what) => this.until(holds, what));
+    await settle();
     this.#compare();
   }
 

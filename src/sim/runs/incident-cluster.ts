@@ -54,13 +54,13 @@ export class IncidentCluster {
     this.voters = this.#founders.map((own) => this.#add(own, this.#founders));
   }
 
-  get leader(): Machine {
+  async leader(): Promise<Machine> {
     const find = () =>
       this.machines.find(({ host, asleep }) => host?.ready && !asleep && host.assembled.member.isLeader);
     for (;;) {
       const leader = find();
       if (leader !== undefined) return leader;
-      this.until('rule 2: a leader', () => find() !== undefined);
+      await this.until('rule 2: a leader', () => find() !== undefined);
     }
   }
 
@@ -83,22 +83,19 @@ export class IncidentCluster {
     }
   }
 
-  run(ms: number): void {
-    const untilMs = this.schedule.nowMs + ms;
-    while (this.schedule.step(untilMs));
+  async run(ms: number): Promise<void> {
+    await this.schedule.run(ms);
   }
 
   /** Returns whether `holds` has come true in time. */
-  within(ms: number, holds: () => boolean): boolean {
-    for (let left = ms; left > 0 && !holds(); left -= 20) this.run(20);
+  async within(ms: number, holds: () => boolean): Promise<boolean> {
+    for (let left = ms; left > 0 && !holds(); left -= 20) await this.run(20);
     return holds();
   }
 
-  until(what: string, holds: () => boolean): void {
-    rule(
-      this.within(90_000, holds),
-      () => `${what}: timed out\n${this.machines.map((each) => each.describe()).join('\n')}`,
-    );
+  async until(what: string, holds: () => boolean): Promise<void> {
+    const isTrue = await this.within(90_000, holds);
+    rule(isTrue, () => `${what}: timed out\n${this.machines.map((each) => each.describe()).join('\n')}`);
   }
 
   call<Q extends DescMessage>(machine: Machine, name: string, schema: Q, request: MessageInitShape<Q>) {
@@ -108,27 +105,34 @@ export class IncidentCluster {
   }
 
   /** Returns whether the call has succeeded. */
-  ask<Q extends DescMessage>(machine: Machine, name: string, schema: Q, request: MessageInitShape<Q>): boolean {
+  async ask<Q extends DescMessage>(
+    machine: Machine,
+    name: string,
+    schema: Q,
+    request: MessageInitShape<Q>,
+  ): Promise<boolean> {
     const call = this.call(machine, name, schema, request);
-    this.within(5000, () => call?.ended !== false);
+    await this.within(5000, () => call?.ended !== false);
     return call?.status?.code === 0;
   }
 
   /** Writes `count` new keys, and waits until the values are committed. Returns those that were acknowledged. */
-  write(count: number): string[] {
+  async write(count: number): Promise<string[]> {
     const values = Array.from({ length: count }, () => `<right ${++this.#writes}>`);
-    const put = (value: string, at: number) =>
-      this.ask(this.leader, 'KV/Put', PutRequestSchema, { key: utf8(`${this.#writes}/${at}`), value: utf8(value) });
-    const acknowledged = values.filter(put);
-    this.run(500);
+    const acknowledged: string[] = [];
+    for (const [at, value] of values.entries()) {
+      const request = { key: utf8(`${this.#writes}/${at}`), value: utf8(value) };
+      if (await this.ask(await this.leader(), 'KV/Put', PutRequestSchema, request)) acknowledged.push(value);
+    }
+    await this.run(500);
     return acknowledged;
   }
 
-  addLearner(): void {
+  async addLearner(): Promise<void> {
     const request = { peerURLs: ['http://learner:2380'], isLearner: true };
-    this.run(5000);
-    this.ask(this.leader, 'Cluster/MemberAdd', MemberAddRequestSchema, request);
-    const added = this.leader.host?.assembled.members.list().find(({ isLearner }) => isLearner);
+    await this.run(5000);
+    await this.ask(await this.leader(), 'Cluster/MemberAdd', MemberAddRequestSchema, request);
+    const added = (await this.leader()).host?.assembled.members.list().find(({ isLearner }) => isLearner);
     if (added !== undefined) this.start([this.#add({ ...added, name: 'learner' }, [])]);
   }
 

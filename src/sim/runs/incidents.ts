@@ -20,7 +20,7 @@ import { rowsOf } from '../machine/values.js';
 import { IncidentCluster, stores } from './incident-cluster.js';
 
 /** `written` has been acknowledged, and every member has it. `empty` takes each voter back to before its first start. */
-type Incident = (cluster: IncidentCluster, written: string[], empty: ReadonlyMap<Machine, () => void>) => void;
+type Incident = (cluster: IncidentCluster, written: string[], empty: ReadonlyMap<Machine, () => void>) => Promise<void>;
 type Harm = 'flipped' | 'lost' | 'catalog' | 'log';
 
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -56,44 +56,48 @@ function falsify(cluster: IncidentCluster, machine: Machine, at: 0 | -1 = 0): vo
 const isWhole = (machine: Machine, written: readonly string[]) =>
   machine.isServing && !machine.world.isDamaged && stores(machine, written);
 
-function heals(cluster: IncidentCluster, written: readonly string[]): void {
+async function heals(cluster: IncidentCluster, written: readonly string[]): Promise<void> {
   const members = () => cluster.machines.filter((machine) => !machine.retired && !cluster.down.has(machine));
-  cluster.until('rule 2: all members serve all data', () => members().every((machine) => isWhole(machine, written)));
+  await cluster.until('rule 2: all members serve all data', () =>
+    members().every((machine) => isWhole(machine, written)),
+  );
   rule(!cluster.isAlarmed, () => 'rule 2: an alarm was raised without a conflict');
 }
 
-function healsOrAlarms(cluster: IncidentCluster, written: readonly string[]): void {
+async function healsOrAlarms(cluster: IncidentCluster, written: readonly string[]): Promise<void> {
   // Without a quorum, a member that has halted for a conflict is the only alarm there can be.
   const isSettled = () =>
     cluster.isAlarmed ||
     cluster.machines.some(({ state }) => state === 'diverged') ||
     cluster.machines.every((machine) => isWhole(machine, written));
-  cluster.until('rule 3: the right data everywhere, or an alarm', isSettled);
+  await cluster.until('rule 3: the right data everywhere, or an alarm', isSettled);
 }
 
-const followersOf = ({ voters, leader, random }: IncidentCluster) =>
-  random.shuffle(voters.filter((each) => each !== leader));
+async function followersOf(cluster: IncidentCluster): Promise<Machine[]> {
+  const leader = await cluster.leader();
+  return cluster.random.shuffle(cluster.voters.filter((each) => each !== leader));
+}
 
 const incidents = {
   /** Reads fail on any number of members, once or for longer than a proof takes. */
-  outage(cluster, written) {
+  async outage(cluster, written) {
     const { random, schedule, machines } = cluster;
     const ms = random.pick([1, 500, 2000, 8000]);
     for (const machine of machines.slice(random.pick([0, 0, 1, 2]))) {
       machine.world.values.readsFailUntilMs = schedule.nowMs + ms;
       readAll(cluster, machine);
     }
-    cluster.run(ms);
-    heals(cluster, written);
+    await cluster.run(ms);
+    await heals(cluster, written);
   },
   /** Every member has damaged blocks, each in other places. */
-  damageEverywhere(cluster, written) {
+  async damageEverywhere(cluster, written) {
     for (const [place, machine] of cluster.machines.entries())
       harm(cluster, machine, cluster.random.pick(['flipped', 'lost']), place);
-    heals(cluster, written);
+    await heals(cluster, written);
   },
   /** Only one member has intact values. It may be a learner. A quorum has its logs. */
-  oneCopyLeft(cluster, written) {
+  async oneCopyLeft(cluster, written) {
     const { random, machines } = cluster;
     for (const [place, machine] of random
       .shuffle([...machines])
@@ -105,12 +109,13 @@ const incidents = {
         place === 0 && random.oneIn(2) ? 'log' : random.pick(['flipped', 'lost', 'catalog']),
         place,
       );
-    heals(cluster, written);
+    await heals(cluster, written);
   },
   /** One follower is silently wrong when another needs a repair. The leader may be away. */
-  wrongSource(cluster, written) {
-    const { random, leader } = cluster;
-    const [wrong, victim] = followersOf(cluster);
+  async wrongSource(cluster, written) {
+    const { random } = cluster;
+    const leader = await cluster.leader();
+    const [wrong, victim] = await followersOf(cluster);
     if (wrong === undefined || victim === undefined) return;
     const kind = random.pick<Harm>(['flipped', 'lost', 'catalog', 'log']);
     const at = random.pick([0, -1] as const);
@@ -121,40 +126,41 @@ const incidents = {
     victim.world.mayBeWrong = kind === 'log';
     if (random.oneIn(3)) cluster.stop([leader]);
     harm(cluster, victim, kind, 1 + random.below(4));
-    cluster.within(8000, () => victim.world.counts.rebuilds > 0 && victim.host !== undefined);
+    await cluster.within(8000, () => victim.world.counts.rebuilds > 0 && victim.host !== undefined);
     rule(kind === 'log' || !stores(victim, ['wrong']), () => 'rule 3: a repair has taken wrong data');
     victim.world.mayBeWrong = true;
     cluster.start([leader]);
     leader.world.mayBeWrong = wrong.host?.assembled.member.isLeader === true;
-    healsOrAlarms(cluster, written);
+    await healsOrAlarms(cluster, written);
   },
   /** A wrong leader sends its snapshot to enough members for a majority. */
-  wrongMajority(cluster, written) {
-    const [wrong, ...others] = followersOf(cluster);
-    const { leader: right, voters } = cluster;
+  async wrongMajority(cluster, written) {
+    const [wrong, ...others] = await followersOf(cluster);
+    const { voters } = cluster;
+    const right = await cluster.leader();
     if (wrong === undefined) return;
     const copies = others.slice(0, quorumOf(voters.length) - 1);
     cluster.stop(copies);
-    written.push(...cluster.write(15));
+    written.push(...(await cluster.write(15)));
     const away = cluster.machines.filter((machine) => machine !== wrong && !copies.includes(machine));
     cluster.stop(away);
     falsify(cluster, wrong);
     for (const { world } of cluster.machines) world.mayBeWrong = true;
     cluster.start(copies);
-    cluster.within(10_000, () => copies.every(({ isServing }) => isServing));
+    await cluster.within(10_000, () => copies.every(({ isServing }) => isServing));
     cluster.start(away);
-    cluster.within(10_000, () => right.isServing);
+    await cluster.within(10_000, () => right.isServing);
     right.world.mayBeWrong = stores(right, ['wrong']);
-    if (!right.world.mayBeWrong) healsOrAlarms(cluster, written);
+    if (!right.world.mayBeWrong) await healsOrAlarms(cluster, written);
   },
   /** A member replaces data that differs, and is damaged later. */
-  secondRepair(cluster, written) {
+  async secondRepair(cluster, written) {
     const victim = cluster.random.pick(cluster.voters);
     falsify(cluster, victim);
-    heals(cluster, written);
+    await heals(cluster, written);
     const isRepaired = victim.world.counts.rebuilds > 0;
     harm(cluster, victim, cluster.random.pick(['catalog', 'log']), 0);
-    heals(cluster, written);
+    await heals(cluster, written);
     // After a power failure in the middle of the move, the rest goes to the next folder.
     const isKept = [1, 2].some((n) =>
       victim.world.disk.peek(`${memberFolder}/damaged/earlier-${n}/member/snap/values/store`),
@@ -162,105 +168,107 @@ const incidents = {
     rule(!isRepaired || isKept, () => 'rule 4: data that no other member has was deleted');
   },
   /** The volumes of some followers go back in time, while the leader has everything. */
-  rollback(cluster, written) {
-    const victims = followersOf(cluster).slice(0, cluster.voters.length >> 1);
+  async rollback(cluster, written) {
+    const victims = (await followersOf(cluster)).slice(0, cluster.voters.length >> 1);
     const restores = victims.map(({ world }) => world.snapshot());
-    written.push(...cluster.write(1 + cluster.random.below(10)));
+    written.push(...(await cluster.write(1 + cluster.random.below(10))));
     cluster.stop(victims);
     for (const restore of restores) restore();
     cluster.start(victims);
-    heals(cluster, written);
+    await heals(cluster, written);
   },
   /** All members but one go back in time or lose everything, and go on without it. */
-  fork(cluster, written, empty) {
+  async fork(cluster, written, empty) {
     const { random, machines, voters } = cluster;
     const survivor = random.pick(voters);
     const others = voters.filter((machine) => machine !== survivor);
     const restores = random.oneIn(2)
       ? others.map((each) => empty.get(each))
       : others.map(({ world }) => world.snapshot());
-    written.push(...cluster.write(1 + random.below(10)));
+    written.push(...(await cluster.write(1 + random.below(10))));
     for (const { world } of machines) world.mayDiverge = world.isDamaged = true;
     const sleeps = random.oneIn(2);
     if (sleeps) survivor.sleep();
     cluster.stop(machines.filter((machine) => machine !== survivor || !sleeps));
     for (const restore of restores) restore?.();
     cluster.start(others);
-    const later = cluster.write(random.pick([1, 5, 40]));
+    const later = await cluster.write(random.pick([1, 5, 40]));
     if (later.length > 1 && random.oneIn(2)) {
       // Only the revisions of `later` are then left to show the fork, and one of those may be damaged on the survivor.
-      for (let i = 0; i < 20; i++) cluster.ask(cluster.leader, 'KV/Put', PutRequestSchema, { key: utf8('hot') });
-      const revision = BigInt(cluster.leader.host?.assembled.store.revision ?? 0);
-      cluster.ask(cluster.leader, 'KV/Compact', CompactionRequestSchema, { revision, physical: true });
+      for (let i = 0; i < 20; i++)
+        await cluster.ask(await cluster.leader(), 'KV/Put', PutRequestSchema, { key: utf8('hot') });
+      const revision = BigInt((await cluster.leader()).host?.assembled.store.revision ?? 0);
+      await cluster.ask(await cluster.leader(), 'KV/Compact', CompactionRequestSchema, { revision, physical: true });
     }
     if (sleeps) survivor.wake();
     else if (random.oneIn(3)) harm(cluster, survivor, random.pick(['flipped', 'catalog', 'log']), 0);
     else cluster.start([survivor]);
     const reads: ReturnType<typeof readAll>[] = [];
-    cluster.until('rule 4: an alarm, or no quorum that could commit one', () => {
+    await cluster.until('rule 4: an alarm, or no quorum that could commit one', () => {
       if (reads.length < 50) reads.push(readAll(cluster, survivor, false));
       rule(!reads.some((read) => read?.status?.code === 0), () => 'rule 4: a read was answered from another history');
       rule(stores(survivor, written), () => 'rule 4: the last copy of a history was overwritten');
       return cluster.isAlarmed || voters.filter(({ state }) => state !== 'diverged').length < quorumOf(voters.length);
     });
-    cluster.run(3000);
+    await cluster.run(3000);
     const isKept = stores(survivor, written) && others.some((machine) => stores(machine, later));
     rule(isKept, () => 'rule 4: the last copy of a history was overwritten');
   },
   /** An operator removes voters while one abstains. */
-  removal(cluster, written) {
-    const [victim] = followersOf(cluster);
+  async removal(cluster, written) {
+    const [victim] = await followersOf(cluster);
     if (victim === undefined) return;
     const { tampering } = cluster.network;
     tampering.arrives = (message) => (message.to === victim.id && message.type === messageType.app ? [] : [message]);
     harm(cluster, victim, 'log', 0);
-    cluster.run(9000);
+    await cluster.run(9000);
     for (let left = cluster.voters.length; left > 2; left--) {
-      const { leader } = cluster;
-      const isRemoved = cluster.ask(leader, 'Cluster/MemberRemove', MemberRemoveRequestSchema, { ID: leader.id });
+      const leader = await cluster.leader();
+      const isRemoved = await cluster.ask(leader, 'Cluster/MemberRemove', MemberRemoveRequestSchema, { ID: leader.id });
       if (!isRemoved) break;
       rule(left > 3, () => 'rule 5: a removal has left a quorum that needs a member which does not vote');
-      cluster.until('the end of the removed member', () => leader.retired);
+      await cluster.until('the end of the removed member', () => leader.retired);
     }
     tampering.arrives = (message) => [message];
-    heals(cluster, written);
+    await heals(cluster, written);
   },
   /** A follower needs new values while it has acknowledged an entry that no source has applied. */
-  uncommittedEntry(cluster, written) {
-    const [victim] = followersOf(cluster);
+  async uncommittedEntry(cluster, written) {
+    const [victim] = await followersOf(cluster);
     if (victim === undefined) return;
     const { tampering } = cluster.network;
     const lastIndex = () => victim.host?.assembled.storage.lastIndex() ?? 0;
     tampering.arrives = (message) => (message.type === messageType.appResp ? [] : [message]);
-    cluster.call(cluster.leader, 'KV/Put', PutRequestSchema, { key: utf8('pending') });
-    cluster.run(500);
+    cluster.call(await cluster.leader(), 'KV/Put', PutRequestSchema, { key: utf8('pending') });
+    await cluster.run(500);
     const durable = lastIndex();
     tampering.arrives = (message) =>
       message.type === messageType.app || message.type === messageType.appResp ? [] : [message];
     harm(cluster, victim, 'catalog', 0);
-    if (cluster.within(20_000, () => victim.world.counts.rebuilds > 0 && victim.host !== undefined))
+    if (await cluster.within(20_000, () => victim.world.counts.rebuilds > 0 && victim.host !== undefined))
       rule(lastIndex() >= durable, () => `a repair has lost entry ${durable}, which was durable`);
     tampering.arrives = (message) => [message];
-    heals(cluster, written);
+    await heals(cluster, written);
   },
 } satisfies Record<string, Incident>;
 
-export function simulateIncident(seed: number, fault: Fault = 'none'): void {
+export async function simulateIncident(seed: number, fault: Fault = 'none'): Promise<void> {
   const all: [string, Incident][] = Object.entries(incidents);
   const [name, incident] = all[seed % all.length] ?? [];
   const cluster = new IncidentCluster(new Random(seed), fault);
   const empty = new Map(cluster.voters.map((machine) => [machine, machine.world.snapshot()]));
   cluster.start(cluster.voters);
-  if (cluster.random.oneIn(4)) cluster.addLearner();
-  const written = cluster.write(8);
-  if (cluster.random.oneIn(2)) cluster.ask(cluster.leader, 'KV/Compact', CompactionRequestSchema, { revision: 7n });
-  cluster.run(500);
-  heals(cluster, written);
-  cluster.until('confirmed copies', () =>
+  if (cluster.random.oneIn(4)) await cluster.addLearner();
+  const written = await cluster.write(8);
+  if (cluster.random.oneIn(2))
+    await cluster.ask(await cluster.leader(), 'KV/Compact', CompactionRequestSchema, { revision: 7n });
+  await cluster.run(500);
+  await heals(cluster, written);
+  await cluster.until('confirmed copies', () =>
     cluster.machines.every(({ host }) => host?.assembled.repair.isCopy === false),
   );
   try {
-    incident?.(cluster, written, empty);
+    await incident?.(cluster, written, empty);
   } catch (cause) {
     if (cause instanceof Error) cause.message += `\nin the incident ${name}`;
     throw cause;

@@ -65,17 +65,17 @@ class Run {
   }
 
   /** Starts a process and works for some turns, unless the power fails at the disk call `crashAt`, counted from now. */
-  live(turns: number, crashAt: number, inspect: boolean): ProcessResult {
+  async live(turns: number, crashAt: number, inspect: boolean): Promise<ProcessResult> {
     const { world, clients } = this;
     let host: SimHost | undefined;
     world.disk.crashAtCall = world.disk.calls + crashAt;
     try {
       const begun = new SimHost(world, this.checker);
       host = begun;
-      begun.until(() => begun.ready, 'a member that serves');
+      await begun.until(() => begun.ready, 'a member that serves');
       clients.meet(begun);
-      if (inspect) this.inspect(begun);
-      for (let turn = 0; turn < turns; turn++) this.#turn(begun);
+      if (inspect) await this.inspect(begun);
+      for (let turn = 0; turn < turns; turn++) await this.#turn(begun);
       return { host: begun };
     } catch (error) {
       if (!(error instanceof SimCrash)) throw error;
@@ -85,15 +85,15 @@ class Run {
     }
   }
 
-  #turn(host: SimHost): void {
+  async #turn(host: SimHost): Promise<void> {
     this.clients.act();
-    host.turn();
+    await host.turn();
     this.clients.listen(host);
   }
 
-  inspect(host: SimHost): void {
-    host.settle();
-    new Inspection(host, this.checker, this.random).run();
+  async inspect(host: SimHost): Promise<void> {
+    await host.settle();
+    await new Inspection(host, this.checker, this.random).run();
   }
 
   crash(mode: CrashMode): void {
@@ -105,31 +105,31 @@ class Run {
    * Ends the run with a life without failures, a stop and another start. After each start everything must be there, and
    * clients can go on working.
    */
-  end(turns: number): void {
-    const life = this.live(turns, Number.POSITIVE_INFINITY, true);
+  async end(turns: number): Promise<void> {
+    const life = await this.live(turns, Number.POSITIVE_INFINITY, true);
     if (life === 'crashed') throw new Error('the power did not fail');
-    this.#rest(life.host);
+    await this.#rest(life.host);
     life.host.stop();
     this.world.kill();
-    const again = this.live(0, Number.POSITIVE_INFINITY, true);
+    const again = await this.live(0, Number.POSITIVE_INFINITY, true);
     if (again === 'crashed') throw new Error('the power did not fail');
-    this.#rest(again.host);
-    if (this.random.oneIn(3)) this.#outliveLeases(again.host);
+    await this.#rest(again.host);
+    if (this.random.oneIn(3)) await this.#outliveLeases(again.host);
   }
 
   /** Lets time pass without renewals. Every lease must expire and delete its keys. */
-  #outliveLeases(host: SimHost): void {
+  async #outliveLeases(host: SimHost): Promise<void> {
     this.world.nowMs += 20_000;
-    host.until(() => {
+    await host.until(() => {
       this.clients.listen(host);
       return this.checker.model.leases.size === 0 && host.atRest;
     }, 'the end of all leases');
   }
 
   /** Waits until all clients have their answers and every watch has caught up. */
-  #rest(host: SimHost): void {
+  async #rest(host: SimHost): Promise<void> {
     const { clients, checker } = this;
-    host.until(() => {
+    await host.until(() => {
       clients.listen(host);
       return !clients.waiting && host.atRest && clients.watches.every((watch) => watch.caughtUp);
     }, 'clients that have been answered');
@@ -157,24 +157,24 @@ class Run {
   }
 }
 
-export function simulate(seed: number, totals: Totals, fault: Fault = 'none'): void {
+export async function simulate(seed: number, totals: Totals, fault: Fault = 'none'): Promise<void> {
   const run = new Run(seed, fault);
   const { random } = run;
   const long = random.oneIn(4);
   const calls = long ? [30, 100, 300, 1000] : [30, 100, 200];
   for (let lives = 1 + random.below(long ? 6 : 2); lives > 0; lives--) {
     const turns = 10 + random.below(long ? 120 : 50);
-    const life = run.live(turns, 1 + random.below(random.pick(calls)), random.oneIn(3));
+    const life = await run.live(turns, 1 + random.below(random.pick(calls)), random.oneIn(3));
     if (life === 'crashed' || random.oneIn(3)) run.crash(random.pick(anyMode));
     else if (random.oneIn(2)) run.world.kill();
     else stop(run, life.host);
   }
-  run.end(30);
+  await run.end(30);
   run.add(totals);
 }
 
 /** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
-export function seedThatShows(fault: MemberFault, seeds: Iterable<number>): number | undefined {
+export async function seedThatShows(fault: MemberFault, seeds: Iterable<number>): Promise<number | undefined> {
   return firstSeedThatShows(memberViolations[fault], seeds, (seed) => simulate(seed, noTotals(), fault));
 }
 
@@ -198,7 +198,12 @@ export interface CrashPoint {
  * Repeats the workload with a power failure at every call of the disk, in every mode. `only` selects one of these runs,
  * to reproduce a failure.
  */
-export function crashEverywhere(seed: number, totals: Totals, fault: Fault = 'none', only?: CrashPoint): void {
+export async function crashEverywhere(
+  seed: number,
+  totals: Totals,
+  fault: Fault = 'none',
+  only?: CrashPoint,
+): Promise<void> {
   for (const mode of modes)
     for (let call = 1, crashed = true; crashed; call++) {
       if (only !== undefined && (only.call !== call || only.mode !== mode)) {
@@ -206,7 +211,7 @@ export function crashEverywhere(seed: number, totals: Totals, fault: Fault = 'no
         continue;
       }
       try {
-        crashed = crashAt(seed, { call, mode }, totals, fault);
+        crashed = await crashAt(seed, { call, mode }, totals, fault);
       } catch (cause) {
         const text = cause instanceof Error ? cause.message : String(cause);
         throw new Error(`call ${call}, ${mode}: ${text}`, { cause });
@@ -215,17 +220,17 @@ export function crashEverywhere(seed: number, totals: Totals, fault: Fault = 'no
 }
 
 /** Returns false if the workload makes fewer calls. */
-function crashAt(seed: number, { call, mode }: CrashPoint, totals: Totals, fault: Fault): boolean {
+async function crashAt(seed: number, { call, mode }: CrashPoint, totals: Totals, fault: Fault): Promise<boolean> {
   const run = new Run(seed, fault);
-  const crashed = run.live(40, call, false) === 'crashed';
+  const crashed = (await run.live(40, call, false)) === 'crashed';
   run.crash(mode);
   // Half of the runs crash a second time, while the member starts or soon after.
   const second = new Random(seed * 1000 + call);
   if (second.oneIn(2)) {
-    run.live(10, 1 + second.below(40), true);
+    await run.live(10, 1 + second.below(40), true);
     run.crash(second.pick(anyMode));
   }
-  run.end(8);
+  await run.end(8);
   run.add(totals);
   return crashed;
 }

@@ -7,9 +7,9 @@ import type { MemberFault } from '../faults/faults.js';
 import { noTotals, seedThatShows, simulate } from './member-run.js';
 import { checkTotals, forRuns, seedsFrom } from './runs.js';
 
-test('7 members survive crashes, kills and stops', () => {
+test('7 members survive crashes, kills and stops', async () => {
   const totals = noTotals();
-  forRuns('node tools/sim.js', seedsFrom(1, 7), (seed) => simulate(seed, totals));
+  await forRuns('node tools/sim.js', seedsFrom(1, 7), (seed) => simulate(seed, totals));
   checkTotals(totals, { crashes: 5, snapshots: 10, cuts: 10, purges: 4, answers: 125, indexesKept: 5 });
 });
 
@@ -24,11 +24,12 @@ const frequent: readonly MemberFault[] = [
 ];
 
 for (const fault of frequent)
-  test(`the checker sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, seedsFrom(1, 40)) !== undefined));
+  test(`the checker sees the planted fault: ${fault}`, async () =>
+    ok((await seedThatShows(fault, seedsFrom(1, 40))) !== undefined));
 
-test('the same seed gives the same run', () => {
+test('the same seed gives the same run', async () => {
   const [once, again] = [noTotals(), noTotals()];
-  simulate(7, once);
-  simulate(7, again);
+  await simulate(7, once);
+  await simulate(7, again);
   equal(JSON.stringify(once), JSON.stringify(again));
 });

@@ -8,13 +8,14 @@ import { checkTotals, forRuns, seedsFrom } from './runs.js';
 
 const runMs = 6000;
 
-test('clusters keep their rules while disks are damaged, and recover', () => {
+test('clusters keep their rules while disks are damaged, and recover', async () => {
   const totals = noRepairTotals();
   const command = `node tools/sim.js cluster --damage --seconds ${runMs / 1000}`;
-  forRuns(command, seedsFrom(1, 40), (seed) => simulateDamage(seed, totals, 'none', runMs));
+  await forRuns(command, seedsFrom(1, 40), (seed) => simulateDamage(seed, totals, 'none', runMs));
   checkTotals(totals, { repaired: 15, damagedValues: 10, damagedLogs: 10, damagedDuringRepair: 3, damagedTwo: 1 });
 });
 
 for (const fault of repairFaults) {
-  test(`the checker sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 60, runMs) !== undefined));
+  test(`the checker sees the planted fault: ${fault}`, async () =>
+    ok((await seedThatShows(fault, 60, runMs)) !== undefined));
 }

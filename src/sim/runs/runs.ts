@@ -7,10 +7,14 @@ export function seedsFrom(first: number, count: number): number[] {
 }
 
 /** Adds the command that reproduces a failure to its message. `command` is that command without the seed. */
-export function forRuns(command: string, seeds: Iterable<number>, run: (seed: number) => void): void {
+export async function forRuns(
+  command: string,
+  seeds: Iterable<number>,
+  run: (seed: number) => Promise<void> | void,
+): Promise<void> {
   for (const seed of seeds) {
     try {
-      run(seed);
+      await run(seed);
     } catch (cause) {
       const text = cause instanceof Error ? cause.message : String(cause);
       throw new Error(`${command} --seed ${seed}: ${text}`, { cause });

@@ -6,7 +6,7 @@ export interface Scenario {
   /** The promise that was broken and that holds now. */
   readonly holds: string;
   readonly cluster?: ScriptedClusterOptions;
-  play(cluster: ScriptedCluster): void;
+  play(cluster: ScriptedCluster): Promise<void>;
   /** The planted mistake. A scenario that does not fail with it proves nothing. */
   readonly fault: ScriptedFault;
   /** The violation that is reported when the mistake is planted. */
@@ -23,17 +23,19 @@ export interface EtcdIssue extends Scenario {
 const seeds = [1, 2];
 
 /** Throws if a rule is broken. */
-export function runScenario(scenario: Scenario): void {
-  for (const seed of seeds) run(scenario, seed, 'none');
+export async function runScenario(scenario: Scenario): Promise<void> {
+  for (const seed of seeds) await run(scenario, seed, 'none');
 }
 
 /** Whether the expected violation is reported with the mistake planted. Throws if a run fails in any other way. */
-export function detectsMistake(scenario: Scenario): boolean {
-  return firstSeedThatShows([scenario.seen], seeds, (seed) => run(scenario, seed, scenario.fault)) !== undefined;
+export async function detectsMistake(scenario: Scenario): Promise<boolean> {
+  return (
+    (await firstSeedThatShows([scenario.seen], seeds, (seed) => run(scenario, seed, scenario.fault))) !== undefined
+  );
 }
 
-function run({ cluster: options = {}, play }: Scenario, seed: number, fault: ScriptedFault): void {
-  const cluster = new ScriptedCluster(seed, options, fault);
-  play(cluster);
-  cluster.end();
+async function run({ cluster: options = {}, play }: Scenario, seed: number, fault: ScriptedFault): Promise<void> {
+  const cluster = await ScriptedCluster.start(seed, options, fault);
+  await play(cluster);
+  await cluster.end();
 }

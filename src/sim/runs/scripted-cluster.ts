@@ -2,7 +2,7 @@
  * A small cluster of production members that follows a script instead of a random run. The usual checker of clusters
  * checks it.
  *
- *     new ScriptedCluster(...)   the cluster is founded, has a leader, and every member serves
+ *     ScriptedCluster.start(...) the cluster is founded, has a leader, and every member serves
  *     ...                        the script: requests, partitions, crashes
  *     cluster.end()              all faults end, and the complete state of every member is checked
  */
@@ -49,7 +49,13 @@ export class ScriptedCluster {
   readonly #clients = new Map<Machine, ScriptedClient>();
   readonly #fault: ScriptedFault;
 
-  constructor(seed: number, { size = 3, ...options }: ScriptedClusterOptions, fault: ScriptedFault = 'none') {
+  static async start(seed: number, options: ScriptedClusterOptions, fault: ScriptedFault = 'none') {
+    const cluster = new ScriptedCluster(seed, options, fault);
+    await cluster.settle();
+    return cluster;
+  }
+
+  private constructor(seed: number, { size = 3, ...options }: ScriptedClusterOptions, fault: ScriptedFault) {
     this.random = new Random(seed);
     this.#fault = fault;
     this.network = new SimNetwork(this.schedule, this.random.fork());
@@ -59,7 +65,6 @@ export class ScriptedCluster {
     this.checker.founded(founders.map(foundingEntry));
     this.machines = founders.map((own) => this.#machineOf(own, founders, options));
     for (const machine of this.machines) machine.start();
-    this.settle();
   }
 
   /** The leader with the highest term. */
@@ -102,27 +107,25 @@ export class ScriptedCluster {
     this.machines.find((machine) => machine.host === host)?.enter(act, true);
   }
 
-  run(ms: number): void {
-    const untilMs = this.schedule.nowMs + ms;
-    while (this.schedule.step(untilMs));
+  async run(ms: number): Promise<void> {
+    await this.schedule.run(ms);
   }
 
-  until(holds: () => boolean, what: string): void {
-    const untilMs = this.schedule.nowMs + timeoutMs;
-    while (!holds()) if (!this.schedule.step(untilMs)) rule(holds(), () => `timed out waiting for ${what}`);
+  async until(holds: () => boolean, what: string): Promise<void> {
+    rule(await this.schedule.run(timeoutMs, holds), () => `timed out waiting for ${what}`);
   }
 
   /** Waits until every request has a response. */
-  answered(): void {
-    this.until(() => [...this.#clients.values()].every(({ waiting }) => !waiting), 'responses');
+  async answered(): Promise<void> {
+    await this.until(() => [...this.#clients.values()].every(({ waiting }) => !waiting), 'responses');
   }
 
   /** Writes `count` times. Each write waits for the previous one, so that each gets its own turn and entry. */
-  write(machine: Machine, count: number): void {
+  async write(machine: Machine, count: number): Promise<void> {
     const client = this.clientOf(machine);
     for (let i = 0; i < count; i++) {
       client.put(`k${i % 7}`, `v${i}`);
-      this.until(() => !client.waiting, 'a response to a write');
+      await this.until(() => !client.waiting, 'a response to a write');
     }
   }
 
@@ -139,43 +142,43 @@ export class ScriptedCluster {
    * Cuts a follower off until it has missed so much that only a snapshot can bring it up to date. `meanwhile` runs
    * while it is cut off.
    */
-  fallBehind(machine: Machine, meanwhile: () => void = () => {}): void {
+  async fallBehind(machine: Machine, meanwhile?: () => Promise<void>): Promise<void> {
     this.cutOff(machine);
-    meanwhile();
-    this.write(this.leader, 40);
+    await meanwhile?.();
+    await this.write(this.leader, 40);
     // The leader keeps entries for a follower while its connections last, and for some time afterwards.
     this.network.ended(machine.id);
-    this.run(2500);
-    this.write(this.leader, 40);
+    await this.run(2500);
+    await this.write(this.leader, 40);
   }
 
   /** Turns the power off and on again. */
-  powerFails(machine: Machine, mode: CrashMode): void {
+  async powerFails(machine: Machine, mode: CrashMode): Promise<void> {
     machine.powerFails(mode);
-    this.run(20);
+    await this.run(20);
     machine.start();
   }
 
-  settle(): void {
-    this.until(() => this.#atRest(), 'members to settle and watches to catch up');
+  async settle(): Promise<void> {
+    await this.until(() => this.#atRest(), 'members to settle and watches to catch up');
   }
 
-  end(): void {
+  async end(): Promise<void> {
     this.network.openAll();
     for (const machine of this.machines) {
       machine.wake();
       if (!machine.up) machine.start();
     }
-    this.settle();
-    for (const machine of this.machines) this.#inspect(this.hostOf(machine));
+    await this.settle();
+    for (const machine of this.machines) await this.#inspect(this.hostOf(machine));
     for (const { host } of this.machines)
       same('revision', String(host?.assembled.member.revision), String(this.checker.revision));
   }
 
-  #inspect(host: SimHost): void {
+  async #inspect(host: SimHost): Promise<void> {
     const until = (holds: () => boolean, what: string) => this.until(holds, what);
     const reach = (act: () => void) => this.reach(host, act);
-    new Inspection(host, this.checker, this.random, {
+    await new Inspection(host, this.checker, this.random, {
       until,
       reach,
       settle: () => this.settle(),

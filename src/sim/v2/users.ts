@@ -96,24 +96,24 @@ export class V2Users {
   }
 
   /** Checks that the member has the newest state. `until` lets time pass. */
-  inspect(host: SimHost, until: (holds: () => boolean, what: string) => void): void {
+  async inspect(host: SimHost, until: (holds: () => boolean, what: string) => Promise<void>): Promise<void> {
     let isChecked = false;
     this.#ask(host, 'GET', '/', listing, (response) => {
       isChecked = true;
       same('v2 index at rest', String(indexOf(response)), String(this.#model.index));
       this.#checkListing(response, this.#model.index);
     });
-    until(() => isChecked, 'a listing of the v2 store');
+    await until(() => isChecked, 'a listing of the v2 store');
   }
 
   /** Sets the clocks to a time at which every node has expired, and waits until they all have ended. */
-  endAll(until: (holds: () => boolean, what: string) => void): void {
+  async endAll(until: (holds: () => boolean, what: string) => Promise<void>): Promise<void> {
     const { machines, nowMs } = this.#cluster;
     const latestMs = Math.max(...[...this.#model.nodes.values()].map(({ expiresMs }) => expiresMs));
     const offsetMs = Math.max(0, latestMs + 1000 - startedWallMs - nowMs);
     for (const { world } of machines) world.wallOffsetMs = Math.max(world.wallOffsetMs, offsetMs);
     const isEnded = () => [...this.#model.nodes.values()].every(({ expiresMs }) => expiresMs === 0);
-    until(isEnded, 'the end of all nodes of the v2 store that have a TTL');
+    await until(isEnded, 'the end of all nodes of the v2 store that have a TTL');
   }
 
   #later(): void {

@@ -128,7 +128,8 @@ test('only the platform module syncs, renames and locks files', () => {
     if (file === 'disk/platform.ts' || file.endsWith('.test.ts')) return false;
     const code = readFileSync(join(source, file), 'utf8');
     const imported = /import \{[^}]*\b(fsync|fdatasync|rename)(Sync)?\b[^}]*\} from 'node:fs/;
-    return imported.test(code) || /\bfile\.(data)?sync\(\)|constants\.O_D?SYNC|'fs-native-extensions'/.test(code);
+    const syncsHandle = code.includes("'node:fs/promises'") && /\bfile\.(data)?sync\(\)/.test(code);
+    return imported.test(code) || syncsHandle || /constants\.O_D?SYNC|'fs-native-extensions'/.test(code);
   });
   deepEqual(found, []);
 });
@@ -155,5 +156,22 @@ test('the core never waits and has no access to the outside', () => {
     for (const [pattern, why] of banned)
       if (pattern.test(code) && !(layer === 'sim' && why === 'waits')) found.push(`${file} ${why}`);
   }
+  deepEqual(found, []);
+});
+
+/** The port's implementation, and what only runs before a member opens its storage, or in other programs. */
+const besidePort =
+  /^disk\/(offline\/|(node-io|platform|spare-descriptors|recode-worker|native-packages|data-dir|data-dir-lock|new-directory|owner|quarantine-member|restored-log|snapshot-file|storage)\.ts)/;
+
+test('the storage engine reaches files, clocks and threads only through its port', () => {
+  const direct =
+    /from 'node:(fs|timers|perf_hooks|worker_threads)|\b(performance|Date|Math\.random|set(Timeout|Interval|Immediate)|queueMicrotask|process)[.(]\w|\b(rename|sync(File|Folder))\w*\b[^;]*from '[./]+platform/;
+  const found = files.filter(
+    (file) =>
+      layerOf(file) === 'disk' &&
+      !isForTests(file) &&
+      !besidePort.test(file) &&
+      direct.test(readFileSync(join(source, file), 'utf8')),
+  );
   deepEqual(found, []);
 });

@@ -7,11 +7,12 @@
  * Rule: a migration raises the version first, and changes the data afterwards. Each start completes what is left, so
  * a kill may interrupt any step.
  */
-import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { utf8 } from '../base/bytes.js';
+import { text, utf8 } from '../base/bytes.js';
 import { Unservable } from '../base/unservable.js';
-import { codeOf, syncFolderNow } from './platform.js';
+import { type Io, readFileNow, writeFileNow } from './io.js';
+import { nodeIo } from './node-io.js';
+import { codeOf } from './platform.js';
 import { UnfinishedFile } from './unfinished-file.js';
 
 export const dataFormat = 4;
@@ -25,14 +26,14 @@ They stop with "member/lock: is a directory". Start the version that last used t
 `;
 
 /** Throws if this build must not touch the directory. Returns the recorded format, or undefined if there is none. */
-export function checkFormat(dataDir: string): number | undefined {
+export function checkFormat(dataDir: string, io = nodeIo): number | undefined {
   const path = formatFileOf(dataDir);
   let content: string;
   try {
-    content = readFileSync(path, 'utf8').trim();
+    content = text(readFileNow(io, path)).trim();
   } catch (cause) {
     // Leave other problems to the code that opens the directory.
-    if (!existsSync(path)) return undefined;
+    if (!io.exists(path)) return undefined;
     throw cause;
   }
   if (!/^[1-9]\d{0,5}$/.test(content)) {
@@ -50,15 +51,15 @@ export function checkFormat(dataDir: string): number | undefined {
 }
 
 /** Records this release's format in a locked directory. Returns true if it was not recorded yet. */
-export function recordFormat(dataDir: string): boolean {
-  const isRecorded = checkFormat(dataDir) === dataFormat;
-  if (!isRecorded) writeFormat(dataDir, dataFormat);
-  keepOldBuildsOut(dataDir);
+export function recordFormat(dataDir: string, io = nodeIo): boolean {
+  const isRecorded = checkFormat(dataDir, io) === dataFormat;
+  if (!isRecorded) writeFormat(dataDir, dataFormat, io);
+  keepOldBuildsOut(io, dataDir);
   return !isRecorded;
 }
 
-export function writeFormat(dataDir: string, format: number): void {
-  const file = new UnfinishedFile(formatFileOf(dataDir), '.tmp');
+export function writeFormat(dataDir: string, format: number, io = nodeIo): void {
+  const file = new UnfinishedFile(formatFileOf(dataDir), '.tmp', io);
   try {
     file.write(utf8(`${format}\n`));
     file.finish();
@@ -67,16 +68,16 @@ export function writeFormat(dataDir: string, format: number): void {
   }
 }
 
-function keepOldBuildsOut(dataDir: string): void {
+function keepOldBuildsOut(io: Io, dataDir: string): void {
   const folder = oldLockOf(dataDir);
   const readme = join(folder, 'README');
-  if (existsSync(readme)) return;
-  if (statSync(folder, { throwIfNoEntry: false })?.isFile() === true) rmSync(folder);
+  if (io.exists(readme)) return;
+  if (io.statNow(folder)?.isFolder === false) io.removeNow(folder);
   try {
-    mkdirSync(folder, 0o700);
+    io.makeFolderNow(folder);
   } catch (cause) {
     if (codeOf(cause) !== 'EEXIST') throw cause;
   }
-  syncFolderNow(join(dataDir, 'member'));
-  writeFileSync(readme, explanation, { mode: 0o600 });
+  io.syncFolderNow(join(dataDir, 'member'));
+  writeFileNow(io, readme, utf8(explanation));
 }

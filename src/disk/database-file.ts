@@ -1,22 +1,24 @@
 /** Reads a bbolt or LMDB file from the disk. Sequential reads are buffered ahead. */
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import type { Bytes } from '../base/bytes.js';
+import { type Bytes, noBytes } from '../base/bytes.js';
 import { BoltFault } from '../wire/bolt/format.js';
 import type { DatabaseSource } from '../wire/database-source.js';
-import { withDescriptor } from './spare-descriptors.js';
+import type { OpenFile } from './io.js';
+import { nodeIo } from './node-io.js';
 
 const aheadBytes = 256 << 10;
 
 export class DatabaseFile implements DatabaseSource {
   readonly sizeBytes: number;
-  readonly #file: number;
-  #window: Bytes = new Uint8Array(aheadBytes);
+  readonly #file: OpenFile;
+  #window: Bytes = noBytes;
+  readonly #aheadBytes: number;
   #from = 0;
   #to = 0;
 
-  constructor(path: string) {
-    this.#file = withDescriptor(() => openSync(path, 'r'));
-    this.sizeBytes = fstatSync(this.#file).size;
+  constructor(path: string, io = nodeIo) {
+    this.#aheadBytes = io.scaled(aheadBytes);
+    this.#file = io.openNow(path, 'read');
+    this.sizeBytes = this.#file.sizeNow();
   }
 
   read(offset: number, length: number): Bytes {
@@ -25,17 +27,17 @@ export class DatabaseFile implements DatabaseSource {
   }
 
   close(): void {
-    closeSync(this.#file);
+    this.#file.closeNow();
   }
 
   /** Fills the buffer, reading ahead only if the access is sequential. */
   #fill(offset: number, length: number): void {
     const inARow = offset >= this.#from && offset <= this.#to;
-    const wanted = Math.min(Math.max(length, inARow ? aheadBytes : 0), this.sizeBytes - offset);
+    const wanted = Math.min(Math.max(length, inARow ? this.#aheadBytes : 0), this.sizeBytes - offset);
     if (this.#window.length < wanted) this.#window = new Uint8Array(wanted);
     let read = 0;
     while (read < wanted) {
-      const count = readSync(this.#file, this.#window, read, wanted - read, offset + read);
+      const count = this.#file.readNow(this.#window, read, wanted - read, offset + read);
       if (count === 0) break;
       read += count;
     }

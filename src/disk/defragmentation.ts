@@ -11,7 +11,7 @@ export interface Defragmentation {
 }
 
 export function defragment({ values, path, log }: Defragmentation, done: (failed: string | undefined) => void): void {
-  const beganMs = performance.now();
+  const beganMs = values.io.nowMs();
   const [size, inUse] = [values.sizeBytes(), values.sizeInUseBytes()];
   log.info('defragmenting', { path, ...sizeFields(values) });
   values.defragment((failed) => {
@@ -21,7 +21,7 @@ export function defragment({ values, path, log }: Defragmentation, done: (failed
       'current-db-size-bytes-diff': values.sizeBytes() - size,
       'current-db-size-in-use-bytes-diff': values.sizeInUseBytes() - inUse,
       ...sizeFields(values),
-      took: printDuration(performance.now() - beganMs),
+      took: printDuration(values.io.nowMs() - beganMs),
     });
     done(undefined);
   });

@@ -1,6 +1,5 @@
 /** Opens or creates a member's log and values in its data directory. */
 
-import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { check } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
@@ -27,11 +26,13 @@ import { defragment, defragmentAtStart } from './defragmentation.js';
 import { NodeDisk } from './disk.js';
 import { type DamageHandler, StorageFaults } from './faults.js';
 import { hasGoDatabase, replaceOldNotice } from './go-data-dir.js';
+import type { Io } from './io.js';
 import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
 import { markNoQuota } from './no-quota.js';
+import { nodeIo } from './node-io.js';
 import { convertFromEtcd, etcdOriginalDir } from './offline/conversion.js';
 import type { V2Options } from './offline/go-state.js';
 import { ReceivedDatabase, sampleReceived } from './received-database.js';
@@ -52,6 +53,8 @@ import type { StoredValues } from './values/stored-values.js';
 import { logExists } from './wal.js';
 
 export interface DiskStorageOptions extends V2Options {
+  /** Default: the operating system. */
+  readonly io?: Io;
   readonly dir: string;
   /** Empty if the log is inside the data directory. */
   readonly walDir: string;
@@ -76,40 +79,40 @@ export interface DiskStorageOptions extends V2Options {
  * Rule: the values and the format are changed only after the catalog and the log have passed their checks.
  */
 export async function diskStorage(options: DiskStorageOptions, identity: () => Promise<Identity>): Promise<Storage> {
-  const { log, counters, unsafeNoFsync, walsMax } = options;
+  const { io = nodeIo, log, counters, unsafeNoFsync, walsMax } = options;
   const dir = join(options.dir, '.');
   const directory = resolve(logFolderOf({ dataDir: dir, walDir: options.walDir }));
-  const isNew = !logExists(directory);
+  const isNew = !logExists(directory, io);
   if (options.walDir !== '') refuseStaleLog(dir, directory);
   const budget = memoryBudgetOf(options.memoryLimitBytes);
-  if (hasGoDatabase(dir)) await convertFromEtcd({ ...options, budget, dataDir: dir, walDir: directory });
-  const applied = checkCatalog(folderInUse(valuesFolderOf(dir)));
+  if (hasGoDatabase(dir, io)) await convertFromEtcd({ ...options, budget, dataDir: dir, walDir: directory });
+  const applied = checkCatalog(folderInUse(valuesFolderOf(dir), io), io);
   if (isNew && applied > 0) throw withoutLog(directory);
   const made = isNew ? metadataBytes(await identity()) : undefined;
   const metadata = () => {
     check(made !== undefined, 'the log disappeared while it was being opened');
     return made;
   };
-  const folders = makeDataDirectory(new NodeDisk({ unsafeNoFsync }), dir);
-  if (isNew && options.walDir !== '') makeDurableFolders(directory);
+  const folders = makeDataDirectory(new NodeDisk({ io, unsafeNoFsync }), dir);
+  if (isNew && options.walDir !== '') makeDurableFolders(directory, io);
   const walDir = options.walDir && directory;
-  const space = new MemberSpace({ dataDir: dir, walDir, reserveBytes: options.reserveBytes ?? 0, log, counters });
-  const snaps = new SnapDirectory(new ReservedDisk(space.data), folders.snap, checksum, log);
+  const space = new MemberSpace({ io, dataDir: dir, walDir, reserveBytes: options.reserveBytes ?? 0, log, counters });
+  const snaps = new SnapDirectory(new ReservedDisk(space.data, { io }), folders.snap, checksum, log);
   const from = snaps.newest()?.metadata;
-  const faults = new StorageFaults(dir, log);
+  const faults = new StorageFaults(dir, log, io);
   // Defer the report, because the log may be in the middle of an append.
   const missing = (cause: Error) =>
-    queueMicrotask(() => faults.failed({ message: 'the disk failed; stopping', path: directory, cause }));
-  const logOptions = { directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters, space, missing };
+    io.soon(() => faults.failed({ message: 'the disk failed; stopping', path: directory, cause }));
+  const logOptions = { io, directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters, space, missing };
   const memberLog = new MemberLog({ ...logOptions, payloads: { applied, appliedBytesMax: budget.appliedLogBytes } });
   let values: MemberValues | undefined;
   try {
-    refuseGap(folders, applied, memberLog.startIndex);
-    refuseMigrationWithoutRoom(folders.values, space.data.spareBytes());
-    if (recordFormat(dir) && applied > 0) log.info('raised the data format', { 'data-format': dataFormat });
-    replaceOldNotice(dir);
+    refuseGap(io, folders, applied, memberLog.startIndex);
+    refuseMigrationWithoutRoom(io, folders.values, space.data.spareBytes());
+    if (recordFormat(dir, io) && applied > 0) log.info('raised the data format', { 'data-format': dataFormat });
+    replaceOldNotice(dir, io);
     snaps.clean();
-    const beganMs = performance.now();
+    const beganMs = io.nowMs();
     const onFatal = (cause: unknown) => {
       const message = 'the value store cannot be written; stopping';
       faults.failed({ message, path: folders.values, cause, canClose: values?.canClose === true });
@@ -118,10 +121,11 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     const sizes = {
       cacheBytes: options.cacheBytes,
       quotaBytes: options.quotaBytes,
-      unwrittenBytesMax: budget.unwrittenBytes,
+      unwrittenBytesMax: io.scaled(budget.unwrittenBytes),
       fileBytes: space.valueFileBytes,
     };
     values = new MemberValues(folders, {
+      io,
       onFatal,
       onCollectFailed,
       counters,
@@ -135,11 +139,11 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     }
     // Delete received databases that never reached Raft, or whose snapshot was superseded.
     await new Promise<void>((resolve) => snaps.releaseDatabases(Number.POSITIVE_INFINITY, () => resolve()));
-    log.info('opened backend db', { path: values.path, took: millisecondsText(performance.now() - beganMs) });
+    log.info('opened backend db', { path: values.path, took: millisecondsText(io.nowMs() - beganMs) });
     const { store, path } = values;
     const error = repairConfState(store);
     if (error !== undefined) log.warn('repaired the recorded membership', { error });
-    if (existsSync(etcdOriginalDir(dir)))
+    if (io.exists(etcdOriginalDir(dir)))
       log.info('the original etcd files are still on disk; delete this folder to free their space', {
         path: etcdOriginalDir(dir),
       });
@@ -173,21 +177,22 @@ const withoutLog = (directory: string): Unservable =>
   );
 
 /** The values must reach the snapshot at which the log starts, unless its database has yet to be installed. */
-function refuseGap(folders: DataDirectory, applied: number, start: number): void {
-  if (applied >= start || existsSync(join(folders.snap, snapDbName(start)))) return;
+function refuseGap(io: Io, folders: DataDirectory, applied: number, start: number): void {
+  if (applied >= start || io.exists(join(folders.snap, snapDbName(start)))) return;
   throw new DamagedFile(
-    catalogIn(folders.values),
+    catalogIn(folders.values, io),
     `database file (index ${applied}) does not match with snapshot (index ${start}): ` +
       "failed to find database snapshot file (snap: snapshot file doesn't exist)",
   );
 }
 
 /** Checks for space before migrating, because the older release cannot start once the format is raised. */
-function refuseMigrationWithoutRoom(folder: string, spareBytes: number): void {
+function refuseMigrationWithoutRoom(io: Io, folder: string, spareBytes: number): void {
   const old = lmdbCatalogIn(folder);
-  if (catalogIn(folder) !== old || statSync(old).size <= spareBytes) return;
+  const neededBytes = catalogIn(folder, io) === old ? (io.statNow(old)?.sizeBytes ?? 0) : 0;
+  if (neededBytes <= spareBytes) return;
   throw new Unservable(
-    `no space left on device: the new data format needs ${printBytes(statSync(old).size)} more in ${folder}`,
+    `no space left on device: the new data format needs ${printBytes(neededBytes)} more in ${folder}`,
     'free up space on this disk, or start the older version again',
   );
 }
@@ -248,10 +253,11 @@ class DiskStorage implements Storage {
   saveSnapshot(snapshot: Snapshot, done: () => void, failed?: () => void): void {
     const { snaps, faults, snapFolder: path } = this.#parts;
     const { counters, log, snapshotsMax } = this.#options;
+    const { io } = this.values;
     const { index } = snapshot.metadata;
-    const beganMs = performance.now();
+    const beganMs = io.nowMs();
     snaps.save(snapshot, (failure) => {
-      const seconds = (performance.now() - beganMs) / 1000;
+      const seconds = (io.nowMs() - beganMs) / 1000;
       counters.snapFsyncSeconds.observe(seconds);
       counters.snapSaveSeconds.observe(seconds);
       if (failure !== undefined) {
@@ -269,7 +275,7 @@ class DiskStorage implements Storage {
   }
 
   markNoQuota(isWanted: boolean): boolean {
-    return this.#parts.space.data.creating(() => markNoQuota(this.#options.dir, isWanted));
+    return this.#parts.space.data.creating(() => markNoQuota(this.#options.dir, isWanted, this.values.io));
   }
 
   liftQuota(): void {
@@ -281,17 +287,23 @@ class DiskStorage implements Storage {
   }
 
   receiveFiles(): IncomingFiles {
-    return IncomingFiles.in(this.#parts.snapFolder);
+    return IncomingFiles.in(this.values.io, this.#parts.snapFolder);
   }
 
   receiveDatabase(index: number, transfer?: string): DatabaseIntake {
     const { snapFolder, faults, space } = this.#parts;
-    if (!existsSync(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
-    return new ReceivedDatabase(snapFolder, index, this.#options.counters, space.data, transfer);
+    const { io } = this.values;
+    if (!io.exists(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
+    return new ReceivedDatabase(
+      snapFolder,
+      index,
+      { io, counters: this.#options.counters, room: space.data },
+      transfer,
+    );
   }
 
   sampleReceived(index: number, revision: number): SnapshotSample | undefined {
-    return sampleReceived(join(this.#parts.snapFolder, snapDbName(index)), revision);
+    return sampleReceived(this.values.io, join(this.#parts.snapFolder, snapDbName(index)), revision);
   }
 
   restore(index: number, done: () => void): void {

@@ -1,43 +1,16 @@
-/**
- * Implements `Disk` with the files of the operating system.
- *
- * Every write is synced, either by an `O_DSYNC` descriptor or, where that is not enough (`platform.ts`), by a following `fdatasync`.
- * `O_DSYNC` saves a call per write: measured 127 us p50 and 208 us p99, against 144 and 1,372 us.
- */
-import {
-  closeSync,
-  constants,
-  fstatSync,
-  ftruncate,
-  ftruncateSync,
-  openSync,
-  readdirSync,
-  readSync,
-  rm,
-  rmSync,
-  write,
-  writeSync,
-} from 'node:fs';
-import { performance } from 'node:perf_hooks';
+/** Implements `Disk`, the view that the log and the other files of the core have of `Io`. Every write is durable. */
 import { noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { type Disk, DiskFailure, type DiskFile, type Done } from '../wire/wal/disk.js';
+import { type Io, type OpenFile, withFileNow } from './io.js';
 import { makeFolders } from './make-folders.js';
-import {
-  codeOf,
-  rename,
-  renameNow,
-  syncFileNow,
-  syncFileThen,
-  syncFolder,
-  syncFolderNow,
-  tryLock,
-  writeThroughFlag,
-} from './platform.js';
-import { withDescriptor } from './spare-descriptors.js';
+import { nodeIo } from './node-io.js';
+import { codeOf } from './platform.js';
 import { WritePlacement } from './write-placement.js';
 
 export interface DiskOptions {
+  /** Default: the operating system. */
+  readonly io?: Io;
   /** Never sync. A power failure may then destroy all data. */
   readonly unsafeNoFsync?: boolean;
   /** Locks each file while it is open, so that no other server writes to it. */
@@ -48,20 +21,19 @@ export interface DiskOptions {
   readonly mayBlock?: (() => boolean) | undefined;
 }
 
-/** How long the event loop has waited for events so far. Runtimes other than Node may not report it. */
-const idleMs = (): number => performance.nodeTiming?.idleTime ?? 0;
-
 export class NodeDisk implements Disk {
+  protected readonly io: Io;
   readonly #options: DiskOptions;
 
   constructor(options: DiskOptions = {}) {
+    this.io = options.io ?? nodeIo;
     this.#options = options;
   }
 
   list(directory: string): string[] | undefined {
     return reportingFailures(directory, () => {
       try {
-        return readdirSync(directory);
+        return this.io.listNow(directory);
       } catch (error) {
         if (codeOf(error) === 'ENOENT') return undefined;
         throw error;
@@ -70,105 +42,90 @@ export class NodeDisk implements Disk {
   }
 
   read(path: string, reuse?: Uint8Array): { readonly bytes: Uint8Array; readonly length: number } {
-    return reportingFailures(path, () => {
-      const descriptor = openSync(path, 'r');
-      try {
-        const { size } = fstatSync(descriptor);
-        const bytes = reuse !== undefined && reuse.length >= size ? reuse : new Uint8Array(size);
-        return { bytes, length: fill(descriptor, bytes.subarray(0, size), 0) };
-      } finally {
-        closeSync(descriptor);
-      }
+    return this.#reading(path, (file) => {
+      const size = file.sizeNow();
+      const bytes = reuse !== undefined && reuse.length >= size ? reuse : new Uint8Array(size);
+      return { bytes, length: fill(file, bytes.subarray(0, size), 0) };
     });
   }
 
   readInto(path: string, into: Uint8Array, offset: number): number {
-    return reportingFailures(path, () => {
-      const descriptor = openSync(path, 'r');
-      try {
-        fill(descriptor, into, offset);
-        return fstatSync(descriptor).size;
-      } finally {
-        closeSync(descriptor);
-      }
+    return this.#reading(path, (file) => {
+      fill(file, into, offset);
+      return file.sizeNow();
     });
   }
 
+  #reading<T>(path: string, use: (file: OpenFile) => T): T {
+    return reportingFailures(path, () => withFileNow(this.io, path, 'read', use));
+  }
+
   makeDirectoryNow(path: string): void {
-    reportingFailures(path, () => makeFolders(path));
+    reportingFailures(path, () => makeFolders(path, this.io));
   }
 
   open(path: string): DiskFile {
-    return reportingFailures(path, () => new NodeFile(path, this.#options));
+    return reportingFailures(path, () => new DurableFile(this.io, path, this.#options));
   }
 
   renameNow(from: string, to: string): void {
-    reportingFailures(from, () => renameNow(from, to));
+    reportingFailures(from, () => this.io.renameNow(from, to));
   }
 
   removeNow(path: string): void {
-    reportingFailures(path, () => rmSync(path, { recursive: true, force: true }));
+    reportingFailures(path, () => this.io.removeNow(path));
   }
 
   syncDirectoryNow(path: string): void {
-    if (!this.#options.unsafeNoFsync) reportingFailures(path, () => syncFolderNow(path));
+    if (!this.#options.unsafeNoFsync) reportingFailures(path, () => this.io.syncFolderNow(path));
   }
 
   rename(from: string, to: string, done: Done): void {
-    report(rename(from, to), from, done);
+    report(this.io.rename(from, to), from, done);
   }
 
   remove(path: string, done: Done): void {
-    rm(path, { recursive: true, force: true }, (error) => done(failureOf(error, path)));
+    report(this.io.remove(path), path, done);
   }
 
   syncDirectory(path: string, done: Done): void {
     if (this.#options.unsafeNoFsync) this.soon(() => done(undefined));
-    else report(syncFolder(path), path, done);
+    else report(this.io.syncFolder(path), path, done);
   }
 
   soon(call: () => void): void {
-    queueMicrotask(call);
+    this.io.soon(call);
   }
 }
 
-class NodeFile implements DiskFile {
-  readonly #descriptor: number;
+class DurableFile implements DiskFile {
+  readonly #io: Io;
+  readonly #file: OpenFile;
   readonly #options: DiskOptions;
-  /** Whether each write must be followed by `fdatasync`. */
-  readonly #syncAfter: boolean;
   #sizeBytes: number;
   readonly #placement = new WritePlacement();
 
   // The write in flight.
   #isWriting = false;
   #bytes: Uint8Array = noBytes;
-  #at = 0;
-  #length = 0;
   #offset = 0;
   #startedMs = 0;
   #startedIdleMs = 0;
   #done: Done = () => {};
-  readonly #wrote = (error: Error | null, count: number) => this.#onWritten(error, count);
-  readonly #synced = (error: Error | null) => {
-    this.#placement.pooled(idleMs() - this.#startedIdleMs);
-    this.#onSynced(error);
-  };
 
   constructor(
+    io: Io,
     readonly path: string,
     options: DiskOptions,
   ) {
-    const sync = options.unsafeNoFsync !== true;
-    const through = sync ? writeThroughFlag() : 0;
-    this.#descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT | through, 0o600);
-    if (options.locksFiles === true && !tryLock(this.#descriptor, 'exclusive')) {
-      closeSync(this.#descriptor);
+    this.#io = io;
+    this.#file = io.openNow(path, options.unsafeNoFsync === true ? 'create' : 'writeThrough');
+    if (options.locksFiles === true && !this.#file.tryLock()) {
+      this.#file.closeNow();
       throw Object.assign(new Error(`${path} is in use by another server: file already locked`), { code: 'EAGAIN' });
     }
     this.#options = options;
-    this.#syncAfter = sync && through === 0;
-    this.#sizeBytes = fstatSync(this.#descriptor).size;
+    this.#sizeBytes = this.#file.sizeNow();
   }
 
   get sizeBytes(): number {
@@ -178,87 +135,73 @@ class NodeFile implements DiskFile {
   write(bytes: Uint8Array, length: number, offset: number, done: Done): void {
     check(!this.#isWriting, 'a file has at most one write in flight');
     this.#isWriting = true;
-    this.#bytes = bytes;
-    this.#at = 0;
-    this.#length = length;
+    this.#bytes = bytes.subarray(0, length);
     this.#offset = offset;
     this.#done = done;
-    this.#startedMs = performance.now();
+    this.#startedMs = this.#io.nowMs();
     if (this.#options.mayBlock?.() !== false && this.#placement.blocks(length)) {
-      queueMicrotask(this.#writeWaiting);
+      this.#io.soon(this.#writeWaiting);
       return;
     }
-    this.#startedIdleMs = idleMs();
-    write(this.#descriptor, bytes, 0, length, offset, this.#wrote);
+    this.#startedIdleMs = this.#io.idleMs();
+    this.#file.write(this.#bytes, offset, this.#wrote);
   }
+
+  readonly #wrote = (error: Error | null): void => {
+    this.#placement.pooled(this.#io.idleMs() - this.#startedIdleMs);
+    this.#finish(error);
+  };
 
   /** Writes on the main thread, after this turn's socket writes. */
   readonly #writeWaiting = (): void => {
-    this.#startedMs = performance.now();
+    this.#startedMs = this.#io.nowMs();
     try {
-      this.#writeAll(this.#bytes, this.#length, this.#offset);
+      this.#file.writeNow(this.#bytes, this.#offset);
     } catch (error) {
-      return this.#finish(failureOf(error, this.path));
+      return this.#finish(error);
     }
-    this.#placement.blocked(performance.now() - this.#startedMs);
-    this.#onSynced(null);
+    this.#placement.blocked(this.#io.nowMs() - this.#startedMs);
+    this.#finish(null);
   };
+
+  #finish(error: unknown): void {
+    if (error === null) {
+      this.#options.observe?.(this.#io.nowMs() - this.#startedMs, this.#bytes.length);
+      this.#sizeBytes = Math.max(this.#sizeBytes, this.#offset + this.#bytes.length);
+    }
+    this.#isWriting = false;
+    this.#done(failureOf(error, this.path));
+  }
 
   truncate(sizeBytes: number, done: Done): void {
     this.#sizeBytes = sizeBytes;
-    ftruncate(this.#descriptor, sizeBytes, (error) => done(failureOf(error, this.path)));
+    report(this.#file.truncate(sizeBytes), this.path, done);
   }
 
   writeNow(bytes: Uint8Array, length: number, offset: number): void {
-    reportingFailures(this.path, () => this.#writeAll(bytes, length, offset));
+    reportingFailures(this.path, () => this.#file.writeNow(bytes.subarray(0, length), offset));
     this.#sizeBytes = Math.max(this.#sizeBytes, offset + length);
   }
 
-  #writeAll(bytes: Uint8Array, length: number, offset: number): void {
-    for (let at = 0; at < length; ) at += writeSync(this.#descriptor, bytes, at, length - at, offset + at);
-    if (this.#syncAfter) syncFileNow(this.#descriptor);
-  }
-
   truncateNow(sizeBytes: number): void {
-    reportingFailures(this.path, () => ftruncateSync(this.#descriptor, sizeBytes));
+    reportingFailures(this.path, () => this.#file.truncateNow(sizeBytes));
     this.#sizeBytes = sizeBytes;
   }
 
   syncNow(): void {
-    if (this.#options.unsafeNoFsync !== true) reportingFailures(this.path, () => syncFileNow(this.#descriptor));
+    if (this.#options.unsafeNoFsync !== true) reportingFailures(this.path, () => this.#file.syncNow());
   }
 
   close(): void {
-    reportingFailures(this.path, () => closeSync(this.#descriptor));
-  }
-
-  #onWritten(error: Error | null, count: number): void {
-    this.#at += count;
-    if (error !== null) this.#finish(failureOf(error, this.path));
-    else if (this.#at < this.#length) {
-      const left = this.#length - this.#at;
-      write(this.#descriptor, this.#bytes, this.#at, left, this.#offset + this.#at, this.#wrote);
-    } else if (this.#syncAfter) syncFileThen(this.#descriptor, this.#synced);
-    else this.#synced(null);
-  }
-
-  #onSynced(error: Error | null): void {
-    if (error === null) this.#options.observe?.(performance.now() - this.#startedMs, this.#length);
-    this.#finish(failureOf(error, this.path));
-  }
-
-  #finish(failure: DiskFailure | undefined): void {
-    if (failure === undefined) this.#sizeBytes = Math.max(this.#sizeBytes, this.#offset + this.#length);
-    this.#isWriting = false;
-    this.#done(failure);
+    reportingFailures(this.path, () => this.#file.closeNow());
   }
 }
 
 /** Reads into `into` until it is full or the file ends. Returns the number of bytes read. */
-function fill(descriptor: number, into: Uint8Array, offset: number): number {
+function fill(file: OpenFile, into: Uint8Array, offset: number): number {
   let length = 0;
   while (length < into.length) {
-    const read = readSync(descriptor, into, length, into.length - length, offset + length);
+    const read = file.readNow(into, length, into.length - length, offset + length);
     if (read === 0) break;
     length += read;
   }
@@ -267,7 +210,7 @@ function fill(descriptor: number, into: Uint8Array, offset: number): number {
 
 function reportingFailures<T>(path: string, call: () => T): T {
   try {
-    return withDescriptor(call);
+    return call();
   } catch (error) {
     throw failureOf(error, path) ?? error;
   }

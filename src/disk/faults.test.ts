@@ -10,6 +10,7 @@ import { DiskFailure } from '../wire/wal/disk.js';
 import { DamagedFile } from './damage.js';
 import { formatFileOf } from './data-format.js';
 import { StorageFaults } from './faults.js';
+import { nodeIo } from './node-io.js';
 
 const badPage = new DamagedFile('/values/catalog', 'the catalog is damaged at byte 4096');
 const missing = new DiskFailure('ENOENT', '/wal/0.tmp', "ENOENT: no such file or directory, open '/wal/0.tmp'");
@@ -23,9 +24,16 @@ function outcome(t: TestContext, cause: Error, { canClose = true, canRepair = tr
   const error = (_: string, fields: Fields = {}) => {
     Object.assign(seen, { path: fields.path, advice: fields['what-to-do'] });
   };
-  const faults = new StorageFaults(dir, { ...silentLogger, error }, (code) => {
-    seen.end += `exit ${code}`;
-  });
+  const faults = new StorageFaults(
+    dir,
+    { ...silentLogger, error },
+    {
+      ...nodeIo,
+      exit(code) {
+        seen.end += `exit ${code}`;
+      },
+    },
+  );
   faults.handler = {
     repairs({ path }) {
       if (canRepair) Object.assign(seen, { end: 'repair', path });

@@ -3,12 +3,12 @@
  *
  * Rule: an error starts a repair only if it cannot have come from a failed write or sync.
  */
-import { existsSync } from 'node:fs';
 import type { Logger } from '../base/logger.js';
 import { Unservable } from '../base/unservable.js';
 import { damageAdvice } from '../wire/wal/open.js';
 import { DamagedFile, missingFrom } from './damage.js';
 import { formatFileOf } from './data-format.js';
+import type { Io } from './io.js';
 import { codeOf } from './platform.js';
 import { diskFailedExitCode } from './wal.js';
 
@@ -39,12 +39,12 @@ export class StorageFaults {
   handler: DamageHandler | undefined;
   readonly #dataDir: string;
   readonly #log: Logger;
-  readonly #exit: (code: number) => void;
+  readonly #io: Io;
 
-  constructor(dataDir: string, log: Logger, exit: (code: number) => void = (code) => process.exit(code)) {
+  constructor(dataDir: string, log: Logger, io: Io) {
     this.#dataDir = dataDir;
     this.#log = log;
-    this.#exit = exit;
+    this.#io = io;
   }
 
   /** Handles an error in optional work. Returns true if the cause is damage, and a repair has begun. */
@@ -61,17 +61,17 @@ export class StorageFaults {
       const error = cause instanceof Error ? cause.message : String(cause);
       const advice = cause instanceof Unservable ? cause.whatToDo : failedAdvice;
       this.#log.error(message, { path, error, 'what-to-do': advice });
-      return this.#exit(diskFailedExitCode);
+      return this.#io.exit(diskFailedExitCode);
     }
     const advice = this.#isDeleted ? deletedAdvice : (this.handler?.advice() ?? damageAdvice);
     const fields = { path: damage.path, error: damage.what, 'what-to-do': advice };
     this.#log.error(canClose ? 'a file in the data directory is damaged; stopping' : message, fields);
-    this.#exit(canClose ? damagedExitCode : diskFailedExitCode);
+    this.#io.exit(canClose ? damagedExitCode : diskFailedExitCode);
   }
 
   /** Whether the directory was deleted. The process must then exit, because its lock and its recorded vote are gone. */
   get #isDeleted(): boolean {
-    return !existsSync(formatFileOf(this.#dataDir));
+    return !this.#io.exists(formatFileOf(this.#dataDir));
   }
 
   #damageOf(path: string, cause: unknown): DamagedFile | undefined {

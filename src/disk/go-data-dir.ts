@@ -6,11 +6,11 @@
  * never serves stale data. A script that copies the file as a backup fails too. Release 0.2.0 wrote a short text
  * instead, and so do we on a file system without links.
  */
-import { existsSync, lstatSync, readFileSync, readlinkSync, statSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { utf8 } from '../base/bytes.js';
+import { text, utf8 } from '../base/bytes.js';
+import { type Io, readFileNow } from './io.js';
 import { snapFolderOf, valuesFolderOf } from './member-folders.js';
-import { renameNow, syncFolderNow, trySymlink } from './platform.js';
+import { nodeIo } from './node-io.js';
 import { UnfinishedFile } from './unfinished-file.js';
 import { catalogIn } from './values/catalog-entries.js';
 import { folderInUse } from './values/replacement.js';
@@ -27,22 +27,24 @@ const noticeBytesMax = 1000;
 /** The file with a Go etcd's state. */
 export const databaseIn = (dir: string): string => join(snapFolderOf(dir), 'db');
 
-function isNotice(path: string): boolean {
-  if (!existsSync(path)) return false;
-  const stats = statSync(path);
-  return stats.isFile() && stats.size <= noticeBytesMax && readFileSync(path, 'latin1').startsWith(firstWords);
+function isNotice(io: Io, path: string): boolean {
+  const stats = io.exists(path) ? io.statNow(path) : undefined;
+  return (
+    stats?.isFolder === false && stats.sizeBytes <= noticeBytesMax && text(readFileNow(io, path)).startsWith(firstWords)
+  );
 }
 
-export const hasGoDatabase = (dir: string): boolean => existsSync(databaseIn(dir)) && !isNotice(databaseIn(dir));
+export const hasGoDatabase = (dir: string, io = nodeIo): boolean =>
+  io.exists(databaseIn(dir)) && !isNotice(io, databaseIn(dir));
 
 /** Call this before startup creates any missing files. */
-export const isGoDataDir = (dir: string): boolean =>
-  hasGoDatabase(dir) && !existsSync(catalogIn(folderInUse(valuesFolderOf(dir))));
+export const isGoDataDir = (dir: string, io = nodeIo): boolean =>
+  hasGoDatabase(dir, io) && !io.exists(catalogIn(folderInUse(valuesFolderOf(dir), io), io));
 
 /** Atomically replaces etcd's database, if there is one, with a placeholder that keeps etcd from starting. */
-export function blockEtcdStartup(dir: string): void {
-  if (replaceByLink(databaseIn(dir))) return;
-  const file = new UnfinishedFile(databaseIn(dir), '.tmp');
+export function blockEtcdStartup(dir: string, io = nodeIo): void {
+  if (replaceByLink(io, databaseIn(dir))) return;
+  const file = new UnfinishedFile(databaseIn(dir), '.tmp', io);
   try {
     file.write(utf8(notice));
     file.finish();
@@ -51,36 +53,29 @@ export function blockEtcdStartup(dir: string): void {
   }
 }
 
-export function replaceOldNotice(dir: string): void {
-  if (isNotice(databaseIn(dir))) replaceByLink(databaseIn(dir));
+export function replaceOldNotice(dir: string, io = nodeIo): void {
+  if (isNotice(io, databaseIn(dir))) replaceByLink(io, databaseIn(dir));
 }
 
 /** Returns false if no link can be created. */
-function replaceByLink(path: string): boolean {
+function replaceByLink(io: Io, path: string): boolean {
   const unfinished = `${path}.tmp`;
-  if (lstatSync(unfinished, { throwIfNoEntry: false }) !== undefined) unlinkSync(unfinished);
-  if (!trySymlink(linkTarget, unfinished)) return false;
-  renameNow(unfinished, path);
-  syncFolderNow(dirname(path));
+  io.removeNow(unfinished);
+  if (!io.trySymlink(linkTarget, unfinished)) return false;
+  io.renameNow(unfinished, path);
+  io.syncFolderNow(dirname(path));
   return true;
 }
 
 /** Throws with advice if `path` is the `member/snap/db` of one of our members, or a copy of it. */
 export function refuseDatabasePlaceholder(path: string): void {
-  const isOurs = existsSync(path)
-    ? isNotice(path)
-    : linkTargetOf(path)?.endsWith(linkTarget) || (basename(path) === 'db' && existsSync(join(path, '../values')));
+  const isOurs = nodeIo.exists(path)
+    ? isNotice(nodeIo, path)
+    : nodeIo.linkTargetOf(path)?.endsWith(linkTarget) ||
+      (basename(path) === 'db' && nodeIo.exists(join(path, '../values')));
   if (!isOurs) return;
   throw new Error(
     `${path} is not a database, because Quorate keeps no data in member/snap/db. ` +
       'Use "quoratectl snapshot save FILE", or "quorateutl snapshot save FILE --data-dir DIR" for a stopped member',
   );
-}
-
-function linkTargetOf(path: string): string | undefined {
-  try {
-    return readlinkSync(path);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, readlinkSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { codeOf, syncFolderNow } from './platform.js';
+import { nodeIo } from './node-io.js';
+import { codeOf } from './platform.js';
 
 export const privateMode = 0o700;
 
@@ -10,20 +10,20 @@ export const privateMode = 0o700;
  * Node's own recursive `mkdir` loops forever if a file system reports an existing parent as missing, as `/proc` and
  * automounts do.
  */
-export function makeFolders(path: string): string | undefined {
+export function makeFolders(path: string, io = nodeIo): string | undefined {
   // As in Go, `a/../b` resolves to `b` even if `a` does not exist.
   const dir = join(path, '.');
   try {
-    mkdirSync(dir, privateMode);
+    io.makeFolderNow(dir);
     return dir;
   } catch (cause) {
-    if (existsSync(dir) && statSync(dir).isDirectory()) return undefined;
-    if (codeOf(cause) === 'EEXIST' && !existsSync(dir))
-      throw new Error(`${dir} is a link to ${readlinkSync(dir)}, which does not exist`, { cause });
+    if (io.exists(dir) && io.statNow(dir)?.isFolder) return undefined;
+    if (codeOf(cause) === 'EEXIST' && !io.exists(dir))
+      throw new Error(`${dir} is a link to ${io.linkTargetOf(dir)}, which does not exist`, { cause });
     const parent = dirname(resolve(dir));
-    if (existsSync(parent)) throw cause;
-    const made = makeFolders(parent);
-    mkdirSync(dir, privateMode);
+    if (io.exists(parent)) throw cause;
+    const made = makeFolders(parent, io);
+    io.makeFolderNow(dir);
     return made;
   }
 }
@@ -31,9 +31,9 @@ export function makeFolders(path: string): string | undefined {
 /**
  * Like `makeFolders`, but also syncs the parents of all new directories. Otherwise a power failure could remove them.
  */
-export function makeDurableFolders(dir: string): void {
-  const made = makeFolders(dir);
+export function makeDurableFolders(dir: string, io = nodeIo): void {
+  const made = makeFolders(dir, io);
   if (made === undefined) return;
   const top = dirname(resolve(made));
-  for (let at = resolve(dir); at !== top && at !== dirname(at); at = dirname(at)) syncFolderNow(dirname(at));
+  for (let at = resolve(dir); at !== top && at !== dirname(at); at = dirname(at)) io.syncFolderNow(dirname(at));
 }

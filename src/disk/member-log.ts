@@ -3,7 +3,6 @@
  *
  * Rule: the process ends if the disk fails (`startWal`), so only a missing folder is reported.
  */
-import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DiskCounters } from '../base/counters.js';
 import { faultText } from '../base/fault.js';
@@ -16,6 +15,8 @@ import { decodeMetadata, type WalMetadata } from '../wire/wal/records.js';
 import type { WalWriter } from '../wire/wal/writer.js';
 import { checksum } from './checksum.js';
 import { DamagedFile } from './damage.js';
+import type { Io } from './io.js';
+import { nodeIo } from './node-io.js';
 import { LogTrimmer } from './space/log-trimmer.js';
 import type { MemberSpace } from './space/member-space.js';
 import { purge, startWal, type WalOptions } from './wal.js';
@@ -54,6 +55,7 @@ export class MemberLog {
   readonly release: (index: number) => void;
   readonly writer: WalWriter;
   readonly trimmer: LogTrimmer;
+  readonly #io: Io;
   readonly #directory: string;
   readonly #stop: (stopped: () => void) => void;
   #persisted: (batches: number) => void = () => {};
@@ -61,13 +63,15 @@ export class MemberLog {
 
   /** Opens the log, or creates it. Throws if it cannot be read. */
   constructor({ counters, space, ...options }: MemberLogOptions) {
+    const { io = nodeIo } = options;
+    this.#io = io;
     const started = startWal({
       ...options,
       volume: space?.log,
       mayBlock: () => !this.#hasPeers,
       persisted: (batches) => {
         this.#waiting -= batches;
-        counters.syncingSinceMs = this.#waiting === 0 ? undefined : performance.now();
+        counters.syncingSinceMs = this.#waiting === 0 ? undefined : io.nowMs();
         this.#persisted(batches);
       },
       observe(tookMs, bytes) {
@@ -84,7 +88,7 @@ export class MemberLog {
     this.identity = identityOf(wal);
     this.startIndex = wal.snapshot.index;
     this.append = (batch) => {
-      if (this.#waiting++ === 0) counters.syncingSinceMs = performance.now();
+      if (this.#waiting++ === 0) counters.syncingSinceMs = io.nowMs();
       this.#hasPeers = batch.hasPeers ?? this.#hasPeers;
       writer.append(batch);
     };
@@ -115,7 +119,10 @@ export class MemberLog {
       checksum,
       segments: () => this.writer.segments,
       read: ({ name }, offset, length, done) =>
-        void readPart(join(this.#directory, name), offset, length).catch(faultText).then(done).then(delivered),
+        void readPart(this.#io, join(this.#directory, name), offset, length)
+          .catch(faultText)
+          .then(done)
+          .then(delivered),
     };
   }
 
@@ -133,13 +140,13 @@ export class MemberLog {
 
 const uncheckedBytesMax = 2 << 20;
 
-async function readPart(path: string, offset: number, length: number): Promise<Uint8Array> {
-  const file = await open(path, 'r');
+async function readPart(io: Io, path: string, offset: number, length: number): Promise<Uint8Array> {
+  const file = await io.open(path, 'read');
   try {
     // Cap the length, so that a corrupt one cannot cause a huge allocation.
-    const leftBytes = length <= uncheckedBytesMax ? length : Math.max(0, (await file.stat()).size - offset);
+    const leftBytes = length <= uncheckedBytesMax ? length : Math.max(0, file.sizeNow() - offset);
     const bytes = new Uint8Array(Math.min(length, leftBytes));
-    return bytes.subarray(0, (await file.read(bytes, 0, bytes.length, offset)).bytesRead);
+    return bytes.subarray(0, await file.read(bytes, offset));
   } finally {
     // Do not wait for the close: nothing was written, and it would delay the follower by a turn.
     file.close().catch(() => {});

@@ -4,7 +4,6 @@
  * Rule: values are never behind the snapshot that the log starts from. If a crash interrupts an installation, the next
  * start repeats it. The received database is kept until then.
  */
-import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import { BoltFault } from '../wire/bolt/format.js';
@@ -28,7 +27,7 @@ export class MemberValues {
     this.path = folders.values;
     this.#snapFolder = folders.snap;
     this.#options = options;
-    settleReplacement(this.path);
+    settleReplacement(this.path, options.io);
     this.store = openStoredValues(this.path, options);
   }
 
@@ -63,7 +62,7 @@ export class MemberValues {
   async #restore(index: number): Promise<void> {
     const database = this.#databaseOf(index);
     await restoreValues({ values: this.store, folder: this.path, options: this.#options, path: database, index });
-    await rm(database, { recursive: true, force: true });
+    await this.store.io.remove(database);
   }
 
   #databaseOf(index: number): string {

@@ -14,6 +14,7 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import { emptyConfState } from '../raft/memory-storage.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
+import { nodeIo } from './node-io.js';
 import { ReceivedDatabase } from './received-database.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-received-'));
@@ -44,7 +45,7 @@ function databaseAt(applied: number, value: (main: number) => Bytes = keyValue):
 
 /** Resolves to the reason if the database was not kept. */
 async function receive(bytes: Bytes): Promise<string | undefined> {
-  const intake = new ReceivedDatabase(directory, index, new DiskCounters());
+  const intake = new ReceivedDatabase(directory, index, { io: nodeIo, counters: new DiskCounters() });
   for (let at = 0; at < bytes.length; at += 10_000) {
     const failed = await new Promise((written) => intake.write(bytes.subarray(at, at + 10_000), written));
     equal(failed, undefined);
@@ -87,7 +88,7 @@ test('a damaged database is refused or harmless, and never causes an exception',
 });
 
 test('an aborted database is removed', async () => {
-  const intake = new ReceivedDatabase(directory, index, new DiskCounters());
+  const intake = new ReceivedDatabase(directory, index, { io: nodeIo, counters: new DiskCounters() });
   await new Promise((written) => intake.write(utf8('begin'), written));
   intake.abort();
   while (readdirSync(directory).length > 0) await new Promise((resolve) => setTimeout(resolve, 1));

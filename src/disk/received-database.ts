@@ -5,11 +5,7 @@
  * is durable and has been fully validated. So a file with the final name is always complete and can be imported.
  */
 
-import { existsSync } from 'node:fs';
-import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { performance } from 'node:perf_hooks';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Bytes } from '../base/bytes.js';
 import { check, isBug } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
@@ -21,15 +17,14 @@ import { DatabaseImport } from '../member/snapshot/database-import.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { DatabaseFile } from './database-file.js';
-import { rename, renameNow, syncFile, syncFolder } from './platform.js';
+import { type Io, type OpenFile, writeFully } from './io.js';
 import { reportProgress } from './progress-channel.js';
-import { type DiskReserve, noSpaceError, writeFullyNow } from './space/room.js';
+import { type DiskReserve, noSpaceError } from './space/room.js';
 import type { DatabaseIntake } from './storage.js';
 import { IncomingFiles } from './transfer/incoming-files.js';
 import { databaseOfReceived, isReceivedFolder, newestRowIn } from './transfer/received-folder.js';
 import { manifestIn } from './values/catalog-entries.js';
 import { checkCatalog } from './values/stopped-catalog.js';
-import { writeFully } from './values/write-blocks.js';
 
 type Callback = (failed: string | undefined) => void;
 
@@ -39,7 +34,11 @@ const sliceBytes = 1 << 20;
 /** The free space is checked after this many bytes. */
 const checkBytes = 1 << 20;
 
-let databaseCount = 0;
+export interface ReceivedDatabaseParts {
+  readonly io: Io;
+  readonly counters: DiskCounters;
+  readonly room?: DiskReserve;
+}
 
 export class ReceivedDatabase implements DatabaseIntake {
   /** Whether to replace an existing snapshot with the same index. This is safe only while the member is halted. */
@@ -49,9 +48,10 @@ export class ReceivedDatabase implements DatabaseIntake {
   readonly #unfinished: string;
   readonly #index: number;
   readonly #counters: DiskCounters;
-  readonly #beganMs = performance.now();
+  readonly #io: Io;
+  readonly #beganMs: number;
   /** Opened by the first step, and reset to undefined when closed. */
-  #file: FileHandle | undefined;
+  #file: OpenFile | undefined;
   #busy = false;
   readonly #room: DiskReserve | undefined;
   #sizeBytes = 0;
@@ -60,34 +60,37 @@ export class ReceivedDatabase implements DatabaseIntake {
   readonly #transfer: string | undefined;
 
   /** `transfer` is the token of the file transfer that delivered the revisions, if there was one. */
-  constructor(directory: string, index: number, counters: DiskCounters, room?: DiskReserve, transfer?: string) {
+  constructor(directory: string, index: number, { io, counters, room }: ReceivedDatabaseParts, transfer?: string) {
+    this.#io = io;
+    this.#beganMs = io.nowMs();
     this.#transfer = transfer;
     this.#room = room;
     this.#directory = directory;
     this.#index = index;
     this.#path = join(directory, snapDbName(index));
     // Two senders may send the same snapshot.
-    this.#unfinished = join(directory, `tmp-${databaseCount++}-${snapDbName(index)}`);
+    this.#unfinished = join(directory, `tmp-${io.random(2 ** 32)}-${snapDbName(index)}`);
     this.#counters = counters;
   }
 
   write(piece: Bytes, written: Callback): void {
     this.#step(async () => {
       // Remove the files of an interrupted transfer, to free space for the full database.
-      if (this.#sizeBytes === 0 && this.#transfer === undefined) await IncomingFiles.in(this.#directory).remove();
-      this.#file ??= await open(this.#unfinished, 'w', 0o600);
-      await this.#append(this.#file.fd, piece);
+      if (this.#sizeBytes === 0 && this.#transfer === undefined)
+        await IncomingFiles.in(this.#io, this.#directory).remove();
+      this.#file ??= await this.#io.open(this.#unfinished, 'replace');
+      await this.#append(this.#file, piece);
       reportProgress();
       if (this.#sizeBytes - this.#checkedBytes >= checkBytes) this.#checkRoom();
     }, written);
   }
 
-  async #append(file: number, piece: Bytes): Promise<void> {
+  async #append(file: OpenFile, piece: Bytes): Promise<void> {
     try {
       await writeFully(file, piece, this.#sizeBytes);
     } catch (cause) {
       if (this.#room === undefined) throw cause;
-      this.#room.repeatOptional(cause, piece.length, () => writeFullyNow(file, piece, this.#sizeBytes));
+      this.#room.repeatOptional(cause, piece.length, () => file.writeNow(piece, this.#sizeBytes));
     }
     this.#sizeBytes += piece.length;
   }
@@ -104,25 +107,25 @@ export class ReceivedDatabase implements DatabaseIntake {
 
   finish(kept: Callback): void {
     this.#step(async () => {
-      this.#file ??= await open(this.#unfinished, 'w', 0o600);
+      this.#file ??= await this.#io.open(this.#unfinished, 'replace');
       this.#checkRoom();
-      const syncedMs = performance.now();
-      await syncFile(this.#file.fd);
-      this.#counters.snapDbFsyncSeconds.observe((performance.now() - syncedMs) / 1000);
+      const syncedMs = this.#io.nowMs();
+      await this.#file.sync();
+      this.#counters.snapDbFsyncSeconds.observe((this.#io.nowMs() - syncedMs) / 1000);
       await this.#close();
-      await checkDatabase(this.#unfinished, this.#index);
+      await checkDatabase(this.#io, this.#unfinished, this.#index);
       if (this.#transfer === undefined) await this.#name(this.#unfinished);
-      else await IncomingFiles.in(this.#directory).take(this.#transfer, (folder) => this.#joinFiles(folder));
-      await syncFolder(this.#directory);
-      this.#counters.snapDbSaveSeconds.observe((performance.now() - this.#beganMs) / 1000);
+      else await IncomingFiles.in(this.#io, this.#directory).take(this.#transfer, (folder) => this.#joinFiles(folder));
+      await this.#io.syncFolder(this.#directory);
+      this.#counters.snapDbSaveSeconds.observe((this.#io.nowMs() - this.#beganMs) / 1000);
     }, kept);
   }
 
   async #joinFiles(folder: string): Promise<void> {
-    await rename(this.#unfinished, join(folder, 'db'));
-    await stat(manifestIn(folder));
-    checkCatalog(folder);
-    await syncFolder(folder);
+    await this.#io.rename(this.#unfinished, join(folder, 'db'));
+    if (!this.#io.exists(manifestIn(folder))) throw new Error('the received files have no catalog');
+    checkCatalog(folder, this.#io);
+    await this.#io.syncFolder(folder);
     await this.#name(folder);
   }
 
@@ -131,12 +134,13 @@ export class ReceivedDatabase implements DatabaseIntake {
    * has the same state, and may be in use.
    */
   async #name(path: string): Promise<void> {
-    const isTaken = existsSync(this.#path) && [path, this.#path].some(isReceivedFolder);
-    if (isTaken && !this.displacesEarlier) return rm(path, { recursive: true });
-    if (!isTaken) return rename(path, this.#path);
+    const io = this.#io;
+    const isTaken = io.exists(this.#path) && [path, this.#path].some((each) => isReceivedFolder(io, each));
+    if (isTaken && !this.displacesEarlier) return io.remove(path);
+    if (!isTaken) return io.rename(path, this.#path);
     // Rename both in one turn, so that a repair always finds one of them. The repair quarantines the earlier one.
-    renameNow(this.#path, `${this.#path}.${Date.now()}`);
-    renameNow(path, this.#path);
+    io.renameNow(this.#path, `${this.#path}.${io.wallMs()}`);
+    io.renameNow(path, this.#path);
   }
 
   abort(): void {
@@ -162,7 +166,7 @@ export class ReceivedDatabase implements DatabaseIntake {
   async #discard(): Promise<void> {
     await this.#close().catch(() => {});
     // The next start removes any leftovers.
-    await rm(this.#unfinished, { force: true }).catch(() => {});
+    await this.#io.remove(this.#unfinished).catch(() => {});
   }
 
   async #close(): Promise<void> {
@@ -173,12 +177,12 @@ export class ReceivedDatabase implements DatabaseIntake {
 }
 
 /** Returns undefined if the file cannot be read. */
-export function sampleReceived(path: string, revision: number): SnapshotSample | undefined {
+export function sampleReceived(io: Io, path: string, revision: number): SnapshotSample | undefined {
   let source: DatabaseFile | undefined;
   try {
-    source = new DatabaseFile(databaseOfReceived(path));
+    source = new DatabaseFile(databaseOfReceived(io, path), io);
     const sample = sampleOf(new BoltFile(source), revision);
-    return isReceivedFolder(path) ? { ...sample, newest: newestRowIn(path, revision) } : sample;
+    return isReceivedFolder(io, path) ? { ...sample, newest: newestRowIn(io, path, revision) } : sample;
   } catch (cause) {
     if (isBug(cause)) throw cause;
     return undefined;
@@ -188,12 +192,12 @@ export function sampleReceived(path: string, revision: number): SnapshotSample |
 }
 
 /** Reads the whole database and throws if it cannot be imported. */
-async function checkDatabase(path: string, index: number): Promise<void> {
-  const source = new DatabaseFile(path);
+async function checkDatabase(io: Io, path: string, index: number): Promise<void> {
+  const source = new DatabaseFile(path, io);
   try {
     const checker = new DatabaseChecker(index);
     const reading = new DatabaseImport(new BoltFile(source), checker);
-    while (!reading.step(sliceBytes) && checker.fault === undefined) await nextTurn();
+    while (!reading.step(io.scaled(sliceBytes)) && checker.fault === undefined) await io.nextTurn();
     if (checker.fault !== undefined) throw new Error(checker.fault);
   } finally {
     source.close();

@@ -4,6 +4,7 @@
  */
 import { getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
+import { nodeIo } from './node-io.js';
 import { type Piece, type RecodeTask, recode } from './values/recode.js';
 
 // Only Linux has per-thread priorities.
@@ -17,7 +18,7 @@ if (!workerData.isUrgent && process.platform === 'linux') {
 
 let pieces: Iterator<Piece, undefined> | undefined;
 parentPort?.on('message', (task: RecodeTask | undefined) => {
-  if (task !== undefined) pieces = recode(task);
+  if (task !== undefined) pieces = recode(nodeIo, task);
   const piece = pieces?.next().value;
   parentPort?.postMessage(piece, piece && [piece.bytes.buffer as ArrayBuffer]);
 });

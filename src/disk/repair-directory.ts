@@ -1,20 +1,24 @@
 /** Connects the repair logic to the local disk: locates the files, and recognizes errors that indicate damage. */
-import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Logger } from '../base/logger.js';
 import { RepairDirectory, refuseIncomplete } from '../member/repair/directory.js';
 import { isUnreadable } from '../member/repair/examination.js';
 import { identityFileIn, removeIdentity } from '../member/repair/identity-file.js';
 import type { Damage } from '../member/repair/status.js';
+import { segmentBytes } from '../wire/wal/format.js';
 import { checksum } from './checksum.js';
 import { DamagedFile } from './damage.js';
 import { NodeDisk } from './disk.js';
 import { blockEtcdStartup, isGoDataDir } from './go-data-dir.js';
+import type { Io } from './io.js';
 import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, snapFolderOf } from './member-folders.js';
+import { nodeIo } from './node-io.js';
 import { codeOf } from './platform.js';
 
 export interface RepairDirectoryConfig {
+  /** Default: the operating system. */
+  readonly io?: Io;
   readonly dir: string;
   /** Empty if the log is inside the data directory. */
   readonly walDir: string;
@@ -25,31 +29,33 @@ export interface RepairDirectoryConfig {
 
 /** The directory must be locked with `takeDataDir`. */
 export function repairDirectory({
+  io = nodeIo,
   dir,
   walDir,
   unsafeNoFsync,
   isEnabled,
   log,
 }: RepairDirectoryConfig): RepairDirectory {
-  const disk = new NodeDisk({ unsafeNoFsync });
+  const disk = new NodeDisk({ io, unsafeNoFsync });
   const memberFolder = resolve(dir, 'member');
-  const wasEtcd = isGoDataDir(dir);
+  const wasEtcd = isGoDataDir(dir, io);
   // The identity file is stale, because etcd has run on this directory since it was written.
-  if (existsSync(identityFileIn(memberFolder)) && wasEtcd) removeIdentity(disk, memberFolder);
+  if (io.exists(identityFileIn(memberFolder)) && wasEtcd) removeIdentity(disk, memberFolder);
   return new RepairDirectory({
     disk,
     checksum,
     memberFolder,
     logFolder: resolve(logFolderOf({ dataDir: dir, walDir })),
+    segmentBytes: io.scaled(segmentBytes),
     walDir,
     isEnabled,
     wasEtcd,
     log,
-    nowMs: () => performance.now(),
-    wallMs: () => Date.now(),
+    nowMs: () => io.nowMs(),
+    wallMs: () => io.wallMs(),
     keepEtcdOut() {
-      makeDurableFolders(snapFolderOf(dir));
-      blockEtcdStartup(dir);
+      makeDurableFolders(snapFolderOf(dir), io);
+      blockEtcdStartup(dir, io);
     },
   });
 }
@@ -69,5 +75,5 @@ export function damageIn(cause: unknown, { options }: RepairDirectory): Damage |
 
 /** Used by offline tools. Throws `Unservable` if a repair has left the directory incomplete. */
 export function refuseUnrepaired(dataDir: string): void {
-  if (existsSync(join(dataDir, 'member'))) refuseIncomplete(new NodeDisk(), join(dataDir, 'member'));
+  if (nodeIo.exists(join(dataDir, 'member'))) refuseIncomplete(new NodeDisk(), join(dataDir, 'member'));
 }

@@ -1,7 +1,6 @@
 /** Replaces a member's values with the contents of a bbolt database. */
 
 import { dirname } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { uint64Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { Unservable } from '../base/unservable.js';
@@ -11,6 +10,7 @@ import { appliedKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { DatabaseFile } from './database-file.js';
+import { nodeIo } from './node-io.js';
 import { snapshotAt } from './offline/stopped-log.js';
 import type { Progress } from './offline/verify/findings.js';
 import { reportProgress } from './progress-channel.js';
@@ -24,14 +24,19 @@ const sliceBytes = 2 << 20;
 const commitBytes = 16 << 20;
 
 /** Imports a database into an empty store and commits it. */
-export async function importDatabase(path: string, values: ValueStore, progress?: Progress): Promise<void> {
-  const source = new DatabaseFile(path);
+export async function importDatabase(
+  path: string,
+  values: ValueStore,
+  progress?: Progress,
+  io = nodeIo,
+): Promise<void> {
+  const source = new DatabaseFile(path, io);
   try {
     const taking = new DatabaseImport(new BoltFile(source), values);
     let writing: Promise<void> = Promise.resolve();
     let uncommitted = 0;
     let taken = 0;
-    while (!taking.step(sliceBytes)) {
+    while (!taking.step(io.scaled(sliceBytes))) {
       uncommitted += sliceBytes;
       taken += sliceBytes;
       reportProgress();
@@ -42,7 +47,7 @@ export async function importDatabase(path: string, values: ValueStore, progress?
         writing = committed(values);
         uncommitted = 0;
       }
-      await nextTurn();
+      await io.nextTurn();
     }
     await writing;
     await committed(values);
@@ -62,7 +67,8 @@ export interface Restoration {
 
 /** Replaces all values atomically. A crash leaves either the old or the new ones. */
 export async function restoreValues({ values, folder, options, path, index }: Restoration): Promise<void> {
-  const history = { image: snapshotAt(dirname(path), index)?.data, entries: [] };
+  const { io } = values;
+  const history = { image: snapshotAt(dirname(path), index, io)?.data, entries: [] };
   if (hasOldClientData(history)) {
     throw new Unservable(
       'the cluster has v2 keys or users, which a joining member would lose',
@@ -71,7 +77,7 @@ export async function restoreValues({ values, folder, options, path, index }: Re
   }
   await options.room?.ensureInodes();
   const fill = async (next: ValueStore) => {
-    await importDatabase(databaseOfReceived(path), next);
+    await importDatabase(databaseOfReceived(io, path), next, undefined, io);
     const recorded = readRecordedNumber(next, appliedKey);
     check(recorded <= index, "a snapshot's database is not ahead of the snapshot's index");
     // An etcd leader's database may contain stale membership records.
@@ -85,6 +91,6 @@ export async function restoreValues({ values, folder, options, path, index }: Re
     folder,
     options,
     fill,
-    isReceivedFolder(path) ? (next) => copyReceivedFiles(path, next, options.room) : undefined,
+    isReceivedFolder(io, path) ? (next) => copyReceivedFiles(io, path, next, options.room) : undefined,
   );
 }

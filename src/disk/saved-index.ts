@@ -3,10 +3,7 @@
  *
  * The file is only a cache. Saving it may fail, and the index can always be rebuilt from the values.
  */
-import { closeSync, fstatSync, openSync, readSync, rmSync } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bytes } from '../base/bytes.js';
 import { isBug } from '../base/check.js';
 import { faultText } from '../base/fault.js';
@@ -20,9 +17,8 @@ import {
   writeSavedIndex,
 } from '../mvcc/index/saved-index.js';
 import type { Store } from '../mvcc/store.js';
-import type { ValueStore } from '../mvcc/value-store.js';
 import { checksum } from './checksum.js';
-import { rename, syncFile, syncFolder } from './platform.js';
+import { every, type Io, type OpenFile, writeFully } from './io.js';
 import { reportProgress } from './progress-channel.js';
 import { noSpaceError } from './space/room.js';
 import type { StoredValues } from './values/stored-values.js';
@@ -57,14 +53,16 @@ export interface IndexSaverParts {
 
 export class IndexSaver {
   readonly #parts: IndexSaverParts;
+  readonly #io: Io;
   /** The state of the store at the last checkpoint. */
   #saved: { readonly revision: number; readonly cost: number; readonly atMs: number } | undefined;
   #restsUntilMs = 0;
   #running: Promise<void> | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #stopTimer: (() => void) | undefined;
 
   constructor(parts: IndexSaverParts) {
     this.#parts = parts;
+    this.#io = parts.values.io;
   }
 
   /** Loads the checkpoint. Returns undefined if it is missing or does not match the values. */
@@ -72,21 +70,21 @@ export class IndexSaver {
     const { folder, values } = this.#parts;
     const loaded = readIndex(savedIndexIn(folder), values);
     // Up to format 3, the file was one folder up.
-    for (const path of [`${savedIndexIn(folder)}.tmp`, savedIndexIn(join(folder, '..'))]) rmSync(path, { force: true });
-    if (loaded === undefined) rmSync(savedIndexIn(folder), { force: true });
-    else this.#saved = { revision: loaded.revision, cost: 0, atMs: performance.now() };
+    for (const path of [`${savedIndexIn(folder)}.tmp`, savedIndexIn(join(folder, '..'))]) this.#io.removeNow(path);
+    if (loaded === undefined) this.#io.removeNow(savedIndexIn(folder));
+    else this.#saved = { revision: loaded.revision, cost: 0, atMs: this.#io.nowMs() };
     return loaded && compactSaved(loaded, values);
   }
 
   /** Saves in the background from now on. `usableStore` returns undefined while the store must not be read. */
   start(usableStore: () => Store | undefined): void {
-    this.#timer = setInterval(() => {
-      const store = this.#running === undefined && performance.now() >= this.#restsUntilMs ? usableStore() : undefined;
+    this.#stopTimer = every(this.#io, tickMs, () => {
+      const store = this.#running === undefined && this.#io.nowMs() >= this.#restsUntilMs ? usableStore() : undefined;
       if (store === undefined || !this.#isDue(store)) return;
       this.#running = this.#save(store, commitMs).then(() => {
         this.#running = undefined;
       });
-    }, tickMs).unref();
+    });
   }
 
   /** Called before the values are replaced. Resolves when the folder is no longer written to. */
@@ -97,7 +95,7 @@ export class IndexSaver {
 
   /** Stops background saving. If `store` is given, saves a final checkpoint; its values must be committed. */
   async stop(store?: Store): Promise<void> {
-    clearInterval(this.#timer);
+    this.#stopTimer?.();
     await this.#running;
     if (store !== undefined) await this.#save(store, 0);
   }
@@ -111,56 +109,57 @@ export class IndexSaver {
   #isDue({ revision, compactedRevision, index, values }: Store): boolean {
     const saved = this.#saved;
     if (saved?.revision === revision) return false;
-    const isWorthIt = values.sizeInUseBytes() + index.liveKeys * revisionBytes >= replayBytesMin;
-    if (saved === undefined || compactedRevision > saved.revision || performance.now() - saved.atMs > ageMsMax)
+    const isWorthIt = values.sizeInUseBytes() + index.liveKeys * revisionBytes >= this.#io.scaled(replayBytesMin);
+    if (saved === undefined || compactedRevision > saved.revision || this.#io.nowMs() - saved.atMs > ageMsMax)
       return isWorthIt;
-    return this.#cost - saved.cost >= Math.max(replayBytesMin, index.memoryBytes ?? 0);
+    return this.#cost - saved.cost >= Math.max(this.#io.scaled(replayBytesMin), index.memoryBytes ?? 0);
   }
 
   async #save(store: Store, delayMs: number): Promise<void> {
     const { folder, values, log } = this.#parts;
     const path = savedIndexIn(folder);
-    const beganMs = performance.now();
+    const beganMs = this.#io.nowMs();
     try {
       const saved = indexToSave(store);
       if (saved === undefined) return;
       const state = { revision: saved.revision, cost: this.#cost, atMs: beganMs };
-      if (isBetterRebuilt(saved, values)) await rm(path, { force: true });
+      if (isBetterRebuilt(saved, values)) await this.#io.remove(path);
       else {
         await this.#write(`${path}.tmp`, saved);
-        this.#restsUntilMs = beganMs + (performance.now() - beganMs) / timeShareMax;
-        await sleep(delayMs);
-        await rename(`${path}.tmp`, path);
-        await syncFolder(folder);
+        this.#restsUntilMs = beganMs + (this.#io.nowMs() - beganMs) / timeShareMax;
+        await this.#io.sleep(delayMs);
+        await this.#io.rename(`${path}.tmp`, path);
+        await this.#io.syncFolder(folder);
       }
       this.#saved = state;
     } catch (cause) {
       if (isBug(cause)) throw cause;
-      this.#restsUntilMs = performance.now() + failedRestMs;
+      this.#restsUntilMs = this.#io.nowMs() + failedRestMs;
       log.warn('failed to save the key index; the next start rebuilds it', { error: faultText(cause) });
-      await rm(`${path}.tmp`, { force: true }).catch(() => {});
+      await this.#io.remove(`${path}.tmp`).catch(() => {});
     }
   }
 
   /** Writes a checkpoint. Its content is captured before the first `await`. */
   async #write(path: string, saved: SavedIndex): Promise<void> {
+    const io = this.#io;
     if (this.#parts.freeBytes() < 2 * saved.index.sizeBytes) throw noSpaceError(`not enough room for ${path}`);
-    const opened = open(path, 'w', 0o600);
+    const opened = io.open(path, 'replace');
     let syncing = Promise.resolve();
-    let unsynced = 0;
+    let [length, syncedLength] = [0, 0];
     try {
       for (const parts of writeSavedIndex(saved.index, saved, { checksum, reuses: true })) {
         const file = await opened;
-        const { bytesWritten } = await file.writev(parts);
-        if (bytesWritten < parts.reduce((sum, { length }) => sum + length, 0))
-          throw noSpaceError(`short write to ${path}`);
-        unsynced += bytesWritten;
-        if (unsynced < syncBytes) continue;
+        for (const part of parts) {
+          await writeFully(file, part, length);
+          length += part.length;
+        }
+        if (length - syncedLength < syncBytes) continue;
         // One large sync at the end would hold up the log.
         await syncing;
-        [syncing, unsynced] = [syncFile(file.fd).catch(() => {}), 0];
+        [syncing, syncedLength] = [file.sync().catch(() => {}), length];
       }
-      await syncFile((await opened).fd);
+      await (await opened).sync();
     } finally {
       await syncing;
       await (await opened).close();
@@ -172,30 +171,34 @@ export class IndexSaver {
  * Whether to rebuild the index instead of loading it. Rebuilding frees the memory of deleted keys, but is not worth
  * reading gigabytes.
  */
-function isBetterRebuilt({ index }: SavedIndex, values: ValueStore): boolean {
+function isBetterRebuilt({ index }: SavedIndex, values: StoredValues): boolean {
   const isSparse = index.sizeBytes > 2 * index.usedBytes + unusedBytesMax;
   if (isSparse) return values.sizeInUseBytes() < 10 * replayBytesMin;
-  return index.liveKeys + index.history.used < revisionsMin && values.sizeInUseBytes() < replayBytesMin;
+  return (
+    index.liveKeys + index.history.used < revisionsMin && values.sizeInUseBytes() < values.io.scaled(replayBytesMin)
+  );
 }
 
-function readIndex(path: string, values: ValueStore): SavedIndex | undefined {
-  let file: number;
+function readIndex(path: string, values: StoredValues): SavedIndex | undefined {
+  let file: OpenFile;
   try {
-    file = openSync(path, 'r');
+    file = values.io.openNow(path, 'read');
   } catch {
     return undefined;
   }
+  let offset = 0;
   const fill = (bytes: Bytes) => {
     reportProgress();
+    offset += bytes.length;
     try {
-      return readSync(file, bytes) === bytes.length;
+      return file.readNow(bytes, 0, bytes.length, offset - bytes.length) === bytes.length;
     } catch {
       return false;
     }
   };
   try {
-    return readSavedIndex(fill, { checksum, isWanted: (marks) => fits(marks, values) }, fstatSync(file).size);
+    return readSavedIndex(fill, { checksum, isWanted: (marks) => fits(marks, values) }, file.sizeNow());
   } finally {
-    closeSync(file);
+    file.closeNow();
   }
 }

@@ -11,6 +11,7 @@ const module = (path: string) => new URL(path, import.meta.url).href;
 const program = `
   import { openSync } from 'node:fs';
   import { NodeDisk } from '${module('./disk.js')}';
+  import { nodeIo } from '${module('./node-io.js')}';
   import { ValueFile } from '${module('./values/value-file.js')}';
   import { syncFolder } from '${module('./platform.js')}';
   const disk = new NodeDisk();
@@ -19,7 +20,7 @@ const program = `
   const codes = [take()];
   const log = disk.open('log');
   codes.push(take());
-  new ValueFile('.', 1);
+  new ValueFile(nodeIo, '.', 1);
   disk.syncDirectoryNow('.');
   await syncFolder('.');
   await new Promise((resolve, reject) => disk.syncDirectory('.', (failure) => (failure ? reject(failure) : resolve())));

@@ -1,53 +1,46 @@
 /** A file that has a temporary suffix until it is complete and durable. */
-import { closeSync, constants, copyFileSync, openSync, rmSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Bytes } from '../base/bytes.js';
-import { renameNow, syncFileNow, syncFolderNow } from './platform.js';
+import type { OpenFile } from './io.js';
+import { nodeIo } from './node-io.js';
 
 export class UnfinishedFile {
   readonly #path: string;
   readonly #unfinished: string;
-  readonly #file: number;
+  readonly #file: OpenFile;
   #isOpen = true;
   sizeBytes = 0;
 
-  constructor(path: string, end: string) {
+  constructor(
+    path: string,
+    end: string,
+    private readonly io = nodeIo,
+  ) {
     this.#path = path;
     this.#unfinished = `${path}${end}`;
-    this.#file = openSync(this.#unfinished, 'w', 0o600);
+    this.#file = io.openNow(this.#unfinished, 'replace');
   }
 
   write(piece: Bytes): void {
-    for (let at = 0; at < piece.length; ) at += writeSync(this.#file, piece, at);
+    this.#file.writeNow(piece, this.sizeBytes);
     this.sizeBytes += piece.length;
   }
 
   finish(): void {
-    syncFileNow(this.#file);
+    this.#file.syncNow();
     this.#close();
-    renameNow(this.#unfinished, this.#path);
-    syncFolderNow(dirname(this.#path));
+    this.io.renameNow(this.#unfinished, this.#path);
+    this.io.syncFolderNow(dirname(this.#path));
   }
 
   /** Removes the file, unless it is finished. */
   drop(): void {
     this.#close();
-    rmSync(this.#unfinished, { force: true });
+    this.io.removeNow(this.#unfinished);
   }
 
   #close(): void {
-    if (this.#isOpen) closeSync(this.#file);
+    if (this.#isOpen) this.#file.closeNow();
     this.#isOpen = false;
-  }
-}
-
-/** Copies a file into a folder that is not in use yet. The caller syncs that folder. */
-export function copyDurably(from: string, to: string): void {
-  copyFileSync(from, to, constants.COPYFILE_FICLONE);
-  const file = openSync(to, 'r+');
-  try {
-    syncFileNow(file);
-  } finally {
-    closeSync(file);
   }
 }

@@ -8,11 +8,14 @@
 import type { Bytes } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';
 import type { DiskFailure } from '../wire/wal/disk.js';
+import { segmentBytes as fullSegmentBytes } from '../wire/wal/format.js';
 import { createWal, type OpenWal, openWalAt, type WalRefusal, walExists } from '../wire/wal/open.js';
 import type { PayloadLimits, StartPosition } from '../wire/wal/replay.js';
 import { WalWriter } from '../wire/wal/writer.js';
 import { checksum } from './checksum.js';
 import { NodeDisk } from './disk.js';
+import { every, type Io } from './io.js';
+import { nodeIo } from './node-io.js';
 import { logReserveName } from './space/member-space.js';
 import { ReservedDisk } from './space/reserved-disk.js';
 import type { Volume } from './space/volume.js';
@@ -26,6 +29,8 @@ const slowSyncMs = 1000;
 export type LogEvents = Pick<Logger, 'warn' | 'info'>;
 
 export interface WalOptions {
+  /** Default: the operating system. */
+  readonly io?: Io;
   readonly directory: string;
   /** The member's `metadataBytes`, needed only when a log has to be created. */
   readonly metadata: () => Bytes;
@@ -65,20 +70,21 @@ export type WalStart =
   | { readonly ok: false; readonly refusal: WalRefusal };
 
 /** Whether a log exists. If it does, the member restarts and ignores the bootstrap flags. */
-export function logExists(directory: string): boolean {
-  return walExists(new NodeDisk(), directory);
+export function logExists(directory: string, io = nodeIo): boolean {
+  return walExists(new NodeDisk({ io }), directory);
 }
 
 export function startWal(options: WalOptions): WalStart {
-  const { directory, log } = options;
+  const { directory, log, io = nodeIo } = options;
+  const segmentBytes = io.scaled(fullSegmentBytes);
   const observe = (tookMs: number, bytes: number) => {
     if (tookMs > slowSyncMs) log.warn('slow fdatasync', { took: `${tookMs}ms`, 'expected-duration': '1s' });
     options.observe?.(tookMs, bytes);
   };
   const { unsafeNoFsync, volume, mayBlock } = options;
-  const diskOptions = { unsafeNoFsync, observe, mayBlock, locksFiles: true };
+  const diskOptions = { io, unsafeNoFsync, observe, mayBlock, locksFiles: true };
   const disk = volume === undefined ? new NodeDisk(diskOptions) : new ReservedDisk(volume, diskOptions);
-  const open = { disk, directory, checksum, applied: options.applied, payloads: options.payloads };
+  const open = { disk, directory, checksum, segmentBytes, applied: options.applied, payloads: options.payloads };
   const opening = walExists(disk, directory)
     ? openWalAt(open, options.from)
     : { ok: true as const, wal: createWal(open, options.metadata()) };
@@ -88,14 +94,13 @@ export function startWal(options: WalOptions): WalStart {
   const failed = (failure: DiskFailure) => {
     if (failure.code === 'ENOENT' && options.missing !== undefined) return options.missing(failure);
     log.warn('the disk failed; stopping', { path: failure.path, error: failure.message });
-    if (options.fatal === undefined) process.exit(diskFailedExitCode);
-    options.fatal(failure);
+    if (options.fatal === undefined) io.exit(diskFailedExitCode);
+    else options.fatal(failure);
   };
-  const writer = new WalWriter(wal.tail, { disk, checksum, persisted: options.persisted, failed });
-  const purging = setInterval(() => purge(writer, options), purgeEveryMs);
-  purging.unref();
+  const writer = new WalWriter(wal.tail, { disk, checksum, segmentBytes, persisted: options.persisted, failed });
+  const stopPurging = every(io, purgeEveryMs, () => purge(writer, options));
   const stop = (stopped: () => void) => {
-    clearInterval(purging);
+    stopPurging();
     writer.close(stopped);
   };
   return { ok: true, wal, writer, stop };

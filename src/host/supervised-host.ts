@@ -5,6 +5,7 @@
 import { check } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
+import { nodeIo } from '../disk/node-io.js';
 import { damageIn } from '../disk/repair-directory.js';
 import { stoppedFiles } from '../disk/scrub/stopped-files.js';
 import type { Identity } from '../disk/storage.js';
@@ -85,7 +86,7 @@ class HostMachine implements SupervisedMachine {
   constructor(parts: SupervisedHostParts) {
     const { directory, log, member } = parts;
     this.#parts = parts;
-    const stored = directory && { directory, files: stoppedFiles(directory.options, this.#fail) };
+    const stored = directory && { directory, files: stoppedFiles(nodeIo, directory.options, this.#fail) };
     this.supervisor = new Supervisor({ machine: this, stored, log, electionMs: member.electionMs });
     this.#peerPort = stoppedPeerPort(this.supervisor);
     this.#ticker = setInterval(() => this.#attempt(() => this.supervisor.tick()), member.heartbeatMs);
@@ -154,8 +155,8 @@ class HostMachine implements SupervisedMachine {
       received: (message) => this.#attempt(() => this.supervisor.received(message)),
       unreachable() {},
       removedByPeer: () => this.supervisor.report({ kind: 'end', ending: { why: 'removed' } }),
-      receiveDatabase: (index, transfer) => rebuildIntake(directory, index, counters, transfer),
-      receiveFiles: () => rebuildFileIntake(directory),
+      receiveDatabase: (index, transfer) => rebuildIntake({ io: nodeIo, directory, counters }, index, transfer),
+      receiveFiles: () => rebuildFileIntake({ io: nodeIo, directory, counters }),
       isRemoved: () => false,
     });
     this.#peers = transport;

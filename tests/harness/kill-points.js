@@ -18,7 +18,7 @@ for (const name of ['writeSync', 'writeFileSync', 'renameSync', 'rmSync', 'mkdir
   const real = fs[name];
   fs[name] = (target, ...rest) => {
     hasBegun ||= String(target).endsWith(process.env.KILL_FROM);
-    if (target !== 1 && target !== 2 && !(name === 'openSync' && rest[0] === 'r')) step();
+    if (target !== 1 && target !== 2 && !(name === 'openSync' && ['r', fs.constants.O_RDONLY].includes(rest[0]))) step();
     return real(target, ...rest);
   };
 }

@@ -2,13 +2,12 @@
  * A read-only disk for tools that inspect a stopped member. A log opens as it does at startup, but a torn tail is only
  * reported, not truncated.
  */
-import { statSync } from 'node:fs';
 import type { DiskFile, Done } from '../../wire/wal/disk.js';
 import { NodeDisk } from '../disk.js';
 
 export class ReadOnlyDisk extends NodeDisk {
   override open(path: string): DiskFile {
-    const sizeBytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+    const sizeBytes = this.io.statNow(path)?.sizeBytes ?? 0;
     const soon = (done: Done) => this.soon(() => done(undefined));
     return {
       path,

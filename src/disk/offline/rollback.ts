@@ -15,6 +15,7 @@ import { checkFormat, formatFileOf, oldLockOf, writeFormat } from '../data-forma
 import { hasGoDatabase } from '../go-data-dir.js';
 import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
 import { nativeFault } from '../native-packages.js';
+import { nodeIo } from '../node-io.js';
 import { syncFolderNow } from '../platform.js';
 import { savedIndexIn } from '../saved-index.js';
 import { incomingFolderIn } from '../transfer/incoming-files.js';
@@ -156,7 +157,7 @@ function obstacleTo(options: VerifyOptions): string | undefined {
   if (names.includes('repair') || names.includes('replacing'))
     return `${dataDir} is being repaired: start the member, and let it finish first`;
   const snap = snapFolderOf(dataDir);
-  if (readdirSync(snap).some((name) => name.endsWith('.snap.db') && isReceivedFolder(join(snap, name))))
+  if (readdirSync(snap).some((name) => name.endsWith('.snap.db') && isReceivedFolder(nodeIo, join(snap, name))))
     return `${dataDir} has a received snapshot that is not installed yet: start the member, and stop it again`;
   const unknown = names.find((name) => !harmlessNames.includes(name) && !removedNames.includes(name));
   if (unknown !== undefined)

@@ -5,6 +5,7 @@ import { type OpenWal, openWalAt } from '../../wire/wal/open.js';
 import type { PayloadLimits, StartPosition } from '../../wire/wal/replay.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import { checksum } from '../checksum.js';
+import { nodeIo } from '../node-io.js';
 import { ReadOnlyDisk } from './read-only-disk.js';
 
 const disk = new ReadOnlyDisk();
@@ -15,8 +16,8 @@ export function newestSnapshot(snapFolder: string): StartPosition | undefined {
 }
 
 /** The snapshot at `index`, unless its file is lost. */
-export function snapshotAt(snapFolder: string, index: number): Snapshot | undefined {
-  return new SnapDirectory(disk, snapFolder, checksum, silentLogger).at(index);
+export function snapshotAt(snapFolder: string, index: number, io = nodeIo): Snapshot | undefined {
+  return new SnapDirectory(new ReadOnlyDisk({ io }), snapFolder, checksum, silentLogger).at(index);
 }
 
 /** Returns the reason if the log cannot be read. For `untilDamage` and `payloads`, see `OpenOptions`. */

@@ -2,19 +2,20 @@
  * Checks the log segments and the `.snap` files. Segments are read in slices. The active one is checked only up to its
  * length when the check began.
  */
-import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
 import { frameBytesAt, lastWritten, SegmentReader } from '../../wire/wal/segment-reader.js';
 import { decodeSnapFile } from '../../wire/wal/snap-file.js';
 import type { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
+import { fileBytesOf } from '../io.js';
+import { nodeIo } from '../node-io.js';
 import { recordFault, Sequence } from '../offline/verify/verify-log.js';
 import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
 
 export type WrittenLog = Pick<WalWriter, 'segments' | 'writtenTo'>;
 
-export function* segmentChecks(directory: string, log: WrittenLog): Generator<FileCheck> {
+export function* segmentChecks(directory: string, log: WrittenLog, io = nodeIo): Generator<FileCheck> {
   /** The final checksum of each fully read segment. The next segment's checksum must continue from it. */
   const sums = new Map<number, number>();
   for (const segment of [...log.segments]) {
@@ -22,7 +23,7 @@ export function* segmentChecks(directory: string, log: WrittenLog): Generator<Fi
     const run = async (read: ReadFile) => {
       const isLast = segment === log.segments.at(-1);
       const reader = new SegmentReader(checksum, sums.get(segment.sequence - 1));
-      const end = isLast ? log.writtenTo : statSync(path).size;
+      const end = isLast ? log.writtenTo : fileBytesOf(io, path);
       const fault = await new SegmentScan(reader, read, { end, mayEndEarly: !isLast }).run();
       if (fault === undefined && !isLast) sums.set(segment.sequence, reader.sum);
       return fault;
@@ -95,14 +96,14 @@ class SegmentScan {
   }
 }
 
-export function* snapChecks(folder: string): Generator<FileCheck> {
-  for (const name of readdirSync(folder).filter((each) => each.endsWith('.snap') && !each.startsWith('tmp'))) {
+export function* snapChecks(folder: string, io = nodeIo): Generator<FileCheck> {
+  for (const name of io.listNow(folder).filter((each) => each.endsWith('.snap') && !each.startsWith('tmp'))) {
     const path = join(folder, name);
     const run = async (read: ReadFile) => {
-      const bytes = await read(0, statSync(path).size);
+      const bytes = await read(0, fileBytesOf(io, path));
       const decoded = decodeSnapFile(bytes, bytes.length, checksum);
       return decoded.ok ? undefined : decoded.text;
     };
-    yield { path, isInUse: () => existsSync(path), run };
+    yield { path, isInUse: () => io.exists(path), run };
   }
 }

@@ -3,7 +3,6 @@
 import type { DiskCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import { damageAdvice } from '../../wire/wal/open.js';
-import { renameNow } from '../platform.js';
 import type { LogTrimmer } from '../space/log-trimmer.js';
 import type { StoredValues } from '../values/stored-values.js';
 import { catalogChecks } from './catalog-check.js';
@@ -31,7 +30,7 @@ export interface ScrubbedFiles {
 
 export function memberScrub(files: ScrubbedFiles, settings: ScrubSettings): Scrub {
   const { log, counters } = files;
-  return new Scrub({ ...settings, log, counters, checks: () => checksOf(files, settings) });
+  return new Scrub({ ...settings, io: files.values.io, log, counters, checks: () => checksOf(files, settings) });
 }
 
 function* checksOf(files: ScrubbedFiles, settings: ScrubSettings): Generator<FileCheck> {
@@ -44,8 +43,8 @@ function* checksOf(files: ScrubbedFiles, settings: ScrubSettings): Generator<Fil
   for (const check of catalogChecks(values))
     yield { ...check, repair: (error) => rewriteCatalog(files, settings, check.path, error) };
   for (const check of valueChecks(values)) yield ofValues(check);
-  for (const check of snapChecks(files.snapFolder)) yield ofLog(check);
-  for (const check of segmentChecks(files.logFolder, files.writer)) yield ofLog(check);
+  for (const check of snapChecks(files.snapFolder, values.io)) yield ofLog(check);
+  for (const check of segmentChecks(files.logFolder, files.writer, values.io)) yield ofLog(check);
   yield* settings.otherFiles;
 }
 
@@ -62,9 +61,9 @@ function rewriteCatalog({ values, log }: ScrubbedFiles, settings: ScrubSettings,
  * Repairs the log by dropping its old segments. This works even without peers, because all data not yet in the value
  * files is in memory.
  */
-function dropFromLog({ trimmer, log }: ScrubbedFiles, path: string): true {
+function dropFromLog({ values, trimmer, log }: ScrubbedFiles, path: string): true {
   log.warn('replacing the damaged log with a snapshot', { path });
-  if (path.endsWith('.snap')) renameNow(path, `${path}.broken`);
+  if (path.endsWith('.snap')) values.io.renameNow(path, `${path}.broken`);
   trimmer.begin();
   return true;
 }

@@ -5,12 +5,12 @@
  * Rule: a file counts as damaged only if three checks in a row say so, and the member still uses it after them. So a
  * file that is replaced, purged or written during a check is never reported.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isBug } from '../../base/check.js';
 import type { DiskCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
+import type { Io } from '../io.js';
 import { codeOf } from '../platform.js';
 import { DirectReader } from './direct-reader.js';
 import { damageCodes, type FileCheck } from './file-check.js';
@@ -22,6 +22,7 @@ const restMsMax = 2 ** 31 - 1;
 const defaultPace = { bytesPerSecond: 8 << 20, recheckMs: 1000 };
 
 export interface ScrubOptions {
+  readonly io: Io;
   /** The pause between passes. */
   readonly intervalMs: number;
   readonly log: Logger;
@@ -44,6 +45,8 @@ export class Scrub {
   readonly #stopping = new AbortController();
   /** Files already reported as damaged, so that each is counted once. */
   #known = new Set<string>();
+  /** Ends the current rest. */
+  #interrupt: (() => void) | undefined;
   #running: Promise<void> | undefined;
 
   constructor(options: ScrubOptions) {
@@ -58,6 +61,7 @@ export class Scrub {
   /** Resolves when no file is being read. */
   async stop(): Promise<void> {
     this.#stopping.abort();
+    this.#interrupt?.();
     await this.#running;
   }
 
@@ -77,7 +81,7 @@ export class Scrub {
 
   async pass(): Promise<void> {
     const { log, counters } = this.#options;
-    const [beganMs, before] = [performance.now(), counters.scrubbedBytes];
+    const [beganMs, before] = [this.#options.io.nowMs(), counters.scrubbedBytes];
     const damaged = new Set<string>();
     let isComplete = true;
     let files = 0;
@@ -95,8 +99,8 @@ export class Scrub {
       }
     }
     this.#known = damaged;
-    if (isComplete) counters.lastScrubSeconds = Math.floor(Date.now() / 1000);
-    const took = printDuration(performance.now() - beganMs);
+    if (isComplete) counters.lastScrubSeconds = Math.floor(this.#options.io.wallMs() / 1000);
+    const took = printDuration(this.#options.io.nowMs() - beganMs);
     log.info('finished scrub', { files, bytes: counters.scrubbedBytes - before, 'damaged-files': damaged.size, took });
   }
 
@@ -112,7 +116,7 @@ export class Scrub {
     this.#stopping.signal.throwIfAborted();
     if (!check.isInUse()) return undefined;
     // Each file system has its own rules for direct reads.
-    const reader = new DirectReader();
+    const reader = new DirectReader(this.#options.io);
     const read = async (offset: number, length: number) => {
       await this.#rest((length / this.#pace.bytesPerSecond) * 1000);
       const bytes = await reader.read(check.path, offset, length);
@@ -137,6 +141,13 @@ export class Scrub {
   }
 
   #rest(ms: number): Promise<void> {
-    return sleep(Math.min(ms, restMsMax), undefined, { signal: this.#stopping.signal, ref: false });
+    return new Promise((resolve, reject) => {
+      this.#stopping.signal.throwIfAborted();
+      const cancel = this.#options.io.after(Math.min(ms, restMsMax), resolve);
+      this.#interrupt = () => {
+        cancel();
+        reject(this.#stopping.signal.reason);
+      };
+    });
   }
 }

@@ -1,5 +1,4 @@
 /** Gives a repair access to a halted member's files. */
-import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
@@ -7,6 +6,7 @@ import type { StoppedFiles } from '../../member/repair/examination.js';
 import { blocksFolderIn, type MemberFiles } from '../../member/repair/replacement.js';
 import type { Damage } from '../../member/repair/status.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
+import { fileBytesOf, type Io } from '../io.js';
 import { valuesFolderOf } from '../member-folders.js';
 import { ReadOnlyDisk } from '../offline/read-only-disk.js';
 import { codeOf } from '../platform.js';
@@ -16,12 +16,12 @@ import { DirectReader } from './direct-reader.js';
 import { StoppedValues } from './stopped-values.js';
 
 class UncachedDisk extends ReadOnlyDisk {
-  readonly #reader = new DirectReader();
+  readonly #reader = new DirectReader(this.io);
 
   override readInto(path: string, into: Bytes, offset: number): number {
     try {
       into.set(this.#reader.readNow(path, offset, into.length));
-      return statSync(path).size;
+      return fileBytesOf(this.io, path);
     } catch (cause) {
       throw new DiskFailure(codeOf(cause), path, faultText(cause));
     }
@@ -29,18 +29,23 @@ class UncachedDisk extends ReadOnlyDisk {
 }
 
 /** `failed` receives errors that do not imply damage, such as running out of descriptors. */
-export function stoppedFiles({ memberFolder, logFolder }: MemberFiles, failed: (cause: unknown) => void): StoppedFiles {
+export function stoppedFiles(
+  io: Io,
+  { memberFolder, logFolder }: MemberFiles,
+  failed: (cause: unknown) => void,
+): StoppedFiles {
   /** The files found intact for each damage report, so that confirming the report does not read them again. */
   const intactFiles = new WeakMap<Damage, Set<string>>();
   return {
-    uncachedDisk: new UncachedDisk(),
-    freeBytes: () => Math.min(freeBytesOf(memberFolder), freeBytesOf(logFolder)),
+    uncachedDisk: new UncachedDisk({ io }),
+    freeBytes: () => Math.min(freeBytesOf(memberFolder, io), freeBytesOf(logFolder, io)),
     examineValues(reported, done) {
       const intact = intactFiles.get(reported) ?? new Set();
       intactFiles.set(reported, intact);
       const values = new StoppedValues(
-        folderInUse(valuesFolderOf(dirname(memberFolder))),
+        folderInUse(valuesFolderOf(dirname(memberFolder)), io),
         blocksFolderIn(memberFolder),
+        io,
       );
       values
         .examine(reported, intact)

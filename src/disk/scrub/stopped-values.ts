@@ -1,8 +1,6 @@
 /** Reads and repairs the value files of a halted member, bypassing the page cache. */
 
-import { closeSync, constants, openSync, readdirSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
@@ -20,8 +18,10 @@ import type { Damage } from '../../member/repair/status.js';
 import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
 import { Compressor, type Viewed, viewed } from '../../wire/lz.js';
 import { DamagedFile, damagedBytes } from '../damage.js';
+import { withFileNow } from '../io.js';
 import { makeDurableFolders } from '../make-folders.js';
-import { codeOf, syncFileNow, syncFolderNow } from '../platform.js';
+import { nodeIo } from '../node-io.js';
+import { codeOf } from '../platform.js';
 import { Block, blockHeaderBytes, dictionaryIn, isIntact, storedBytesAt } from '../values/block.js';
 import { catalogIn } from '../values/catalog-entries.js';
 import { type ListedFile, StoppedCatalog } from '../values/stopped-catalog.js';
@@ -62,7 +62,11 @@ export class StoppedValues implements ExaminedValues {
   #isDictionaryLost = false;
 
   /** Blocks are copied to `copiesFolder` before they are overwritten. */
-  constructor(folder: string, copiesFolder: string) {
+  constructor(
+    folder: string,
+    copiesFolder: string,
+    private readonly io = nodeIo,
+  ) {
     this.#folder = folder;
     this.#copiesFolder = copiesFolder;
   }
@@ -85,7 +89,7 @@ export class StoppedValues implements ExaminedValues {
     let bytes = 0;
     for (const row of this.#files === undefined ? this.#unlistedRows() : rows) {
       if (row.sub === 0 && row.main > (this.newest?.main ?? 0)) this.newest = row;
-      bytes = bytes < windowBytes ? bytes + row.value.length : await nextTurn(0);
+      bytes = bytes < windowBytes ? bytes + row.value.length : await this.io.nextTurn().then(() => 0);
     }
   }
 
@@ -130,7 +134,7 @@ export class StoppedValues implements ExaminedValues {
    * damaged header.
    */
   *#unlistedRows(): Generator<Row> {
-    for (const name of attempt(() => readdirSync(this.#folder)) ?? []) {
+    for (const name of attempt(() => this.io.listNow(this.#folder)) ?? []) {
       const path = join(this.#folder, name);
       let dictionary: Viewed | undefined;
       for (let offset = 0; name.endsWith('.values'); ) {
@@ -147,15 +151,17 @@ export class StoppedValues implements ExaminedValues {
   }
 
   #readCatalog(reported: Damage): void {
-    const path = catalogIn(this.#folder);
+    const path = catalogIn(this.#folder, this.io);
     try {
       // The catalog may be missing if the member's first start failed.
-      if (reported.isReadError === true && !statSync(path, { throwIfNoEntry: false })?.size) return;
+      if (reported.isReadError === true && !this.io.statNow(path)?.sizeBytes) return;
       let [applied, compacted] = [0, 0];
-      const files = new StoppedCatalog(path, new UncachedFile(path, 64 << 10)).verify((bucket, key, value) => {
-        if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
-        if (bucket === buckets.meta && equalBytes(key, finishedCompactionKey)) compacted = uint64Of(value);
-      });
+      const files = new StoppedCatalog(path, new UncachedFile(this.io, path, this.io.scaled(64 << 10))).verify(
+        (bucket, key, value) => {
+          if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
+          if (bucket === buckets.meta && equalBytes(key, finishedCompactionKey)) compacted = uint64Of(value);
+        },
+      );
       this.applied = applied;
       this.compacted = compacted;
       this.#files = files.filter(({ index }) => index.count > 0);
@@ -177,7 +183,7 @@ export class StoppedValues implements ExaminedValues {
     for (let number = 0, restAt = 0; number < file.index.count; number++) {
       if (this.damagedBlocks.length > damagedBlocksMax) return false;
       const place = this.#place(file, number);
-      if (place.offset >= restAt) restAt = await nextTurn(place.offset + windowBytes);
+      if (place.offset >= restAt) restAt = await this.io.nextTurn().then(() => place.offset + windowBytes);
       if (!this.#isIntact(place)) this.damagedBlocks.push(this.#damagedBlock(place));
     }
     return this.damagedBlocks.length === before;
@@ -229,21 +235,20 @@ export class StoppedValues implements ExaminedValues {
 
   #damagedBlock(place: Place): DamagedBlock {
     const { file, number, path, offset, end, range } = place;
-    const remains = () => attempt(() => new UncachedFile(path, 0).read(offset, end - offset)) ?? noBytes;
+    const remains = () => attempt(() => new UncachedFile(this.io, path, 0).read(offset, end - offset)) ?? noBytes;
     const shape = { range, sizeBytes: end - offset, isDense: file.index.isDense(number) };
     const rewrite = (bytes: Bytes) => {
       const old = remains();
-      makeDurableFolders(this.#copiesFolder);
-      if (old.some((byte) => byte !== 0))
-        writeFileSync(join(this.#copiesFolder, `${basename(path)}.${offset}`), old, { mode: 0o600, flush: true });
-      const descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
-      try {
-        writeSync(descriptor, bytes, 0, bytes.length, offset);
-        syncFileNow(descriptor);
-      } finally {
-        closeSync(descriptor);
-      }
-      syncFolderNow(this.#folder);
+      const { io } = this;
+      const writeDurably = (to: string, content: Bytes, at: number) =>
+        withFileNow(io, to, 'create', (target) => {
+          target.writeNow(content, at);
+          target.syncNow();
+        });
+      makeDurableFolders(this.#copiesFolder, io);
+      if (old.some((byte) => byte !== 0)) writeDurably(join(this.#copiesFolder, `${basename(path)}.${offset}`), old, 0);
+      writeDurably(path, bytes, offset);
+      io.syncFolderNow(this.#folder);
       this.#open = undefined;
       return equalBytes(remains(), bytes);
     };
@@ -291,7 +296,7 @@ export class StoppedValues implements ExaminedValues {
   }
 
   #read({ path, offset, end }: Pick<Place, 'path' | 'offset' | 'end'>): Bytes {
-    if (this.#open?.path !== path) this.#open = new UncachedFile(path, windowBytes);
+    if (this.#open?.path !== path) this.#open = new UncachedFile(this.io, path, this.io.scaled(windowBytes));
     return this.#open.read(offset, end - offset);
   }
 }

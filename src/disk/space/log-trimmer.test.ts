@@ -2,6 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
+import { nodeIo } from '../node-io.js';
 import { LogTrimmer, type SegmentedLog } from './log-trimmer.js';
 
 const megabytes = (count: number) => count << 20;
@@ -18,7 +19,7 @@ function heldLog(headroomBytes: number) {
     purge: () => void segments.splice(0, segments.length - 1),
   };
   const state = { nowMs: 0, savedIndex: 9 };
-  const options = { directory: 'wal', keepsAll: false, log: silentLogger, nowMs: () => state.nowMs };
+  const options = { directory: 'wal', keepsAll: false, log: silentLogger, io: { ...nodeIo, nowMs: () => state.nowMs } };
   const trimmer = new LogTrimmer(writer, options);
   trimmer.hold = (index) => state.savedIndex < index;
   trimmer.fitInto(headroomBytes);

@@ -9,6 +9,8 @@
 import type { Logger } from '../../base/logger.js';
 import { segmentBytes } from '../../wire/wal/format.js';
 import type { WalWriter } from '../../wire/wal/writer.js';
+import type { Io } from '../io.js';
+import { nodeIo } from '../node-io.js';
 
 /** Trimming a smaller log is not worth the cost of the snapshots. */
 const trimBytesMin = 256 << 10;
@@ -26,15 +28,15 @@ export interface LogTrimmerOptions {
   /** `--max-wals=0`: no segment is ever removed. */
   readonly keepsAll: boolean;
   readonly log: Pick<Logger, 'info' | 'warn'>;
-  /** The clock, which tests replace. */
-  readonly nowMs?: () => number;
+  /** Default: the operating system. */
+  readonly io?: Io;
 }
 
 export class LogTrimmer {
   hold: LogHold | undefined;
   readonly #writer: SegmentedLog;
   readonly #options: LogTrimmerOptions;
-  readonly #nowMs: () => number;
+  readonly #io: Io;
   /** Segments with a lower sequence number are to be removed. */
   #until = 0;
   #pausedUntilMs = 0;
@@ -45,7 +47,7 @@ export class LogTrimmer {
   constructor(writer: SegmentedLog, options: LogTrimmerOptions) {
     this.#writer = writer;
     this.#options = options;
-    this.#nowMs = options.nowMs ?? (() => performance.now());
+    this.#io = options.io ?? nodeIo;
   }
 
   get wantsSnapshot(): boolean {
@@ -59,13 +61,13 @@ export class LogTrimmer {
   /** Trims the log if it is larger than half of the headroom. */
   fitInto(headroomBytes: number): void {
     this.#headroomBytes = headroomBytes;
-    if (this.#options.keepsAll || this.#nowMs() < this.#pausedUntilMs) return;
-    const isShort = headroomBytes < 2 * segmentBytes;
+    if (this.#options.keepsAll || this.#io.nowMs() < this.#pausedUntilMs) return;
+    const isShort = headroomBytes < 2 * this.#io.scaled(segmentBytes);
     if (isShort || this.#held !== undefined) this.#purge();
     if (!isShort) return;
     const { segments, writtenTo } = this.#writer;
     if ((segments[0]?.sequence ?? 0) < this.#until) return;
-    if (segments.length > 1 || writtenTo > Math.max(trimBytesMin, headroomBytes / 2)) this.begin();
+    if (segments.length > 1 || writtenTo > Math.max(this.#io.scaled(trimBytesMin), headroomBytes / 2)) this.begin();
   }
 
   /** Called when the member has released a part of the log. */
@@ -81,8 +83,8 @@ export class LogTrimmer {
     const { segments, neededSequence } = this.#writer;
     const kept = segments.find(({ sequence }) => sequence >= neededSequence);
     if (kept === undefined || kept === segments[0] || !this.hold?.(kept.firstIndex - 1)) return false;
-    this.#held ??= { untilMs: this.#nowMs() + holdMsMax, headroomBytesMin: this.#headroomBytes / 2 };
-    return this.#nowMs() < this.#held.untilMs && this.#headroomBytes >= this.#held.headroomBytesMin;
+    this.#held ??= { untilMs: this.#io.nowMs() + holdMsMax, headroomBytesMin: this.#headroomBytes / 2 };
+    return this.#io.nowMs() < this.#held.untilMs && this.#headroomBytes >= this.#held.headroomBytesMin;
   }
 
   #purge(): void {
@@ -92,7 +94,7 @@ export class LogTrimmer {
     this.#writer.purge(1, (name, failure) => {
       const path = `${directory}/${name}`;
       if (failure === undefined) return log.info('purged', { path });
-      this.#pausedUntilMs = this.#nowMs() + pauseMs;
+      this.#pausedUntilMs = this.#io.nowMs() + pauseMs;
       log.warn('failed to purge file', { path, error: failure.message });
     });
   }

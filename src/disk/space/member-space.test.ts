@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { DiskCounters } from '../../base/counters.js';
 import { silentLogger } from '../../base/logger.js';
+import { nodeIo } from '../node-io.js';
 import { MemberSpace } from './member-space.js';
 import { mebibyte } from './volume.js';
 
@@ -15,7 +16,7 @@ function spaceOf(t: TestContext, freeMebibytes: number) {
   mkdirSync(join(dataDir, 'member'));
   const stats = { type: 0, bsize: mebibyte, blocks: 64, bavail: freeMebibytes, files: 1000, ffree: 1000 };
   const options = { dataDir, walDir: '', reserveBytes: -1, log: silentLogger, counters: new DiskCounters() };
-  const space = new MemberSpace({ ...options, statfs: () => stats });
+  const space = new MemberSpace({ ...options, io: { ...nodeIo, volumeNow: () => stats } });
   const values = { sizeBytes: () => 0, appendedBytes: 0, unwrittenBytes: 0 };
   space.start({ values, writer: { unwrittenBytes: 0 }, trimmer: { wantsSnapshot: false, fitInto() {} } });
   t.after(() => {

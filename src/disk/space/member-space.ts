@@ -2,12 +2,13 @@
  * Watches the free space of a member's volumes, keeps their reserves filled, and reports when the member must stop
  * accepting data. The log has a volume of its own if `--wal-dir` is on another file system.
  */
-import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import type { Fields, Logger } from '../../base/logger.js';
 import { asideFolderIn } from '../../member/repair/replacement.js';
+import type { Io } from '../io.js';
+import { nodeIo } from '../node-io.js';
 import type { LogTrimmer } from './log-trimmer.js';
 import { mebibyte, reserveBytesMin, Volume, type VolumeOptions } from './volume.js';
 
@@ -31,7 +32,7 @@ const updateBytesMax = 64 * mebibyte;
 const inspectMs = 30_000;
 const valueFileBytesMax = 64 * mebibyte;
 
-export interface MemberSpaceOptions extends Pick<VolumeOptions, 'reserveBytes' | 'statfs'> {
+export interface MemberSpaceOptions extends Pick<VolumeOptions, 'reserveBytes' | 'io'> {
   readonly dataDir: string;
   /** The WAL directory, which must exist. Empty if it is inside the data directory. */
   readonly walDir: string;
@@ -54,9 +55,10 @@ export class MemberSpace implements DiskSpace {
   /** Whether free space has already been measured during the current call. */
   #isMeasured = false;
   readonly #volumes: readonly Volume[];
+  readonly #io: Io;
   readonly #options: MemberSpaceOptions;
   #users: SpaceUsers | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelTick: (() => void) | undefined;
   #startedMs = 0;
   #inspectedMs = 0;
   #windowStartMs = 0;
@@ -77,7 +79,8 @@ export class MemberSpace implements DiskSpace {
 
   /** Nothing is written before `start`, but existing reserves can already be used. */
   constructor(options: MemberSpaceOptions) {
-    const { dataDir, walDir } = options;
+    const { io = nodeIo, dataDir, walDir } = options;
+    this.#io = io;
     this.#options = options;
     const shared = { ...options, refused: () => this.#update() };
     const dataBytes = () => this.#users?.values.sizeBytes() ?? 0;
@@ -88,7 +91,7 @@ export class MemberSpace implements DiskSpace {
       dataBytes,
     });
     this.log =
-      walDir === '' || statSync(walDir).dev === statSync(this.data.path).dev
+      walDir === '' || io.statNow(walDir)?.device === io.statNow(this.data.path)?.device
         ? this.data
         : new Volume({ ...shared, path: walDir, reserveFolder: join(walDir, logReserveName), dataBytes: () => 0 });
     this.#volumes = [...new Set([this.data, this.log])];
@@ -96,19 +99,19 @@ export class MemberSpace implements DiskSpace {
 
   /** Value files are smaller on a small volume, so that a copy of one fits in the reserve. */
   get valueFileBytes(): number {
-    return Math.floor(Math.min(valueFileBytesMax, this.data.sizeBytes / 16));
+    return Math.floor(Math.min(this.#io.scaled(valueFileBytesMax), this.data.sizeBytes / 16));
   }
 
   start(users: SpaceUsers): void {
     this.#users = users;
-    this.#startedMs = this.#inspectedMs = performance.now();
-    this.#setAsideBytes = setAsideBytesIn(this.data.path);
+    this.#startedMs = this.#inspectedMs = this.#io.nowMs();
+    this.#setAsideBytes = allocatedBytesIn(this.#io, asideFolderIn(this.data.path));
     this.#tick();
   }
 
   close(): void {
     this.stopWaiting();
-    clearTimeout(this.#timer);
+    this.#cancelTick?.();
     this.#users = undefined;
   }
 
@@ -167,15 +170,15 @@ export class MemberSpace implements DiskSpace {
   /** Called for each write of the log. */
   logWritten(bytes: number): void {
     this.#writtenBytes += bytes;
-    if (this.#writtenBytes >= measureBytes) this.#measure(0);
+    if (this.#writtenBytes >= this.#io.scaled(measureBytes)) this.#measure(0);
   }
 
   readonly #tick = () => {
-    const nowMs = performance.now();
+    const nowMs = this.#io.nowMs();
     if (nowMs - this.#inspectedMs >= inspectMs) {
       this.#inspectedMs = nowMs;
       for (const volume of this.#volumes) volume.inspect();
-      if (this.#setAsideBytes > 0) this.#setAsideBytes = setAsideBytesIn(this.data.path);
+      if (this.#setAsideBytes > 0) this.#setAsideBytes = allocatedBytesIn(this.#io, asideFolderIn(this.data.path));
     }
     this.#measure(0);
     if (nowMs - this.#windowStartMs >= inFlightMsMax) {
@@ -184,18 +187,19 @@ export class MemberSpace implements DiskSpace {
       this.#admittedBytes = 0;
       // Measure the quarantine again, so that an operator who deletes it sees the effect.
       if (this.#setAsideBytes > 0 && this.data.availableBytes < roomyBytes)
-        this.#setAsideBytes = setAsideBytesIn(this.data.path);
+        this.#setAsideBytes = allocatedBytesIn(this.#io, asideFolderIn(this.data.path));
     }
     let isBusy = this.#shortage !== undefined;
     for (const volume of this.#volumes) {
       const isRoomy = volume.availableBytes >= roomyBytes;
       if (isRoomy && nowMs - this.#startedMs < graceMs) continue;
-      const stepBytes = isRoomy ? mebibyte : reserveBytesMin;
+      const stepBytes = isRoomy ? this.#io.scaled(mebibyte) : this.#io.scaled(reserveBytesMin);
       // Blocking on the disk is allowed only during startup.
-      if (this.#timer === undefined ? volume.refill(stepBytes) : volume.refillUnlessStalled(stepBytes)) isBusy = true;
+      if (this.#cancelTick === undefined ? volume.refill(stepBytes) : volume.refillUnlessStalled(stepBytes))
+        isBusy = true;
     }
     this.#update();
-    this.#timer = setTimeout(this.#tick, isBusy ? busyTickMs : calmTickMs).unref();
+    this.#cancelTick = this.#io.after(isBusy ? busyTickMs : calmTickMs, this.#tick);
   };
 
   #measure(wantedBytes: number): void {
@@ -210,7 +214,7 @@ export class MemberSpace implements DiskSpace {
     this.#update(wantedBytes);
     this.#isMeasured = true;
     // Defer this, because the log may be in the middle of a write.
-    queueMicrotask(this.#afterMeasuring);
+    this.#io.soon(this.#afterMeasuring);
   }
 
   readonly #afterMeasuring = () => {
@@ -225,7 +229,7 @@ export class MemberSpace implements DiskSpace {
     const logged = Math.max(0, (this.#users?.writer.unwrittenBytes ?? 0) - this.#inFlightBytes);
     this.#headroomBytes = fullest.headroomBytes - 2 * logged - (this.#users?.values.unwrittenBytes ?? 0);
     this.#shortage = this.#fits(wantedBytes) ? undefined : shortageOf(fullest);
-    this.#updateBytes = Math.min(updateBytesMax, fullest.sizeBytes / 16);
+    this.#updateBytes = Math.min(this.#io.scaled(updateBytesMax), fullest.sizeBytes / 16);
     const isKnown = Number.isFinite(fullest.sizeBytes);
     counters.volumeBytes = isKnown ? fullest.sizeBytes : 0;
     counters.availableBytes = isKnown ? fullest.availableBytes : 0;
@@ -241,14 +245,12 @@ const shortageOf = ({ path, availableBytes, reservedBytes, lacksInodes }: Volume
   ...(lacksInodes && { 'out-of-inodes': true }),
 });
 
-/**
- * The disk usage of quarantined files, or 0 if they cannot be read. It counts blocks, because log segments are sparse.
- */
-function setAsideBytesIn(memberFolder: string): number {
-  const folder = asideFolderIn(memberFolder);
+/** The disk usage of a file or folder, or 0 if it cannot be read. It counts blocks, because log segments are sparse. */
+function allocatedBytesIn(io: Io, path: string): number {
   try {
-    const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-    return names.reduce((bytes, name) => bytes + 512 * statSync(join(folder, name)).blocks, 0);
+    const { isFolder = false, allocatedBytes = 0 } = io.statNow(path) ?? {};
+    if (!isFolder) return allocatedBytes;
+    return io.listNow(path).reduce((bytes, name) => bytes + allocatedBytesIn(io, join(path, name)), 0);
   } catch {
     return 0;
   }

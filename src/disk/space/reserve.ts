@@ -8,23 +8,8 @@
  * it if the disk has filled meanwhile.
  */
 import { randomFillSync } from 'node:crypto';
-import {
-  closeSync,
-  constants,
-  existsSync,
-  fstatSync,
-  ftruncateSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
 import { join } from 'node:path';
-import { syncFileThen } from '../platform.js';
-import { withDescriptor } from '../spare-descriptors.js';
-import { writeFullyNow } from './room.js';
+import { type Io, type OpenFile, withFileNow } from '../io.js';
 
 export const spareFilesMax = 16;
 const spareNames = Array.from({ length: spareFilesMax }, (_, i) => `inode-${i}`);
@@ -32,9 +17,9 @@ const probeFiles = 4;
 
 let filling: Uint8Array | undefined;
 /** Writes random bytes, because a compressing file system allocates no space for zeroes. */
-function fill(file: number, from: number, to: number): void {
+function fill(file: OpenFile, from: number, to: number): void {
   filling ??= randomFillSync(new Uint8Array(128 << 10));
-  for (let at = from; at < to; at += filling.length) writeFullyNow(file, filling.subarray(0, to - at), at);
+  for (let at = from; at < to; at += filling.length) file.writeNow(filling.subarray(0, to - at), at);
 }
 
 export class Reserve {
@@ -44,7 +29,10 @@ export class Reserve {
   #spares: string[] = [];
 
   /** Reuses the reserve of an earlier run, without writing anything. */
-  constructor(folder: string) {
+  constructor(
+    private readonly io: Io,
+    folder: string,
+  ) {
     this.#folder = folder;
     this.#path = join(folder, 'space');
     this.inspect();
@@ -61,9 +49,9 @@ export class Reserve {
   inspect(): void {
     this.#spares = [];
     try {
-      this.#spares = readdirSync(this.#folder).filter((name) => spareNames.includes(name));
-      const { size, blocks } = statSync(this.#path);
-      this.bytes = size > 1 << 20 && blocks === 0 ? 0 : size;
+      this.#spares = this.io.listNow(this.#folder).filter((name) => spareNames.includes(name));
+      const { sizeBytes = 0, allocatedBytes = 0 } = this.io.statNow(this.#path) ?? {};
+      this.bytes = sizeBytes > 1 << 20 && allocatedBytes === 0 ? 0 : sizeBytes;
     } catch {
       this.bytes = 0;
     }
@@ -72,17 +60,18 @@ export class Reserve {
   /** Grows the reserve. If the disk fills up, it keeps the space allocated so far and throws. */
   growTo(bytes: number): void {
     this.#makeFolder();
-    const file = this.#open();
+    const file = this.io.openNow(this.#path, 'create');
     try {
-      ftruncateSync(file, this.bytes);
+      file.truncateNow(this.bytes);
       fill(file, this.bytes, bytes);
     } finally {
-      this.bytes = fstatSync(file).size;
+      this.bytes = file.sizeNow();
       // Sync now. Otherwise the kernel flushes everything at once later, which delays log syncs.
-      syncFileThen(file, () => closeSync(file));
+      const close = () => file.closeNow();
+      file.sync().then(close, close);
     }
     for (const name of spareNames.filter((each) => !this.#spares.includes(each))) {
-      withDescriptor(() => writeFileSync(join(this.#folder, name), '', { mode: 0o600 }));
+      this.io.openNow(join(this.#folder, name), 'create').closeNow();
       this.#spares.push(name);
     }
   }
@@ -92,16 +81,11 @@ export class Reserve {
     if (this.bytes === 0) return false;
     this.bytes = Math.max(0, this.bytes - bytes);
     try {
-      const file = this.#open();
-      try {
-        ftruncateSync(file, this.bytes);
-      } finally {
-        closeSync(file);
-      }
+      withFileNow(this.io, this.#path, 'create', (file) => file.truncateNow(this.bytes));
     } catch {
       // On a copy-on-write file system, even truncation may need space.
       this.bytes = 0;
-      rmSync(this.#path, { force: true });
+      this.io.removeNow(this.#path);
     }
     return true;
   }
@@ -109,7 +93,7 @@ export class Reserve {
   /** Releases one inode. Returns false if none is left. */
   releaseFile(): boolean {
     const name = this.#spares.pop();
-    if (name !== undefined) rmSync(join(this.#folder, name), { force: true });
+    if (name !== undefined) this.io.removeNow(join(this.#folder, name));
     return name !== undefined;
   }
 
@@ -121,25 +105,15 @@ export class Reserve {
     this.#makeFolder();
     const paths = Array.from({ length: probeFiles }, (_, i) => join(this.#folder, `probe-${i}`));
     try {
-      for (const path of paths) {
-        const file = withDescriptor(() => openSync(path, 'w', 0o600));
-        try {
-          fill(file, 0, Math.ceil(bytes / probeFiles));
-        } finally {
-          closeSync(file);
-        }
-      }
+      for (const path of paths)
+        withFileNow(this.io, path, 'replace', (file) => fill(file, 0, Math.ceil(bytes / probeFiles)));
     } finally {
-      for (const path of paths) rmSync(path, { force: true });
+      for (const path of paths) this.io.removeNow(path);
     }
   }
 
   /** Creates the folder but not its parent. A missing parent means that the data directory is being deleted. */
   #makeFolder(): void {
-    if (!existsSync(this.#folder)) mkdirSync(this.#folder, 0o700);
-  }
-
-  #open(): number {
-    return withDescriptor(() => openSync(this.#path, constants.O_WRONLY | constants.O_CREAT, 0o600));
+    if (!this.io.exists(this.#folder)) this.io.makeFolderNow(this.#folder);
   }
 }

@@ -19,7 +19,7 @@ export class ReservedDisk extends NodeDisk {
   }
 
   isTight(): boolean {
-    return this.#volume.headroomBytes < 2 * segmentBytes;
+    return this.#volume.headroomBytes < 2 * this.io.scaled(segmentBytes);
   }
 
   override open(path: string): DiskFile {

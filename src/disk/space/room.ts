@@ -1,7 +1,5 @@
 /** The interface through which writers get space on a full disk. `Volume` implements it with its reserve. */
-import { writeSync } from 'node:fs';
 import { constants } from 'node:os';
-import type { Bytes } from '../../base/bytes.js';
 import { codeOf } from '../platform.js';
 
 export interface DiskReserve {
@@ -33,7 +31,3 @@ export function isDiskFull(cause: unknown): boolean {
 
 export const noSpaceError = (why: string): Error =>
   Object.assign(new Error(`no space left on device: ${why}`), { code: 'ENOSPC' });
-
-export function writeFullyNow(file: number, bytes: Bytes, offset: number): void {
-  for (let at = 0; at < bytes.length; ) at += writeSync(file, bytes, at, bytes.length - at, offset + at);
-}

@@ -7,6 +7,7 @@ import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
+import { nodeIo } from '../node-io.js';
 import { isDiskFull } from './room.js';
 import { mebibyte, Volume } from './volume.js';
 
@@ -20,7 +21,7 @@ function volumeOf(t: TestContext, { megabytes = 8, reserveBytes = 0, dataBytes =
   const stats = { type: 0, bsize: 4096, blocks, bavail: blocks, files: 1000, ffree: 1000 };
   const reserveFolder = join(path, 'reserve');
   const options = { path, reserveFolder, reserveBytes, dataBytes: () => dataBytes, log: silentLogger, refused() {} };
-  const open = () => new Volume({ ...options, statfs: () => stats });
+  const open = () => new Volume({ ...options, io: { ...nodeIo, volumeNow: () => stats } });
   return { volume: open(), open, stats, reserveFolder, held: () => statSync(join(reserveFolder, 'space')).size };
 }
 

@@ -6,10 +6,10 @@
  * The volume is low when the headroom is gone. The margin absorbs the writes in flight until the alarm stops them. The
  * reserve is a file, so other programs cannot take it: a write that fails gets a piece of it and is retried.
  */
-import { statfsSync, utimes } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
+import type { Io, VolumeStats } from '../io.js';
+import { nodeIo } from '../node-io.js';
 import { blockBytesOf } from '../platform.js';
 import { Reserve, spareFilesMax } from './reserve.js';
 import { type DiskReserve, isDiskFull } from './room.js';
@@ -27,9 +27,9 @@ const probeBytes = 256 << 10;
 const freeFilesMin = 8;
 const retryMs = 200;
 
-export type VolumeStats = Record<'type' | 'bsize' | 'blocks' | 'bavail' | 'files' | 'ffree', number>;
-
 export interface VolumeOptions {
+  /** Default: the operating system. */
+  readonly io?: Io;
   /** An existing folder on the volume. */
   readonly path: string;
   readonly reserveFolder: string;
@@ -40,8 +40,6 @@ export interface VolumeOptions {
   readonly log: Logger;
   /** Called when the system has refused a write. */
   readonly refused: () => void;
-  /** Replaces `statfs` in tests. */
-  readonly statfs?: ((path: string) => VolumeStats) | undefined;
 }
 
 export class Volume implements DiskReserve {
@@ -49,6 +47,7 @@ export class Volume implements DiskReserve {
   /** Both are `Infinity` if the file system does not report them. */
   sizeBytes = Number.POSITIVE_INFINITY;
   availableBytes = Number.POSITIVE_INFINITY;
+  readonly #io: Io;
   readonly #options: VolumeOptions;
   readonly #reserve: Reserve;
   #freeFiles = Number.POSITIVE_INFINITY;
@@ -66,14 +65,15 @@ export class Volume implements DiskReserve {
   constructor(options: VolumeOptions) {
     this.path = options.path;
     this.#options = options;
-    this.#reserve = new Reserve(options.reserveFolder);
+    this.#io = options.io ?? nodeIo;
+    this.#reserve = new Reserve(this.#io, options.reserveFolder);
     this.measure();
   }
 
   measure(): void {
     let stats: VolumeStats;
     try {
-      stats = (this.#options.statfs ?? statfsSync)(this.path);
+      stats = this.#io.volumeNow(this.path);
     } catch {
       return;
     }
@@ -95,8 +95,8 @@ export class Volume implements DiskReserve {
   get targetBytes(): number {
     const { reserveBytes, dataBytes } = this.#options;
     if (reserveBytes !== 0) return Math.max(reserveBytes, 0);
-    const wanted = reserveBytesMin + Math.floor(dataBytes() / mebibyte) * mebibyte;
-    return Math.floor(Math.min(wanted, reserveBytesMax, this.sizeBytes / 8));
+    const wanted = this.#io.scaled(reserveBytesMin) + Math.floor(dataBytes() / mebibyte) * mebibyte;
+    return Math.floor(Math.min(wanted, this.#io.scaled(reserveBytesMax), this.sizeBytes / 8));
   }
 
   /** The bytes that can be written before the volume counts as low. */
@@ -111,7 +111,7 @@ export class Volume implements DiskReserve {
 
   get #reportedHeadroom(): number {
     if (this.lacksInodes) return 0;
-    const margin = Math.min(this.sizeBytes / 32, marginBytesMax);
+    const margin = Math.min(this.sizeBytes / 32, this.#io.scaled(marginBytesMax));
     return Math.max(0, this.availableBytes + this.#reserve.bytes - this.targetBytes - margin);
   }
 
@@ -136,7 +136,7 @@ export class Volume implements DiskReserve {
     const reserve = this.#reserve;
     const target = this.targetBytes;
     if (reserve.bytes > target && this.headroomBytes > 0) reserve.release(reserve.bytes - target);
-    const step = Math.min(stepBytes, this.availableBytes - untakenBytes);
+    const step = Math.min(stepBytes, this.availableBytes - this.#io.scaled(untakenBytes));
     if (this.#isReserveWhole || step <= 0 || this.isWaiting) return false;
     try {
       reserve.growTo(Math.max(reserve.bytes, Math.min(target, reserve.bytes + step)));
@@ -157,13 +157,13 @@ export class Volume implements DiskReserve {
     if (this.#isReserveWhole && this.#reserve.bytes === this.targetBytes) return false;
     if (!this.#isTouching) {
       this.#isTouching = true;
-      utimes(this.path, new Date(), new Date(), () => {
+      void this.#io.touch(this.path).then(() => {
         this.#isTouching = false;
         this.#wantsMore = this.#mayWait && this.refill(stepBytes);
       });
     }
     // Beyond its minimum size, the reserve grows slowly, so that it does not compete with client writes.
-    return this.#wantsMore && this.#reserve.bytes < (this.#options.reserveBytes || reserveBytesMin);
+    return this.#wantsMore && this.#reserve.bytes < (this.#options.reserveBytes || this.#io.scaled(reserveBytesMin));
   }
 
   get #isReserveWhole(): boolean {
@@ -183,10 +183,11 @@ export class Volume implements DiskReserve {
   recover(): void {
     if (this.#reserveAtRefusal === undefined || this.#reportedHeadroom === 0 || this.isWaiting) return;
     const wanted = Math.min(this.#reserveAtRefusal, this.targetBytes);
-    if (this.#reserve.bytes < wanted) this.refill(Math.min(wanted - this.#reserve.bytes, 4 * reserveBytesMin));
+    if (this.#reserve.bytes < wanted)
+      this.refill(Math.min(wanted - this.#reserve.bytes, 4 * this.#io.scaled(reserveBytesMin)));
     if (this.#reserve.bytes < wanted) return;
     try {
-      this.#reserve.probe(probeBytes);
+      this.#reserve.probe(this.#io.scaled(probeBytes));
     } catch (cause) {
       if (isDiskFull(cause)) return;
     }
@@ -215,11 +216,11 @@ export class Volume implements DiskReserve {
   }
 
   async ensureInodes(): Promise<void> {
-    const probe = () => this.#reserve.probe(probeBytes);
+    const probe = () => this.#reserve.probe(this.#io.scaled(probeBytes));
     try {
       probe();
     } catch (cause) {
-      if (isDiskFull(cause)) await this.#persist(cause, () => this.#releaseForFile(probeBytes), probe);
+      if (isDiskFull(cause)) await this.#persist(cause, () => this.#releaseForFile(this.#io.scaled(probeBytes)), probe);
     }
   }
 
@@ -237,7 +238,7 @@ export class Volume implements DiskReserve {
           if (!this.#mayWait) throw cause;
           if (!hasWaited) this.#beginWaiting(cause);
           hasWaited = true;
-          await sleep(retryMs);
+          await this.#io.sleep(retryMs);
         }
         try {
           write();
@@ -278,7 +279,10 @@ export class Volume implements DiskReserve {
 
   /** The part of the reserve that optional work may use. */
   get #optionalBytes(): number {
-    return Math.max(0, this.#reserve.bytes - Math.floor(Math.min(this.targetBytes, reserveBytesMin) / 4));
+    return Math.max(
+      0,
+      this.#reserve.bytes - Math.floor(Math.min(this.targetBytes, this.#io.scaled(reserveBytesMin)) / 4),
+    );
   }
 
   spareBytes(): number {

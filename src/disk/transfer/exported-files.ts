@@ -2,13 +2,11 @@
  * Exports a point-in-time view of the value files in chunks, for a member that is catching up. It includes the saved
  * index, and a catalog that lists only the files. Every block is checked as it is read, so damage does not spread.
  */
-import { closeSync, fstatSync, openSync, read } from 'node:fs';
 import { basename } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { viewed } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
+import type { Io, OpenFile } from '../io.js';
 import { isIntact } from '../values/block.js';
 import { hasBit } from '../values/block-index.js';
 import { entriesOfMark } from '../values/catalog.js';
@@ -18,7 +16,6 @@ import { encodeHeader, frameHeaderBytes, headerBytes, sealFrame } from '../value
 import type { StoredValues } from '../values/stored-values.js';
 import type { StoredView } from '../values/stored-view.js';
 
-const readAt = promisify(read);
 const chunkBytes = 512 << 10;
 /** Databases below this size are sent in etcd's format, in a single request. */
 const plainBytesMin = 32 << 20;
@@ -35,17 +32,19 @@ export class ExportedFiles {
   readonly #view: StoredView;
   readonly #marks: readonly ValueFileMark[];
   readonly #failed: (cause: unknown) => void;
-  #index: number | undefined;
+  readonly #io: Io;
+  #index: OpenFile | undefined;
   #isClosed = false;
 
   /** `failed` is called if a value file is damaged or cannot be read. */
   static of(values: StoredValues, indexPath: string, failed: (cause: unknown) => void): ExportedFiles | undefined {
-    return values.files && values.sizeInUseBytes() >= plainBytesMin
+    return values.files && values.sizeInUseBytes() >= values.io.scaled(plainBytesMin)
       ? new ExportedFiles(values, indexPath, failed)
       : undefined;
   }
 
   private constructor(values: StoredValues, indexPath: string, failed: (cause: unknown) => void) {
+    this.#io = values.io;
     this.#failed = failed;
     this.#view = values.view(() => this.close());
     this.#view.closeRecords();
@@ -54,8 +53,8 @@ export class ExportedFiles {
       .map((file) => markOf(file, 0, []));
     for (const { valueFile, length } of this.#marks) this.lengths[basename(valueFile.path)] = length;
     try {
-      this.#index = openSync(indexPath, 'r');
-      this.lengths.index = fstatSync(this.#index).size;
+      this.#index = values.io.openNow(indexPath, 'read');
+      this.lengths.index = this.#index.sizeNow();
     } catch {
       // Without a saved index, the receiver builds its own.
     }
@@ -75,7 +74,7 @@ export class ExportedFiles {
       const bytes = new Uint8Array(Math.min(chunkBytes, length - offset));
       this.#checkOpen();
       // Ignore read errors, because the receiver validates the index and can rebuild it.
-      await readAt(this.#index ?? -1, bytes, 0, bytes.length, offset).catch(() => {});
+      await this.#index?.read(bytes, offset).catch(() => {});
       this.#checkOpen();
       yield { name: 'index', offset, bytes };
     }
@@ -83,15 +82,15 @@ export class ExportedFiles {
 
   async *#chunksOf({ valueFile, blocks, length }: ValueFileMark): AsyncGenerator<Chunk> {
     const { index, path } = valueFile;
-    for (this.#checkOpen(); valueFile.writtenBytes < length; this.#checkOpen()) await sleep(20);
+    for (this.#checkOpen(); valueFile.writtenBytes < length; this.#checkOpen()) await this.#io.sleep(20);
     for (let number = 0, offset = 0; number < blocks; ) {
       const ranges = offset === 0 ? index.dictionaryCopies : [];
       do ranges.push({ offset: index.offsetOf(number), end: valueFile.endOf(number++) });
-      while (number < blocks && valueFile.endOf(number) - offset <= chunkBytes);
+      while (number < blocks && valueFile.endOf(number) - offset <= this.#io.scaled(chunkBytes));
       const chunk = viewed(new Uint8Array(valueFile.endOf(number - 1) - offset));
       try {
         this.#checkOpen();
-        await readAt(valueFile.file, chunk.bytes, 0, chunk.bytes.length, offset);
+        await valueFile.file.read(chunk.bytes, offset);
         this.#checkOpen();
         const bad = ranges.find((range) => !isIntact(chunk, range.offset - offset, range.end - offset));
         if (bad !== undefined) throw damagedBytes(path, bad.offset, bad.end);
@@ -125,7 +124,7 @@ export class ExportedFiles {
   close(): void {
     this.#isClosed = true;
     this.#view.close();
-    if (this.#index !== undefined) closeSync(this.#index);
+    this.#index?.closeNow();
     this.#index = undefined;
   }
 }

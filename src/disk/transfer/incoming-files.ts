@@ -5,16 +5,14 @@
  * Rule: only the transfer that began last may write or take the files. Its token does not survive a restart.
  */
 import { createHash, randomUUID } from 'node:crypto';
-import { constants } from 'node:fs';
-import { type FileHandle, link, mkdir, open, readdir, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
 import { printBytes } from '../../base/go-text.js';
-import { syncFile } from '../platform.js';
+import { type Io, type OpenFile, withFile, writeFully } from '../io.js';
+import { makeFolders } from '../make-folders.js';
 import { reportProgress } from '../progress-channel.js';
 import { noSpaceError } from '../space/room.js';
 import { freeBytesOf } from '../values/held-files.js';
-import { writeFully } from '../values/write-blocks.js';
 
 const validName = /^(catalog|index|[\da-f]{16}\.values)$/;
 /** Extra space for the catalog, the records and the log. */
@@ -43,24 +41,31 @@ export interface FileIntake {
 }
 
 /** One instance per folder, because a repair reopens the folder while an operation may still be running. */
-const byFolder = new Map<string, IncomingFiles>();
+const instances = new WeakMap<Io, Map<string, IncomingFiles>>();
 
 export class IncomingFiles implements FileIntake {
   #transfer: { readonly token: string; readonly lengths: FileLengths } | undefined;
   #last: Promise<unknown> = Promise.resolve();
-  #usedMs = performance.now();
+  #usedMs: number;
 
-  static in(snapFolder: string): IncomingFiles {
+  static in(io: Io, snapFolder: string): IncomingFiles {
     const folder = resolve(incomingFolderIn(snapFolder));
-    const files = byFolder.get(folder) ?? new IncomingFiles(folder);
+    const byFolder = instances.get(io) ?? new Map<string, IncomingFiles>();
+    instances.set(io, byFolder);
+    const files = byFolder.get(folder) ?? new IncomingFiles(io, folder);
     byFolder.set(folder, files);
     return files;
   }
 
-  private constructor(readonly folder: string) {}
+  private constructor(
+    private readonly io: Io,
+    readonly folder: string,
+  ) {
+    this.#usedMs = io.nowMs();
+  }
 
   #inOrder<T>(act: () => Promise<T>): Promise<T> {
-    this.#usedMs = performance.now();
+    this.#usedMs = this.io.nowMs();
     const done = this.#last.then(act);
     this.#last = done.catch(() => {});
     return done;
@@ -78,27 +83,30 @@ export class IncomingFiles implements FileIntake {
       const copyBytes = copied.reduce((sum, [, length]) => sum + length, 0);
       const needed = entries.reduce(
         (sum, [name, length]) => sum + 1.05 * length - (present[name] ?? 0),
-        copyBytes + marginBytes,
+        copyBytes + this.io.scaled(marginBytes),
       );
-      if (freeBytesOf(this.folder) < needed)
+      if (freeBytesOf(this.folder, this.io) < needed)
         throw noSpaceError(`the snapshot needs ${printBytes(Math.ceil(needed))} more in ${this.folder}`);
       // Create all files now. If writes created them, removing the folder mid-transfer could leave a file without its
       // first chunks.
-      for (const [name] of entries) await (await open(join(this.folder, name), 'a', 0o600)).close();
+      for (const [name] of entries) await (await this.io.open(join(this.folder, name), 'create')).close();
       this.#transfer = { token: randomUUID(), lengths };
       return { token: this.#transfer.token, present };
     });
   }
 
   async #keepOnly(lengths: FileLengths): Promise<FileLengths> {
-    await mkdir(this.folder, { recursive: true, mode: 0o700 });
+    const { io } = this;
+    makeFolders(this.folder, io);
     const present: Record<string, number> = {};
-    for (const name of await readdir(this.folder)) {
+    for (const name of await io.list(this.folder)) {
       const path = join(this.folder, name);
-      if (!Object.hasOwn(lengths, name)) await rm(path, { recursive: true });
+      if (!Object.hasOwn(lengths, name)) await io.remove(path);
       else {
-        present[name] = Math.min(lengths[name] ?? 0, (await stat(path)).size);
-        await truncate(path, present[name]);
+        await withFile(io, path, 'update', (file) => {
+          present[name] = Math.min(lengths[name] ?? 0, file.sizeNow());
+          return file.truncate(present[name]);
+        });
       }
     }
     return present;
@@ -106,30 +114,28 @@ export class IncomingFiles implements FileIntake {
 
   async #canLink(): Promise<boolean> {
     const [file, other] = [join(this.folder, 'catalog'), join(this.folder, 'link')];
-    await writeFile(file, '', { mode: 0o600 });
-    return link(file, other).then(
-      () => rm(other).then(() => true),
+    await (await this.io.open(file, 'replace')).close();
+    return this.io.link(file, other).then(
+      () => this.io.remove(other).then(() => true),
       () => false,
     );
   }
 
   write(place: ChunkPosition, bytes: Bytes): Promise<void> {
     return this.#withFile(place, async (file) => {
-      await writeFully(file.fd, bytes, place.offset);
-      if ((place.offset % syncBytes) + bytes.length >= syncBytes) await syncFile(file.fd);
+      await writeFully(file, bytes, place.offset);
+      if ((place.offset % syncBytes) + bytes.length >= syncBytes) await file.sync();
     });
   }
 
   has(place: ChunkPosition, length: number, hash: string): Promise<boolean> {
     return this.#withFile(place, async (file) => {
-      const { buffer, bytesRead } = await file.read(new Uint8Array(Math.min(length, chunkBytesMax)), {
-        position: place.offset,
-      });
-      return hashOfChunk(buffer.subarray(0, bytesRead)) === hash;
+      const bytes = new Uint8Array(Math.min(length, chunkBytesMax));
+      return hashOfChunk(bytes.subarray(0, await file.read(bytes, place.offset))) === hash;
     });
   }
 
-  #withFile<T>({ token, name, offset }: ChunkPosition, use: (file: FileHandle) => Promise<T>): Promise<T> {
+  #withFile<T>({ token, name, offset }: ChunkPosition, use: (file: OpenFile) => Promise<T>): Promise<T> {
     return this.#inOrder(async () => {
       if (!Object.hasOwn(this.#lengthsOf(token), name) || !isSize(offset)) throw new Error('invalid chunk');
       reportProgress();
@@ -137,14 +143,14 @@ export class IncomingFiles implements FileIntake {
     });
   }
 
-  async #use<T>(name: string, use: (file: FileHandle) => Promise<T>): Promise<T> {
+  async #use<T>(name: string, use: (file: OpenFile) => Promise<T>): Promise<T> {
     const path = join(this.folder, name);
-    const file = await open(path, constants.O_RDWR);
+    const file = await this.io.open(path, 'update');
     try {
       return await use(file);
     } catch (cause) {
       // After a failed sync, the page cache may hold bytes that never reached the disk.
-      await rm(path, { force: true });
+      await this.io.remove(path);
       throw cause;
     } finally {
       await file.close();
@@ -159,7 +165,7 @@ export class IncomingFiles implements FileIntake {
   /** Completes the transfer once all chunks are confirmed. `move` renames the folder to its final name. */
   take(token: string, move: (folder: string) => Promise<void>): Promise<void> {
     return this.#inOrder(async () => {
-      for (const name of Object.keys(this.#lengthsOf(token))) await this.#use(name, (file) => syncFile(file.fd));
+      for (const name of Object.keys(this.#lengthsOf(token))) await this.#use(name, (file) => file.sync());
       this.#transfer = undefined;
       await move(this.folder);
     });
@@ -169,13 +175,13 @@ export class IncomingFiles implements FileIntake {
    * Removes the files of an abandoned transfer. Called while the member is applying entries, and so needs no snapshot.
    */
   removeIfAbandoned(): void {
-    if (performance.now() - this.#usedMs >= abandonedMs) void this.remove();
+    if (this.io.nowMs() - this.#usedMs >= abandonedMs) void this.remove();
   }
 
   remove(): Promise<void> {
     return this.#inOrder(() => {
       this.#transfer = undefined;
-      return rm(this.folder, { recursive: true, force: true });
+      return this.io.remove(this.folder);
     });
   }
 }

@@ -3,50 +3,64 @@
  * revisions. Its `db` file holds the other records, in etcd's format.
  */
 
-import { existsSync, statSync } from 'node:fs';
-import { link, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { revisionBytes, writeRevision } from '../../mvcc/revision-bytes.js';
 import type { BoltEntry } from '../../wire/bolt/bolt-file.js';
 import { damagedBytes } from '../damage.js';
+import { type Io, withFile } from '../io.js';
+import { makeFolders } from '../make-folders.js';
 import type { DiskReserve } from '../space/room.js';
-import { copyDurably } from '../unfinished-file.js';
 import { listedBlocks } from '../values/listed-blocks.js';
 import { readCatalog } from '../values/stopped-catalog.js';
 import { valueFileName } from '../values/value-file.js';
+import { writeWithReserve } from '../values/write-blocks.js';
 
-export const isReceivedFolder = (path: string): boolean =>
-  statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+export const isReceivedFolder = (io: Io, path: string): boolean => io.statNow(path)?.isFolder === true;
 
 /** The file in etcd's format, for either kind of snapshot. */
-export const databaseOfReceived = (path: string): string => (isReceivedFolder(path) ? join(path, 'db') : path);
+export const databaseOfReceived = (io: Io, path: string): string =>
+  isReceivedFolder(io, path) ? join(path, 'db') : path;
 
 /** Populates a new value folder. The snapshot is left unchanged, so this can be repeated after a crash. */
-export async function copyReceivedFiles(from: string, to: string, room?: DiskReserve): Promise<void> {
-  await mkdir(to, { recursive: true, mode: 0o700 });
+export async function copyReceivedFiles(io: Io, from: string, to: string, room?: DiskReserve): Promise<void> {
+  makeFolders(to, io);
   const copy = async (name: string) => {
-    const attempt = () => copyDurably(join(from, name), join(to, name));
-    try {
-      attempt();
-    } catch (cause) {
+    await io.copy(join(from, name), join(to, name)).catch((cause: unknown) => {
       if (room === undefined) throw cause;
-      await room.repeat(cause, 4 << 20, attempt);
-    }
+      return copyWithReserve(io, join(from, name), join(to, name), room);
+    });
+    await withFile(io, join(to, name), 'update', (file) => file.sync());
   };
-  const names = readCatalog(from).map(({ number }) => valueFileName(number));
+  const names = readCatalog(from, undefined, undefined, io).map(({ number }) => valueFileName(number));
   for (const growing of ['catalog', ...names.splice(-1)]) await copy(growing);
-  if (existsSync(join(from, 'index'))) names.push('index');
-  for (const name of names) await link(join(from, name), join(to, name)).catch(() => copy(name));
+  if (io.exists(join(from, 'index'))) names.push('index');
+  for (const name of names) await io.link(join(from, name), join(to, name)).catch(() => copy(name));
+}
+
+/** Copies a file piece by piece, so that each write can get space from the reserve. */
+async function copyWithReserve(io: Io, from: string, to: string, room: DiskReserve): Promise<void> {
+  const target = room.creating(() => io.openNow(to, 'replace'));
+  const piece = new Uint8Array(io.scaled(1 << 20));
+  try {
+    await withFile(io, from, 'read', async (source) => {
+      for (let at = 0, length = 1; length > 0; at += length) {
+        length = await source.read(piece, at);
+        await writeWithReserve(target, piece.subarray(0, length), at, room.repeat.bind(room));
+      }
+    });
+  } finally {
+    await target.close();
+  }
 }
 
 /** Returns the newest row at or before `revision`, encoded as an etcd database entry. */
-export function newestRowIn(folder: string, revision: number): BoltEntry | undefined {
+export function newestRowIn(io: Io, folder: string, revision: number): BoltEntry | undefined {
   let newest: BoltEntry | undefined;
-  for (const file of readCatalog(folder).reverse()) {
+  for (const file of readCatalog(folder, undefined, undefined, io).reverse()) {
     if (newest !== undefined) break;
     if (file.index.mainOf(0) > revision) continue;
     const [path, dropped] = [join(folder, valueFileName(file.number)), new Set(file.dropped)];
-    for (const { block, rowsBefore, offset, end } of listedBlocks(path, file)) {
+    for (const { block, rowsBefore, offset, end } of listedBlocks(path, file, undefined, io)) {
       if (block === undefined) throw damagedBytes(path, offset, end);
       if (block.main > revision) break;
       for (; block.hasRow && block.main <= revision; block.next()) {

@@ -2,21 +2,26 @@
  * A cache of recently read blocks, in memory that is allocated once. Each block can be in one slot only, so a lookup is
  * a single comparison. Of the blocks that are larger than a slot, only the last one is kept.
  */
-import { readSync } from 'node:fs';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { type Viewed, viewed } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
+import type { Io } from '../io.js';
 import { type Block, blockBytesMax } from './block.js';
 import { ReadWindows, type WindowSource } from './read-windows.js';
 
 const slotBytes = blockBytesMax;
-const slotsPerArena = 1024;
+const slotsPerArenaMax = 1024;
 const empty = -1;
 
 class Arena {
   /** Not a `Buffer`: views of a `Buffer` cost twice as much, and every value that is read is a view. */
-  readonly bytes: Bytes = new Uint8Array(slotBytes * slotsPerArena);
-  readonly view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);
+  readonly bytes: Bytes;
+  readonly view: DataView;
+
+  constructor(slots: number) {
+    this.bytes = new Uint8Array(slotBytes * slots);
+    this.view = new DataView(this.bytes.buffer);
+  }
 }
 
 /** The file from which the cache reads. */
@@ -34,7 +39,7 @@ export class BlockCache {
   readonly #offsets: Float64Array;
   readonly #lengths: Uint16Array;
   readonly #arenas: (Arena | undefined)[] = [];
-  readonly #windows = new ReadWindows();
+  readonly #windows: ReadWindows;
   /** Position of the last miss. */
   #missValueFile = empty;
   #missOffset = 0;
@@ -42,8 +47,9 @@ export class BlockCache {
   #stored = viewed(noBytes);
   #large: (Viewed & { readonly end: number }) | undefined;
 
-  constructor(sizeBytes: number) {
-    this.#slots = Math.max(slotsPerArena, Math.floor(sizeBytes / slotBytes));
+  constructor(io: Io, sizeBytes: number) {
+    this.#slots = Math.ceil(io.scaled(Math.max(slotsPerArenaMax * slotBytes, sizeBytes)) / slotBytes);
+    this.#windows = new ReadWindows(io);
     this.#valueFiles = new Float64Array(this.#slots).fill(empty);
     this.#offsets = new Float64Array(this.#slots);
     this.#lengths = new Uint16Array(this.#slots);
@@ -64,8 +70,8 @@ export class BlockCache {
       this.#large = { bytes: block.bytes, view: block.view, end: block.end };
       return;
     }
-    const arena = this.#arena(Math.floor(at / slotsPerArena));
-    const start = (at % slotsPerArena) * slotBytes;
+    const arena = this.#arena(Math.floor(at / slotsPerArenaMax));
+    const start = (at % slotsPerArenaMax) * slotBytes;
     if (!isHit) {
       arena.bytes.set(block.bytes.subarray(0, block.end), start);
       this.#valueFiles[at] = source.number;
@@ -87,13 +93,13 @@ export class BlockCache {
     const { bytes } = this.#stored;
     const isRead =
       (isNear && this.#windows.copy(source, offset, end, bytes, 0)) ||
-      readSync(source.file, bytes, 0, length, offset) === length;
+      source.file.readNow(bytes, 0, length, offset) === length;
     const damage = () => damagedBytes(source.path, offset, end);
     if (!isRead || !block.openStored(this.#stored, 0, length, source.dictionary, damage)) throw damage();
   }
 
   #arena(number: number): Arena {
-    this.#arenas[number] ??= new Arena();
+    this.#arenas[number] ??= new Arena(Math.min(this.#slots, slotsPerArenaMax));
     return this.#arenas[number];
   }
 }

@@ -15,12 +15,12 @@
  * Numbers are little-endian. The checksum (CRC-32C) covers everything after it. Revisions ascend within a block.
  */
 
-import { readSync } from 'node:fs';
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { Compressor, Decompressor, type Viewed, viewed } from '../../wire/lz.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { checksum } from '../checksum.js';
+import type { Io, OpenFile } from '../io.js';
 
 export const blockHeaderBytes = 8;
 export const rowHeaderBytes = 16;
@@ -101,12 +101,12 @@ export function encodeDictionary(dictionary: Bytes): Bytes {
 }
 
 /** Reads what precedes a file's first block. One copy of the dictionary may be on a bad sector. */
-export function readHead(file: number, length: number): Bytes {
+export function readHead(file: OpenFile, length: number): Bytes {
   const head = new Uint8Array(length);
   const failures: unknown[] = [];
   for (let at = 0; at < length; at += length / 2) {
     try {
-      readSync(file, head, at, length / 2, at);
+      file.readNow(head, at, length / 2, at);
     } catch (cause) {
       if (failures.push(cause) === 2) throw cause;
     }
@@ -314,12 +314,17 @@ export class BlockWriter {
    */
   isDense = true;
   readonly #slabBytes: number;
+  readonly #bytesMax: number;
+  readonly #packedBytesMax: number;
   #spare: ArrayBufferLike[] = [];
 
   constructor(
     slabBytes: number,
     readonly isForPacking = false,
+    { scaled }: Pick<Io, 'scaled'> = { scaled: (bytes) => bytes },
   ) {
+    this.#bytesMax = scaled(blockBytesMax);
+    this.#packedBytesMax = scaled(packedBlock.bytesMax);
     this.#slabBytes = slabBytes;
     this.slab = new Uint8Array(slabBytes);
     this.view = new DataView(this.slab.buffer);
@@ -336,7 +341,7 @@ export class BlockWriter {
   /** Whether a row of this length fits into the current block. */
   fits(valueLength: number): boolean {
     const rowBytes = rowHeaderBytes + valueLength;
-    const bytesMax = this.isForPacking && this.rows < packedBlock.rowsMax ? packedBlock.bytesMax : blockBytesMax;
+    const bytesMax = this.isForPacking && this.rows < packedBlock.rowsMax ? this.#packedBytesMax : this.#bytesMax;
     return this.end + rowBytes <= this.slab.length && (this.isEmpty || this.length + rowBytes <= bytesMax);
   }
 

@@ -6,10 +6,10 @@
  *     0, 'I', number 8, chunk 4       -> packed index of 256 blocks
  *     0, 'D', number 8, sequence 4    -> dropped rows, 4 each
  */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
 import { viewed } from '../../wire/lz.js';
+import { nodeIo } from '../node-io.js';
 
 export const manifestIn = (folder: string): string => join(folder, 'catalog');
 /** The catalog's path in formats 1 to 3. */
@@ -19,8 +19,8 @@ export const lmdbCatalogIn = (folder: string): string => join(folder, 'book.lmdb
  * The catalog's path in a values folder. If both formats exist, as during a migration or a rollback, the newer one
  * wins.
  */
-export const catalogIn = (folder: string): string =>
-  !existsSync(manifestIn(folder)) && existsSync(lmdbCatalogIn(folder)) ? lmdbCatalogIn(folder) : manifestIn(folder);
+export const catalogIn = (folder: string, io = nodeIo): string =>
+  !io.exists(manifestIn(folder)) && io.exists(lmdbCatalogIn(folder)) ? lmdbCatalogIn(folder) : manifestIn(folder);
 
 /** Encodes a record's entry name. Bucket names are ASCII. */
 export function recordName(bucket: string, key: Bytes): Bytes {

@@ -6,7 +6,6 @@
  * background. It gets the commits that were made meanwhile, and then replaces the old file.
  */
 
-import { existsSync, rmSync, statSync } from 'node:fs';
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
@@ -14,7 +13,8 @@ import type { RecordVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import { DatabaseFile } from '../database-file.js';
-import { codeOf, syncFolder, syncFolderNow } from '../platform.js';
+import type { Io } from '../io.js';
+import { codeOf } from '../platform.js';
 import type { DiskReserve } from '../space/room.js';
 import { hasBit, packedEntryBytes } from './block-index.js';
 import {
@@ -56,6 +56,7 @@ export interface RecordsView {
 }
 
 export interface CatalogParts {
+  readonly io: Io;
   readonly room?: DiskReserve | undefined;
   readonly valueFile: (number: number) => ValueFile | undefined;
   /** The committed drops of a file, one bit per row. Undefined while a commit is waiting. */
@@ -98,17 +99,18 @@ export class Catalog {
   constructor(folder: string, parts: CatalogParts) {
     this.#folder = folder;
     this.#parts = parts;
+    const { io } = parts;
     const path = manifestIn(folder);
-    if (!existsSync(path)) Manifest.createNow(path, parts.room, (add) => copyOldEntries(folder, add));
+    if (!io.exists(path)) Manifest.createNow(io, path, parts.room, (add) => copyOldEntries(io, folder, add));
     // The previous process may have died between renaming the file and syncing the folder.
-    else syncFolderNow(folder);
-    const source = new DatabaseFile(path);
+    else io.syncFolderNow(folder);
+    const source = new DatabaseFile(path, io);
     try {
       const content = readManifest(path, source);
-      for (const end of ['-lock', '']) rmSync(lmdbCatalogIn(folder) + end, { force: true });
+      for (const end of ['-lock', '']) io.removeNow(lmdbCatalogIn(folder) + end);
       this.#records = content.records;
       this.#files = content.files;
-      this.manifest = Manifest.open(path, content, parts.room);
+      this.manifest = Manifest.open(io, path, content, parts.room);
     } finally {
       source.close();
     }
@@ -226,7 +228,7 @@ export class Catalog {
           this.#relisted.clear();
         });
       });
-      if (this.manifest === next) await syncFolder(this.#folder);
+      if (this.manifest === next) await this.#parts.io.syncFolder(this.#folder);
     } else if (running === undefined && this.#toRelist !== undefined) {
       await this.#relist(this.#toRelist);
     } else if (running === undefined && this.#isCheckpointDue) {
@@ -278,7 +280,11 @@ export class Catalog {
   get #isCheckpointDue(): boolean {
     const { length } = this.manifest;
     if (this.#views === 0 && this.#rewriteFailed !== undefined) return true;
-    if (this.#views > 0 || length < Math.max(2 * this.sizeBytes, this.#failedAtBytes) + outdatedBytesMin) return false;
+    if (
+      this.#views > 0 ||
+      length < Math.max(2 * this.sizeBytes, this.#failedAtBytes) + this.#parts.io.scaled(outdatedBytesMin)
+    )
+      return false;
     return (this.#parts.room?.spareBytes() ?? Infinity) > this.sizeBytes;
   }
 
@@ -338,9 +344,9 @@ export function entriesOfMark(mark: ValueFileMark, dropLists: number): [name: By
   return entries;
 }
 
-function copyOldEntries(folder: string, add: (page: Page) => void): void {
-  if (!statSync(lmdbCatalogIn(folder), { throwIfNoEntry: false })?.size) return;
-  const old = new StoppedCatalog(lmdbCatalogIn(folder));
+function copyOldEntries(io: Io, folder: string, add: (page: Page) => void): void {
+  if (!io.statNow(lmdbCatalogIn(folder))?.sizeBytes) return;
+  const old = new StoppedCatalog(lmdbCatalogIn(folder), new DatabaseFile(lmdbCatalogIn(folder), io));
   try {
     old.eachEntry((name, value) => add(pageOf(name, value)));
   } finally {

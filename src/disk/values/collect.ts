@@ -5,7 +5,7 @@
  * The store continues to work during the copy. Only rows whose drop was committed before the copy began are left out.
  * Rows dropped later are marked in the new file when it replaces the old ones.
  */
-import { syncFile, syncFolder } from '../platform.js';
+import type { Io } from '../io.js';
 import { hasBit } from './block-index.js';
 import type { Piece } from './recode.js';
 import type { ValueFile } from './value-file.js';
@@ -69,6 +69,7 @@ function isWorthwhile(run: readonly ValueFile[], { eager, liveBytesOf }: RunRule
  * false if nothing was written.
  */
 export async function collect(
+  io: Io,
   folder: string,
   pieces: AsyncIterable<Piece>,
   into: ValueFile,
@@ -78,16 +79,16 @@ export async function collect(
     await writeWithReserve(into.file, bytes, into.length, repeat);
     into.index.unpack(index);
     Object.assign(into, { length: into.length + bytes.length, rows, plainBytes, isRecoded: true });
-    if (into.length - into.writtenBytes >= syncBytes) {
-      await syncFile(into.file);
+    if (into.length - into.writtenBytes >= io.scaled(syncBytes)) {
+      await into.file.sync();
       into.writtenBytes = into.length;
     }
     goOn();
   }
   if (!into.isRecoded) return false;
   into.index.trim();
-  await syncFile(into.file);
-  await syncFolder(folder);
+  await into.file.sync();
+  await io.syncFolder(folder);
   into.writtenBytes = into.length;
   return true;
 }

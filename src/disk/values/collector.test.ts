@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { testIo } from '../fixtures/test-io.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 const valueBytes = 100_000;
@@ -20,8 +21,10 @@ async function sparseStore(t: TestContext, dropped: number) {
     },
     onCollectFailed: (why) => world.failures.push(why),
     fileBytes: 80 * valueBytes,
-    freeBytes: () => world.free(),
-    nowMs: () => world.nowMs,
+    io: testIo(
+      () => world.free(),
+      () => world.nowMs,
+    ),
   });
   t.after(() => store.close().then(() => rmSync(folder, { recursive: true })));
   for (let main = 1; main <= 80; main++) store.append(main, 0, false, new Uint8Array(valueBytes).fill(main));

@@ -15,6 +15,7 @@ import { isBug } from '../../base/check.js';
 import type { DiskCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
+import type { Io } from '../io.js';
 import { codeOf } from '../platform.js';
 import { type DiskReserve, isDiskFull } from '../space/room.js';
 import type { Catalog } from './catalog.js';
@@ -28,6 +29,7 @@ import type { ValueFiles } from './value-files.js';
 import { burstWindowMs, WriteBurst } from './write-burst.js';
 
 export interface CollectorParts {
+  readonly io: Io;
   readonly folder: string;
   readonly fileBytes: number;
   readonly catalog: Catalog;
@@ -38,7 +40,6 @@ export interface CollectorParts {
   readonly counters: DiskCounters;
   readonly freeBytes: () => number;
   readonly room: DiskReserve | undefined;
-  readonly nowMs: () => number;
   readonly compression: Compression;
   readonly mayUseThread: boolean;
   /** Returns false if the disk is nearly full. */
@@ -85,7 +86,7 @@ export class Collector {
   readonly #parts: CollectorParts;
   readonly #recoder: Recoder;
   readonly #burst = new WriteBurst();
-  #retry: NodeJS.Timeout | undefined;
+  #cancelRetry: (() => void) | undefined;
   #copy: Copy | undefined;
   #copying: Promise<void> | undefined;
   #isStopped = false;
@@ -97,7 +98,7 @@ export class Collector {
 
   constructor(parts: CollectorParts) {
     this.#parts = parts;
-    this.#recoder = new Recoder(parts.mayUseThread);
+    this.#recoder = new Recoder(parts.io, parts.mayUseThread);
   }
 
   get isCopying(): boolean {
@@ -111,7 +112,7 @@ export class Collector {
   /** Starts no more copies, and gives up one that is not complete. */
   stop(): void {
     this.#isStopped = true;
-    clearTimeout(this.#retry);
+    this.#cancelRetry?.();
   }
 
   /** Waits for the current copy and deletes it, when there will be no commit to place it. */
@@ -142,14 +143,14 @@ export class Collector {
     const { catalog, valueFiles, held, counters } = this.#parts;
     const copy = this.#copy;
     if (copy === undefined || !copy.isWhole) return;
-    const beganMs = performance.now();
+    const beganMs = this.#parts.io.nowMs();
     this.#copy = undefined;
     this.#replace(copy);
     await catalog.commit();
     const replaced = copy.sources.map(({ valueFile }) => valueFile);
     held.add(replaced, (valueFile) => valueFile.remove());
     valueFiles.measure();
-    counters.commitRebalanceSeconds.observe((performance.now() - beganMs) / 1000);
+    counters.commitRebalanceSeconds.observe((this.#parts.io.nowMs() - beganMs) / 1000);
   }
 
   /** Starts copying the next files that are worth reclaiming or compressing. */
@@ -157,7 +158,7 @@ export class Collector {
     if (this.#copy !== undefined || this.#isStopped) return;
     const { valueFiles, changes, fileBytes } = this.#parts;
     const eager = this.#asked.length > 0;
-    if (!eager && this.#parts.nowMs() < this.#pausedUntilMs) return;
+    if (!eager && this.#parts.io.nowMs() < this.#pausedUntilMs) return;
     const isCommitted = (valueFile: ValueFile) => valueFile !== valueFiles.last && !changes.hasBlocksOf(valueFile);
     const rules: RunRules = {
       fileBytes,
@@ -199,16 +200,21 @@ export class Collector {
   }
 
   #waitsForBurst(): boolean {
-    const { valueFiles, nowMs, freeBytes, copied } = this.#parts;
+    const { valueFiles, io, freeBytes, copied } = this.#parts;
     const bytes = valueFiles.all.reduce(
       (sum, file) => sum + (file.isCompressed || file.isRecoded ? 0 : file.length),
       0,
     );
     const { last } = valueFiles;
-    const waits = this.#burst.postpones(nowMs(), last.number * this.#parts.fileBytes + last.length, bytes, freeBytes);
-    clearTimeout(this.#retry);
+    const waits = this.#burst.postpones(
+      io.nowMs(),
+      last.number * this.#parts.fileBytes + last.length,
+      bytes,
+      freeBytes,
+    );
+    this.#cancelRetry?.();
     // Check again later, in case no commit follows the burst.
-    if (waits) this.#retry = setTimeout(copied, burstWindowMs).unref();
+    if (waits) this.#cancelRetry = io.after(burstWindowMs, copied);
     return waits;
   }
 
@@ -240,7 +246,10 @@ export class Collector {
       if (isPostponed) copy.into.isRecoded = false;
       if (!isWhole) this.#discard();
     };
-    this.#copying = collect(folder, pieces, copy.into, { goOn, repeat: room?.repeatOptional.bind(room) })
+    this.#copying = collect(this.#parts.io, folder, pieces, copy.into, {
+      goOn,
+      repeat: room?.repeatOptional.bind(room),
+    })
       .then(ended, (cause: unknown) => this.#giveUp(cause, onlyCompresses))
       .finally(copied);
   }
@@ -259,7 +268,7 @@ export class Collector {
       for (const { valueFile } of this.#copy?.sources ?? []) valueFile.isRecoded = false;
     this.#discard();
     if (this.#isStopped) return;
-    this.#pausedUntilMs = this.#parts.nowMs() + pauseMs;
+    this.#pausedUntilMs = this.#parts.io.nowMs() + pauseMs;
     if (this.#asked.length > 0 && !onlyCompresses) this.finish(faultText(cause));
     else this.#parts.failed(faultText(cause));
   }

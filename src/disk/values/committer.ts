@@ -8,7 +8,7 @@
  * Rule: one commit runs at a time. Those requested meanwhile are combined into the next.
  */
 import type { DiskCounters } from '../../base/counters.js';
-import { syncFolder } from '../platform.js';
+import type { Io } from '../io.js';
 import type { DiskReserve } from '../space/room.js';
 import type { Catalog, SealedRecords } from './catalog.js';
 import type { Changes, ValueFileMark } from './changes.js';
@@ -23,6 +23,7 @@ export interface Commit {
 }
 
 export interface CommitterParts {
+  readonly io: Io;
   readonly folder: string;
   readonly catalog: Catalog;
   readonly changes: Changes;
@@ -107,19 +108,19 @@ export class Committer {
   }
 
   async #commit(commits: readonly Commit[]): Promise<void> {
-    const { folder, catalog, changes, counters, room } = this.#parts;
-    const beganMs = performance.now();
+    const { io, folder, catalog, changes, counters, room } = this.#parts;
+    const beganMs = io.nowMs();
     const blocks = commits.flatMap((commit) => commit.blocks);
     if (blocks.length > 0) {
       await writeBlocks(blocks, room?.repeat.bind(room));
-      if (blocks.some(({ offset }) => offset === 0)) await syncFolder(folder);
+      if (blocks.some(({ offset }) => offset === 0)) await io.syncFolder(folder);
       changes.written(blocks);
     }
-    const spillMs = performance.now();
+    const spillMs = io.nowMs();
     for (const { marks } of commits) for (const mark of marks) catalog.writeMark(mark);
-    const spilledMs = performance.now();
+    const spilledMs = io.nowMs();
     await catalog.commit(commits.map(({ records }) => records));
     counters.commitSpillSeconds.observe((spilledMs - spillMs) / 1000);
-    counters.commitWriteSeconds.observe((performance.now() - spilledMs + spillMs - beganMs) / 1000);
+    counters.commitWriteSeconds.observe((io.nowMs() - spilledMs + spillMs - beganMs) / 1000);
   }
 }

@@ -7,8 +7,8 @@
  * while there is enough space. The reasons are in docs/internals/decisions/held-views.md.
  */
 
-import { statfsSync } from 'node:fs';
 import type { DiskCounters } from '../../base/counters.js';
+import { nodeIo } from '../node-io.js';
 import { blockBytesOf } from '../platform.js';
 import type { StoredView } from './stored-view.js';
 import type { ValueFile } from './value-file.js';
@@ -111,9 +111,9 @@ export class HeldFiles {
 }
 
 /** Space left for files in the folder, or `Infinity` when the file system does not report it. */
-export function freeBytesOf(folder: string): number {
+export function freeBytesOf(folder: string, io = nodeIo): number {
   try {
-    const stats = statfsSync(folder);
+    const stats = io.volumeNow(folder);
     return stats.bavail * blockBytesOf(stats);
   } catch {
     return Number.POSITIVE_INFINITY;

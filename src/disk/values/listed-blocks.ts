@@ -1,8 +1,8 @@
 /** Reads the blocks of one value file of a stopped member, including damaged ones. */
 
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { Bytes } from '../../base/bytes.js';
 import { viewed } from '../../wire/lz.js';
+import { nodeIo } from '../node-io.js';
 import { Block, dictionaryIn, isIntact, readHead } from './block.js';
 import type { ListedFile } from './stopped-catalog.js';
 
@@ -27,12 +27,13 @@ export function* listedBlocks(
   path: string,
   { index, length }: ListedFile,
   badCopy?: (offset: number, end: number) => void,
+  io = nodeIo,
 ): Generator<ListedBlock> {
-  const descriptor = openSync(path, 'r');
+  const file = io.openNow(path, 'read');
   try {
     const block = new Block();
-    const { size } = fstatSync(descriptor);
-    let bytes: Bytes = readHead(descriptor, index.dictionaryBytes);
+    const size = file.sizeNow();
+    let bytes: Bytes = readHead(file, index.dictionaryBytes);
     const dictionary = dictionaryIn(bytes);
     for (const { offset, end } of index.dictionaryCopies)
       if (!isIntact(viewed(bytes), offset, end)) badCopy?.(offset, end);
@@ -44,12 +45,12 @@ export function* listedBlocks(
       if (end > to && end <= size) {
         bytes = new Uint8Array(Math.min(Math.max(end - offset, readBytes), size - offset));
         from = offset;
-        to = offset + readSync(descriptor, bytes, 0, bytes.length, offset);
+        to = offset + file.readNow(bytes, 0, bytes.length, offset);
       }
       const isWhole = end <= to && block.openStored(viewed(bytes), offset - from, end - from, dictionary);
       yield { offset, end, rowsBefore: index.rowsBefore(number), block: isWhole ? block : undefined };
     }
   } finally {
-    closeSync(descriptor);
+    file.closeNow();
   }
 }

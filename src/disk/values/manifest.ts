@@ -1,13 +1,10 @@
 /** An open manifest file (see `manifest-format.ts`). It has a temporary name while it is being created. */
-import { randomInt } from 'node:crypto';
-import { closeSync, fstatSync, ftruncateSync, open, openSync, readSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { promisify } from 'node:util';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { canMoveOpenFiles, rename, renameNow, syncFile, syncFileNow, syncFolderNow } from '../platform.js';
-import { type DiskReserve, isDiskFull, writeFullyNow } from '../space/room.js';
-import { withDescriptor } from '../spare-descriptors.js';
+import { type Io, type OpenFile, writeFully } from '../io.js';
+import { canMoveOpenFiles } from '../platform.js';
+import { type DiskReserve, isDiskFull } from '../space/room.js';
 import { entryHeaderBytes, type LargeValue, type Page, type Value } from './entry-table.js';
 import {
   bytesOf,
@@ -17,16 +14,15 @@ import {
   type ManifestContent,
   sealFrame,
 } from './manifest-format.js';
-import { type RetryWrite, writeFully, writeWithReserve } from './write-blocks.js';
+import { type RetryWrite, writeWithReserve } from './write-blocks.js';
 
 /** The target size of a frame. Its last entry may exceed it. */
 const frameBytes = 128 << 10;
 
 const unfinishedOf = (path: string): string => `${path}.tmp`;
-const openForUse = (path: string): number => withDescriptor(() => openSync(path, 'r+'));
 
-function createUnfinished(path: string, room: DiskReserve | undefined): number {
-  const create = () => withDescriptor(() => openSync(unfinishedOf(path), 'w+', 0o600));
+function createUnfinished(io: Io, path: string, room: DiskReserve | undefined): OpenFile {
+  const create = () => io.openNow(unfinishedOf(path), 'replace');
   return room ? room.creating(create) : create();
 }
 
@@ -36,14 +32,15 @@ export class Manifest {
   /** The appended length and the synced length. */
   length: number;
   syncedBytes: number;
-  #file: number | undefined;
+  #file: OpenFile | undefined;
   /** Large values that were appended, with their offsets in this file. */
   readonly #placed: [LargeValue, number][] = [];
 
   private constructor(
+    private readonly io: Io,
     readonly path: string,
-    file: number,
-    readonly salt = randomInt(2 ** 32),
+    file: OpenFile,
+    readonly salt = io.random(2 ** 32),
     length = headerBytes,
   ) {
     this.#file = file;
@@ -51,16 +48,16 @@ export class Manifest {
   }
 
   /** Opens an existing manifest, and truncates any torn write. */
-  static open(path: string, { salt, syncedBytes, length }: ManifestContent, room?: DiskReserve): Manifest {
-    rmSync(unfinishedOf(path), { force: true });
-    const file = openForUse(path);
-    const manifest = new Manifest(path, file, salt, length);
+  static open(io: Io, path: string, { salt, syncedBytes, length }: ManifestContent, room?: DiskReserve): Manifest {
+    io.removeNow(unfinishedOf(path));
+    const file = io.openNow(path, 'update');
+    const manifest = new Manifest(io, path, file, salt, length);
     try {
-      if (fstatSync(file).size === syncedBytes) return manifest;
+      if (file.sizeNow() === syncedBytes) return manifest;
       // Rewrite the unsynced tail, because after a failed sync the page cache holds bytes that it will never flush.
       manifest.#writeNow(manifest.#read({ offset: syncedBytes, length: length - syncedBytes }), syncedBytes, room);
-      ftruncateSync(file, length);
-      syncFileNow(file);
+      file.truncateNow(length);
+      file.syncNow();
       return manifest;
     } catch (cause) {
       manifest.close();
@@ -69,8 +66,13 @@ export class Manifest {
   }
 
   /** Creates the file atomically. `fill` supplies its entries. */
-  static createNow(path: string, room: DiskReserve | undefined, fill: (add: (page: Page) => void) => void): void {
-    const manifest = new Manifest(path, createUnfinished(path, room));
+  static createNow(
+    io: Io,
+    path: string,
+    room: DiskReserve | undefined,
+    fill: (add: (page: Page) => void) => void,
+  ): void {
+    const manifest = new Manifest(io, path, createUnfinished(io, path, room));
     const pages: Page[] = [];
     let bytes = 0;
     const flush = () => {
@@ -85,9 +87,9 @@ export class Manifest {
       });
       flush();
       manifest.#writeNow(manifest.#header, 0, room);
-      syncFileNow(manifest.#descriptor);
-      renameNow(unfinishedOf(path), path);
-      syncFolderNow(dirname(path));
+      manifest.#open.syncNow();
+      io.renameNow(unfinishedOf(path), path);
+      io.syncFolderNow(dirname(path));
     } finally {
       manifest.discard();
     }
@@ -95,21 +97,22 @@ export class Manifest {
 
   /** Creates the file that will `replace` this one. */
   async beginNext(room: DiskReserve | undefined): Promise<Manifest> {
-    const opening = promisify(open)(unfinishedOf(this.path), 'w+', 0o600);
-    return new Manifest(this.path, await opening.catch(() => createUnfinished(this.path, room)));
+    const { io, path } = this;
+    const opening = io.open(unfinishedOf(path), 'replace');
+    return new Manifest(io, path, await opening.catch(() => createUnfinished(io, path, room)));
   }
 
   /** Renames this file over `old`. If this fails, `old` is still in use. Otherwise the caller must sync the folder. */
   async replace(old: Manifest, repeat: RetryWrite | undefined, replaced: () => void): Promise<void> {
-    await writeWithReserve(this.#descriptor, this.#header, 0, repeat);
+    await writeWithReserve(this.#open, this.#header, 0, repeat);
     await this.sync();
-    if (canMoveOpenFiles()) await rename(unfinishedOf(this.path), this.path);
+    if (canMoveOpenFiles()) await this.io.rename(unfinishedOf(this.path), this.path);
     else {
       old.close();
       try {
-        renameNow(unfinishedOf(this.path), this.path);
+        this.io.renameNow(unfinishedOf(this.path), this.path);
       } catch (cause) {
-        old.#file = openForUse(this.path);
+        old.#file = this.io.openNow(this.path, 'update');
         throw cause;
       }
     }
@@ -118,7 +121,7 @@ export class Manifest {
     old.close();
   }
 
-  get #descriptor(): number {
+  get #open(): OpenFile {
     check(this.#file !== undefined, 'the catalog is not used after it is closed');
     return this.#file;
   }
@@ -133,11 +136,11 @@ export class Manifest {
 
   readonly #read = ({ offset, length }: Pick<LargeValue, 'offset' | 'length'>): Bytes => {
     const bytes = new Uint8Array(length);
-    return length === 0 ? bytes : bytes.subarray(0, readSync(this.#descriptor, bytes, 0, length, offset));
+    return length === 0 ? bytes : bytes.subarray(0, this.#open.readNow(bytes, 0, length, offset));
   };
 
   #writeNow(bytes: Bytes, offset: number, room: DiskReserve | undefined): void {
-    const write = () => writeFullyNow(this.#descriptor, bytes, offset);
+    const write = () => this.#open.writeNow(bytes, offset);
     try {
       write();
     } catch (cause) {
@@ -152,19 +155,18 @@ export class Manifest {
     await this.sync();
     this.#adoptValues();
     // The header may lag. The next commit syncs it.
-    await writeFully(this.#descriptor, this.#header, 0).catch((cause: unknown) => {
+    await writeFully(this.#open, this.#header, 0).catch((cause: unknown) => {
       if (!isDiskFull(cause)) throw cause;
     });
   }
 
   /** `read` supplies the large values that are no longer in memory. */
   async append(pages: readonly Page[], repeat: RetryWrite | undefined, read?: ReadLarge): Promise<void> {
-    for (const frame of this.#framesOf(pages, read))
-      await writeWithReserve(this.#descriptor, frame, this.length, repeat);
+    for (const frame of this.#framesOf(pages, read)) await writeWithReserve(this.#open, frame, this.length, repeat);
   }
 
   async sync(): Promise<void> {
-    await syncFile(this.#descriptor);
+    await this.#open.sync();
     this.syncedBytes = this.length;
   }
 
@@ -180,7 +182,7 @@ export class Manifest {
       }
       size += end + (large?.length ?? 0);
       const isLast = number === pages.length - 1;
-      if (size < frameBytes && !isLast) continue;
+      if (size < this.io.scaled(frameBytes) && !isLast) continue;
       yield sealFrame(
         concatBytes([new Uint8Array(frameHeaderBytes), ...parts.splice(0)]),
         this.length,
@@ -203,14 +205,14 @@ export class Manifest {
   discard(): void {
     this.close();
     try {
-      rmSync(unfinishedOf(this.path), { force: true });
+      this.io.removeNow(unfinishedOf(this.path));
     } catch {
       // The next start deletes the leftover file.
     }
   }
 
   close(): void {
-    if (this.#file !== undefined) closeSync(this.#file);
+    this.#file?.closeNow();
     this.#file = undefined;
   }
 }

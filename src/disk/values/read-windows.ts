@@ -2,29 +2,36 @@
  * Reads a value file in large windows, to speed up range reads. The values of a key range are usually close together on
  * disk, though not in key order.
  */
-import { readSync } from 'node:fs';
 import type { Bytes } from '../../base/bytes.js';
+import type { Io, OpenFile } from '../io.js';
 
-export const windowBytes = 64 << 10;
+const windowBytesMax = 64 << 10;
 const windows = 16;
 const empty = -1;
 
 /** The file to read. Bytes up to `writtenBytes` never change. */
 export interface WindowSource {
   readonly number: number;
-  readonly file: number;
+  readonly file: OpenFile;
   readonly writtenBytes: number;
 }
 
 export class ReadWindows {
-  readonly #bytes: Bytes = new Uint8Array(windowBytes * windows);
+  readonly #windowBytes: number;
+  readonly #bytes: Bytes;
   readonly #valueFiles = new Float64Array(windows).fill(empty);
   /** The file position and length of each window. */
   readonly #places = new Float64Array(windows);
   readonly #lengths = new Float64Array(windows);
 
+  constructor(io: Io) {
+    this.#windowBytes = io.scaled(windowBytesMax);
+    this.#bytes = new Uint8Array(this.#windowBytes * windows);
+  }
+
   /** Copies [offset, end) of the file to `to`. Returns false when the bytes do not lie within one window. */
   copy(source: WindowSource, offset: number, end: number, to: Bytes, at: number): boolean {
+    const windowBytes = this.#windowBytes;
     const place = Math.floor(offset / windowBytes);
     const from = place * windowBytes;
     if (end > from + windowBytes) return false;
@@ -34,7 +41,7 @@ export class ReadWindows {
     if (!held || (this.#lengths[window] as number) < end - from) {
       this.#valueFiles[window] = empty;
       const length = Math.min(windowBytes, source.writtenBytes - from);
-      this.#lengths[window] = readSync(source.file, this.#bytes, start, length, from);
+      this.#lengths[window] = source.file.readNow(this.#bytes, start, length, from);
       this.#places[window] = place;
       this.#valueFiles[window] = source.number;
     }

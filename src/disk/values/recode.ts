@@ -2,10 +2,10 @@
  * Produces the content of a new value file from the remaining rows of others, and compresses it if that is worth it.
  * The dictionary is an even sample of the rows. It only reads, and usually runs in a thread: see `recoder.ts`.
  */
-import { closeSync, openSync, readSync } from 'node:fs';
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { Compressor, type Viewed, viewed } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
+import { type Io, type OpenFile, withFileNow } from '../io.js';
 import { Block, BlockWriter, blockHeaderBytes, dictionaryIn, encodeDictionary, packBlock } from './block.js';
 import { BlockIndex, hasBit } from './block-index.js';
 
@@ -43,16 +43,19 @@ export interface Piece {
   readonly plainBytes: number;
 }
 
-export function* recode({ sources, liveBytes, compression, pieceBytes }: RecodeTask): Generator<Piece, undefined> {
-  const readers = sources.map((source) => new SourceReader(source));
+export function* recode(
+  io: Io,
+  { sources, liveBytes, compression, pieceBytes }: RecodeTask,
+): Generator<Piece, undefined> {
+  const readers = sources.map((source) => new SourceReader(io, source));
   const dictionary =
-    compression === 'none' || liveBytes < compressedBytesMin ? undefined : dictionaryFor(readers, liveBytes);
+    compression === 'none' || liveBytes < io.scaled(compressedBytesMin) ? undefined : dictionaryFor(readers, liveBytes);
   if (dictionary === undefined && compression === 'required') return;
-  const output = new Output(dictionary);
+  const output = new Output(io, dictionary);
   let seenBytes = 0;
   for (const reader of readers) {
     for (const number of reader.liveBlocks) {
-      seenBytes += reader.eachRow(number, readBytes, output.add);
+      seenBytes += reader.eachRow(number, io.scaled(readBytes), output.add);
       if (seenBytes < pieceBytes) continue;
       seenBytes = 0;
       yield output.take();
@@ -96,7 +99,10 @@ class SourceReader {
   #from = 0;
   #to = 0;
 
-  constructor(source: RecodeSource) {
+  constructor(
+    private readonly io: Io,
+    source: RecodeSource,
+  ) {
     this.#source = source;
     const index = this.#index;
     index.unpack(source.index);
@@ -124,13 +130,9 @@ class SourceReader {
   /** The file is not kept open, because the thread may be ended at any time. */
   #read(offset: number, length: number): Bytes {
     if (this.#window.bytes.length < length) this.#window = viewed(new Uint8Array(length));
-    const file = openSync(this.#source.path, 'r');
-    try {
-      this.#from = offset;
-      this.#to = offset + readSync(file, this.#window.bytes, 0, length, offset);
-    } finally {
-      closeSync(file);
-    }
+    this.#from = offset;
+    const read = (file: OpenFile) => file.readNow(this.#window.bytes, 0, length, offset);
+    this.#to = offset + withFileNow(this.io, this.#source.path, 'read', read);
     return this.#window.bytes.subarray(0, length);
   }
 }
@@ -149,9 +151,9 @@ class Output {
   #rows = 0;
   #plainBytes = 0;
 
-  constructor(dictionary: Bytes | undefined) {
+  constructor(io: Io, dictionary: Bytes | undefined) {
     this.#compressor = dictionary && new Compressor(dictionary);
-    this.#writer = new BlockWriter(16 << 10, dictionary !== undefined);
+    this.#writer = new BlockWriter(16 << 10, dictionary !== undefined, io);
     this.#bytes = dictionary ? encodeDictionary(dictionary) : noBytes;
     this.#dictionary = dictionaryIn(this.#bytes);
     this.#length = this.#end = this.#bytes.length;

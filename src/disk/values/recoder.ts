@@ -1,47 +1,50 @@
 /** Runs `recode` in a thread, which ends soon after its last task. Small tasks run on the calling thread, in slices. */
-import { once } from 'node:events';
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Worker } from 'node:worker_threads';
-import { recodeWorkerUrl } from '../worker-urls.js';
+import type { Io, RecodeWorker } from '../io.js';
 import { type Piece, type RecodeTask, recode } from './recode.js';
 
 const inlineBytesMax = 512 << 10;
 const idleMsMax = 2000;
 
 export class Recoder {
-  #thread: { readonly worker: Worker; readonly isUrgent: boolean } | undefined;
-  #idle: NodeJS.Timeout | undefined;
+  #thread: { readonly worker: RecodeWorker; readonly isUrgent: boolean } | undefined;
+  #cancelIdle: (() => void) | undefined;
 
   /** The thread is optional, because it uses about 30 MB. */
-  constructor(readonly mayUseThread: boolean) {}
+  constructor(
+    private readonly io: Io,
+    private readonly mayUseThread: boolean,
+  ) {}
 
   /** Runs one task at a time. Tasks that are not urgent yield the CPU to requests. */
   async *run(task: Omit<RecodeTask, 'pieceBytes'>, isUrgent: boolean): AsyncGenerator<Piece> {
-    if (task.liveBytes <= inlineBytesMax || !this.mayUseThread) {
-      for (const piece of recode({ ...task, pieceBytes: 64 << 10 })) yield await nextTurn(piece);
+    const { io } = this;
+    if (task.liveBytes <= io.scaled(inlineBytesMax) || !this.mayUseThread) {
+      for (const piece of recode(io, { ...task, pieceBytes: io.scaled(64 << 10) })) {
+        await io.nextTurn();
+        yield piece;
+      }
       return;
     }
-    clearTimeout(this.#idle);
+    this.#cancelIdle?.();
     if (this.#thread?.isUrgent !== isUrgent) await this.close();
-    this.#thread ??= { worker: startThread(isUrgent), isUrgent };
+    this.#thread ??= { worker: io.startWorker(isUrgent), isUrgent };
     const { worker } = this.#thread;
     const ask = (message?: RecodeTask) => {
-      worker.postMessage(message);
-      const answer = once(worker, 'message').then(([piece]): Piece | undefined => piece);
+      const answer = worker.next(message);
       // Avoid an unhandled rejection: this is awaited only after the previous piece is written.
       answer.catch(() => {});
       return answer;
     };
     let isDone = false;
     try {
-      for (let piece = await ask({ ...task, pieceBytes: 2 << 20 }); piece !== undefined; ) {
+      for (let piece = await ask({ ...task, pieceBytes: io.scaled(2 << 20) }); piece !== undefined; ) {
         const next = ask();
         yield piece;
         piece = await next;
       }
       isDone = true;
     } finally {
-      if (isDone) this.#idle = setTimeout(() => this.close(), idleMsMax).unref();
+      if (isDone) this.#cancelIdle = io.after(idleMsMax, () => void this.close());
       else await this.close();
     }
   }
@@ -49,11 +52,6 @@ export class Recoder {
   async close(): Promise<void> {
     const thread = this.#thread;
     this.#thread = undefined;
-    await thread?.worker.terminate();
+    await thread?.worker.end();
   }
-}
-
-function startThread(isUrgent: boolean): Worker {
-  const resourceLimits = { maxYoungGenerationSizeMb: 2 };
-  return new Worker(recodeWorkerUrl(), { execArgv: [], workerData: { isUrgent }, resourceLimits });
 }

@@ -8,34 +8,30 @@
  *
  * One rename leads from each state to the next.
  */
-import { existsSync, rmSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { renameNow, syncFolderNow } from '../platform.js';
+import { nodeIo } from '../node-io.js';
 import { openStoredValues, type StoredValues, type StoredValuesOptions } from './stored-values.js';
 
 const nextOf = (folder: string) => `${folder}.next`;
 const oldOf = (folder: string) => `${folder}.old`;
-/** On Windows, a virus scanner may keep a file from being deleted for a moment. */
-const whole = { recursive: true, force: true, maxRetries: 5 };
 
 /** Completes or discards a replacement that was interrupted by a crash. Called at start, before the store is opened. */
-export function settleReplacement(folder: string): void {
+export function settleReplacement(folder: string, io = nodeIo): void {
   const [next, old] = [nextOf(folder), oldOf(folder)];
-  if (existsSync(old) && existsSync(next)) {
+  if (io.exists(old) && io.exists(next)) {
     // If the folder exists, it is an empty one left by an earlier start.
-    rmSync(folder, whole);
-    renameNow(next, folder);
+    io.removeNow(folder);
+    io.renameNow(next, folder);
   }
-  rmSync(next, whole);
-  syncFolderNow(dirname(folder));
-  rmSync(old, whole);
+  io.removeNow(next);
+  io.syncFolderNow(dirname(folder));
+  io.removeNow(old);
 }
 
 /** Returns the folder that `settleReplacement` would activate. Used by read-only tools. */
-export function folderInUse(folder: string): string {
-  return existsSync(oldOf(folder)) && existsSync(nextOf(folder)) ? nextOf(folder) : folder;
+export function folderInUse(folder: string, io = nodeIo): string {
+  return io.exists(oldOf(folder)) && io.exists(nextOf(folder)) ? nextOf(folder) : folder;
 }
 
 /**
@@ -48,26 +44,27 @@ export async function replaceValues(
   fill: (next: ValueStore) => Promise<void>,
   prepare?: (folder: string) => Promise<void>,
 ): Promise<void> {
+  const { io } = values;
   const [next, old] = [nextOf(folder), oldOf(folder)];
-  rmSync(next, whole);
+  io.removeNow(next);
   await prepare?.(next);
   const filled = openStoredValues(next, options);
   try {
     await fill(filled);
   } catch (cause) {
     await filled.close();
-    rmSync(next, whole);
+    io.removeNow(next);
     throw cause;
   }
   await filled.close();
-  syncFolderNow(next);
+  io.syncFolderNow(next);
   const parent = dirname(folder);
-  syncFolderNow(parent);
+  io.syncFolderNow(parent);
   await values.replace(() => {
-    renameNow(folder, old);
-    syncFolderNow(parent);
-    renameNow(next, folder);
-    syncFolderNow(parent);
+    io.renameNow(folder, old);
+    io.syncFolderNow(parent);
+    io.renameNow(next, folder);
+    io.syncFolderNow(parent);
   });
-  await rm(old, whole);
+  await io.remove(old);
 }

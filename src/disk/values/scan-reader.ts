@@ -2,7 +2,6 @@
  * Reads the blocks of all value files in order, fetching many blocks per read. Blocks whose rows are all dropped are
  * passed without opening them.
  */
-import { readSync } from 'node:fs';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { viewed } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
@@ -169,7 +168,7 @@ export class ScanReader {
       // Not a `Buffer`: callers copy values with `slice`, and `Buffer.slice` does not copy.
       this.buffer = new Uint8Array(length);
     }
-    const read = readSync(valueFile.file, this.buffer, 0, length, offset);
+    const read = valueFile.file.readNow(this.buffer, 0, length, offset);
     if (read !== length) throw damagedBytes(valueFile.path, offset, offset + length);
     this.#held = valueFile;
     this.#from = offset;

@@ -1,11 +1,11 @@
 /** Reads a stopped member's catalog, in any format, without changing it. */
-import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Bytes, equalBytes, noBytes, text, uint64Of } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
 import { appliedKey, buckets } from '../../mvcc/buckets.js';
 import { DamagedFile } from '../damage.js';
 import { DatabaseFile } from '../database-file.js';
+import { nodeIo } from '../node-io.js';
 import { BlockIndex } from './block-index.js';
 import { catalogIn, eachRow, fileNumberIn, readStoredFile, recordName, type StoredFile } from './catalog-entries.js';
 import { scanPages } from './entry-table.js';
@@ -28,14 +28,15 @@ export const byFirstRevision = (a: ListedFile, b: ListedFile): number =>
  * Checks that the catalog in a folder of values is complete, and that no value file is shorter than it says. Returns
  * the applied index, which is 0 if there is no catalog yet. Throws `DamagedFile`, or a system error.
  */
-export function checkCatalog(folder: string): number {
-  const path = catalogIn(folder);
+export function checkCatalog(folder: string, io = nodeIo): number {
+  const path = catalogIn(folder, io);
+  const sizeOf = (file: string) => io.statNow(file)?.sizeBytes ?? 0;
   // An LMDB file can be empty, because LMDB creates it before writing to it.
-  if (isLmdb(path) ? sizeOf(path) === 0 : !existsSync(path)) return 0;
+  if (isLmdb(path) ? sizeOf(path) === 0 : !io.exists(path)) return 0;
   let catalog: StoppedCatalog | undefined;
   let applied = 0;
   try {
-    catalog = new StoppedCatalog(path);
+    catalog = new StoppedCatalog(path, new DatabaseFile(path, io));
     const appliedName = recordName(buckets.meta, appliedKey);
     catalog.eachEntry((name, value) => {
       if (equalBytes(name, appliedName)) applied = uint64Of(value);
@@ -60,7 +61,6 @@ function kindOf(path: string, name: Bytes): string {
 }
 
 const isLmdb = (path: string): boolean => path.endsWith('.lmdb');
-const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
 
 type CatalogSource = Pick<DatabaseFile, 'sizeBytes' | 'read' | 'close'>;
 type RecordVisitor = (bucket: string, key: Bytes, value: Bytes) => void;
@@ -119,8 +119,14 @@ export class StoppedCatalog {
 }
 
 /** Visits the records in a folder of values, and returns its value files in order. */
-export function readCatalog(folder: string, visit: RecordVisitor = () => {}, skipped?: SkipListener): ListedFile[] {
-  const catalog = new StoppedCatalog(catalogIn(folder));
+export function readCatalog(
+  folder: string,
+  visit: RecordVisitor = () => {},
+  skipped?: SkipListener,
+  io = nodeIo,
+): ListedFile[] {
+  const path = catalogIn(folder, io);
+  const catalog = new StoppedCatalog(path, new DatabaseFile(path, io));
   try {
     return catalog.verify(visit, skipped);
   } finally {

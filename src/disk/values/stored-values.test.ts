@@ -11,6 +11,7 @@ import { Random } from '../../base/random.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import type { ValueStore, ValuesView } from '../../mvcc/value-store.js';
 import { DamagedFile } from '../damage.js';
+import { testIo } from '../fixtures/test-io.js';
 import { replaceValues, settleReplacement } from './replacement.js';
 import { committed, openStoredValues, type StoredValues } from './stored-values.js';
 
@@ -340,7 +341,14 @@ test('a view keeps its contents through drops, commits, defragmentation and repl
 
 test('files held only by views count towards the size, and go with the last view that shows them', async () => {
   const world = { freeBytes: 1e9, nowMs: 0 };
-  const options = { onFatal, ...small, freeBytes: () => world.freeBytes, nowMs: () => world.nowMs };
+  const options = {
+    onFatal,
+    ...small,
+    io: testIo(
+      () => world.freeBytes,
+      () => world.nowMs,
+    ),
+  };
   const folder = newFolder();
   const store = openStoredValues(folder, options);
   const filesBytes = () =>

@@ -9,7 +9,6 @@
  * Rule: revisions are appended in order, and each keeps its position until it is dropped.
  */
 
-import { mkdirSync } from 'node:fs';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { DiskCounters } from '../../base/counters.js';
@@ -17,6 +16,9 @@ import type { DiskSpace } from '../../base/disk-space.js';
 import { faultText } from '../../base/fault.js';
 import type { RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
+import type { Io } from '../io.js';
+import { makeFolders } from '../make-folders.js';
+import { nodeIo } from '../node-io.js';
 import { canMoveOpenFiles } from '../platform.js';
 import type { DiskReserve } from '../space/room.js';
 import { Block, BlockWriter, blockHeaderBytes, rowHeaderBytes } from './block.js';
@@ -34,6 +36,8 @@ import { ValueFiles } from './value-files.js';
 import { unwrittenAt } from './write-blocks.js';
 
 export interface StoredValuesOptions {
+  /** Default: the operating system. */
+  readonly io?: Io;
   /** Called when a write or sync failed. Nothing more is committed. */
   readonly onFatal: (error: unknown) => void;
   /** Called when reclaiming space fails. The store keeps running and retries later. */
@@ -50,9 +54,6 @@ export interface StoredValuesOptions {
   /** The disk reserve. Without one, a full disk is fatal. */
   readonly room?: DiskReserve;
   readonly space?: DiskSpace;
-  /** Free disk space and the clock. Tests replace both. */
-  readonly freeBytes?: () => number;
-  readonly nowMs?: () => number;
   /** Records how long the parts of each commit take. */
   readonly counters?: DiskCounters;
 }
@@ -72,7 +73,7 @@ interface Content {
 }
 
 export function openStoredValues(folder: string, options: StoredValuesOptions): StoredValues {
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  makeFolders(folder, options.io);
   return new StoredValues(folder, options);
 }
 
@@ -82,6 +83,7 @@ export function committed(values: ValueStore): Promise<void> {
 }
 
 export class StoredValues implements ValueStore {
+  readonly io: Io;
   readonly space: DiskSpace | undefined;
   readonly checksum = checksum;
   /** The total size of the blocks finished since startup. Unlike `sizeBytes`, it never decreases. */
@@ -98,11 +100,10 @@ export class StoredValues implements ValueStore {
   readonly #unwrittenBytesMax: number;
   readonly #cacheBytes: number;
   readonly #counters: DiskCounters;
-  readonly #nowMs: () => number;
   readonly #held: HeldFiles;
   #content: Content;
   #cache: BlockCache;
-  #writer = new BlockWriter(slabBytes);
+  #writer: BlockWriter;
   #scanBuffer = noBytes;
   readonly #block = new Block();
   /** Number of rows in the value file before `#block`. */
@@ -111,6 +112,9 @@ export class StoredValues implements ValueStore {
   #afterViews: (() => void)[] = [];
 
   constructor(folder: string, options: StoredValuesOptions) {
+    const { io = nodeIo } = options;
+    this.io = io;
+    this.#writer = this.#newWriter();
     this.space = options.space;
     this.#room = options.room;
     this.#compression = options.compression ?? 'copies';
@@ -119,14 +123,16 @@ export class StoredValues implements ValueStore {
     this.#counters = options.counters ?? new DiskCounters();
     this.quotaBytes = options.quotaBytes ?? Number.POSITIVE_INFINITY;
     // Space in the last file cannot be reclaimed, so keep that file small relative to the quota.
-    this.#fileBytes = Math.min(options.fileBytes ?? defaultFileBytes, Math.max(fileBytesMin, this.quotaBytes / 16));
+    this.#fileBytes = Math.min(
+      options.fileBytes ?? io.scaled(defaultFileBytes),
+      Math.max(fileBytesMin, this.quotaBytes / 16),
+    );
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
     this.#cacheBytes = options.cacheBytes ?? defaultCacheBytes;
-    this.#cache = new BlockCache(this.#cacheBytes);
-    this.#nowMs = options.nowMs ?? (() => performance.now());
+    this.#cache = new BlockCache(this.io, this.#cacheBytes);
     this.#onCollectFailed = options.onCollectFailed ?? (() => {});
-    this.#freeBytes = options.freeBytes ?? (() => options.room?.spareBytes() ?? freeBytesOf(folder));
-    this.#held = new HeldFiles(this.#freeBytes, this.#nowMs, this.#counters);
+    this.#freeBytes = () => options.room?.spareBytes() ?? freeBytesOf(folder, io);
+    this.#held = new HeldFiles(this.#freeBytes, () => io.nowMs(), this.#counters);
     this.#content = this.#open();
     try {
       this.#resume();
@@ -138,11 +144,17 @@ export class StoredValues implements ValueStore {
     }
   }
 
+  #newWriter(): BlockWriter {
+    return new BlockWriter(this.io.scaled(slabBytes), false, this.io);
+  }
+
   #open(): Content {
+    const { io } = this;
     const folder = this.#folder;
     const counters = this.#counters;
     const room = this.#room;
     const catalog: Catalog = new Catalog(folder, {
+      io,
       room,
       valueFile: (number) => valueFiles.all.find((file) => file.number === number),
       committedDrops: (file) => (committer.isAsked ? undefined : file.droppedBits(changes.droppedIn(file))),
@@ -150,7 +162,7 @@ export class StoredValues implements ValueStore {
       wake: () => committer.wake(),
       failed: this.#onCollectFailed,
     });
-    const valueFiles = valueFilesOf(folder, catalog, room);
+    const valueFiles = valueFilesOf(io, folder, catalog, room);
     const changes = new Changes();
     const held = this.#held;
     const between = async () => {
@@ -161,8 +173,9 @@ export class StoredValues implements ValueStore {
       // committed.
       if (!committer.isAsked) collector.begin();
     };
-    const committer = new Committer({ folder, catalog, changes, counters, room, onFatal: this.#onFatal, between });
+    const committer = new Committer({ io, folder, catalog, changes, counters, room, onFatal: this.#onFatal, between });
     const collector = new Collector({
+      io,
       folder,
       fileBytes: this.#fileBytes,
       catalog,
@@ -179,7 +192,6 @@ export class StoredValues implements ValueStore {
       copied: () => committer.wake(),
       failed: this.#onCollectFailed,
       freeBytes: this.#freeBytes,
-      nowMs: this.#nowMs,
     });
     return { catalog, valueFiles, changes, committer, collector };
   }
@@ -268,7 +280,7 @@ export class StoredValues implements ValueStore {
       unwritten: changes.blocks,
       writer: this.#writer,
       records: catalog.view(),
-      nowMs: this.#nowMs,
+      nowMs: () => this.io.nowMs(),
       closed: () => {
         this.#held.closed(view);
         if (!this.#held.anyView) for (const leave of this.#afterViews.splice(0)) leave();
@@ -357,7 +369,7 @@ export class StoredValues implements ValueStore {
     try {
       if (valueFiles.last.index.count > 0) valueFiles.begin();
     } catch (cause) {
-      queueMicrotask(() => done(faultText(cause)));
+      this.io.soon(() => done(faultText(cause)));
       return;
     }
     collector.collectAll(done);
@@ -387,8 +399,8 @@ export class StoredValues implements ValueStore {
     else catalog.close();
     swap();
     this.#content = this.#open();
-    this.#cache = new BlockCache(this.#cacheBytes);
-    this.#writer = new BlockWriter(slabBytes);
+    this.#cache = new BlockCache(this.io, this.#cacheBytes);
+    this.#writer = this.#newWriter();
     this.#resume();
     // Complete pending defragmentations, because the old contents have been discarded.
     collector.finish();
@@ -472,9 +484,9 @@ export class StoredValues implements ValueStore {
  * Opens the value files. If one is damaged, it closes the catalog, because Windows cannot quarantine a folder with open
  * files.
  */
-function valueFilesOf(folder: string, catalog: Catalog, room: StoredValuesOptions['room']): ValueFiles {
+function valueFilesOf(io: Io, folder: string, catalog: Catalog, room: StoredValuesOptions['room']): ValueFiles {
   try {
-    return new ValueFiles(folder, catalog, room);
+    return new ValueFiles(io, folder, catalog, room);
   } catch (cause) {
     catalog.close();
     throw cause;

@@ -3,12 +3,11 @@
  * ordered by revision, and only the last one grows.
  */
 
-import { closeSync, constants, fstatSync, ftruncateSync, openSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Viewed } from '../../wire/lz.js';
 import { DamagedFile, damagedBytes, missingFrom } from '../damage.js';
+import type { Io, OpenFile } from '../io.js';
 import { codeOf } from '../platform.js';
-import { withDescriptor } from '../spare-descriptors.js';
 import { type BlockWriter, dictionaryIn, readHead } from './block.js';
 import { BlockIndex, hasBit, packedEntryBytes } from './block-index.js';
 import type { UnwrittenBlock } from './write-blocks.js';
@@ -16,7 +15,7 @@ import type { UnwrittenBlock } from './write-blocks.js';
 export class ValueFile {
   readonly number: number;
   readonly path: string;
-  readonly file: number;
+  readonly file: OpenFile;
   readonly index = new BlockIndex();
   /** The size of all finished blocks, and how many of those bytes have been written. */
   length = 0;
@@ -35,10 +34,14 @@ export class ValueFile {
   #dropped = new Uint32Array(0);
   #dictionary: Viewed | undefined;
 
-  constructor(folder: string, number: number) {
+  constructor(
+    private readonly io: Io,
+    folder: string,
+    number: number,
+  ) {
     this.number = number;
     this.path = join(folder, valueFileName(number));
-    this.file = withDescriptor(() => openForUse(this.path));
+    this.file = openForUse(io, this.path);
   }
 
   get isCompressed(): boolean {
@@ -139,21 +142,21 @@ export class ValueFile {
 
   /** Called at startup. Truncates uncommitted bytes, and throws if committed bytes are missing. */
   settle(): void {
-    const { size } = fstatSync(this.file);
+    const size = this.file.sizeNow();
     if (size < this.length) throw new DamagedFile(this.path, `bytes ${size} to ${this.length} are missing`);
-    if (size > this.length) ftruncateSync(this.file, this.length);
+    if (size > this.length) this.file.truncateNow(this.length);
     this.writtenBytes = this.length;
   }
 
   close(): void {
-    closeSync(this.file);
+    this.file.closeNow();
   }
 
   /** Closes and deletes a file that is not in the catalog. */
   remove(): void {
     this.close();
     try {
-      rmSync(this.path);
+      this.io.removeNow(this.path);
     } catch {
       // The next start deletes the leftover file.
     }
@@ -164,11 +167,11 @@ export class ValueFile {
  * Opens a value file, read-only if necessary, because rescue tools link to files that may be on a read-only disk. Full
  * files are never written, except to truncate an uncommitted tail, which then fails.
  */
-function openForUse(path: string): number {
+function openForUse(io: Io, path: string): OpenFile {
   try {
-    return openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+    return io.openNow(path, 'create');
   } catch (cause) {
-    if (cause instanceof Error && 'code' in cause && cause.code === 'EROFS') return openSync(path, constants.O_RDONLY);
+    if (codeOf(cause) === 'EROFS') return io.openNow(path, 'read');
     throw cause instanceof Error && codeOf(cause) === 'ENOENT' ? missingFrom(dirname(path), cause) : cause;
   }
 }

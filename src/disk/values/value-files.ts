@@ -4,8 +4,8 @@
  * Rule: the catalog determines which files exist and how long each is. A start deletes or truncates everything else
  * that a crash has left.
  */
-import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Io } from '../io.js';
 import { type DiskReserve, isDiskFull } from '../space/room.js';
 import type { Catalog } from './catalog.js';
 import { ValueFile, valueFileName } from './value-file.js';
@@ -18,12 +18,17 @@ export class ValueFiles {
   /** Size of all files but the last, including those replaced since the last `measure`. */
   #fullBytes = 0;
 
-  constructor(folder: string, catalog: Catalog, room?: DiskReserve) {
+  constructor(
+    private readonly io: Io,
+    folder: string,
+    catalog: Catalog,
+    room?: DiskReserve,
+  ) {
     this.#room = room;
     this.#folder = folder;
     try {
       catalog.loadValueFiles((stored) => {
-        const valueFile = Object.assign(new ValueFile(folder, stored.number), stored);
+        const valueFile = Object.assign(new ValueFile(io, folder, stored.number), stored);
         this.#all.push(valueFile);
         this.#nextNumber = Math.max(this.#nextNumber, stored.number + 1);
         valueFile.settle();
@@ -40,8 +45,8 @@ export class ValueFiles {
 
   #deleteUnknown(): void {
     const known = new Set(this.#all.map(({ number }) => valueFileName(number)));
-    for (const name of readdirSync(this.#folder)) {
-      if (name.endsWith('.values') && !known.has(name)) rmSync(join(this.#folder, name));
+    for (const name of this.io.listNow(this.#folder)) {
+      if (name.endsWith('.values') && !known.has(name)) this.io.removeNow(join(this.#folder, name));
     }
   }
 
@@ -77,7 +82,7 @@ export class ValueFiles {
   /** Creates a file without adding it to the list. */
   create(): ValueFile {
     const number = this.#nextNumber++;
-    const create = () => new ValueFile(this.#folder, number);
+    const create = () => new ValueFile(this.io, this.#folder, number);
     return this.#room === undefined ? create() : this.#room.creating(create);
   }
 

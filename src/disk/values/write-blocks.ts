@@ -1,10 +1,8 @@
 /** Writes finished blocks to their value files and waits until they are durable. */
-import { write } from 'node:fs';
-import { promisify } from 'node:util';
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { syncFile } from '../platform.js';
-import { type DiskReserve, writeFullyNow } from '../space/room.js';
+import { type OpenFile, writeFully } from '../io.js';
+import type { DiskReserve } from '../space/room.js';
 import type { ValueFile } from './value-file.js';
 
 export interface UnwrittenBlock {
@@ -17,13 +15,11 @@ export interface UnwrittenBlock {
   readonly end: number;
 }
 
-const writeAt = promisify(write);
-
 /** Retries a failed write. See `DiskReserve`. */
 export type RetryWrite = (...args: Parameters<DiskReserve['repeat']>) => Promise<void> | void;
 
 /** Blocks that are adjacent in both the slab and the file are written together. */
-function* writesOf(blocks: readonly UnwrittenBlock[]): Generator<{ file: number; bytes: Bytes; offset: number }> {
+function* writesOf(blocks: readonly UnwrittenBlock[]): Generator<{ file: OpenFile; bytes: Bytes; offset: number }> {
   for (let from = 0; from < blocks.length; ) {
     const first = blocks[from] as UnwrittenBlock;
     let last = first;
@@ -38,20 +34,20 @@ function* writesOf(blocks: readonly UnwrittenBlock[]): Generator<{ file: number;
 
 /** Writes the blocks synchronously, without an fsync. */
 export function writeBlocksNow(blocks: readonly UnwrittenBlock[]): void {
-  for (const { file, bytes, offset } of writesOf(blocks)) writeFullyNow(file, bytes, offset);
+  for (const { file, bytes, offset } of writesOf(blocks)) file.writeNow(bytes, offset);
 }
 
 export async function writeBlocks(blocks: readonly UnwrittenBlock[], repeat?: RetryWrite): Promise<void> {
-  const files = new Set<number>();
+  const files = new Set<OpenFile>();
   for (const { file, bytes, offset } of writesOf(blocks)) {
     await writeWithReserve(file, bytes, offset, repeat);
     files.add(file);
   }
-  for (const file of files) await syncFile(file);
+  for (const file of files) await file.sync();
 }
 
 export async function writeWithReserve(
-  file: number,
+  file: OpenFile,
   bytes: Bytes,
   offset: number,
   repeat: RetryWrite | undefined,
@@ -60,14 +56,7 @@ export async function writeWithReserve(
     await writeFully(file, bytes, offset);
   } catch (cause) {
     if (repeat === undefined) throw cause;
-    await repeat(cause, bytes.length, () => writeFullyNow(file, bytes, offset));
-  }
-}
-
-export async function writeFully(file: number, bytes: Bytes, offset: number): Promise<void> {
-  for (let at = 0; at < bytes.length; ) {
-    const { bytesWritten } = await writeAt(file, bytes, at, bytes.length - at, offset + at);
-    at += bytesWritten;
+    await repeat(cause, bytes.length, () => file.writeNow(bytes, offset));
   }
 }
 

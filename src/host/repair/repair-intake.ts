@@ -3,7 +3,9 @@
 import type { DiskCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
+import type { Io } from '../../disk/io.js';
 import { makeDurableFolders } from '../../disk/make-folders.js';
+import { nodeIo } from '../../disk/node-io.js';
 import { ReceivedDatabase } from '../../disk/received-database.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
 import { type FileIntake, IncomingFiles } from '../../disk/transfer/incoming-files.js';
@@ -18,10 +20,14 @@ const notableBytes = 1 << 20;
 const lackOfSpace = /no space left on device|EDQUOT|Unknown system error -(122|69)\b/;
 
 /** Returns `intake` itself unless a repair is under way. */
-export function reportingIntake(intake: DatabaseIntake, directory: RepairDirectory | undefined): DatabaseIntake {
+export function reportingIntake(
+  intake: DatabaseIntake,
+  directory: RepairDirectory | undefined,
+  io = nodeIo,
+): DatabaseIntake {
   if (directory?.progress.isActive !== true) return intake;
   const { progress, options } = directory;
-  const freeBytes = freeBytesOf(snapFolderIn(options));
+  const freeBytes = freeBytesOf(snapFolderIn(options), io);
   // Keep reporting the failure until noticeably more space is free.
   if (freeBytes > (progress.status?.freeBytes ?? 0) + notableBytes) progress.unblocked();
   const note = (failed: string) =>
@@ -42,31 +48,32 @@ export function reportingIntake(intake: DatabaseIntake, directory: RepairDirecto
   };
 }
 
+export interface RebuildParts {
+  readonly io: Io;
+  readonly directory: RepairDirectory;
+  readonly counters: DiskCounters;
+}
+
 /** Receives a database while the server is halted. It accepts only a database that the member has requested. */
-export function rebuildIntake(
-  directory: RepairDirectory,
-  index: number,
-  counters: DiskCounters,
-  transfer?: string,
-): DatabaseIntake {
+export function rebuildIntake(parts: RebuildParts, index: number, transfer?: string): DatabaseIntake {
+  const { io, directory } = parts;
   if (directory.progress.status?.phase === 'receiving')
-    return reportingIntake(countedIntake(directory, index, counters, transfer), directory);
+    return reportingIntake(countedIntake(parts, index, transfer), directory, io);
   const refusal = 'this member has halted';
   return {
-    write: (_piece, written) => setImmediate(written, refusal),
-    finish: (kept) => setImmediate(kept, refusal),
+    write: (_piece, written) => void io.nextTurn().then(() => written(refusal)),
+    finish: (kept) => void io.nextTurn().then(() => kept(refusal)),
     abort() {},
   };
 }
 
 function countedIntake(
-  { options, progress }: RepairDirectory,
+  { io, counters, directory: { options, progress } }: RebuildParts,
   index: number,
-  counters: DiskCounters,
   transfer?: string,
 ): DatabaseIntake {
-  makeDurableFolders(snapFolderIn(options));
-  const intake = new ReceivedDatabase(snapFolderIn(options), index, counters, undefined, transfer);
+  makeDurableFolders(snapFolderIn(options), io);
+  const intake = new ReceivedDatabase(snapFolderIn(options), index, { io, counters }, transfer);
   // An earlier snapshot of this index may be the damaged one.
   intake.displacesEarlier = true;
   let receivedBytes = 0;
@@ -78,7 +85,7 @@ function countedIntake(
     },
     finish(kept) {
       // The damaged files are replaced only if there is enough space for the new values beside them.
-      const free = freeBytesOf(snapFolderIn(options));
+      const free = freeBytesOf(snapFolderIn(options), io);
       if (free >= receivedBytes) return intake.finish(kept);
       intake.abort();
       kept(
@@ -90,20 +97,21 @@ function countedIntake(
 }
 
 /** Like `rebuildIntake`, but for the files that are transferred before the database. */
-export function rebuildFileIntake(directory: RepairDirectory): FileIntake | undefined {
+export function rebuildFileIntake({ io, directory }: RebuildParts): FileIntake | undefined {
   if (directory.progress.status?.phase !== 'receiving') return undefined;
-  makeDurableFolders(snapFolderIn(directory.options));
-  return reportingFileIntake(IncomingFiles.in(snapFolderIn(directory.options)), directory);
+  makeDurableFolders(snapFolderIn(directory.options), io);
+  return reportingFileIntake(IncomingFiles.in(io, snapFolderIn(directory.options)), directory, io);
 }
 
 export function reportingFileIntake(
   intake: FileIntake | undefined,
   directory: RepairDirectory | undefined,
+  io = nodeIo,
 ): FileIntake | undefined {
   if (intake === undefined || directory?.progress.isActive !== true) return intake;
   const { progress, options } = directory;
   const note = (cause: unknown) => {
-    if (lackOfSpace.test(faultText(cause))) progress.blocked(noSpaceFailure, freeBytesOf(snapFolderIn(options)));
+    if (lackOfSpace.test(faultText(cause))) progress.blocked(noSpaceFailure, freeBytesOf(snapFolderIn(options), io));
     throw cause;
   };
   const count = (bytes: number) => progress.update({ receivedBytes: (progress.status?.receivedBytes ?? 0) + bytes });

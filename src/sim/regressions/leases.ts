@@ -14,17 +14,17 @@ export const leases: readonly Scenario[] = [
         leaseTasks.revocations.has = () => false;
       },
       seen: /lease 7 had ended and is renewed/,
-      play(cluster) {
+      async play(cluster) {
         const { leader, follower } = cluster;
         const client = cluster.clientOf(cluster[role]);
         client.leases.grant(lease, 600);
-        cluster.settle();
+        await cluster.settle();
         leader.diskStallsToMs = cluster.schedule.nowMs + 700;
         cluster.clientOf(follower).leases.revoke(lease);
-        cluster.answered();
+        await cluster.answered();
         rule(cluster.hostOf(leader).assembled.leases.has(lease), () => 'the leader has applied the revocation');
         client.leases.keepAlive(lease);
-        cluster.answered();
+        await cluster.answered();
       },
     }),
   ),
@@ -34,16 +34,16 @@ export const leases: readonly Scenario[] = [
       leaseTasks.revocations.has = () => true;
     },
     seen: /a renewal has waited/,
-    play(cluster) {
+    async play(cluster) {
       const { leader, follower, schedule } = cluster;
       for (const id of [lease, 8n]) cluster.clientOf(leader).leases.grant(id, 600);
-      cluster.settle();
+      await cluster.settle();
       leader.diskStallsToMs = schedule.nowMs + 1800;
       cluster.clientOf(follower).leases.revoke(8n);
       // By then, the leader has needed a new confirmation.
-      cluster.run(1000);
+      await cluster.run(1000);
       for (const machine of [leader, follower]) cluster.clientOf(machine).leases.keepAlive(lease);
-      cluster.answered();
+      await cluster.answered();
       rule(schedule.nowMs < leader.diskStallsToMs, () => 'a renewal has waited for the disk');
     },
   },

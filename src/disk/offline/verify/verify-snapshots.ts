@@ -10,6 +10,7 @@ import type { Snapshot } from '../../../wire/raftpb/types.js';
 import { decodeSnapFile, parseSnapDbName, snapName } from '../../../wire/wal/snap-file.js';
 import { checksum } from '../../checksum.js';
 import { DatabaseFile } from '../../database-file.js';
+import { nodeIo } from '../../node-io.js';
 import { databaseOfReceived, isReceivedFolder } from '../../transfer/received-folder.js';
 import { ReadOnlyDisk } from '../read-only-disk.js';
 import type { Findings, Part } from './findings.js';
@@ -24,8 +25,8 @@ export function verifySnapshots(folder: string, findings: Findings): Snapshot | 
   for (const name of [...(disk.list(folder) ?? [])].sort()) {
     const path = join(folder, name);
     const index = parseSnapDbName(name);
-    if (index !== undefined) verifyDatabase(databaseOfReceived(path), index, 'snapshots', findings);
-    if (index !== undefined && isReceivedFolder(path)) verifyValues(path, findings);
+    if (index !== undefined) verifyDatabase(databaseOfReceived(nodeIo, path), index, 'snapshots', findings);
+    if (index !== undefined && isReceivedFolder(nodeIo, path)) verifyValues(path, findings);
     if (!name.endsWith('.snap')) continue;
     const { bytes, length } = disk.read(path);
     findings.read(length);

@@ -1,0 +1,173 @@
+/**
+ * The port through which the storage engine reaches files, free space, clocks and its worker. `node-io.ts` implements it
+ * with the operating system, and `sim/` with a disk that loses what was not synced.
+ *
+ * Calls that return no promise and take no callback block the thread. Failures are errors with a `code` and a `syscall`, as Node's.
+ *
+ * Content is durable once its file is synced. A created, renamed or removed name is durable once its folder is synced.
+ */
+import type { Bytes } from '../base/bytes.js';
+import type { Piece, RecodeTask } from './values/recode.js';
+
+/** New files are accessible only to their owner. */
+export type OpenMode =
+  /** An existing file, for reading. */
+  | 'read'
+  /** Like `read`, but past the page cache. Fails with `EINVAL` where that is not possible. */
+  | 'direct'
+  /** An existing file, for reading and writing. */
+  | 'update'
+  /** Like `update`, but a missing file is created. */
+  | 'create'
+  /** Like `create`, but an existing file is emptied. */
+  | 'replace'
+  /** Like `create`, but each write is durable when it completes. */
+  | 'writeThrough';
+
+export interface OpenFile {
+  sizeNow(): number;
+  /** Reads into `into[at, at + length)`. Returns the number of bytes read. */
+  readNow(into: Bytes, at: number, length: number, offset: number): number;
+  read(into: Bytes, offset: number): Promise<number>;
+  /** Writes all bytes. After a failure, some of them may have been written. */
+  writeNow(bytes: Bytes, offset: number): void;
+  /** Like `writeNow`. It takes a callback, because every write to the log goes through it. */
+  write(bytes: Bytes, offset: number, done: (failure: Error | null) => void): void;
+  truncateNow(sizeBytes: number): void;
+  truncate(sizeBytes: number): Promise<void>;
+  syncNow(): void;
+  sync(): Promise<void>;
+  /** Locks the file until it is closed. Returns false if another process has locked it. */
+  tryLock(): boolean;
+  closeNow(): void;
+  /** Closing a file that has no name left frees its blocks, which takes long if it is large. */
+  close(): Promise<void>;
+}
+
+export interface PathStats {
+  readonly isFolder: boolean;
+  readonly sizeBytes: number;
+  /** Less than the size if the file is sparse. */
+  readonly allocatedBytes: number;
+  readonly device: number;
+}
+
+/** The result of `statfs`. */
+export type VolumeStats = Record<'type' | 'bsize' | 'blocks' | 'bavail' | 'files' | 'ffree', number> & {
+  frsize?: number;
+};
+
+/** A thread that runs `recode`. */
+export interface RecodeWorker {
+  /** Resolves to the first piece of `task`, or without a task to the next piece of the last one. */
+  next(task?: RecodeTask): Promise<Piece | undefined>;
+  end(): Promise<void>;
+}
+
+export interface Io {
+  openNow(path: string, mode: OpenMode): OpenFile;
+  open(path: string, mode: OpenMode): Promise<OpenFile>;
+  exists(path: string): boolean;
+  /** Undefined if the path does not exist. */
+  statNow(path: string): PathStats | undefined;
+  /** Undefined unless the path is a symbolic link. */
+  linkTargetOf(path: string): string | undefined;
+  /** Creates a symbolic link, if the system allows that. */
+  trySymlink(target: string, path: string): boolean;
+  listNow(folder: string): string[];
+  list(folder: string): Promise<string[]>;
+  /** The parent must exist, and the folder must not. */
+  makeFolderNow(path: string): void;
+  /** Removes a file, or a folder with its contents. Does nothing if the path does not exist. */
+  removeNow(path: string): void;
+  remove(path: string): Promise<void>;
+  /** Replaces `to` if it is a file. */
+  renameNow(from: string, to: string): void;
+  rename(from: string, to: string): Promise<void>;
+  link(from: string, to: string): Promise<void>;
+  /** Copies a file without syncing the copy. */
+  copy(from: string, to: string): Promise<void>;
+  syncFolderNow(path: string): void;
+  syncFolder(path: string): Promise<void>;
+  volumeNow(path: string): VolumeStats;
+  /** Updates a path's times. It never fails, and settles only when the disk responds. */
+  touch(path: string): Promise<void>;
+
+  /** A monotonic clock. */
+  nowMs(): number;
+  wallMs(): number;
+  /** How long the thread has waited for events so far. */
+  idleMs(): number;
+  /** Sets a timer that does not keep the process alive. The result cancels it. */
+  after(ms: number, call: () => void): () => void;
+  sleep(ms: number): Promise<void>;
+  nextTurn(): Promise<void>;
+  /** Calls back once the current call stack has ended. */
+  soon(call: () => void): void;
+
+  /** A random integer in [0, below). */
+  random(below: number): number;
+  /** A worker that is not urgent yields the CPU to requests. */
+  startWorker(isUrgent: boolean): RecodeWorker;
+  /** Ends the process at once. */
+  exit(code: number): void;
+  /**
+   * The value to use for a size or threshold that no file format depends on. It is `bytes` itself, except in the
+   * simulator, where tiny sizes let a short run reach every path.
+   */
+  scaled(bytes: number): number;
+}
+
+export function writeFully(file: OpenFile, bytes: Bytes, offset: number): Promise<void> {
+  return new Promise((resolve, reject) => file.write(bytes, offset, (cause) => (cause ? reject(cause) : resolve())));
+}
+
+/** Opens a file for the duration of `use`. */
+export function withFileNow<T>(io: Io, path: string, mode: OpenMode, use: (file: OpenFile) => T): T {
+  const file = io.openNow(path, mode);
+  try {
+    return use(file);
+  } finally {
+    file.closeNow();
+  }
+}
+
+export async function withFile<T>(
+  io: Io,
+  path: string,
+  mode: OpenMode,
+  use: (file: OpenFile) => Promise<T>,
+): Promise<T> {
+  const file = await io.open(path, mode);
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Reads a small file. */
+export function readFileNow(io: Io, path: string): Bytes {
+  return withFileNow(io, path, 'read', (file) => {
+    const bytes = new Uint8Array(file.sizeNow());
+    return bytes.subarray(0, file.readNow(bytes, 0, bytes.length, 0));
+  });
+}
+
+/** Replaces a small file's content, without a sync. */
+export function writeFileNow(io: Io, path: string, bytes: Bytes): void {
+  withFileNow(io, path, 'replace', (file) => file.writeNow(bytes, 0));
+}
+
+/** The size of a file that must exist. */
+export const fileBytesOf = (io: Io, path: string): number => withFileNow(io, path, 'read', (file) => file.sizeNow());
+
+/** Calls `call` repeatedly, with a pause of `ms`, until the result is called. */
+export function every(io: Io, ms: number, call: () => void): () => void {
+  const run = () => {
+    cancel = io.after(ms, run);
+    call();
+  };
+  let cancel = io.after(ms, run);
+  return () => cancel();
+}

@@ -1,0 +1,190 @@
+/** Implements `Io` with the operating system. */
+import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
+import type { Bytes } from '../base/bytes.js';
+import type { Io, OpenFile, OpenMode, RecodeWorker } from './io.js';
+import {
+  rename,
+  renameNow,
+  syncFile,
+  syncFileNow,
+  syncFileThen,
+  syncFolder,
+  syncFolderNow,
+  tryLock,
+  trySymlink,
+  writeThroughFlag,
+} from './platform.js';
+import { withDescriptor } from './spare-descriptors.js';
+import { recodeWorkerUrl } from './worker-urls.js';
+
+const ownerOnly = 0o600;
+/** On Windows, a virus scanner may keep a file from being deleted for a moment. */
+const whole = { recursive: true, force: true, maxRetries: process.platform === 'win32' ? 5 : 0 };
+
+export const nodeIo: Io = {
+  openNow: (path, mode) =>
+    new NodeFile(
+      withDescriptor(() => fs.openSync(path, flagsOf(mode), ownerOnly)),
+      mode,
+    ),
+  open: async (path, mode) => new NodeFile(await called((done) => fs.open(path, flagsOf(mode), ownerOnly, done)), mode),
+  exists: (path) => fs.existsSync(path),
+  statNow(path) {
+    const stats = fs.statSync(path, { throwIfNoEntry: false });
+    if (stats === undefined) return undefined;
+    return {
+      isFolder: stats.isDirectory(),
+      sizeBytes: stats.size,
+      allocatedBytes: 512 * stats.blocks,
+      device: stats.dev,
+    };
+  },
+  linkTargetOf(path) {
+    try {
+      return fs.readlinkSync(path);
+    } catch {
+      return undefined;
+    }
+  },
+  trySymlink,
+  listNow: (folder) => withDescriptor(() => fs.readdirSync(folder)),
+  list: (folder) => fs.promises.readdir(folder),
+  makeFolderNow: (path) => void fs.mkdirSync(path, 0o700),
+  removeNow: (path) => withDescriptor(() => fs.rmSync(path, whole)),
+  remove: (path) => fs.promises.rm(path, whole),
+  renameNow,
+  rename,
+  link: (from, to) => fs.promises.link(from, to),
+  copy: (from, to) => fs.promises.copyFile(from, to, fs.constants.COPYFILE_FICLONE),
+  syncFolderNow,
+  syncFolder,
+  volumeNow: (path) => fs.statfsSync(path),
+  touch: (path) => fs.promises.utimes(path, new Date(), new Date()).catch(() => {}),
+
+  nowMs: () => performance.now(),
+  wallMs: () => Date.now(),
+  // Runtimes other than Node may not report it.
+  idleMs: () => performance.nodeTiming?.idleTime ?? 0,
+  after(ms, call) {
+    const timer = setTimeout(call, ms).unref();
+    return () => clearTimeout(timer);
+  },
+  sleep: (ms) => sleep(ms),
+  nextTurn: () => nextTurn(),
+  soon: (call) => queueMicrotask(call),
+
+  random: (below) => randomInt(below),
+  startWorker,
+  exit: (code) => process.exit(code),
+  scaled: (bytes) => bytes,
+};
+
+function flagsOf(mode: OpenMode): number {
+  const { O_RDONLY, O_DIRECT, O_RDWR, O_CREAT, O_TRUNC } = fs.constants;
+  switch (mode) {
+    case 'read':
+      return O_RDONLY;
+    case 'direct':
+      if (O_DIRECT === undefined) throw Object.assign(new Error('direct reads are not supported'), { code: 'EINVAL' });
+      return O_RDONLY | O_DIRECT;
+    case 'update':
+      return O_RDWR;
+    case 'create':
+      return O_RDWR | O_CREAT;
+    case 'replace':
+      return O_RDWR | O_CREAT | O_TRUNC;
+    case 'writeThrough':
+      return O_RDWR | O_CREAT | writeThroughFlag();
+  }
+}
+
+function called<T = void>(call: (done: (failure: Error | null, result?: T) => void) => void): Promise<T> {
+  return new Promise((resolve, reject) =>
+    call((failure, result) => (failure ? reject(failure) : resolve(result as T))),
+  );
+}
+
+class NodeFile implements OpenFile {
+  readonly #descriptor: number;
+  /**
+   * Whether each write must be followed by a sync, because `O_DSYNC` is not enough on this platform. That flag saves a
+   * call per write: measured 127 us p50 and 208 us p99, against 144 and 1,372 us.
+   */
+  readonly #syncsWrites: boolean;
+
+  constructor(descriptor: number, mode: OpenMode) {
+    this.#descriptor = descriptor;
+    this.#syncsWrites = mode === 'writeThrough' && writeThroughFlag() === 0;
+  }
+
+  sizeNow(): number {
+    return fs.fstatSync(this.#descriptor).size;
+  }
+
+  readNow(into: Bytes, at: number, length: number, offset: number): number {
+    return fs.readSync(this.#descriptor, into, at, length, offset);
+  }
+
+  read(into: Bytes, offset: number): Promise<number> {
+    return called((done) => fs.read(this.#descriptor, into, 0, into.length, offset, done));
+  }
+
+  writeNow(bytes: Bytes, offset: number): void {
+    for (let at = 0; at < bytes.length; )
+      at += fs.writeSync(this.#descriptor, bytes, at, bytes.length - at, offset + at);
+    if (this.#syncsWrites) this.syncNow();
+  }
+
+  write(bytes: Bytes, offset: number, done: (failure: Error | null) => void): void {
+    fs.write(this.#descriptor, bytes, 0, bytes.length, offset, (failure, count) => {
+      if (failure !== null) done(failure);
+      else if (count < bytes.length) this.write(bytes.subarray(count), offset + count, done);
+      else if (this.#syncsWrites) syncFileThen(this.#descriptor, done);
+      else done(null);
+    });
+  }
+
+  truncateNow(sizeBytes: number): void {
+    fs.ftruncateSync(this.#descriptor, sizeBytes);
+  }
+
+  truncate(sizeBytes: number): Promise<void> {
+    return called((done) => fs.ftruncate(this.#descriptor, sizeBytes, done));
+  }
+
+  syncNow(): void {
+    syncFileNow(this.#descriptor);
+  }
+
+  sync(): Promise<void> {
+    return syncFile(this.#descriptor);
+  }
+
+  tryLock(): boolean {
+    return tryLock(this.#descriptor, 'exclusive');
+  }
+
+  closeNow(): void {
+    fs.closeSync(this.#descriptor);
+  }
+
+  close(): Promise<void> {
+    return called((done) => fs.close(this.#descriptor, done));
+  }
+}
+
+function startWorker(isUrgent: boolean): RecodeWorker {
+  const resourceLimits = { maxYoungGenerationSizeMb: 2 };
+  const worker = new Worker(recodeWorkerUrl(), { execArgv: [], workerData: { isUrgent }, resourceLimits });
+  return {
+    next(task) {
+      worker.postMessage(task);
+      return once(worker, 'message').then(([piece]) => piece);
+    },
+    end: async () => void (await worker.terminate()),
+  };
+}

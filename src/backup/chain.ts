@@ -148,6 +148,16 @@ export const newestRevisionOf = ({ snapshots, head }: Pick<Chain, 'snapshots' | 
 /** The phrase in a new chain's `reason` that marks the previous chain as having failed verification. */
 export const differsText = 'it differs from this member';
 
+/** The phrase in a new chain's `reason` that closes the previous chain: nobody continues it, and nothing follows it. */
+export const forkText = 'another copy of this cluster has written a different history to it';
+
+/** The phrase in the `reason` of every chain that a member has begun while it ran with this flag. */
+export const forcedText = 'the member was started with --force-new-cluster';
+
+/** Whether a writer has left the chain `name` because it met a fork. */
+export const hasForked = (name: string, chains: readonly NamedChain[]): boolean =>
+  chains.some(({ info }) => info?.reason.startsWith(`${name}: ${forkText}`));
+
 export const gapText = ({ first, last, before }: Gap): string =>
   `a file is missing before ${before}: no file has the log entries ${first} to ${last}`;
 

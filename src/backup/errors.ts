@@ -33,6 +33,11 @@ export class Unreadable extends Damage {
   }
 }
 
+/** A chain has entries that this member's log contradicts. */
+export class Fork extends BackupError {
+  override readonly name = 'Fork';
+}
+
 /** A `catch` handler that returns a `Damage`, and rethrows any other error. */
 export function onlyDamage(cause: unknown): Damage {
   if (cause instanceof Damage) return cause;

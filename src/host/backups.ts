@@ -12,10 +12,14 @@ export interface HostBackup extends BackupOptions {
 }
 
 /** Rejects if the encryption key cannot be read, or if the backup location is inside the member's own directories. */
-export async function loadBackups(backup: HostBackup | undefined, dataDir: string): Promise<CreateBackups | undefined> {
+export async function loadBackups(
+  backup: HostBackup | undefined,
+  dataDir: string,
+  isForced: boolean,
+): Promise<CreateBackups | undefined> {
   if (backup === undefined) return undefined;
   const inside = ownFolderFault(backup.to, { ...backup, dataDir });
   if (inside !== undefined) throw new BackupError(`the backup location is invalid: ${inside}`);
   const { prepareBackups } = await import('../backup/member/service.js');
-  return prepareBackups({ ...backup, dataDir, memoryLimitBytes: memoryLimitBytes() });
+  return prepareBackups({ ...backup, dataDir, isForced, memoryLimitBytes: memoryLimitBytes() });
 }

@@ -105,7 +105,7 @@ export interface Host {
 }
 
 export async function startHost(options: HostOptions, log: Logger): Promise<Host> {
-  const createBackups = await loadBackups(options.backup, options.urls.dataDir);
+  const createBackups = await loadBackups(options.backup, options.urls.dataDir, options.forceNewCluster === true);
   const turn = new Turn();
   let storage: Storage | undefined;
   const shares = shareDescriptors({

@@ -33,6 +33,8 @@ import { confirmEveryMs } from './timeline.js';
 
 export interface MemberBackup extends BackupOptions {
   readonly dataDir: string;
+  /** The member was started with `--force-new-cluster`. */
+  readonly isForced: boolean;
   /** Empty if the log is in the data directory. */
   readonly walDir: string;
   /** The combined memory limit of the member and a verification. */
@@ -65,6 +67,7 @@ function settingsOf(backup: MemberBackup, access: Access, { options, store }: As
     allowUnencrypted: backup.allowUnencrypted === true,
     schedule: scheduleOf(backup),
     clusterId: idToHex(options.clusterId),
+    isForced: backup.isForced,
     memberId: idToHex(options.memberId),
     logFolder: resolve(logFolderOf(backup)),
     scratch: resolve(join(backup.dataDir, 'member', 'backup-verify')),

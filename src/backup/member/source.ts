@@ -35,6 +35,8 @@ export interface WorkerSettings extends UploaderSettings {
   readonly access: Access;
   readonly compressAboveBytes: number | undefined;
   readonly clusterId: string;
+  /** The member was started with `--force-new-cluster`. */
+  readonly isForced: boolean;
   readonly logFolder: string;
   readonly scratch: string;
   readonly memoryLimitBytes: number;

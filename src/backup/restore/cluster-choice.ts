@@ -3,7 +3,7 @@
  * requested restore point.
  */
 import { quote } from '../../base/go-text.js';
-import { type Chain, historiesOf, newestRevisionOf } from '../chain.js';
+import { type Chain, forkText, historiesOf, newestRevisionOf } from '../chain.js';
 import { skewMs } from '../coverage.js';
 import { beganMsOf, clusterOf } from '../format/names.js';
 import { bumpStep } from './revision-bump.js';
@@ -40,15 +40,18 @@ export function eligibleHistories(all: readonly Chain[], { chain: part, cluster 
     if (histories.length === 0)
       return `this location has no backup of the connected cluster ${cluster.id}: to restore keys from another backup, select it with --chain`;
   }
-  // A failed attempt to start a chain may leave one without a snapshot.
+  // A failed attempt to start a chain may leave one without a snapshot. One that was begun at a fork still counts.
   const usable = histories.filter((history) => history.some(({ tail }) => tail !== undefined));
   if (usable.length === 0) return 'the backup has no snapshot: the first one is not complete yet, or it is missing';
   const rivals = histories.filter(
-    (history) => usable.includes(history) || usable.every((other) => idOf(other) !== idOf(history)),
+    (history) =>
+      usable.includes(history) || beganAtFork(history) || usable.every((other) => idOf(other) !== idOf(history)),
   );
   const isSeries = rivals.every((history, i) => i === 0 || beganAfter(history, rivals[i - 1] ?? []));
   return rivals.length === 1 || (isSeries && cluster === undefined) ? rivals : severalClusters;
 }
+
+const beganAtFork = ([first]: History) => first?.info?.reason.includes(forkText) === true;
 
 const idOf = ([first]: History) => clusterOf(first?.name ?? '');
 

@@ -5,6 +5,7 @@ import { Damage, onlyDamage } from '../errors.js';
 import type { Changes } from '../format/change-file.js';
 import type { Mark, StoredChanges, StoredFile } from '../format/names.js';
 import type { Repository } from '../repository.js';
+import { findFork, forkDamage } from './forks.js';
 
 export type LogTarget =
   /** The moment right after the write that created this revision. */
@@ -15,8 +16,11 @@ export interface FileSet {
   readonly changes: readonly StoredChanges[];
 }
 
+/** Files are listed by their last entry, so one of another history may come some way after the target. */
+const filesBeyond = 64;
+
 /** The distance from a mark to the target. Negative if the mark is past it. */
-export const distanceTo = (target: LogTarget, { index, revision }: Mark): number =>
+export const distanceTo = (target: LogTarget, { index, revision }: Pick<Mark, 'index' | 'revision'>): number =>
   target.kind === 'index' ? target.index - index : target.revision - revision;
 
 /** The snapshots from which the target may be reachable, in order of preference. */
@@ -27,7 +31,7 @@ function snapshotsFor({ snapshots }: Chain, target: LogTarget): StoredFile[] {
   return target.kind === 'index' ? [...at, ...before] : [...before, ...at];
 }
 
-/** Selects the files to restore. Returns undefined if one is missing, or if the chain ends before the target. */
+/** Selects the files to restore. Returns undefined if one is missing, or if the chain ends before the target. Throws if it has forked. */
 export async function bestFileSet(
   repository: Repository,
   chain: Chain,
@@ -43,12 +47,24 @@ async function fileSetFrom(repository: Repository, chain: Chain, snapshot: Store
   const changes: StoredChanges[] = [];
   if (distanceTo(target, snapshot) === 0) return { snapshot, changes };
   const run = new Run(snapshot);
-  for await (const file of repository.changes(chain, snapshot.index + 1)) {
-    if (run.add(file)) changes.push(file);
-    if (distanceTo(target, run.end) <= 0) return { snapshot, changes };
-    if (run.endsBefore(file)) break;
+  const isReached = () => distanceTo(target, run.end) <= 0;
+  const listed: StoredChanges[] = [];
+  let filesLeft = filesBeyond;
+  try {
+    for await (const file of repository.changes(chain, snapshot.index)) {
+      const hasEntries = file.first <= file.index;
+      if (hasEntries) listed.push(file);
+      if (!isReached() && run.add(file)) changes.push(file);
+      if (isReached() ? hasEntries && filesLeft-- === 0 : run.endsBefore(file)) break;
+    }
+  } catch (cause) {
+    if (!isReached() || !(cause instanceof Damage)) throw cause;
   }
-  return undefined;
+  if (!isReached()) return undefined;
+  const fork = await findFork(repository, snapshot, listed, run.end.index);
+  if (fork !== undefined && distanceTo(target, { index: fork.index - 1, revision: fork.revisionBefore }) > 0)
+    throw forkDamage(fork);
+  return { snapshot, changes };
 }
 
 /**

@@ -135,7 +135,8 @@ test('the number of listed files does not grow with the retention', async (t) =>
     );
     return listed;
   };
-  equal(await costOf(40), await costOf(4));
+  // Both chains are longer than the stretch beyond the target that is searched for a fork.
+  equal(await costOf(80), await costOf(20));
 });
 
 test('an earlier cluster needs --chain, except for a revision that no later one can have had', async () => {

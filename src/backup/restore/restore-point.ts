@@ -1,6 +1,6 @@
 /** Resolves a requested restore target to one state of one cluster, or fails. */
 import { visibleText } from '../../base/visible-text.js';
-import { type Chain, differsText, gapText } from '../chain.js';
+import { type Chain, differsText, gapText, hasForked } from '../chain.js';
 import { covers, repeatedTimes } from '../coverage.js';
 import { BackupError } from '../errors.js';
 import { newerFormat } from '../format/change-file.js';
@@ -120,12 +120,15 @@ async function replayedIfPossible(
   return earlier.length > 0 ? { ...point, warning } : point;
 }
 
-/** Adds a warning if the chain's successor records that it failed verification. */
+/** Adds a warning if the chain's successor records that it failed verification, or that it has forked. */
 function withVerdict(point: RestorePoint, all: readonly Chain[]): RestorePoint {
   const reason = all.find(({ info }) => info?.follows === point.chain.name && info.reason.includes(differsText))?.info
     ?.reason;
-  if (reason === undefined) return point;
-  const warning = `either this chain or the member that verified it had incorrect data (${visibleText(reason)})`;
+  if (reason === undefined && !hasForked(point.chain.name, all)) return point;
+  const warning =
+    reason === undefined
+      ? 'two copies of the cluster have used this chain, so its last points may be those of either one'
+      : `either this chain or the member that verified it had incorrect data (${visibleText(reason)})`;
   return { ...point, warning: point.warning === undefined ? warning : `${point.warning}. Also, ${warning}` };
 }
 

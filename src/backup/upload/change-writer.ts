@@ -31,6 +31,10 @@ export class ChangeWriter {
   #coverage: readonly Span[];
   /** The target position of a backlog that spans several files. */
   #backlog: { readonly position: Position; readonly marks: readonly TimedMark[] } | undefined;
+  /** A round has found no entries since the last ones were saved. */
+  #wasIdle = false;
+  /** The last call of `save`. */
+  #saving: Promise<unknown> = Promise.resolve();
   readonly #parts: UploadParts;
   readonly #others: OtherWriters;
   readonly #reader: EntryReader;
@@ -43,16 +47,28 @@ export class ChangeWriter {
     this.info = info;
     this.head = head;
     this.#coverage = coverage;
-    this.#others = new OtherWriters(parts.repository, head);
+    this.#others = new OtherWriters(parts, head);
     this.#reader = parts.readLog(head.index);
     this.#skipped = new Map(parts.settings.skipped.map((mark) => [Number.parseInt(mark, 10), mark]));
   }
 
-  /** Saves the next file. After a failure, the writer must not be used again. */
-  async save(evenIfIdle: boolean): Promise<UploadResult> {
+  /** Whether this writer has recently stored or checked the file. */
+  knows(file: ChangeSpan): boolean {
+    return this.#others.knows(file);
+  }
+
+  /** Saves the next file. Calls run one after the other, and after a failure all later ones fail in the same way. */
+  save(evenIfIdle: boolean): Promise<UploadResult> {
+    const saving = this.#saving.then(() => this.#save(evenIfIdle));
+    this.#saving = saving;
+    return saving;
+  }
+
+  async #save(evenIfIdle: boolean): Promise<UploadResult> {
     const position = this.#backlog?.position ?? (await this.#parts.member.position(confirmMs));
     const marks = this.#backlog?.marks ?? marksIn(position.marks);
     const { entries, anchor } = await this.#read(position);
+    this.#wasIdle ||= entries.length === 0;
     const hasWritten = (entries.length > 0 || evenIfIdle) && (await this.#write(entries, anchor, marks));
     const savedIndex = this.head.index;
     const hasMore = savedIndex < position.index;
@@ -101,7 +117,10 @@ export class ChangeWriter {
     if (entries.length === 0 && added.size === 0) return false;
     const closing = timeline.find((mark) => mark.index >= index);
     const isSeamless = spans.at(-1)?.from === kept.at(-1)?.from && closing !== undefined && isTimed(closing);
-    const coverage = await this.#others.merge({ name: this.chain, info: this.info }, spans, !isSeamless);
+    const coverage = await this.#others.merge({ name: this.chain, info: this.info }, spans, {
+      hasGap: !isSeamless,
+      wasIdle: this.#wasIdle,
+    });
     const marks = offered
       .filter((mark) => added.has(mark) || mark.index >= first)
       .map((mark) => (added.has(mark) ? mark : untimed(mark)));
@@ -117,6 +136,7 @@ export class ChangeWriter {
     };
     await repository.putChanges(this.chain, span, { settings: settings.apply, entries, marks }, coverage);
     this.head = span;
+    this.#wasIdle = entries.length === 0;
     this.#others.wrote(span);
     this.#coverage = coverage;
     return true;

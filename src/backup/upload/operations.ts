@@ -2,8 +2,9 @@
 import type { BackupContents } from '../../base/backup-counters.js';
 import { check } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
-import { type Chain, readChain } from '../chain.js';
-import { clusterOf, type Mark } from '../format/names.js';
+import { type Chain, hasForked, readChain } from '../chain.js';
+import { BackupError, Fork } from '../errors.js';
+import type { Mark } from '../format/names.js';
 import { timesOf } from '../inventory.js';
 import type {
   Action,
@@ -16,9 +17,10 @@ import type {
   UploadResult,
 } from '../uploader/protocol.js';
 import type { ChangeWriter } from './change-writer.js';
+import { isAnyForeign } from './descent.js';
 import type { UploadParts } from './parts.js';
 import { Retention, removeUnfinished } from './retention.js';
-import { beginChain, type Continuation, findChain, keyIdBefore, linkChains } from './takeover.js';
+import { beginChain, type Continuation, chainsOfCluster, findChain, keyIdBefore, linkChains } from './takeover.js';
 
 const gapsShown = 10;
 
@@ -61,7 +63,10 @@ export class Operations {
         return this.#opened(await beginChain(parts, operation.why));
       case 'save':
         check(this.#writer !== undefined, 'a chain is opened before it is written');
-        return this.#writer.save(operation.evenIfIdle);
+        return this.#writer.save(operation.evenIfIdle).catch((cause: unknown) => {
+          if (cause instanceof Fork) return { kind: 'forked' };
+          throw cause;
+        });
     }
   }
 
@@ -112,12 +117,13 @@ export class Operations {
     }
     // The chain cannot be continued, but rewriting `chain.json` restores its link to earlier chains.
     if (chain.info === undefined && chain.head !== undefined) await this.#rewriteInfo(name);
-    let isSuperseded = false;
-    for (const other of await repository.chainNames())
-      if (clusterOf(other) === clusterOf(name) && other !== name && other !== chain.info?.follows)
-        isSuperseded ||= (await repository.info(other))?.follows === name;
+    const others = await chainsOfCluster(this.#parts, [name, chain.info?.follows]);
+    const isSuperseded = others.some(({ info }) => info?.follows === name);
+    const { head } = chain;
+    const isChecked = head === undefined || (this.#writer?.chain === name && this.#writer.knows(head));
+    const isForked = hasForked(name, others) || (!isChecked && (await isAnyForeign(this.#parts, [head])));
     const verifiedMs = await repository.verifiedMs(name);
-    return { chain, isSuperseded, verifiedMs, contents: contentsOf(chain), demands: await member.demands() };
+    return { chain, isSuperseded, isForked, verifiedMs, contents: contentsOf(chain), demands: await member.demands() };
   }
 
   /** Rewrites `chain.json` if possible. Some stores refuse to overwrite files. */
@@ -131,13 +137,14 @@ export class Operations {
     const { member, repository } = this.#parts;
     async function* pieces() {
       for (let piece = await member.readSnapshot(); piece !== undefined; piece = await member.readSnapshot())
-        yield piece;
+        if (piece.length > 0) yield piece;
     }
     // Refresh `chain.json`, or any age-based lifecycle rule would eventually delete it.
     if (this.#writer?.oldestIndex !== 0) await this.#rewriteInfo(chain);
     await removeUnfinished(repository, chain, this.#writer?.head.index ?? 0, nowMs).catch(() => {});
     try {
       const { sizeBytes, ...mark } = await member.openSnapshot();
+      await this.#saveChanges(chain, mark.index);
       return {
         kind: 'snapshotSaved',
         file: await repository.putSnapshot(chain, mark, pieces(), sizeBytes),
@@ -147,6 +154,16 @@ export class Operations {
     } finally {
       await member.closeSnapshot();
     }
+  }
+
+  /**
+   * A snapshot does not say which history it belongs to. So the entries that lead to it are stored first, and a restore
+   * can compare them with those of any other writer.
+   */
+  async #saveChanges(chain: string, index: number): Promise<void> {
+    const writer = this.#writer;
+    if (writer?.chain !== chain) throw new BackupError(`this member no longer writes chain ${chain}`);
+    while (writer.head.index < index) await writer.save(false);
   }
 }
 

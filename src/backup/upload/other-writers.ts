@@ -1,29 +1,45 @@
 /**
- * Finds the coverage that other members have stored in a chain. Readers use only the newest file's coverage, so an
- * uploader must include what another one recorded while it was hung, or while both were writing.
+ * Looks at what others have stored in a chain, before this member adds to it.
  *
- * That can happen only around a takeover or a gap. At other times nothing is listed.
+ * - Another uploader of this cluster may have recorded times while this one was hung, or while both were writing.
+ *   Readers use only the newest file's coverage, so it must include them. That happens around a takeover or a gap.
+ * - A copy of this cluster may have continued the chain. It can do so only while the chain ends within its own log,
+ *   which means that this member has written nothing for a while.
+ *
+ * At other times nothing is listed.
  */
-import { coverageIn, newestFiles } from '../chain.js';
+import { coverageIn, forkText, newestFiles } from '../chain.js';
 import { mergeCoverage, type Span } from '../coverage.js';
+import { Fork } from '../errors.js';
 import { type ChangeSpan, changesName } from '../format/names.js';
-import type { NamedChain, Repository } from '../repository.js';
+import type { NamedChain } from '../repository.js';
+import { isAnyForeign } from './descent.js';
+import type { UploadParts } from './parts.js';
 
 /** How many uploads to keep checking for other uploaders, and how far back to look. */
 const watchedFiles = 8;
 
+interface Circumstances {
+  readonly hasGap: boolean;
+  readonly wasIdle: boolean;
+}
+
 export class OtherWriters {
   /** The highest sequence number seen in any file. */
   sequence = 0;
-  readonly #repository: Repository;
+  readonly #parts: UploadParts;
   #own: ChangeSpan[];
   #known: ChangeSpan[];
   #looksLeft = watchedFiles;
 
-  constructor(repository: Repository, head: ChangeSpan) {
-    this.#repository = repository;
+  constructor(parts: UploadParts, head: ChangeSpan) {
+    this.#parts = parts;
     this.#own = [head];
     this.#known = [head];
+  }
+
+  knows(file: ChangeSpan): boolean {
+    return this.#known.some((known) => changesName(known) === changesName(file));
   }
 
   wrote(file: ChangeSpan): void {
@@ -32,15 +48,17 @@ export class OtherWriters {
   }
 
   /**
-   * Merges other uploaders' coverage into `own`. `hasGap` means that this member's recorded times do not fully cover
-   * its next file.
+   * Merges other uploaders' coverage into `own`, or throws `Fork`. `hasGap` means that this member's recorded times do
+   * not fully cover its next file.
    */
-  async merge(chain: NamedChain, own: readonly Span[], hasGap: boolean): Promise<readonly Span[]> {
+  async merge(chain: NamedChain, own: readonly Span[], { hasGap, wasIdle }: Circumstances): Promise<readonly Span[]> {
     if (hasGap) this.#looksLeft = watchedFiles;
-    if (this.#looksLeft-- <= 0) return own;
+    if (this.#looksLeft-- <= 0 && !wasIdle) return own;
     let coverage = own;
-    for (const file of await newestFiles(this.#unknownFiles(chain))) {
-      const theirs = await coverageIn(this.#repository, [file]);
+    const files = await newestFiles(this.#unknownFiles(chain));
+    if (await isAnyForeign(this.#parts, files)) throw new Fork(`chain ${chain.name} has forked: ${forkText}`);
+    for (const file of files) {
+      const theirs = await coverageIn(this.#parts.repository, [file]);
       if (typeof theirs !== 'string') coverage = mergeCoverage(coverage, theirs);
       this.sequence = Math.max(this.sequence, file.sequence);
       this.#known.push(file);
@@ -51,7 +69,7 @@ export class OtherWriters {
   async *#unknownFiles(chain: NamedChain) {
     const { index = 0, sequence = 0 } = this.#own[0] ?? {};
     const known = new Set(this.#known.map(changesName));
-    for await (const file of this.#repository.changes(chain, index))
+    for await (const file of this.#parts.repository.changes(chain, index))
       if ((file.index > index || file.sequence >= sequence) && !known.has(changesName(file))) yield file;
   }
 }

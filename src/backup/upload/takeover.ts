@@ -2,17 +2,21 @@
  * Finds the chain that this member can continue, or begins one.
  *
  * The cluster ID does not prove which cluster a chain belongs to. It is derived from the peer URLs, so a cluster that
- * was set up again has the same one, and so does the survivor of `--force-new-cluster`. A chain is ours if a running
- * member has written it, or if its anchor is in our log. Only then is it continued, or named as the predecessor that
- * retention may delete.
+ * was set up again has the same one, and so do a copy and the survivor of `--force-new-cluster`. A chain is ours if its
+ * newest file matches our log. If the log cannot tell, it is ours if a running member has written it. Only then is it
+ * continued, or named as the predecessor that retention may delete.
+ *
+ * A chain that has forked is nobody's, and neither is a chain from before `--force-new-cluster`, because the cluster
+ * that it belongs to may still run.
  */
-import { type Chain, historiesOf, readChain } from '../chain.js';
+import { type Chain, forcedText, forkText, hasForked, historiesOf, readChain } from '../chain.js';
 import { BackupError } from '../errors.js';
-import { type Anchor, type ChangeSpan, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
+import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
 import type { BrokenChain, NoChain } from '../uploader/protocol.js';
 import { ChangeWriter } from './change-writer.js';
+import { descentOf } from './descent.js';
 import { anchorAfter } from './log-reader.js';
 import type { EntryReader, UploadParts } from './parts.js';
 import { lineageOf, Removal } from './retention.js';
@@ -21,6 +25,21 @@ import { LogGap } from './segment-records.js';
 export interface Continuation {
   readonly writer: ChangeWriter;
   readonly hasSnapshot: boolean;
+}
+
+/** The last chain of a history. */
+interface Candidate {
+  readonly name: string;
+  /** A running member has written one of the history's chains. */
+  readonly isKnown: boolean;
+  readonly isClosed: boolean;
+}
+
+interface Verdict {
+  readonly found: Continuation | NoChain;
+  /** The index of the newest request that the chain shares with this member, or -1 if it is not of its history. */
+  readonly shared: number;
+  readonly isKnown: boolean;
 }
 
 const confirmMs = 5000;
@@ -35,62 +54,78 @@ export async function findChain(
   known: readonly string[],
   broken: BrokenChain | undefined,
 ): Promise<Continuation | NoChain> {
-  const { ours, others } = await newestChains(parts, known);
-  let first: NoChain | undefined;
-  for (const name of ours === undefined ? others : [ours]) {
-    const found =
-      name === broken?.chain
-        ? { previous: name, isOurs: true, reason: broken.reason, lacksLog: false }
-        : await tryToContinue(parts, await readChain(parts.repository, name), name === ours);
-    if ('writer' in found || found.isOurs) return found;
-    first ??= found;
+  const chains = await chainsOfCluster(parts);
+  const candidates = historiesOf(chains).flatMap((history) => {
+    const isKnown = history.some(({ name }) => known.includes(name));
+    const isClosed = ({ name }: NamedChain) =>
+      hasForked(name, chains) || (name === broken?.chain && broken.reason === forkText);
+    return history.slice(-1).map((last) => ({ name: last.name, isKnown, isClosed: isClosed(last) }));
+  });
+  const isPreferred = ({ isKnown, isClosed }: Candidate) => isKnown && !isClosed;
+  const preferred = candidates.filter(isPreferred);
+  const others = candidates.filter((each) => !isPreferred(each)).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const verdicts: Verdict[] = [];
+  for (const group of [preferred, others]) {
+    for (const candidate of group.toReversed()) verdicts.push(await judge(parts, candidate, broken));
+    // After a fork, one chain may end in the common past, and the other in this member's own.
+    const [best] = verdicts.filter(({ shared }) => shared >= 0).sort((a, b) => b.shared - a.shared);
+    if (best !== undefined) return best.found;
   }
+  const refusal = verdicts.find(({ isKnown }) => isKnown);
+  if (refusal !== undefined) return refusal.found;
   const [own = ''] = known;
-  if (own === '') return first ?? { previous: '', isOurs: false, reason: '', lacksLog: false };
+  if (own === '') return verdicts[0]?.found ?? { previous: '', isOurs: false, reason: '', lacksLog: false };
   return { previous: own, isOurs: false, reason: 'its files are gone', lacksLog: false };
 }
 
-/** The last chain of each history with this cluster's ID, newest first. */
-async function newestChains({ repository, settings }: UploadParts, known: readonly string[]) {
-  const chains: Pick<Chain, 'name' | 'info'>[] = [];
+/** The chains that have this cluster's ID, oldest first. */
+export async function chainsOfCluster(
+  { repository, settings }: UploadParts,
+  except: readonly (string | undefined)[] = [],
+): Promise<NamedChain[]> {
+  const chains: NamedChain[] = [];
   for (const name of await repository.chainNames())
-    if (clusterOf(name) === settings.clusterId) chains.push({ name, info: await repository.info(name) });
-  const histories = historiesOf(chains);
-  const ours = histories.findLast((history) => history.some(({ name }) => known.includes(name)));
-  const others = histories.flatMap((history) => history.at(-1)?.name ?? []);
-  return { ours: ours?.at(-1)?.name, others: others.sort().reverse() };
+    if (clusterOf(name) === settings.clusterId && !except.includes(name))
+      chains.push({ name, info: await repository.info(name) });
+  return chains;
 }
 
-async function tryToContinue(parts: UploadParts, chain: Chain, isKnown: boolean): Promise<Continuation | NoChain> {
-  const refusal = (reason: string, isOurs = isKnown, lacksLog = false) => ({
-    previous: chain.name,
-    isOurs,
-    reason,
-    lacksLog,
-  });
+async function judge(parts: UploadParts, candidate: Candidate, broken: BrokenChain | undefined): Promise<Verdict> {
+  const { name, isKnown, isClosed } = candidate;
+  const chain = await readChain(parts.repository, name);
   const { head } = chain;
-  if (head === undefined) return refusal(chain.unreadable ?? 'it has no change files');
-  // The files were listed before the position was confirmed, so this cluster's files cannot be ahead of it.
+  const shared = head?.anchor.index ?? 0;
+  const verdict = (reason: string, kin: 'ours' | 'ancestor' | 'stranger', lacksLog = false): Verdict => ({
+    found: { previous: name, isOurs: kin === 'ours', reason, lacksLog },
+    shared: kin === 'stranger' ? -1 : shared,
+    isKnown,
+  });
+  if (head === undefined)
+    return verdict(chain.unreadable ?? 'it has no change files', isKnown && !isClosed ? 'ours' : 'stranger');
   const position = await parts.member.position(confirmMs);
   if (position.index < head.index && position.confirmedMs === 0) throw noLeader();
-  if (position.index < head.index) return refusal(otherHistory, false);
-  let isOurs = isKnown;
+  const descent = await descentOf(parts, position, head);
+  if (descent === 'foreign') return verdict(isKnown ? forkText : otherHistory, 'stranger');
+  if (descent !== 'ours' && !isKnown)
+    return verdict(
+      descent === 'unknown' ? 'it contains no request that ties it to this cluster' : descent.message,
+      'stranger',
+      true,
+    );
+  if (isClosed) return verdict(forkText, 'ancestor');
+  if (parts.settings.isForced && !isKnown && chain.info?.reason.includes(forcedText) !== true)
+    return verdict('the cluster that wrote it may still be running', 'ancestor');
+  if (name === broken?.chain) return verdict(broken.reason, 'ours');
   try {
-    if (!isKnown && head.anchor.index === 0)
-      return refusal('it contains no request that ties it to this cluster', false, true);
-    if (!isKnown && !hasAnchor(parts, position, head)) return refusal(otherHistory, false);
-    isOurs = true;
     if (position.index > head.index) parts.readLog(head.index).read(position, head.index + 1, 1);
   } catch (cause) {
-    if (cause instanceof LogGap) return refusal(cause.message, isOurs, true);
+    if (cause instanceof LogGap) return verdict(cause.message, 'ours', true);
     throw cause;
   }
   const unfit = whyUnfit(parts, chain);
-  if (unfit !== undefined) return refusal(unfit, true);
-  return {
-    hasSnapshot: chain.tail !== undefined,
-    writer: new ChangeWriter(parts, chain, head, chain.coverage ?? []),
-  };
+  if (unfit !== undefined) return verdict(unfit, 'ours');
+  const writer = new ChangeWriter(parts, chain, head, chain.coverage ?? []);
+  return { found: { hasSnapshot: chain.tail !== undefined, writer }, shared, isKnown };
 }
 
 const otherHistory = 'it belongs to another cluster with the same id, or predates a loss of data in this one';
@@ -101,11 +136,6 @@ function whyUnfit({ repository }: UploadParts, { info, isCoverageUnread }: Chain
   if (info.format !== backupFormat) return `it has backup format ${info.format}`;
   if (isCoverageUnread) return 'its newest files cannot be read';
   return info.keyId === (repository.key?.id ?? '') ? undefined : 'the encryption key has changed';
-}
-
-function hasAnchor(parts: UploadParts, position: Position, { anchor, index }: ChangeSpan): boolean {
-  const found = readAnchor(parts.readLog(anchor.index - 1), position, index);
-  return found.index === anchor.index && found.id === anchor.id;
 }
 
 function readAnchor(reader: EntryReader, position: Position, lastIndex: number): Anchor {
@@ -125,7 +155,7 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
   try {
     const info = await repository.beginChain(name, {
       follows: isOurs ? previous : '',
-      reason: previous && `${previous}: ${reason}`,
+      reason: [previous && `${previous}: ${reason}`, settings.isForced ? forcedText : ''].filter(Boolean).join('; '),
     });
     await repository.putChanges(name, head, { settings: settings.apply, entries: [], marks: [] }, []);
     return { hasSnapshot: false, writer: new ChangeWriter(parts, { name, info }, head, []) };
@@ -171,6 +201,9 @@ async function keyIdOf(repository: Repository, name: string): Promise<string | u
 export async function linkChains(repository: Repository, abandoned: string, current: string): Promise<void> {
   const [before, info] = [await repository.info(abandoned), await repository.info(current)];
   if (before === undefined || info?.format !== backupFormat || !['', before.follows].includes(info.follows)) return;
+  // Links must not lead across a fork, or retention would delete the backup of the other side.
+  const isApart = [before, info].some(({ reason }) => reason.includes(forkText) || reason.includes(forcedText));
+  if (isApart && before.reason !== info.reason) return;
   if ((await lineageOf(repository, abandoned)).some(({ name }) => name === current)) return;
   const reason = info.reason || `${abandoned}: another member began a chain at the same time`;
   await repository.putInfo(current, { ...info, follows: abandoned, reason });

@@ -38,7 +38,10 @@ export interface Session {
 }
 
 /** Why a session must end. */
-export type Ending = { readonly kind: 'broken'; readonly reason: string } | { readonly kind: 'superseded' } | Failed;
+export type Ending =
+  | { readonly kind: 'broken'; readonly reason: string }
+  | { readonly kind: 'superseded' | 'forked' }
+  | Failed;
 
 type Step =
   | { readonly kind: 'inspection'; readonly savedIndex: number }
@@ -146,7 +149,7 @@ export class Maintenance {
     const { session, step } = running;
     if (session.failingSinceMs !== undefined) {
       if (result.kind === 'pruned') this.#succeeded('retention', running, result, now);
-      else if (result.kind === 'inspected' && faultIn(result.chain, 0, true) === undefined)
+      else if (result.kind === 'inspected' && !result.isForked && faultIn(result.chain, 0, true) === undefined)
         this.#prune(session, result, now);
     }
     if (session !== current) return undefined;
@@ -167,6 +170,7 @@ export class Maintenance {
 
   #inspected(session: Session, found: Inspection, savedIndex: number, now: ClockReading): Ending | undefined {
     const { chain, verifiedMs, contents } = found;
+    if (found.isForked) return { kind: 'forked' };
     if (found.isSuperseded) return { kind: 'superseded' };
     const reason = faultIn(chain, savedIndex, session.hasSnapshot);
     if (reason !== undefined) return { kind: 'broken', reason };

@@ -8,7 +8,7 @@ import type { MaintenanceInputs, Progress, Report, Survey } from '../member/sour
 import type { VerifyResult } from '../upload/verification.js';
 import type { RetentionPeriod } from './retention-plan.js';
 
-/** A chain whose newest state cannot be restored. */
+/** A chain whose newest state cannot be restored, or that has forked. */
 export interface BrokenChain {
   readonly chain: string;
   readonly reason: string;
@@ -39,6 +39,8 @@ export type UploadResult =
   /** `visible` lists the other uploaders' chains that exist in this member's location. */
   | { readonly kind: 'surveyed'; readonly survey: Survey; readonly visible: readonly string[] }
   | { readonly kind: 'linked' }
+  /** Nothing was saved, because a copy of this cluster has written to the chain. */
+  | { readonly kind: 'forked' }
   | { readonly kind: 'opened'; readonly chain: string; readonly index: number; readonly hasSnapshot: boolean }
   /** `keyId` identifies the existing backup's encryption key, or is empty. */
   | { readonly kind: 'noChain'; readonly why: NoChain; readonly keyId: string }
@@ -64,6 +66,8 @@ export interface Inspection {
   readonly chain: Chain;
   /** Another member has begun a chain that takes the place of this one. */
   readonly isSuperseded: boolean;
+  /** Two copies of this cluster have written to the chain. */
+  readonly isForked: boolean;
   readonly verifiedMs: number;
   readonly demands: MaintenanceInputs;
   readonly contents: BackupContents | undefined;

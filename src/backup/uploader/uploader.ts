@@ -6,9 +6,11 @@
  *        ^-- a failure, or a higher-ranked member is uploading --'
  *
  * Members only ask each other, and write nothing to the cluster. Two of them may be active at once, for example across
- * a partition. That is harmless: both write the same committed entries, into files that are never changed.
+ * a partition. That is harmless: both write the same committed entries, into files that are never changed. A copy of
+ * the cluster writes different entries. Whoever meets such a fork leaves the chain, and begins another at once.
  */
 import { check } from '../../base/check.js';
+import { forkText } from '../chain.js';
 import { skewMs } from '../coverage.js';
 import type { ClockReading, PeerStatus, UploaderSettings } from '../member/source.js';
 import { type Ending, Maintenance, type Session } from './maintenance.js';
@@ -158,6 +160,9 @@ export class Uploader {
       case 'saved':
         check(role.kind === 'active', 'only the active uploader saves changes');
         return this.#saved(role, result, now);
+      case 'forked':
+        check(role.kind === 'active', 'only the active uploader meets a fork');
+        return this.#leaveFork(role.session);
       case 'failed':
         this.#makeRoom(role, now);
         return this.#fail(result.error, now);
@@ -250,6 +255,16 @@ export class Uploader {
     this.#start({ kind: 'begin', why });
   }
 
+  /** This is done even by a member that is stopping, because only the new chain shows readers that there is a fork. */
+  #leaveFork({ chain }: Session): void {
+    const why = { previous: chain, isOurs: false, reason: forkText, lacksLog: false };
+    this.#broken = { chain, reason: forkText };
+    this.#role = { kind: 'beginning', why };
+    this.#status.update({ isActive: false });
+    this.#claim(beginningMs);
+    this.#start({ kind: 'begin', why });
+  }
+
   #activate({ chain, index, hasSnapshot }: Extract<UploadResult, { kind: 'opened' }>, now: ClockReading): void {
     if (this.#role.kind === 'beginning') {
       const { previous, reason } = this.#role.why;
@@ -268,6 +283,7 @@ export class Uploader {
   }
 
   #save({ session, ending, changedMs, writtenMs }: Active, now: ClockReading): void {
+    if (ending?.kind === 'forked') return this.#leaveFork(session);
     if (ending?.kind === 'superseded') return this.#standDown(now);
     if (ending?.kind === 'failed') return this.#fail(ending.error, now);
     if (ending?.kind === 'broken') {

@@ -1,7 +1,7 @@
 // Proves: a backup goes on in mixed clusters, across partitions and with folders that are not shared; at most five
 // seconds are lost with all members; a broken chain is named and followed by a new one; and retention spares others.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -202,3 +202,32 @@ test('retention keeps what the period needs, files of others, and the backup of 
   await untilSaved(restored);
   deepEqual((await chainFiles(place.repository)).slice(0, 2), [lost, current]);
 });
+
+for (const flags of [[], ['--force-new-cluster']]) {
+  test(`a copy of a quiet member does not take over its backup ${flags}`, async (t) => {
+    const place = folderPlace(t);
+    const original = await startMember(t, { flags: [...place.flags, ...quick] });
+    await putSome(original, 'real');
+    await untilSaved(original);
+    const dataDir = join(tempDir(t), 'copy');
+    original.pause();
+    cpSync(original.dataDir, dataDir, { recursive: true });
+    const copy = await startMember(t, { dataDir, flags: [...original.flags, ...flags] });
+    for (const prefix of ['rehearsal', 'again']) {
+      await putSome(copy, prefix);
+      await untilSaved(copy);
+      await copy.restart();
+    }
+    await copy.stop();
+    original.resume();
+    await putSome(original, 'later');
+    if (flags.length === 0) await newChainLine(original, /another copy of this cluster/);
+    await untilSaved(original);
+
+    const chains = await chainFiles(place.repository);
+    equal(chains.length, 2);
+    match((await place.tool('restore', `--data-dir=${tempDir(t)}`)).stderr, /choose one with --chain/);
+    const restored = await place.restored([`--chain=${chains[flags.length === 0 ? 1 : 0].name}`]);
+    deepEqual(await contentOf(restored), await contentOf(original));
+  });
+}

@@ -1,0 +1,116 @@
+// Proves: a copy of a member never gets its history into the original's backup unnoticed, a restore never joins the
+// two, and `--force-new-cluster` begins one chain.
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8 } from '../base/bytes.js';
+import { entryType } from '../wire/raftpb/types.js';
+import { hasForked, readChain, readChains } from './chain.js';
+import { MemoryStore, putChain, someSettings } from './fixtures/memory-store.js';
+import { Cluster } from './fixtures/simulation/cluster.js';
+import type { Machine } from './fixtures/simulation/machine.js';
+import { restoreModel } from './fixtures/simulation/model.js';
+import { World } from './fixtures/simulation/world.js';
+import { Repository } from './repository.js';
+import { choosePoint, pointAt } from './restore/restore-point.js';
+
+const schedule = { intervalMs: 2000, snapshotIntervalMs: 600_000, retentionMs: 3_600_000, verifyIntervalMs: 0 };
+
+/** A quiet cluster with a complete backup, and a copy of one member that has not started yet. */
+async function stage(size = 1) {
+  const world = new World(1, undefined, () => {});
+  const original = new Cluster(world, { id: 'c1', size, schedule, revision: 1 });
+  const [live] = original.machines as [Machine];
+  for (const machine of original.machines) machine.start();
+  await world.run(10_000);
+  original.isIdle = true;
+  await world.run(600_000);
+  const copy = new Cluster(world, { ...original.plan, size: 1, copyOf: live });
+  const repository = new Repository(world.store, undefined);
+  const chains = () => readChains(repository);
+  const latest = async (chain?: string) =>
+    restoreModel(repository, await choosePoint(repository, await chains(), { target: { kind: 'latest' }, chain }));
+  const isBackedUp = async (cluster: Cluster) =>
+    (await latest(cluster.machines[0]?.process?.report.chain)).hash === cluster.at(cluster.lastIndex).hash;
+  const restart = async (machine: Machine) => {
+    machine.process = undefined;
+    machine.start();
+    await world.run(5000);
+  };
+  return { world, original, live, copy, clone: copy.machines[0] as Machine, chains, latest, isBackedUp, restart };
+}
+
+for (const size of [1, 3]) {
+  test(`an idle cluster of ${size} and its copy both leave the chain that the copy has continued`, async () => {
+    const { world, original, live, copy, clone, chains, latest, isBackedUp, restart } = await stage(size);
+    clone.start();
+    await world.run(70_000);
+    copy.isIdle = true;
+    for (const machine of [clone, live]) await restart(machine);
+    await world.run(40_000);
+    const all = await chains();
+    deepEqual(
+      all.map(({ name, info }) => [hasForked(name, all), info?.follows]),
+      [true, false, false].map((isForked) => [isForked, '']),
+    );
+    ok((await isBackedUp(original)) && (await isBackedUp(copy)));
+    await rejects(latest(), /choose one with --chain/);
+  });
+}
+
+test('the original adds nothing to a chain that its copy has continued', async () => {
+  const { world, original, clone, chains, latest, isBackedUp } = await stage();
+  clone.start();
+  await world.run(3000);
+  clone.process = undefined;
+  original.commit(true);
+  await world.run(5000);
+  ok(await isBackedUp(original));
+  const { index, hash } = await latest((await chains())[0]?.name);
+  equal(hash, clone.cluster.at(index).hash);
+});
+
+test('a member that meets a fork while it stops leaves word of it', async () => {
+  const { world, live, clone, latest } = await stage();
+  clone.start();
+  await world.run(1500);
+  clone.process = undefined;
+  live.process?.stop();
+  await world.run(5000);
+  await rejects(latest(), /choose one with --chain/);
+});
+
+test('--force-new-cluster begins one chain, and leaves the original alone', async () => {
+  const { world, original, live, copy, clone, chains, isBackedUp, restart } = await stage();
+  for (const isForced of [true, true, true, false, true]) {
+    copy.isForced = isForced;
+    await restart(clone);
+  }
+  copy.isIdle = true;
+  await restart(live);
+  await world.run(40_000);
+  const [first, second, ...more] = await chains();
+  deepEqual([live.process?.report.chain, second?.info?.follows, more], [first?.name, '', []]);
+  match(second?.info?.reason ?? '', /--force-new-cluster/);
+  ok((await isBackedUp(original)) && (await isBackedUp(copy)));
+});
+
+for (const [files, first, last, refused, exact] of [
+  ['S1 2-5 6-9 10-12', 6, 7, 12, 5],
+  ['S1 2-5 6-7 8-12', 6, 7, 12, 5],
+  // The snapshot is of one history, and the only file that leads to the target is of the other.
+  ['S1 2-5 S7 6-30', 6, 8, 8, 5],
+  ['S1 2-5 6-7 S7', 6, 9, 9, 5],
+] as const) {
+  test(`a restore refuses to cross a fork: ${files} and a foreign ${first}-${last}`, async () => {
+    const repository = new Repository(new MemoryStore(), undefined);
+    const name = await putChain(repository, files);
+    const entry = (i: number) => ({ index: first + i, term: 1, type: entryType.normal, data: utf8('copy') });
+    const entries = Array.from({ length: last - first + 1 }, (_, i) => entry(i));
+    const span = { first, index: last, revision: last, timeMs: 0, anchor: { index: last, id: 'f' }, sequence: 0 };
+    await repository.putChanges(name, span, { settings: someSettings, entries, marks: [] }, []);
+    const at = async (revision: number) =>
+      pointAt(repository, await readChain(repository, name), { kind: 'revision', revision });
+    await rejects(at(refused), /differ at log entry 6, because two copies of the cluster/);
+    ok(await at(exact));
+  });
+}

@@ -1,0 +1,50 @@
+/**
+ * Tells whether a change file belongs to this member's history. Copies of a data directory have the same cluster ID,
+ * member ID and terms, so only the entries themselves tell them apart.
+ */
+import { equalBytes } from '../../base/bytes.js';
+import type { Entry } from '../../wire/raftpb/types.js';
+import { noAnchor, type StoredChanges } from '../format/names.js';
+import type { Position } from '../member/source.js';
+import { anchorAfter } from './log-reader.js';
+import type { UploadParts } from './parts.js';
+import { LogGap } from './segment-records.js';
+
+/** It is `unknown` if the file has no anchor, or if this member may merely lag. A `LogGap` says what the log lacks. */
+export type Descent = 'ours' | 'foreign' | 'unknown' | LogGap;
+
+const readBytes = 4 << 20;
+
+/** `position` must have been asked for after the file was listed, so that no file of this cluster is ahead of it. */
+export async function descentOf(parts: UploadParts, position: Position, file: StoredChanges): Promise<Descent> {
+  if (position.index < file.index) return position.confirmedMs === 0 ? 'unknown' : 'foreign';
+  if (file.anchor.index === 0) return 'unknown';
+  // A clone of a running machine repeats even the request IDs. If the file cannot be read, its anchor has to do.
+  const stored = file.first > file.index ? undefined : await parts.repository.readChanges(file).catch(() => undefined);
+  let anchor = noAnchor;
+  try {
+    for (const reader = parts.readLog(file.anchor.index - 1); reader.index < file.index; ) {
+      const entries = reader.read(position, file.index, readBytes);
+      if (entries.some((entry) => differs(entry, stored?.entries[entry.index - file.first]))) return 'foreign';
+      anchor = anchorAfter(anchor, entries);
+    }
+  } catch (cause) {
+    if (cause instanceof LogGap) return cause;
+    throw cause;
+  }
+  return anchor.index === file.anchor.index && anchor.id === file.anchor.id ? 'ours' : 'foreign';
+}
+
+/** Logins and skipped entries are stored without their data. */
+const differs = (own: Entry, stored: Entry | undefined): boolean =>
+  stored !== undefined && (own.term !== stored.term || (stored.data.length > 0 && !equalBytes(own.data, stored.data)));
+
+const confirmMs = 500;
+
+/** Whether this member's log contradicts any of the files, which have just been listed. */
+export async function isAnyForeign(parts: UploadParts, files: readonly StoredChanges[]): Promise<boolean> {
+  if (files.length === 0) return false;
+  const position = await parts.member.position(confirmMs);
+  for (const file of files) if ((await descentOf(parts, position, file)) === 'foreign') return true;
+  return false;
+}

@@ -12,7 +12,7 @@ import { KeyValue } from '../../dist/wire/messages/key-value.js';
 
 const encode = (text) => new TextEncoder().encode(text);
 const values = new MemoryValues();
-const history = { revision: 1, compactedRevision: -1, values, valueAt: () => undefined };
+const history = { revision: 1, compactedRevision: -1, keptRevision: -1, pins: {}, values, valueAt: () => undefined };
 
 function encodedPut(key, main) {
   const kv = new KeyValue();

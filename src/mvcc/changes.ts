@@ -3,6 +3,7 @@
  * `ChangeListener`, and reads the history that a watcher missed through `History`.
  */
 import type { Bytes } from '../base/bytes.js';
+import type { Pins } from './pins.js';
 import type { ValueStore } from './value-store.js';
 
 /** Receives everything that a write transaction changes, in order. */
@@ -25,8 +26,11 @@ export interface ChangeListener {
 export interface History {
   /** The newest revision. */
   readonly revision: number;
-  /** Target of the last requested compaction, -1 if there was none. Older revisions must not be read. */
+  /** Target of the last requested compaction, -1 if there was none. New readers must not begin below it. */
   readonly compactedRevision: number;
+  /** Nothing from this revision on has been dropped yet. Older values can be read only from a view of `pins`. */
+  readonly keptRevision: number;
+  readonly pins: Pins;
   readonly values: ValueStore;
   /** The revision of the key's last change up to `until`; 0 if none is kept. */
   changedAt?(key: Bytes, until: number): number;

@@ -4,7 +4,7 @@
  * It is decided at once: `schedule` records it, and from then on older reads are refused. The work follows in slices,
  * which the caller drives with `step`:
  *
- *     wait for readers pinned below      at most `waitMsMax`, then they lose their revision
+ *     wait for readers pinned below      until they have finished, or read on from a view (`pins.ts`)
  *     walk the index                     it drops old revisions and reports them
  *     search for any live key            the hash depends on it
  *     walk the values up to the target   drop what the index reported; compute the hash that `HashKV` would return
@@ -35,8 +35,6 @@ import { sizeFields } from './size-fields.js';
 import type { Store, StoreOptions } from './store.js';
 import type { ValueStore, ValueVisitor } from './value-store.js';
 
-/** How long a compaction waits for readers that are in its way. */
-export const waitMsMax = 30_000;
 /** A slice ends after this many bytes of values, even if they are only a few: half a millisecond of unpacking. */
 const sliceBytesMax = 224 << 10;
 
@@ -81,7 +79,7 @@ export class Compactor {
   droppedTotal = 0;
 
   #phase: Phase = 'wait';
-  #waitsSinceMs = -1;
+  #isWaiting = false;
   #beganMs = 0;
   #droppedBefore = 0;
   #nextKey: Uint8Array | undefined;
@@ -109,9 +107,16 @@ export class Compactor {
     return this.#jobs.length === 0;
   }
 
+  /** See `History.keptRevision`. */
+  get keptRevision(): number {
+    const job = this.#jobs[0];
+    if (job === undefined) return this.#store.compactedRevision;
+    return this.#phase === 'wait' && !job.isResumed ? job.previous : job.revision;
+  }
+
   /** True when writes have outrun the work. The next slice is then due at once, whatever `nextStepAtMs` says. */
   get isBehind(): boolean {
-    return this.#debt.isDue && this.#waitsSinceMs < 0;
+    return this.#debt.isDue && !this.#isWaiting;
   }
 
   /** Called for each revision that is written, with the length of its value. */
@@ -173,23 +178,16 @@ export class Compactor {
   }
 
   #wait(job: Job, nowMs: number): void {
-    const { pins } = this.#store;
-    if (this.#waitsSinceMs < 0) this.#waitsSinceMs = nowMs;
-    if (pins.block(job.revision)) {
-      if (nowMs - this.#waitsSinceMs < waitMsMax) {
-        this.nextStepAtMs = nowMs + this.#sleepMs;
-        return;
-      }
-      pins.lose(job.revision);
-    }
-    this.#waitsSinceMs = -1;
+    const detachment = this.#store.pins.makeWay(this.keptRevision, job.revision, nowMs);
+    this.#isWaiting = detachment === 'waiting';
+    this.nextStepAtMs = this.#isWaiting ? nowMs + this.#sleepMs : nowMs;
+    if (detachment !== 'done') return;
     this.#beganMs = nowMs;
     this.#droppedBefore = this.droppedTotal;
     this.#store.log.info('compact tree index', { revision: job.revision });
     this.#phase = 'index';
     this.#nextKey = undefined;
     this.#dropped = new RevisionSet();
-    this.nextStepAtMs = nowMs;
   }
 
   #walkIndex(job: Job, nowMs: number): void {
@@ -303,7 +301,7 @@ export class Compactor {
     for (const { waiters } of this.#jobs.splice(0)) this.#left.push(...waiters);
     this.#debt.clear();
     this.#phase = 'wait';
-    this.#waitsSinceMs = -1;
+    this.#isWaiting = false;
     this.#dropped = new RevisionSet();
     this.nextStepAtMs = Number.POSITIVE_INFINITY;
   }

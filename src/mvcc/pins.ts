@@ -1,22 +1,63 @@
 /**
- * Revisions that long-running readers still need. Such readers are large ranges and hashes, which take several turns.
+ * Revisions that long-running readers still need: large ranges, hashes, and watchers that are behind.
  *
- * A compaction is decided at once: `compactedRevision` moves, and new reads below it are refused. Its work, however,
- * waits while a reader is pinned below the target. The wait is limited to `waitMsMax` (`compaction.ts`), because a
- * client that stops reading must not keep history alive forever. After that, the readers in the way lose their
- * revision.
+ * A compaction is decided at once: `compactedRevision` moves, and new reads below it are refused. Before it drops
+ * anything, the readers below its target get out of its way:
+ *
+ * - One that runs at the member's own pace, such as a hash, finishes first.
+ * - One that runs at its client's pace takes what it needs from the index, and reads on from a view of the values. The
+ *   value store closes that view when a write needs the space.
+ *
+ * A reader in the way of a compaction, or on a view, loses its revision once it has not advanced for `stalledMsMax`.
  */
+import type { ValueStore, ValuesView } from './value-store.js';
+
+export const stalledMsMax = 30_000;
+/** Each compaction opens at most one view. Beyond this many, the readers of the oldest one lose it. */
+export const viewsMax = 16;
+
+/** `working`: the next call continues at once. `waiting`: it should come after a pause. */
+export type Detachment = 'done' | 'working' | 'waiting';
+
 export interface Pinned {
-  /** The reader needs this revision, so a compaction to a higher one has to wait. */
+  /** The reader needs this revision, so it is in the way of a compaction to a higher one. */
   readonly pinnedRevision: number;
   /** Its memory, if that grows with the number of keys. */
   readonly heldBytes?: number;
+  /** Changes whenever the reader advances. */
+  readonly progress?: number;
+  /** Does one slice of the work after which the reader needs only `viewAt`, and no longer the index. */
+  detach?(waitedMs: number): Detachment;
   /** Called when the revision may be gone. The reader must not read any further. */
   lose(): void;
 }
 
+/** The values before a compaction. They have all changes of the revisions in [from, until). */
+export interface RetainedValues {
+  readonly from: number;
+  readonly until: number;
+  readonly view: ValuesView;
+}
+
+interface Retained extends RetainedValues {
+  readonly readers: Set<Pinned>;
+}
+
 export class Pins {
+  /** Returns the watchers in the way of a compaction. They are too many to add and remove as they fall behind. */
+  watchersBelow: (revision: number) => readonly Pinned[] = () => [];
+  /** The time of the last tick. */
+  nowMs = 0;
+  readonly #values: Pick<ValueStore, 'view'>;
   readonly #held = new Set<Pinned>();
+  /** Oldest first. */
+  #retained: readonly Retained[] = [];
+  #waiting: { readonly sinceMs: number; readonly watchers: Set<Pinned> } | undefined;
+  readonly #lastProgress = new WeakMap<Pinned, { readonly progress: number | undefined; readonly atMs: number }>();
+
+  constructor(values: Pick<ValueStore, 'view'>) {
+    this.#values = values;
+  }
 
   get size(): number {
     return this.#held.size;
@@ -34,20 +75,80 @@ export class Pins {
 
   remove(reader: Pinned): void {
     this.#held.delete(reader);
+    this.#waiting?.watchers.delete(reader);
+    this.#lastProgress.delete(reader);
+    for (const retained of this.#retained)
+      if (retained.readers.delete(reader) && retained.readers.size === 0) this.#close(retained);
   }
 
-  /** True when a reader needs something that a compaction to `revision` would drop. */
-  block(revision: number): boolean {
-    for (const reader of this.#held) if (reader.pinnedRevision < revision) return true;
+  /** The values for a detached reader of a compacted revision, if they are still there. */
+  viewAt(revision: number): RetainedValues | undefined {
+    return this.#retained.find(({ from, until }) => from <= revision && revision < until);
+  }
+
+  /** Prepares a compaction from `from` to `until`, which must begin as soon as this returns `done`. */
+  makeWay(from: number, until: number, nowMs: number): Detachment {
+    this.#waiting ??= { sinceMs: nowMs, watchers: new Set(this.watchersBelow(until)) };
+    const { sinceMs, watchers } = this.#waiting;
+    const inTheWay = () =>
+      [...this.#held, ...watchers].filter(
+        (reader) => reader.pinnedRevision < until && !this.#retained.some(({ readers }) => readers.has(reader)),
+      );
+    const advancing = inTheWay().filter((reader) => !this.#endIfStalled(reader, nowMs));
+    if (advancing.some(({ detach }) => detach === undefined)) return 'waiting';
+    for (const reader of advancing) {
+      const detachment = reader.detach?.(nowMs - sinceMs) ?? 'waiting';
+      if (detachment !== 'done') return detachment;
+    }
+    this.#waiting = undefined;
+    this.#retain(from, until, new Set(inTheWay()));
+    return 'done';
+  }
+
+  #retain(from: number, until: number, readers: Set<Pinned>): void {
+    if (readers.size === 0) return;
+    const retained: Retained = { from, until, readers, view: this.#values.view(() => this.#close(retained)) };
+    retained.view.closeRecords();
+    this.#retained = [...this.#retained, retained];
+    for (const oldest of this.#retained.slice(0, -viewsMax)) this.#close(oldest);
+  }
+
+  /** Closes the views whose readers have stalled or moved on. Must be called several times a second. */
+  tick(nowMs: number): void {
+    this.nowMs = nowMs;
+    for (const { until, readers } of this.#retained) {
+      for (const reader of readers) {
+        if (reader.pinnedRevision >= until) this.remove(reader);
+        else this.#endIfStalled(reader, nowMs);
+      }
+    }
+  }
+
+  /** Takes the revision away from all readers, because the store's content is replaced. */
+  loseAll(): void {
+    for (const retained of this.#retained) this.#close(retained);
+    for (const reader of this.#held) this.#lose(reader);
+    this.#waiting = undefined;
+  }
+
+  #endIfStalled(reader: Pinned, nowMs: number): boolean {
+    const [{ progress }, last] = [reader, this.#lastProgress.get(reader)];
+    if (last === undefined || last.progress !== progress) this.#lastProgress.set(reader, { progress, atMs: nowMs });
+    else if (nowMs - last.atMs >= stalledMsMax) {
+      this.#lose(reader);
+      return true;
+    }
     return false;
   }
 
-  /** Takes the revision away from all readers that are in the way of a compaction to `revision`. */
-  lose(revision: number): void {
-    for (const reader of this.#held) {
-      if (reader.pinnedRevision >= revision) continue;
-      this.#held.delete(reader);
-      reader.lose();
-    }
+  #lose(reader: Pinned): void {
+    this.remove(reader);
+    reader.lose();
+  }
+
+  #close(retained: Retained): void {
+    this.#retained = this.#retained.filter((other) => other !== retained);
+    retained.view.close();
+    for (const reader of retained.readers) this.#lose(reader);
   }
 }

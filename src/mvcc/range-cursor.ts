@@ -4,7 +4,7 @@
  * `plan` walks only the index. Afterwards `count`, `more` and the exact length `bodyBytes` are known. `fill` then
  * copies the stored values into the caller's buffer, as far as there is room. Both stop when their budget is spent and
  * continue later, so a response of a gigabyte leaves in slices while writes go on. An unfinished cursor pins its
- * revision (`pins.ts`) until it is done or closed.
+ * revision (`pins.ts`) until it is done or closed. If a compaction comes, the window grows to hold all remaining keys.
  *
  *     index   a b c d e f g h i j ...            plan: the lengths of all keys; remembers only the first window
  *             [ window ][ window ][ ...          fill: the values of a window, then the next window from the index
@@ -21,7 +21,7 @@ import type { RangeRequest } from '../wire/messages/kv-requests.js';
 import { rangeKvSize, writeRangeEnd, writeRangeKvPrefix } from '../wire/messages/kv-responses.js';
 import { varintSize, Writer } from '../wire/proto/writer.js';
 import { KeyState, type KeyVisitor } from './key-index.js';
-import type { Pinned } from './pins.js';
+import type { Detachment, Pinned } from './pins.js';
 import { RangeEntries } from './range-entries.js';
 import { RangeQuery, valueSource } from './range-query.js';
 import { RangeSelection, spareEntries } from './range-selection.js';
@@ -31,6 +31,8 @@ import type { Store } from './store.js';
 const windowKeys = 1024;
 /** A window that holds the keys themselves also ends at this size. */
 const windowBytes = 256 << 10;
+/** The memory of a key in the window. */
+const entryBytes = 24;
 
 export class RangeCursor implements Pinned {
   /** The revision that this range reads. */
@@ -46,7 +48,7 @@ export class RangeCursor implements Pinned {
   planned = true;
   /** True when everything is written. */
   done = true;
-  /** True when a compaction took the pinned revision, because the reader was too slow. Nothing more is written. */
+  /** True when a compaction took the pinned revision, because the reader had stalled or took too much space. Nothing more is written. */
   lost = false;
 
   /**
@@ -56,6 +58,10 @@ export class RangeCursor implements Pinned {
   kvsOnly = false;
   /** For the previous values in the response to a write: the tag of each stored key-value. */
   kvTag: number | undefined;
+
+  /** False if the owner pins the revision, and calls `detach`. */
+  pinsItself = true;
+  progress = 0;
 
   readonly #store: Store;
   readonly #query = new RangeQuery();
@@ -72,6 +78,8 @@ export class RangeCursor implements Pinned {
   /** Undefined means "to the last key". */
   #end: Bytes | undefined;
   #held = false;
+  /** True when the window takes all remaining keys, because the index is about to lose them. */
+  #isDetaching = false;
 
   // Progress of the plan.
   readonly #budget: Budget;
@@ -114,12 +122,33 @@ export class RangeCursor implements Pinned {
     return this.revision;
   }
 
-  /** About how much memory the selection will take. */
+  /** About how much memory the selection, or the window of a detached cursor, will take. */
   heldBytes = 0;
 
   lose(): void {
     this.lost = true;
     this.#held = false;
+  }
+
+  detach(): Detachment {
+    if (!this.planned) {
+      this.plan(sliceCost);
+      return 'working';
+    }
+    if (this.#beyond === undefined || this.lost) return 'done';
+    if (!this.#isDetaching) {
+      const bytes = this.#left * entryBytes + (this.#query.valueSource === valueSource.fromIndex ? this.#kvsBytes : 0);
+      if (this.#store.memoryRefusal(bytes) !== undefined) {
+        this.close();
+        this.lose();
+        return 'done';
+      }
+      this.#isDetaching = true;
+      this.heldBytes = bytes;
+      this.#window.reserve(this.#left);
+    }
+    this.#extendWindow(this.#beyond);
+    return 'working';
   }
 
   /** Begins the response to `request`. The cursor copies the request's bytes if it needs them beyond this turn. */
@@ -151,7 +180,7 @@ export class RangeCursor implements Pinned {
     this.#countKnown = this.#satisfied = this.#prefixed = this.#tailed = false;
     this.#counted = this.#kvsBytes = this.#readyAt = this.#entry = this.#offset = 0;
     this.#beyond = undefined;
-    this.#isSelected = false;
+    this.#isSelected = this.#isDetaching = false;
     this.#selecting = this.#order = undefined;
     this.#entries = this.#window;
     this.#ready.reset();
@@ -206,6 +235,7 @@ export class RangeCursor implements Pinned {
 
   planSome(): boolean {
     if (this.planned || this.lost) return this.planned;
+    this.progress++;
     if (this.#isSelected ? this.#select() : this.#walk(this.#budget.left)) this.#finishPlan();
     else this.hold();
     return this.planned;
@@ -257,7 +287,7 @@ export class RangeCursor implements Pinned {
 
   /** Adds a key to the window. Returns false when the window is full; the key then begins the next one. */
   #remember(key: Bytes, state: KeyState): boolean {
-    if (this.#window.count === windowKeys || this.#ready.at > windowBytes) {
+    if (!this.#isDetaching && (this.#window.count === windowKeys || this.#ready.at > windowBytes)) {
       this.#beyond = key.slice();
       return false;
     }
@@ -308,13 +338,28 @@ export class RangeCursor implements Pinned {
   #bytesAt(place: number): Bytes {
     const { mains, subs } = this.#entries;
     const entry = this.#entryAt(place);
-    const stored = this.#store.stored(mains[entry] as number, subs[entry] as number);
+    const stored = this.#stored(mains[entry] as number, subs[entry] as number);
     if (this.#query.valueSource === valueSource.stored) return stored;
     const kv = this.#kv;
     kv.decode(stored, 0, stored.length);
     kv.setValue(stored, 0, 0);
     if (!this.#query.keepsLease) kv.leaseLo = kv.leaseHi = 0;
     return kv.encode();
+  }
+
+  /** Most values are still in the store after a compaction, where they are much quicker to find than in a view. */
+  #stored(main: number, sub: number): Bytes {
+    const store = this.#store;
+    if (this.revision >= store.keptRevision) return store.stored(main, sub);
+    let value = store.values.get(main, sub);
+    if (value !== undefined) return value;
+    this.#spent += sliceCost / 32;
+    store.pins.viewAt(this.revision)?.view.scan(main, sub, main + 1, (_main, _sub, _tombstone, found) => {
+      value = found;
+      return false;
+    });
+    check(value !== undefined, 'a view has every value of a detached reader');
+    return value;
   }
 
   /**
@@ -327,6 +372,7 @@ export class RangeCursor implements Pinned {
     out.bytes = target;
     out.at = at;
     this.#spent = 0;
+    this.progress++;
     while (!this.done && !this.lost && this.#spent < sliceCost) {
       if (!this.#writeReady(end) || !this.#writeValue(end)) break;
       this.done = !this.#prepare();
@@ -398,6 +444,11 @@ export class RangeCursor implements Pinned {
   #nextWindow(from: Bytes): void {
     this.#left -= this.#window.count;
     this.#entry = this.#window.count = 0;
+    this.#extendWindow(from);
+  }
+
+  #extendWindow(from: Bytes): void {
+    this.progress++;
     this.#beyond = undefined;
     const { index } = this.#store;
     const next = index.scan(from, this.#end, this.#at, this.#refill, sliceCost / 2);
@@ -410,7 +461,7 @@ export class RangeCursor implements Pinned {
     if (this.#held || this.done || this.lost) return;
     this.#held = true;
     this.#end = this.#end?.slice();
-    this.#store.pins.add(this);
+    if (this.pinsItself) this.#store.pins.add(this);
   }
 
   /** Releases the revision. Callers need this only when they abandon a range before it is done. */

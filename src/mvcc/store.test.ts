@@ -10,12 +10,12 @@ import { type Fact, type NaiveAnswer, type NaiveRange, NaiveStore } from '../ser
 import { KeyValue } from '../wire/messages/key-value.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { Reader } from '../wire/proto/reader.js';
-import { waitMsMax } from './compaction.js';
 import { PagedKeyIndex } from './index/paged-key-index.js';
 import { KeyState } from './key-index.js';
 import type { LeaseAttachments } from './lease-attachments.js';
 import { StoreLoader } from './loader.js';
 import { MemoryValues } from './memory-values.js';
+import { stalledMsMax } from './pins.js';
 import { PlainIndex } from './plain-index.js';
 import { RangeCursor } from './range-cursor.js';
 import { Store } from './store.js';
@@ -104,7 +104,7 @@ function parse(body: Bytes): { kvs: string[]; more: boolean; count: number } {
 }
 
 /** Reads a range in one go, or in slices of random size with `between` called between them. */
-function read(random: Random, store: Store, asked: NaiveRange, between?: () => void) {
+function read(random: Random, store: Store, asked: NaiveRange, between?: () => void, partBytes = 20) {
   const cursor = new RangeCursor(store);
   const request = requestOf(asked);
   const error = cursor.open(request);
@@ -114,7 +114,7 @@ function read(random: Random, store: Store, asked: NaiveRange, between?: () => v
   const body = new Uint8Array(cursor.bodyBytes);
   let at = 0;
   while (!cursor.done) {
-    const room = between === undefined ? body.length : Math.min(body.length, at + random.below(20));
+    const room = between === undefined ? body.length : Math.min(body.length, at + random.below(partBytes));
     at = cursor.fill(body, at, room);
     cursor.hold();
     between?.();
@@ -298,25 +298,76 @@ test('a range may take many windows', () => {
   }
 });
 
-test('a reader that is too slow loses its revision to a compaction', () => {
-  const pair = new Pair(new Random(3));
-  const txn = pair.store.begin();
-  for (const key of keys) txn.put(bytesOf(key), bytesOf('v'), noLease);
+const plain = { revision: 0, limit: 0, order: 0, target: 0, keysOnly: false, countOnly: false };
+const everything = { ...plain, key: 'a', end: '', minMod: 0, maxMod: 0, minCreate: 0, maxCreate: 0 };
+
+/** Writes three windows of keys. */
+function fill({ store, naive }: Pair, value: string): void {
+  const txn = store.begin();
+  for (let i = 0; i < 2500; i++) {
+    txn.put(bytesOf(`k${i}`), bytesOf(`${value}${i}`), noLease);
+    naive.put(`k${i}`, `${value}${i}`, noLease);
+  }
   txn.end();
-  const cursor = new RangeCursor(pair.store);
-  const plain = { revision: 0, limit: 0, order: 0, target: 0, keysOnly: false, countOnly: false, minMod: 0, maxMod: 0 };
-  cursor.open(requestOf({ ...plain, key: 'a', end: '', minCreate: 0, maxCreate: 0 }));
-  equal(cursor.plan(2), false);
-  const overwrite = pair.store.begin();
-  overwrite.put(bytesOf('a'), bytesOf('w'), noLease);
-  equal(overwrite.end(), 3);
-  let compacted = false;
-  equal(pair.store.compactor.schedule(3), undefined);
-  pair.store.compactor.whenDone({ compacted: () => (compacted = true) });
-  for (let now = 0; now < waitMsMax; now += 1000) pair.store.compactor.step(now);
-  deepEqual([cursor.lost, compacted], [false, false]);
-  for (let now = waitMsMax; !compacted; now += 10) pair.store.compactor.step(now);
-  equal(cursor.lost, true);
-  equal(cursor.plan(), false);
-  equal(pair.store.pins.size, 0);
+  naive.end();
+}
+
+function overwriteAndCompact(pair: Pair): void {
+  fill(pair, 'new');
+  equal(pair.store.compactor.schedule(pair.store.revision), undefined);
+  runCompactions(pair.store);
+}
+
+test('compactions finish while a range is read, and the range stays whole', () => {
+  forSeeds(12, (random) => {
+    const pair = new Pair(random);
+    fill(pair, 'old');
+    const options = { keysOnly: random.oneIn(3), order: random.pick([0, 0, 2]), limit: random.pick([0, 2100]) };
+    const asked = { ...everything, ...options };
+    const wanted = pair.naive.range(asked);
+    const at = random.pick([0, 2550, 2600]);
+    let slices = 0;
+    const between = () => {
+      // The first slices plan the range, by up to two keys each.
+      if ([at, at + 5].includes(slices++)) overwriteAndCompact(pair);
+    };
+    compare(read(random, pair.store, asked, between, 500), wanted, asked);
+    equal(pair.store.pins.viewAt(2), undefined);
+  });
+});
+
+test('a compacted range ends when it has stalled, when its view is closed, or without memory for its keys', () => {
+  const overtaken = (change: (pair: Pair) => void = () => {}) => {
+    const pair = new Pair(new Random(3));
+    change(pair);
+    fill(pair, 'old');
+    const cursor = new RangeCursor(pair.store);
+    cursor.open(requestOf(everything));
+    equal(cursor.plan(2), false);
+    overwriteAndCompact(pair);
+    return { cursor, pins: pair.store.pins };
+  };
+  const { cursor, pins } = overtaken();
+  for (let nowMs = 0; nowMs < 10 * stalledMsMax; nowMs += stalledMsMax / 2) {
+    cursor.fill(new Uint8Array(10), 0, 10);
+    pins.tick(nowMs);
+  }
+  equal(cursor.lost, false);
+  pins.tick(11 * stalledMsMax);
+  deepEqual([cursor.lost, pins.size, pins.viewAt(2)], [true, 0, undefined]);
+
+  let needsSpace = () => {};
+  const crowded = overtaken(({ values }) => {
+    const view = values.view.bind(values);
+    values.view = (lost = () => {}) => {
+      needsSpace = lost;
+      return view();
+    };
+  });
+  equal(crowded.cursor.lost, false);
+  needsSpace();
+  deepEqual([crowded.cursor.lost, crowded.pins.size], [true, 0]);
+
+  const short = overtaken(({ store }) => Object.assign(store, { memoryRefusal: () => 'tooManyRequests' }));
+  deepEqual([short.cursor.lost, short.pins.size], [true, 0]);
 });

@@ -68,7 +68,7 @@ export class Store implements History {
 
   readonly counters: MvccCounters;
   readonly log: Logger;
-  readonly pins = new Pins();
+  readonly pins: Pins;
   readonly hashes = new CompactionHashes();
   readonly compactor: Compactor;
   readonly #txn: WriteTxn;
@@ -81,6 +81,7 @@ export class Store implements History {
     this.leases = parts.leases;
     this.counters = parts.counters ?? new MvccCounters();
     this.log = parts.log ?? silentLogger;
+    this.pins = new Pins(parts.values);
     this.compactor = new Compactor(this, options);
     this.#selectionBytes = options.selectionBytes ?? Number.POSITIVE_INFINITY;
     this.#txn = new WriteTxn(this);
@@ -96,9 +97,13 @@ export class Store implements History {
     check(!this.isChanging, 'no transaction is under way when the content is replaced');
     this.revision = 1;
     this.compactedRevision = -1;
-    this.pins.lose(Number.POSITIVE_INFINITY);
+    this.pins.loseAll();
     this.compactor.reset();
     this.hashes.clear();
+  }
+
+  get keptRevision(): number {
+    return this.compactor.keptRevision;
   }
 
   /** Begins the only write transaction. While it continues over several turns, readers see the revision before it. */

@@ -1,5 +1,5 @@
 // Proves: a large read-only transaction reads its values only as its client takes them, and gives the same response as
-// one that is built at once, whatever is written meanwhile. It holds back a compaction only while it is sent.
+// one that is built at once, whatever is written and compacted meanwhile.
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
@@ -76,6 +76,8 @@ test('the response is that of the revision at which the transaction began', () =
     const whole = finish(kv.txn(request));
     ok(whole.kind === 'txn');
     for (const key of ['k1', 'k5', 'k55']) member.put(utf8(key), utf8('new'));
+    store.compactor.schedule(store.revision);
+    while (!store.compactor.idle) store.compactor.step(0);
     call.drain();
     run();
     const body = concatBytes(whole.body);
@@ -90,7 +92,7 @@ test('a client that leaves releases the revision, and one that loses it is told'
   ask([readAll]).call.cancel();
   equal(store.pins.size, 0);
   const { call } = ask([readAll]);
-  store.pins.lose(Number.POSITIVE_INFINITY);
+  store.pins.loseAll();
   call.drain();
   run();
   equal(call.status?.text, 'etcdserver: mvcc: required revision has been compacted');

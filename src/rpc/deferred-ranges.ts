@@ -8,7 +8,7 @@ import { isDeferred } from '../apply/answer-body.js';
 import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { sliceCost } from '../base/work.js';
-import type { Pinned } from '../mvcc/pins.js';
+import type { Detachment, Pinned } from '../mvcc/pins.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
 
@@ -17,15 +17,18 @@ const partBytes = 1 << 16;
 export class DeferredRanges implements Pinned {
   readonly pinnedRevision: number;
   readonly #store: Store;
-  readonly #cursor: RangeCursor;
+  /** The ranges that have not been read to their end, and the cursors of those that have been opened. */
+  readonly #left: Map<DeferredRange, RangeCursor | undefined>;
   #current: DeferredRange | undefined;
   #leftBytes = 0;
-  /** A compaction could not wait any longer. Nothing more can be read. */
+  /** The owner raises this whenever the client has room for more. */
+  progress = 0;
+  /** The revision is gone. Nothing more can be read. */
   isLost = false;
 
   constructor(store: Store, ranges: readonly DeferredRange[]) {
     this.#store = store;
-    this.#cursor = new RangeCursor(store);
+    this.#left = new Map(ranges.map((range) => [range, undefined]));
     this.pinnedRevision = ranges.reduce(
       (oldest, { request, revision }) => Math.min(oldest, request.revision > 0 ? request.revision : revision),
       Number.POSITIVE_INFINITY,
@@ -33,21 +36,50 @@ export class DeferredRanges implements Pinned {
     store.pins.add(this);
   }
 
+  get heldBytes(): number {
+    return [...this.#left.values()].reduce((bytes, cursor) => bytes + (cursor?.heldBytes ?? 0), 0);
+  }
+
   lose(): void {
     this.isLost = true;
+    this.#left.clear();
+  }
+
+  detach(): Detachment {
+    for (const [range, opened] of this.#left) {
+      const cursor = opened ?? this.#cursorOf(range);
+      if (opened === undefined && cursor.heldBytes > 0 && this.#store.memoryRefusal(1) !== undefined) cursor.lose();
+      else if (cursor.detach() === 'working') return 'working';
+      if (!cursor.lost) continue;
+      this.close();
+      this.lose();
+    }
+    return 'done';
+  }
+
+  #cursorOf(range: DeferredRange): RangeCursor {
+    const opened = this.#left.get(range);
+    if (opened !== undefined) return opened;
+    const cursor = new RangeCursor(this.#store);
+    cursor.pinsItself = false;
+    cursor.kvTag = range.prevKvTag;
+    cursor.kvsOnly = range.prevKvTag !== undefined;
+    cursor.openAt(range.request, range.revision);
+    this.#left.set(range, cursor);
+    return cursor;
   }
 
   /** Returns the next part of `range`, which is empty while the range is planned. Undefined after the last part. */
   next(range: DeferredRange): Bytes | undefined {
-    const cursor = this.#cursor;
+    const cursor = this.#cursorOf(range);
     if (range !== this.#current) {
       this.#current = range;
       this.#leftBytes = range.length;
-      cursor.kvTag = range.prevKvTag;
-      cursor.kvsOnly = range.prevKvTag !== undefined;
-      cursor.openAt(range.request, range.revision);
     }
-    if (cursor.done) return undefined;
+    if (cursor.done) {
+      this.#left.delete(range);
+      return undefined;
+    }
     if (!cursor.plan(sliceCost / 2)) return noBytes;
     check(cursor.bodyBytes === range.length, 'a range has the same length whenever it is read at one revision');
     const part = new Uint8Array(Math.min(partBytes, this.#leftBytes));
@@ -57,7 +89,6 @@ export class DeferredRanges implements Pinned {
   }
 
   close(): void {
-    this.#cursor.close();
     this.#store.pins.remove(this);
   }
 }

@@ -81,6 +81,7 @@ export class LargeAnswer implements BackgroundTask {
   #sendPart(): void {
     const piece = this.#pieces[this.#next];
     if (piece === undefined) return this.#call.end();
+    if (this.#ranges !== undefined) this.#ranges.progress++;
     const part = isDeferred(piece) ? this.#ranges?.next(piece) : piece;
     if (part === undefined || part === piece) delete this.#pieces[this.#next++];
     if (part !== undefined && part.length > 0) this.#call.sendPart(part);

@@ -87,7 +87,7 @@ export class LargeRange implements BackgroundTask {
     return this.#send();
   }
 
-  /** The revision was compacted while the client was not reading, or the client has lost its permission. */
+  /** The client has lost its revision (`pins.ts`) or its permission. */
   #end(error: ErrorName): number {
     this.#cursor.close();
     refuse(this.#call, error);

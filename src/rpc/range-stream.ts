@@ -146,7 +146,9 @@ class RangeStream implements BackgroundTask, ReadWaiter {
       }
       const next = more ? after(lastKey(chunk.bytes, from, chunk.at)) : noBytes;
       if (last) {
-        writeRangeEnd(chunk, more, this.#request.countOnly ? count : this.#sent + (yield* this.#countFrom(next)));
+        const left = yield* this.#countFrom(next);
+        if (typeof left === 'string') return refuse(this.#call, left);
+        writeRangeEnd(chunk, more, this.#request.countOnly ? count : this.#sent + left);
       }
       this.#sendChunk();
       this.#key = next;
@@ -195,13 +197,15 @@ class RangeStream implements BackgroundTask, ReadWaiter {
   }
 
   /** Counts the remaining keys. There are some only if the limit was reached. */
-  *#countFrom(key: Bytes): Work<number> {
+  *#countFrom(key: Bytes): Work<number | ErrorName> {
     if (key.length === 0) return 0;
     this.#key = key;
     const cursor = this.#cursor;
-    if (cursor.open(this.#ask(0, true)) !== undefined) return 0;
+    const error = cursor.open(this.#ask(0, true));
+    if (error !== undefined) return error;
     while (!cursor.plan(sliceCost) && !cursor.lost) yield;
-    return cursor.count;
+    cursor.close();
+    return cursor.lost ? 'compacted' : cursor.count;
   }
 
   #nextChunkKeys(chunkBytes: number): number {

@@ -82,6 +82,7 @@ export class LargeReadTxn implements BackgroundTask, Pinned {
    */
   readonly #kept: unknown;
   #lost = false;
+  progress = 0;
 
   constructor(
     call: Call,
@@ -105,7 +106,6 @@ export class LargeReadTxn implements BackgroundTask, Pinned {
     call.state = this;
   }
 
-  /** A compaction could not wait any longer. */
   lose(): void {
     this.#lost = true;
   }
@@ -122,6 +122,7 @@ export class LargeReadTxn implements BackgroundTask, Pinned {
       refuse(this.#call, 'compacted');
       return Number.POSITIVE_INFINITY;
     }
+    this.progress++;
     this.#parts.kv.budget.renew();
     const step = this.#work.next();
     if (step.done !== true) return 0;

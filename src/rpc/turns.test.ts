@@ -14,6 +14,7 @@ import {
   DeleteRangeRequestSchema,
   LeaseRevokeRequestSchema,
   RangeRequestSchema,
+  RangeStreamResponseSchema,
   type RequestOpSchema,
   Compare_CompareTarget as Target,
   TxnRequestSchema,
@@ -22,6 +23,7 @@ import {
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
+import { errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import { kvMethods } from './kv.js';
 
@@ -180,6 +182,29 @@ for (const [kind, [name, message]] of Object.entries(worst))
     ok(turns() > 2, 'the request takes more than one turn');
     ok(effort.most <= turnCostMax, `a turn cost ${effort.most}, of ${turns()}`);
   });
+
+test('a RangeStream that a compaction overtakes has the right count or fails, and releases its revision', () => {
+  const { member, taskQueue, open } = start();
+  const { store } = member;
+  const outcomes = new Set<string>();
+  for (let compactedTurn = 0; compactedTurn < 24; compactedTurn++) {
+    const call = open(
+      'RangeStream',
+      toBinary(RangeRequestSchema, create(RangeRequestSchema, { ...all, limit: 4500n, serializable: true })),
+    );
+    for (let turn = 0; !call.ended; turn++) {
+      taskQueue.run(0);
+      if (turn !== compactedTurn) continue;
+      member.put(utf8('other'), utf8('x'));
+      store.compactor.schedule(store.revision);
+      while (!store.compactor.idle) store.compactor.step(0);
+    }
+    const last = fromBinary(RangeStreamResponseSchema, call.sent.at(-1) ?? new Uint8Array());
+    outcomes.add(call.status?.text || `count ${last.rangeResponse?.count}`);
+    equal(store.pins.size, 0);
+  }
+  equal([...outcomes].filter((outcome) => outcome !== `count ${keyCount}`).join(), errors.compacted.text);
+});
 
 test('concurrent transactions share the turn, and canceled ones cost nothing', () => {
   const { member, taskQueue, effort, open } = start();

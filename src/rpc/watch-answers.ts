@@ -77,8 +77,8 @@ export class WatchAnswers {
     const room = this.#fragmentBytes - watchHeadSize(this.#header, watcher.id, true);
     let start = batch.start;
     for (let event = 0; event < batch.encoded; ) {
-      let end = batch.ends[event++] as number;
-      while (event < batch.encoded && (batch.ends[event] as number) - start < room) end = batch.ends[event++] as number;
+      let end = batch.endOf(event++);
+      while (event < batch.encoded && batch.endOf(event) - start < room) end = batch.endOf(event++);
       const head = this.#begin(batch.revision);
       writeWatchHead(head, this.#header, watcher.id, event < batch.encoded);
       call.beginMessage(head.at + end - start);

@@ -79,6 +79,10 @@ class ClientWatch implements WatchSink {
     return this.call.writable;
   }
 
+  get queuedBytes(): number {
+    return this.call.queuedBytes;
+  }
+
   events(watcher: Watcher, batch: EventBatch): void {
     const refusal = this.guard.isOpen ? undefined : this.#refusal(watcher);
     if (refusal === undefined) return this.answers.events(this.call, watcher, batch);

@@ -152,6 +152,7 @@ export class Server {
     tokens.tick(nowMs);
     this.gateway.tick(nowMs);
     this.services.watch.tick(nowMs);
+    this.assembled.store.pins.tick(nowMs);
   }
 
   /** Handles the events of this turn as one batch. Returns true if there is work for `work`. */

@@ -36,7 +36,8 @@ export class GatewayCall implements Call {
   requestBytes = 0;
   ended = false;
   paused = false;
-  readonly queuedBytes = 0;
+  /** The part of a long message that has yet to be converted. */
+  queuedBytes = 0;
   state: unknown = undefined;
   usage: Usage | undefined = undefined;
   observer: CallObserver | undefined = undefined;
@@ -185,6 +186,7 @@ export class GatewayCall implements Call {
       this.#backlog.push(() => this.#measureLine(parts, line, lineBytes, measuredPartsMax));
       return taskQueue.wake({ usage: this.usage, step: () => this.#measureOn() });
     }
+    this.queuedBytes = this.#answerBytes;
     this.#exchange.beginChunk(lineBytes);
     this.#writeLine(this.#lineOf(parts));
   }
@@ -212,6 +214,7 @@ export class GatewayCall implements Call {
   #writeLine(line: Generator<ResponseJson>): void {
     for (let next = line.next(); next.done !== true; next = line.next()) {
       this.#exchange.write(next.value.take());
+      this.queuedBytes = next.value.done ? 0 : Math.max(0, this.queuedBytes - partBytes);
       if (this.method.standing === true && !next.value.done && !this.#exchange.writable)
         return void this.#backlog.push(() => this.#writeLine(line));
     }

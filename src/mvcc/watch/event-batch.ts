@@ -5,7 +5,9 @@
  * of that variant share the bytes. The room before `start` is for the parts that differ between watchers.
  *
  *     | room for header and id | 5a len event | 5a len event | ...
- *                              ^start         ^ends[0]       ^ends[1]
+ *                              ^start         ^endOf(0)      ^endOf(1)
+ *
+ * A watcher that begins later gets the end of a large buffer, or a small one that is encoded again.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { KeyValue, keyOfKeyValue } from '../../wire/messages/key-value.js';
@@ -16,13 +18,13 @@ import { variantBit } from './watcher.js';
 
 /** At most 46 bytes of header, 11 of watch id and 2 of fragment flag. */
 export const headRoomBytes = 64;
-/** A larger buffer is used only once, so that sinks may keep it without a copy. */
-const bufferKeptBytes = 1 << 20;
+/** A slice of encoding ends after this many bytes. */
+const sliceBytesMax = 4 << 20;
 const eventsMany = 2000;
 /** Maximum size of an event beside its one or two `KeyValue`s. */
 const eventBytesMax = 20;
 /** What an event takes in the columns. */
-const columnBytes = 64;
+export const columnBytes = 64;
 const eventsTag = 0x5a;
 const typeTag = 0x08;
 const kvTag = 0x12;
@@ -41,9 +43,13 @@ const kv = new KeyValue();
 export class EventBatch {
   /** The revision for the response header. */
   revision = 0;
-  /** End of each encoded event in `bytes`. Only the first `encoded` elements are valid. */
-  ends = new Uint32Array(16);
-  encoded = 0;
+  /** Events get no previous value from below this revision, even while the store has it. */
+  oldest = -1;
+  /** End of each encoded event in `bytes`. Only the first `#encoded` elements are valid. */
+  #ends = new Uint32Array(16);
+  #encoded = 0;
+  /** The number of encoded events that the current watcher does not get. */
+  #skipped = 0;
   /** The place of each encoded event. */
   #sent = new Uint32Array(16);
   #writer = new Writer(4096);
@@ -53,6 +59,7 @@ export class EventBatch {
   #variant = 0;
   #next = 0;
   readonly #history: History;
+  readonly #reusedBytesMax: number;
   /** The `KeyValue` of each event, in order, and the previous ones in the order of their lookups. */
   readonly #kvs = new PackedBytes();
   // One element per event.
@@ -63,8 +70,19 @@ export class EventBatch {
   /** Number of the previous `KeyValue`, or `unknown` or `none`. */
   #prevKvOf = new Uint32Array(16);
 
-  constructor(history: History) {
+  /** A buffer above `reusedBytesMax` is used only once, so that sinks may keep it without a copy. */
+  constructor(history: History, reusedBytesMax: number) {
     this.#history = history;
+    this.#reusedBytesMax = reusedBytesMax;
+  }
+
+  /** The number of events between `start` and `end`. */
+  get encoded(): number {
+    return this.#encoded - this.#skipped;
+  }
+
+  endOf(n: number): number {
+    return this.#ends[this.#skipped + n] as number;
   }
 
   get count(): number {
@@ -99,7 +117,7 @@ export class EventBatch {
   }
 
   get start(): number {
-    return headRoomBytes;
+    return this.#skipped === 0 ? headRoomBytes : this.endOf(-1);
   }
 
   get end(): number {
@@ -108,14 +126,13 @@ export class EventBatch {
 
   /** True when the bytes from `start` on are never written to again, so that sinks may keep them. */
   get isLasting(): boolean {
-    return this.#writer.bytes.length > bufferKeptBytes;
+    return this.#writer.bytes.length > this.#reusedBytesMax;
   }
 
   clear(): void {
     this.#kvs.clear();
     this.#places = noPlaces;
-    this.#count = 0;
-    this.encoded = 0;
+    this.#count = this.#encoded = this.#skipped = 0;
     if (this.isLasting) this.#writer = new Writer(4096);
     if (this.#mains.length > columnsKept) this.#resize(16);
   }
@@ -133,7 +150,7 @@ export class EventBatch {
 
   /** The place of the n-th encoded event. */
   sentAt(n: number): number {
-    return this.#sent[n] as number;
+    return this.#sent[this.#skipped + n] as number;
   }
 
   mainOf(place: number): number {
@@ -159,7 +176,7 @@ export class EventBatch {
     this.#tombstones = new Uint8Array(length);
     this.#kvOf = new Uint32Array(length);
     this.#prevKvOf = new Uint32Array(length);
-    this.ends = new Uint32Array(length);
+    this.#ends = new Uint32Array(length);
     this.#sent = new Uint32Array(length);
     if (length < mains.length) return;
     this.#mains.set(mains);
@@ -182,9 +199,21 @@ export class EventBatch {
    * of encoded events.
    */
   encode(places: readonly number[], from: number, variant: number): number {
-    if (this.#places !== places || this.#from !== from || this.#variant !== variant) this.#begin(places, from, variant);
-    this.#encodeTo(places.length);
+    const hasThem = this.isLasting ? this.#from <= from : this.#from === from;
+    if (this.#places !== places || this.#variant !== variant || !hasThem) this.#begin(places, from, variant);
+    this.#encodeTo(places.length, Number.POSITIVE_INFINITY);
+    this.#skipped = from === this.#from ? 0 : this.#encodedBefore(places[from] as number);
     return this.encoded;
+  }
+
+  #encodedBefore(place: number): number {
+    let [low, high] = [0, this.#encoded];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#sent[middle] as number) < place) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   /**
@@ -193,33 +222,33 @@ export class EventBatch {
    */
   encodeSome(places: readonly number[], variant: number, eventsMax: number): boolean {
     if (this.#places !== places || this.#from !== 0 || this.#variant !== variant) this.#begin(places, 0, variant);
-    this.#encodeTo(Math.min(places.length, this.#next + eventsMax));
+    this.#encodeTo(Math.min(places.length, this.#next + eventsMax), this.end + sliceBytesMax);
     return this.#next === places.length;
   }
 
   #begin(places: readonly number[], from: number, variant: number): void {
     if (this.isLasting) this.#writer = new Writer(4096);
     this.#writer.at = headRoomBytes;
-    this.encoded = 0;
+    this.#encoded = this.#skipped = 0;
     this.#places = places;
     this.#from = this.#next = from;
     this.#variant = variant;
     // A buffer that grows step by step is copied at each step.
-    if (places.length - from > eventsMany || this.#kvs.bytes > 2 * bufferKeptBytes)
+    if (places.length - from > eventsMany || this.#kvs.bytes > 2 * this.#reusedBytesMax)
       this.#writer.reserve(this.#sizeOf(places, from, variant));
   }
 
-  #encodeTo(end: number): void {
+  #encodeTo(end: number, endBytes: number): void {
     const to = this.#writer;
     const variant = this.#variant;
-    for (; this.#next < end; this.#next++) {
+    for (; this.#next < end && to.at < endBytes; this.#next++) {
       const place = this.#places[this.#next] as number;
       const tombstone = this.isTombstone(place);
       if ((variant & (tombstone ? variantBit.noDelete : variantBit.noPut)) !== 0) continue;
       const previous = (variant & variantBit.prevKv) === 0 ? none : this.#prevKv(place);
       this.#event(to, this.#kvOf[place] as number, tombstone, previous);
-      this.#sent[this.encoded] = place;
-      this.ends[this.encoded++] = to.at;
+      this.#sent[this.#encoded] = place;
+      this.#ends[this.#encoded++] = to.at;
     }
   }
 
@@ -271,7 +300,7 @@ export class EventBatch {
     const value = this.#kvOf[place] as number;
     kv.decode(this.#kvs.memoryOf(value), this.#kvs.startOf(value), this.#kvs.endOf(value));
     if (!this.isTombstone(place) && kv.createRevision === main) return undefined;
-    if (main - 1 < this.#history.compactedRevision || main - 1 <= 0) return undefined;
+    if (main - 1 < Math.max(this.#history.keptRevision, this.oldest, 1)) return undefined;
     return this.#history.valueAt(kv.key, main - 1);
   }
 }

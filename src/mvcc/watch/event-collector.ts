@@ -10,8 +10,8 @@ export class EventCollector {
   readonly places: number[][] = [];
   count = 0;
 
-  constructor(history: History) {
-    this.batch = new EventBatch(history);
+  constructor(history: History, reusedBytesMax: number) {
+    this.batch = new EventBatch(history, reusedBytesMax);
   }
 
   touch(group: WatcherGroup, place: number): void {

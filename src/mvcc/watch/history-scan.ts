@@ -2,19 +2,19 @@
  * Reads the history that a round of catching-up watchers is sent next. It is collected in slices.
  *
  * A slice counts all of its work, including values that no watcher wants and lookups of previous values. It ends when
- * its limit is reached, even in the middle of a revision. A revision is never split between responses, so in that case
- * the next slice continues before anything is sent.
+ * its limit is reached, even in the middle of a revision. As in etcd, nothing is sent before the scan has reached the
+ * newest revision or a response is full, so a watcher gets the few events that it has missed in one response.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { History } from '../changes.js';
 import type { ValueVisitor } from '../value-store.js';
-import { keyOfValue } from './event-batch.js';
+import { columnBytes, keyOfValue } from './event-batch.js';
 import { EventCollector } from './event-collector.js';
 import type { Ranges } from './ranges.js';
 import type { WatcherGroup } from './watcher.js';
 
 export interface ScanLimits {
-  /** Maximum number of revisions in a response: etcd's `watchBatchMaxRevs`. */
+  /** Maximum number of revisions with events in a response: etcd's `watchBatchMaxRevs`. */
   readonly revisionsMax: number;
   /** Number of values that a slice reads. A lookup counts as several. */
   readonly valuesMax: number;
@@ -30,12 +30,14 @@ export interface Subscribers {
 
 /** Looking up one value in the index and the store costs as much as reading this many in sequence. */
 const valuesPerLookUp = 5;
+/** A round may have thousands of watchers, so only small responses are copied for each. */
+const copiedBytesMax = 32 << 10;
 
 export class HistoryScan {
   readonly events: EventCollector;
   /** All older revisions have been collected. */
   cursor = 0;
-  /** True when the events end with a complete revision, so that they can be sent. */
+  /** True when the events, if there are any, are to be sent now. They then end with a complete revision. */
   isWhole = false;
   /**
    * The sub revision at which the next slice continues in the revision at the cursor. 0 if that revision was not begun.
@@ -47,7 +49,10 @@ export class HistoryScan {
   #subscribers: Subscribers = { eventBytesMax: 0, wantsPrevKvs: false };
   /** The last revision that was read. */
   #main = 0;
+  /** The number of revisions in the events of each group, and the highest of these numbers. */
+  readonly #revisionsOf: number[] = [];
   #revisions = 0;
+  /** The size of the responses, one for each group. */
   #eventBytes = 0;
   // What the current slice has read.
   #values = 0;
@@ -57,7 +62,7 @@ export class HistoryScan {
     this.#history = history;
     this.#ranges = ranges;
     this.#limits = limits;
-    this.events = new EventCollector(history);
+    this.events = new EventCollector(history, copiedBytesMax);
   }
 
   /** Starts again at a revision, without any events. */
@@ -71,13 +76,19 @@ export class HistoryScan {
   step(subscribers: Subscribers): void {
     this.#subscribers = subscribers;
     this.#values = this.#bytes = 0;
-    const [main, sub, end] = [this.cursor, this.#sub, this.#history.revision + 1];
-    this.cursor = end;
+    const [main, sub, { revision, keptRevision, values, pins }] = [this.cursor, this.#sub, this.#history];
+    const retained = main < keptRevision ? pins.viewAt(main) : undefined;
+    this.cursor = retained?.until ?? revision + 1;
     this.#sub = 0;
     this.events.resume();
-    this.#history.values.scan(main, sub, end, this.#visit);
+    (retained?.view ?? values).scan(main, sub, this.cursor, this.#visit);
     this.events.suspend();
-    this.isWhole = this.#sub === 0;
+    this.isWhole = this.#sub === 0 && (this.cursor > revision || this.#isFull || this.events.count === 0);
+  }
+
+  /** True in the middle of a revision. */
+  get isInRevision(): boolean {
+    return this.#sub > 0;
   }
 
   /** Called when the events are sent. The next ones belong to another response. */
@@ -92,7 +103,7 @@ export class HistoryScan {
   }
 
   get #isFull(): boolean {
-    return this.#revisions === this.#limits.revisionsMax || this.#eventBytes >= this.#subscribers.eventBytesMax;
+    return this.#revisions === this.#limits.revisionsMax || this.#eventBytes > this.#subscribers.eventBytesMax;
   }
 
   readonly #visit: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
@@ -102,7 +113,6 @@ export class HistoryScan {
       this.#sub = isWhole ? 0 : sub;
       return false;
     }
-    if (isWhole) this.#revisions++;
     this.#main = main;
     this.#values++;
     this.#bytes += value.length + skippedBytes;
@@ -115,18 +125,29 @@ export class HistoryScan {
     const key = keyOfValue(value);
     const hits = this.#ranges.match(key);
     let place = -1;
+    let groups = 0;
     for (let i = 0; i < hits; i++) {
       const group = this.#ranges.hits[i] as WatcherGroup;
       if (group.catching.first === undefined) continue;
       if (place < 0) place = this.events.batch.add(main, tombstone, key, value);
-      this.events.touch(group, place);
+      this.#touch(group, place);
+      groups++;
     }
     if (place < 0) return;
-    this.#eventBytes += value.length;
-    if (!this.#subscribers.wantsPrevKvs) return;
-    const length = this.events.batch.lookUpPrevKv(place);
-    this.#values += valuesPerLookUp;
-    this.#bytes += length;
-    this.#eventBytes += length;
+    const { wantsPrevKvs } = this.#subscribers;
+    const previousBytes = wantsPrevKvs ? this.events.batch.lookUpPrevKv(place) : 0;
+    if (wantsPrevKvs) this.#values += valuesPerLookUp;
+    this.#bytes += previousBytes;
+    this.#eventBytes += groups * (columnBytes + value.length + previousBytes);
+  }
+
+  #touch(group: WatcherGroup, place: number): void {
+    const { events } = this;
+    const last = group.touched < 0 ? undefined : events.places[group.touched]?.at(-1);
+    events.touch(group, place);
+    if (last !== undefined && events.batch.mainOf(last) === events.batch.mainOf(place)) return;
+    const revisions = last === undefined ? 1 : (this.#revisionsOf[group.touched] as number) + 1;
+    this.#revisionsOf[group.touched] = revisions;
+    this.#revisions = Math.max(this.#revisions, revisions);
   }
 }

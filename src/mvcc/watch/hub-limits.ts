@@ -11,8 +11,14 @@ export type HubLimits = ScanLimits & {
    * behind.
    */
   readonly spreadMax: number;
-  /** A round ends after this many slices. Watchers that are still behind return to the queue. */
+  /** A round ends with the first response after this many slices. Watchers that are still behind return to the queue. */
   readonly slicesMax: number;
+  /** After this many slices, a round sends what it has if other watchers wait. */
+  readonly collectingSlicesMax: number;
+  /** The events that a round of resuming watchers collects. Unread responses lower this, down to `bytesMax`. */
+  readonly collectedBytesMax: number;
+  /** The memory for collected events and unread responses. It is at most a quarter of `responseBytes`. */
+  readonly unreadBytesMax: number;
   /** Number of events that a slice encodes. A larger response takes several slices. */
   readonly encodedMax: number;
   /** A transaction with more events than this is not sent at once. Its watchers catch up instead. */
@@ -27,6 +33,9 @@ export const usualLimits: HubLimits = {
   watchersMax: 2048,
   spreadMax: 10_000,
   slicesMax: 10,
+  collectingSlicesMax: 100,
+  collectedBytesMax: 32 << 20,
+  unreadBytesMax: 128 << 20,
   revisionsMax: 1000,
   valuesMax: 2000,
   encodedMax: 1000,

@@ -46,16 +46,22 @@ class RecordingSink implements WatchSink {
   room = Number.POSITIVE_INFINITY;
   readonly sent = new Map<Watcher, Sent[]>();
   readonly compactedAt = new Map<Watcher, number>();
+  readonly headers = new Map<Watcher, number>();
+  /** The header of the last response for which there was room. */
+  #lastHeader = 0;
 
   events(watcher: Watcher, batch: EventBatch): void {
-    ok(this.writable, 'nothing is sent to a full stream');
+    ok(this.writable || batch.revision === this.#lastHeader, 'a full stream gets only the rest of one batch');
+    this.#lastHeader = batch.revision;
     ok(!this.compactedAt.has(watcher));
     const events = decodeEvents(batch);
     const before = this.sent.get(watcher) ?? [];
     this.sent.set(watcher, before);
     ok(events.length > 0 && batch.revision >= (events.at(-1)?.main ?? 0));
     ok((before.at(-1)?.main ?? 0) < (events[0]?.main ?? 0), 'no revision is split or repeated');
-    before.push(...events);
+    ok((this.headers.get(watcher) ?? 0) < (events[0]?.main ?? 0), 'resuming from a header skips nothing');
+    this.headers.set(watcher, batch.revision);
+    for (const event of events) before.push(event);
     if (--this.room <= 0) this.writable = false;
   }
 
@@ -90,6 +96,7 @@ class World {
     newsMax: 2,
     encodedMax: 2,
     slicesMax: 2,
+    collectingSlicesMax: 5,
     watchersMax: 4,
     sentBytesMax: 3000,
   });
@@ -97,6 +104,8 @@ class World {
   readonly streams = this.sinks.map((sink) => this.hub.open(sink));
   readonly asked = new Map<Watcher, Asked>();
   compactedEver = -1;
+  /** Watchers that a compaction may cancel: they began too early, or have lost a view. */
+  readonly mayEnd = new Set<Watcher>();
 
   constructor(readonly random: Random) {
     this.history.listener = this.hub;
@@ -122,6 +131,7 @@ class World {
         ok(watched.ok);
         const from = startRevision === 0 ? history.revision + 1 : startRevision;
         this.asked.set(watched.watcher, { key, end, from, variant: wanted.variant });
+        if (from < history.compactedRevision) this.mayEnd.add(watched.watcher);
         return;
       }
       case 2: {
@@ -146,6 +156,9 @@ class World {
         if (!random.oneIn(4) || history.revision - history.compactedRevision < 6) return;
         this.compactedEver = history.revision - random.below(5);
         history.compact(this.compactedEver);
+        if (!random.oneIn(4)) return;
+        history.pins.loseAll();
+        for (const watcher of this.asked.keys()) this.mayEnd.add(watcher);
         return;
       case 5:
         hub.catchUp();
@@ -169,7 +182,9 @@ class World {
     const between = () => {
       for (let steps = random.below(3); steps > 0; steps--) this.step(random.pick([0, 2, 3, 5]));
     };
-    const writes = some.map((key) => [key, random.oneIn(3) ? undefined : random.bytes(random.below(90))] as const);
+    const writes = some.map(
+      (key) => [key, random.oneIn(3) ? undefined : random.bytes(random.below(random.oneIn(20) ? 40_000 : 90))] as const,
+    );
     history.write(writes, 0, random.oneIn(4) ? between : undefined);
   }
 
@@ -190,7 +205,7 @@ class World {
     const all = expectedEvents(this.history, asked);
     const compacted = compactedAt.get(watcher);
     if (compacted === undefined) equal(watcher.state, 'synced');
-    else ok(compacted <= this.compactedEver);
+    else ok(compacted <= this.compactedEver && this.mayEnd.has(watcher));
     // A watcher whose history was compacted has seen everything up to some earlier revision.
     const expected = compacted === undefined ? all : all.slice(0, events.length);
     deepEqual(
@@ -224,6 +239,9 @@ test('watchers are sent the whole history, filtered', () => {
     for (const watcher of world.asked.keys()) if (watcher.state === 'synced') living++;
     equal(world.hub.watchers, living);
     equal(world.hub.slowWatchers, 0);
+    const { pins, revision } = world.history;
+    pins.tick(pins.nowMs);
+    for (let at = 0; at <= revision; at++) equal(pins.viewAt(at), undefined);
     for (const stream of world.streams) world.hub.close(stream);
     equal(world.hub.watchers, 0);
     world.history.write([[utf8('a'), noBytes]]);
@@ -261,7 +279,7 @@ test('a response from history holds at most a thousand revisions', () => {
   const events = sink.events.bind(sink);
   sink.events = (watcher, batch) => {
     sizes.push(batch.encoded);
-    equal(batch.revision, history.revision);
+    equal(batch.revision, batch.mainOf(batch.sentAt(batch.encoded - 1)));
     events(watcher, batch);
   };
   hub.watch(stream, {
@@ -275,6 +293,83 @@ test('a response from history holds at most a thousand revisions', () => {
   });
   while (hub.catchUp());
   deepEqual(sizes, [1000, 1000, 500]);
+});
+
+const underK = { id: 0, key: utf8('k'), end: utf8('l'), variant: 0, progressNotify: false, fragment: false };
+
+/** Opens a stream, and records the events and the header of each response. */
+function responsesOf(hub: WatchHub, ...starts: number[]) {
+  const sink = new RecordingSink();
+  const responses: [events: number, header: number][] = [];
+  const events = sink.events.bind(sink);
+  sink.events = (watcher, batch) => {
+    responses.push([batch.encoded, batch.revision]);
+    events(watcher, batch);
+  };
+  const stream = hub.open(sink);
+  for (const startRevision of starts) hub.watch(stream, { ...underK, startRevision });
+  return { sink, stream, responses };
+}
+
+test('missed events come in one response, however far apart they are, unless they exceed the memory', () => {
+  const history = new PlainHistory();
+  for (let i = 0; i < 3; i++) {
+    history.write([[utf8('k'), new Uint8Array(700_000)]]);
+    for (let j = 0; j < 400; j++) history.write([[utf8('other'), noBytes]]);
+  }
+  const catchUp = (limits: object, ...starts: number[]) => {
+    const hub = new WatchHub(history, { valuesMax: 10, ...limits });
+    const { sink, responses } = responsesOf(hub, ...starts);
+    sink.room = starts.length > 1 ? 1 : Number.POSITIVE_INFINITY;
+    while (hub.catchUp());
+    return responses;
+  };
+  deepEqual(catchUp({}, 2), [[3, 1204]]);
+  deepEqual(catchUp({}, 2, 3, 500).sort(), [
+    [1, 1204],
+    [2, 1204],
+    [3, 1204],
+  ]);
+  equal(catchUp({ unreadBytesMax: 0 }, 2, 3, 500).length, 1, 'without memory, a full stream gets nothing more');
+  deepEqual(catchUp({ responseBytes: 8 << 20 }, 2), [
+    [2, 403],
+    [1, 1204],
+  ]);
+});
+
+test('a watcher that fell behind for a moment gets no response that would exceed the 4 MB that clients accept', () => {
+  const history = new PlainHistory();
+  const hub = new WatchHub(history);
+  history.listener = hub;
+  const { sink, stream, responses } = responsesOf(hub, 0);
+  sink.writable = false;
+  for (let i = 0; i < 3; i++) history.write([[utf8('k'), new Uint8Array(1_500_000)]]);
+  sink.writable = true;
+  hub.drained(stream);
+  while (hub.catchUp());
+  deepEqual(responses.join(' '), '1,2 1,3 1,4');
+});
+
+test('a compaction cancels a watcher only if its client does not read', () => {
+  const outcomeOf = (missed: number, fullMs: number, stalledMs: number) => {
+    const history = new PlainHistory();
+    const hub = new WatchHub(history);
+    history.listener = hub;
+    const { sink, stream, responses } = responsesOf(hub, 0);
+    sink.writable = false;
+    for (let i = 0; i < missed; i++) history.write([[utf8('k'), noBytes]]);
+    history.pins.tick(fullMs);
+    history.compact(history.revision);
+    history.pins.tick(fullMs + stalledMs);
+    sink.writable = true;
+    hub.drained(stream);
+    while (hub.catchUp());
+    return sink.compactedAt.size > 0 ? 'canceled' : responses[0]?.[0];
+  };
+  equal(outcomeOf(500, 0, 0), 500, 'a burst');
+  equal(outcomeOf(100, 60_000, 29_000), 100, 'etcd would have buffered these');
+  equal(outcomeOf(500, 2000, 0), 'canceled');
+  equal(outcomeOf(100, 0, 30_000), 'canceled');
 });
 
 test('a slice of history stays within its limits, for unwatched values, for lookups and within one huge revision', () => {

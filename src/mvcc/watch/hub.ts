@@ -12,7 +12,9 @@
  * A synced watcher is sent a transaction's events when the transaction commits. A watcher whose stream is full is sent
  * nothing and buffers nothing. It remembers the next revision that it needs, and reads on from the store when the
  * stream has drained. (etcd keeps the events of such a watcher in memory, as a "victim". The client sees the same
- * events.)
+ * events.) A compaction does not cancel it while its client reads, see `lagging-stream.ts`.
+ *
+ * The header of a response has the revision up to which its watcher has been sent everything.
  *
  * No call here takes long. History is read in slices, and the number of bytes that one call sends is limited. Watchers
  * beyond that limit fall behind and catch up in slices.
@@ -27,13 +29,24 @@ import type { EventBatch } from './event-batch.js';
 import { EventCollector } from './event-collector.js';
 import { HistoryScan, type Subscribers } from './history-scan.js';
 import { type HubLimits, usualLimits } from './hub-limits.js';
+import { laggingStreams } from './lagging-stream.js';
 import { Ranges } from './ranges.js';
 import { RoundChoice, skipQuietHistory } from './round-choice.js';
 import { UnreadResponses } from './unread-responses.js';
-import { variantBit, Watcher, type WatcherGroup, type WatcherList, type WatchSink, WatchStream } from './watcher.js';
+import {
+  variantBit,
+  Watcher,
+  type WatcherGroup,
+  type WatcherList,
+  type WatchSink,
+  WatchStream,
+  wantsPrevKvs,
+} from './watcher.js';
 
 const tooLargeReason = "the events of one revision do not fit in the member's memory limit";
 const bytesPerWatcher = 512;
+/** A larger response to synced watchers is shared by them instead of copied. */
+const copiedNewsBytesMax = 1 << 20;
 /** Estimates of the memory that these take in the heap. A stream includes its call. */
 const heapBytes = { stream: 2048, watcher: 256, group: 512 } as const;
 const groupBytesOf = ({ key, end }: WatcherGroup): number => heapBytes.group + 2 * (key.length + (end?.length ?? 0));
@@ -65,6 +78,8 @@ export class WatchHub implements ChangeListener {
   readonly #ranges = new Ranges();
   /** Events of the current transaction. */
   readonly #news: EventCollector;
+  /** All watchers that are behind, catching or parked. */
+  readonly #lagging = new Set<Watcher>();
   /** Watchers that wait for a round, longest waiting first. */
   readonly #behind = new Set<Watcher>();
   /** Watchers of the current round. One that has left the round since is no longer in state `catching`. */
@@ -78,6 +93,8 @@ export class WatchHub implements ChangeListener {
   /** How far that history is sent: the next group, and the next variant of its watchers. */
   #group = 0;
   #variant = 0;
+  /** The number of batches of history so far. */
+  #batches = 0;
   /** The next watcher of `#sendVariant`. Moves on if that watcher is removed in the meantime. */
   #upNext: Watcher | undefined;
   #sentBytes = 0;
@@ -92,15 +109,15 @@ export class WatchHub implements ChangeListener {
   #streams = 0;
   #watchers = 0;
   #groupBytes = 0;
-  #slow = 0;
   #eventsSent = 0;
 
   constructor(history: History, limits: Partial<HubLimits> = {}) {
     this.#history = history;
     this.#limits = { ...usualLimits, ...limits };
-    this.#news = new EventCollector(history);
+    this.#news = new EventCollector(history, copiedNewsBytesMax);
     this.#scan = new HistoryScan(history, this.#ranges, this.#limits);
     this.#sentRevision = history.revision;
+    history.pins.watchersBelow = (revision) => laggingStreams(this.#lagging, revision, history.pins.nowMs);
   }
 
   get streams(): number {
@@ -113,7 +130,7 @@ export class WatchHub implements ChangeListener {
 
   /** Number of watchers that are not synced: etcd's `slow_watcher_total`. */
   get slowWatchers(): number {
-    return this.#slow;
+    return this.#lagging.size;
   }
 
   get memoryBytes(): number {
@@ -154,6 +171,7 @@ export class WatchHub implements ChangeListener {
     const { startRevision, variant, progressNotify, fragment } = wanted;
     const group = this.#ranges.groupOf(wanted.key, wanted.end);
     const watcher = new Watcher(stream, id, group, startRevision, variant, progressNotify, fragment);
+    watcher.oldest = this.#history.compactedRevision;
     stream.watchers.set(id, watcher);
     if (group.watchers++ === 0) this.#groupBytes += groupBytesOf(group);
     this.#count(watcher, 1);
@@ -162,8 +180,9 @@ export class WatchHub implements ChangeListener {
       watcher.next = Math.max(startRevision, revision + 1);
       this.#markSynced(watcher);
     } else {
+      watcher.isResuming = true;
       skipQuietHistory(watcher, this.#history);
-      this.#slow++;
+      this.#lagging.add(watcher);
       this.#queue(watcher);
     }
     return { ok: true, watcher };
@@ -180,6 +199,7 @@ export class WatchHub implements ChangeListener {
 
   /** Called when the stream accepts data again. The watchers that waited for it catch up. */
   drained(stream: WatchStream): void {
+    stream.drains++;
     this.#unread.forget(stream);
     for (let watcher = stream.parked.first; watcher !== undefined; watcher = stream.parked.first) {
       stream.parked.remove(watcher);
@@ -216,6 +236,8 @@ export class WatchHub implements ChangeListener {
     let place = -1;
     for (let i = 0; i < hits; i++) {
       const group = this.#ranges.hits[i] as WatcherGroup;
+      if (group.lastRevision !== main) group.revisions++;
+      group.lastRevision = main;
       if (group.synced.first === undefined) continue;
       if (this.#suspended !== undefined) {
         this.#suspended.add(group);
@@ -254,7 +276,7 @@ export class WatchHub implements ChangeListener {
         if (watcher.next > main) continue;
         synced.remove(watcher);
         watcher.next = main;
-        this.#slow++;
+        this.#lagging.add(watcher);
         this.#queue(watcher);
       }
     }
@@ -271,7 +293,7 @@ export class WatchHub implements ChangeListener {
       for (let watcher = group.synced.first; watcher !== undefined; watcher = group.synced.first) {
         group.synced.remove(watcher);
         watcher.next = Math.max(watcher.next, this.#sentRevision + 1);
-        this.#slow++;
+        this.#lagging.add(watcher);
         this.#queue(watcher);
       }
     }
@@ -283,21 +305,39 @@ export class WatchHub implements ChangeListener {
     if (this.#round.length === 0) this.#beginRound();
     if (this.#round.length === 0) return this.isBehind;
     const scan = this.#scan;
-    const compacted = this.#history.compactedRevision;
-    if (scan.cursor < compacted) {
-      for (const watcher of this.#round) if (watcher.state === 'catching') this.#dropIfCompacted(watcher, compacted);
-      scan.begin(compacted);
-      this.#group = this.#variant = 0;
-    }
     if (!scan.isWhole) {
-      this.#roundSlices++;
+      if (!this.#isKept(scan.cursor)) return this.#abandonRound();
+      // A round that collects few events goes on for long, so others on its way join it.
+      if (++this.#roundSlices % this.#limits.slicesMax === 0) this.#recruit(scan.cursor + 1);
+      scan.events.batch.oldest = this.#round.reduce((least, { oldest }) => Math.min(least, oldest), Infinity);
       scan.step(this.#subscribers());
-      if (!scan.isWhole && this.#isTooLarge(scan.events.batch)) return this.#dropLargest();
+      if (scan.isInRevision && this.#isTooLarge(scan.events.batch)) return this.#dropLargest();
     }
     if (!scan.isWhole || !this.#sendSome(scan.events)) return true;
     scan.sent();
+    this.#batches++;
     this.#group = this.#variant = 0;
     this.#settleRound();
+    return this.isBehind;
+  }
+
+  /** Whether the changes of this revision can still be read, from the store or from a view. */
+  #isKept(revision: number): boolean {
+    return revision >= this.#history.keptRevision || this.#history.pins.viewAt(revision) !== undefined;
+  }
+
+  #isCompacted({ next, oldest }: Watcher): boolean {
+    return next < oldest || !this.#isKept(next);
+  }
+
+  /** Returns the round's watchers to the queue, and drops what it has collected. */
+  #abandonRound(): boolean {
+    this.#scan.begin(this.#scan.cursor);
+    for (const watcher of this.#round.splice(0)) {
+      if (watcher.state !== 'catching') continue;
+      watcher.group.catching.remove(watcher);
+      this.#queue(watcher);
+    }
     return this.isBehind;
   }
 
@@ -315,56 +355,59 @@ export class WatchHub implements ChangeListener {
     const { cursor, events } = this.#scan;
     const sizes = events.places.slice(0, events.count).map((places) => events.batch.heldBytesOf(places));
     const largest = events.groups[sizes.indexOf(Math.max(...sizes))];
-    this.#scan.begin(cursor);
     // Those that begin after this revision go first, or a round would collect it for them again.
     this.#choice.skipPast(cursor);
-    for (const watcher of this.#round.splice(0)) {
-      if (watcher.state !== 'catching') continue;
-      if (watcher.group === largest && watcher.next <= cursor)
-        this.#dropIfCompacted(watcher, cursor + 1, tooLargeReason);
-      else {
-        watcher.group.catching.remove(watcher);
-        this.#queue(watcher);
-      }
+    for (const watcher of this.#round) {
+      if (watcher.state === 'catching' && watcher.group === largest && watcher.next <= cursor)
+        this.#drop(watcher, cursor + 1, tooLargeReason);
     }
-    return this.isBehind;
+    return this.#abandonRound();
+  }
+
+  /** The memory that is left for collected events and unread responses. */
+  get #roomBytes(): number {
+    return Math.min(this.#limits.unreadBytesMax, this.#limits.responseBytes / 4) - this.#unread.bytes;
   }
 
   #subscribers(): Subscribers {
-    const { bytesMax, sentBytesMax } = this.#limits;
-    // The watchers of one range may each be sent all events that are read.
-    const fanOut = this.#round.reduce((most, { group }) => Math.max(most, group.watchers), 1);
-    return {
-      eventBytesMax: Math.min(bytesMax, Math.max(bytesMax / 64, sentBytesMax / Math.min(fanOut, this.#round.length))),
-      wantsPrevKvs: this.#round.some(wantsPrevKvs),
-    };
+    const { bytesMax, collectedBytesMax, collectingSlicesMax } = this.#limits;
+    const keepsOthersWaiting = this.#roundSlices >= collectingSlicesMax && this.#behind.size > 0;
+    // The events are in memory twice: as they were collected, and encoded.
+    const wholeBytes = Math.min(collectedBytesMax, this.#roomBytes / 2);
+    // etcd sends an up-to-date watcher each revision alone, so its client may not accept a large response.
+    const eventBytesMax = this.#round[0]?.isResuming === true ? Math.max(bytesMax, wholeBytes) : bytesMax;
+    return { eventBytesMax: keepsOthersWaiting ? 0 : eventBytesMax, wantsPrevKvs: this.#round.some(wantsPrevKvs) };
   }
 
   #beginRound(): void {
-    const { watchersMax, spreadMax } = this.#limits;
     const first = this.#choice.first(this.#behind, this.#history.revision);
     if (first === undefined) return;
-    const { next } = first;
     this.servedClient = first.stream.sink.usage;
     this.#roundSlices = 0;
     this.#join(first);
-    let left = watchersMax - 1;
+    this.#recruit(first.next, first);
+    if (this.#round.length > 0) this.#scan.begin(Math.min(...this.#round.map((watcher) => watcher.next)));
+  }
+
+  /** Adds the waiting watchers that begin at `from` or a little later, and settles those with nothing to read. */
+  #recruit(from: number, first = this.#round[0] as Watcher): void {
+    const { watchersMax, spreadMax } = this.#limits;
+    let left = watchersMax - Math.max(1, this.#round.length);
     for (const watcher of this.#behind) {
-      if (left === 0) break;
-      // A round looks up previous values either for all of its watchers or for none.
-      const fits =
-        watcher.next >= next && watcher.next <= next + spreadMax && wantsPrevKvs(watcher) === wantsPrevKvs(first);
-      if (!fits && watcher.next <= this.#history.revision && watcher.next >= this.#history.compactedRevision) continue;
+      if (left <= 0) break;
+      // A round looks up previous values, and builds large responses, either for all of its watchers or for none.
+      const isAlike = wantsPrevKvs(watcher) === wantsPrevKvs(first) && watcher.isResuming === first.isResuming;
+      const fits = isAlike && watcher.next >= from && watcher.next <= from + spreadMax;
+      if (!fits && watcher.next <= this.#history.revision && !this.#isCompacted(watcher)) continue;
       this.#join(watcher);
       left--;
     }
-    if (this.#round.length > 0) this.#scan.begin(Math.min(...this.#round.map((watcher) => watcher.next)));
   }
 
   /** Takes a watcher out of the queue, and into the round if it has something to read and can be sent it. */
   #join(watcher: Watcher): void {
     const { revision, compactedRevision } = this.#history;
-    if (watcher.next < compactedRevision) return this.#dropIfCompacted(watcher, compactedRevision);
+    if (this.#isCompacted(watcher)) return this.#drop(watcher, compactedRevision);
     this.#behind.delete(watcher);
     if (watcher.next > revision) return this.#synced(watcher);
     if (!watcher.stream.sink.writable) return this.#park(watcher);
@@ -394,7 +437,7 @@ export class WatchHub implements ChangeListener {
 
   /** Sends the events of transaction `main` to synced watchers. */
   #sendNews({ batch, groups, places, count }: EventCollector, main: number): void {
-    this.#beginSending(batch);
+    this.#beginSending(batch, main);
     for (let i = 0; i < count; i++) {
       const { synced } = groups[i] as WatcherGroup;
       const variants = variantsOf(synced);
@@ -408,7 +451,7 @@ export class WatchHub implements ChangeListener {
    * Sends history to the watchers that are catching up. Returns false when the slice is over before everything is sent.
    */
   #sendSome({ batch, groups, places, count }: EventCollector): boolean {
-    this.#beginSending(batch);
+    this.#beginSending(batch, this.#scan.cursor - 1);
     for (; this.#group < count; this.#group++) {
       const { catching } = groups[this.#group] as WatcherGroup;
       const here = places[this.#group] as number[];
@@ -417,12 +460,12 @@ export class WatchHub implements ChangeListener {
         if (((variants >>> this.#variant) & 1) === 0) continue;
         if (
           this.#sentBytes > this.#limits.sentBytesMax ||
-          !batch.encodeSome(here, this.#variant, this.#limits.encodedMax)
+          !batch.encodeSome(here, this.#variant, this.#limits.encodedMax) ||
+          !this.#sendVariant(batch, catching, this.#variant, here, 0)
         ) {
           this.#sending = false;
           return false;
         }
-        this.#sendVariant(batch, catching, this.#variant, here, 0);
       }
       this.#variant = 0;
     }
@@ -430,18 +473,18 @@ export class WatchHub implements ChangeListener {
     return true;
   }
 
-  #beginSending(batch: EventBatch): void {
+  #beginSending(batch: EventBatch, revision: number): void {
     check(!this.#sending, 'a sink does not cause changes while it is sent events');
     this.#sending = true;
     this.#sentBytes = 0;
-    batch.revision = this.#history.revision;
+    batch.revision = revision;
   }
 
   /**
    * Sends the events at `places` to the watchers of one variant in a list. `live` is the revision of the transaction,
-   * or 0 for history.
+   * or 0 for history. Returns false if the slice of history is over before all of them have been sent theirs.
    */
-  #sendVariant(batch: EventBatch, row: WatcherList, variant: number, places: readonly number[], live: number): void {
+  #sendVariant(batch: EventBatch, row: WatcherList, variant: number, places: readonly number[], live: number): boolean {
     const { newsMax, responseBytes } = this.#limits;
     const wantsPrevious = (variant & variantBit.prevKv) !== 0;
     const tooMany =
@@ -458,9 +501,10 @@ export class WatchHub implements ChangeListener {
       from = first;
       if (!any) continue;
       // A large response is not copied for each watcher. Once it is encoded, sending it to all of them is cheap.
-      const isReady = encodedFrom === from && batch.isLasting;
+      const isReady = encodedFrom >= 0 && batch.isLasting;
       const isOver = this.#sentBytes > this.#limits.sentBytesMax && !isReady;
-      if (tooMany || isOver || !watcher.stream.sink.writable) {
+      if (isOver && live === 0) return false;
+      if (tooMany || isOver || !(live > 0 ? watcher.stream.sink.writable : this.#takesHistory(watcher.stream))) {
         this.#postpone(watcher, row, live);
         continue;
       }
@@ -469,9 +513,21 @@ export class WatchHub implements ChangeListener {
       this.#sentBytes += bytesPerWatcher + (isReady ? 0 : batch.end - batch.start);
       this.#eventsSent += batch.encoded;
       watcher.quiet = false;
+      if (live === 0) watcher.next = batch.revision + 1;
       watcher.stream.sink.events(watcher, batch);
-      this.#unread.sent(watcher.stream, batch);
+      if (live === 0 || batch.isLasting) this.#unread.sent(watcher.stream, batch);
     }
+    return true;
+  }
+
+  /**
+   * A stream that one batch has filled still takes the rest of it while there is memory. Otherwise the same history
+   * would be read again for each of its watchers.
+   */
+  #takesHistory(stream: WatchStream): boolean {
+    if (!stream.sink.writable) return stream.batch === this.#batches && this.#roomBytes > 0;
+    stream.batch = this.#batches;
+    return true;
   }
 
   /** Removes the watcher from the list, so that it reads the events later. */
@@ -479,7 +535,7 @@ export class WatchHub implements ChangeListener {
     row.remove(watcher);
     if (live > 0) {
       watcher.next = Math.max(watcher.next, live);
-      this.#slow++;
+      this.#lagging.add(watcher);
     }
     if (watcher.stream.sink.writable) this.#queue(watcher);
     else this.#park(watcher);
@@ -492,11 +548,14 @@ export class WatchHub implements ChangeListener {
 
   #park(watcher: Watcher): void {
     watcher.state = 'parked';
+    watcher.parkedAt = watcher.group.revisions;
+    if (watcher.stream.parked.first === undefined) watcher.stream.fullSinceMs = this.#history.pins.nowMs;
     watcher.stream.parked.add(watcher);
   }
 
   #synced(watcher: Watcher): void {
-    this.#slow--;
+    watcher.isResuming = false;
+    this.#lagging.delete(watcher);
     this.#markSynced(watcher);
   }
 
@@ -506,8 +565,7 @@ export class WatchHub implements ChangeListener {
     this.#suspended?.add(watcher.group);
   }
 
-  #dropIfCompacted(watcher: Watcher, compacted: number, reason?: string): void {
-    if (watcher.next >= compacted) return;
+  #drop(watcher: Watcher, compacted: number, reason?: string): void {
     this.#end(watcher);
     watcher.state = 'compacted';
     watcher.stream.sink.compacted(watcher, compacted, reason);
@@ -524,7 +582,7 @@ export class WatchHub implements ChangeListener {
   #end(watcher: Watcher): void {
     if (watcher.state === 'compacted' || watcher.state === 'ended') return;
     if (this.#upNext === watcher) this.#upNext = watcher.after;
-    if (watcher.state !== 'synced') this.#slow--;
+    this.#lagging.delete(watcher);
     watcher.list?.remove(watcher);
     this.#behind.delete(watcher);
     watcher.state = 'ended';
@@ -536,8 +594,6 @@ export class WatchHub implements ChangeListener {
     this.#ranges.remove(group);
   }
 }
-
-const wantsPrevKvs = ({ variant }: Watcher): boolean => (variant & variantBit.prevKv) !== 0;
 
 /** One bit for each variant among the watchers in the list. */
 function variantsOf(row: WatcherList): number {

@@ -1,29 +1,30 @@
-/** Large responses that clients have not finished reading. Each counts once, however many streams share it. */
+/** Responses that wait in full streams. A shared one counts once, however many streams have it. */
 import type { EventBatch } from './event-batch.js';
 import type { WatchStream } from './watcher.js';
 
 interface Response {
   readonly bytes: number;
+  streams: number;
 }
 
 export class UnreadResponses {
+  bytes = 0;
   readonly #byBuffer = new WeakMap<object, Response>();
-  /** A stream that is full gets no further response, so it has at most one. */
-  readonly #byStream = new Map<WatchStream, Response>();
-
-  get bytes(): number {
-    return [...new Set(this.#byStream.values())].reduce((sum, { bytes }) => sum + bytes, 0);
-  }
+  readonly #byStream = new Map<WatchStream, Response[]>();
 
   sent(stream: WatchStream, batch: EventBatch): void {
-    if (!batch.isLasting || stream.sink.writable || stream.watchers.size === 0) return;
-    const response = this.#byBuffer.get(batch.bytes) ?? { bytes: batch.end };
-    this.#byBuffer.set(batch.bytes, response);
-    this.#byStream.set(stream, response);
+    if (stream.sink.writable || stream.watchers.size === 0) return;
+    const response = this.#byBuffer.get(batch.bytes) ?? { bytes: batch.end, streams: 0 };
+    if (batch.isLasting) this.#byBuffer.set(batch.bytes, response);
+    if (response.streams++ === 0) this.bytes += response.bytes;
+    const responses = this.#byStream.get(stream) ?? [];
+    responses.push(response);
+    this.#byStream.set(stream, responses);
   }
 
   /** The stream has drained, or is closed. */
   forget(stream: WatchStream): void {
+    for (const response of this.#byStream.get(stream) ?? []) if (--response.streams === 0) this.bytes -= response.bytes;
     this.#byStream.delete(stream);
   }
 }

@@ -23,6 +23,8 @@ export type WatcherState = 'synced' | 'behind' | 'catching' | 'parked' | 'compac
 /** Watchers of the same variant in the same group are sent the same bytes. */
 export const variantBit = { noPut: 1, noDelete: 2, prevKv: 4 } as const;
 
+export const wantsPrevKvs = ({ variant }: Watcher): boolean => (variant & variantBit.prevKv) !== 0;
+
 export class Watcher {
   state: WatcherState = 'ended';
   /** The list that the watcher is in, and its neighbours there. */
@@ -34,6 +36,12 @@ export class Watcher {
    * always the next revision.
    */
   next: number;
+  /** It must not read below this: the compacted revision when it began, or a later one whose view it has lost. */
+  oldest = -1;
+  /** True from its creation at a past revision until it has caught up. */
+  isResuming = false;
+  /** `group.revisions` when it was parked. */
+  parkedAt = 0;
   /** False when the watcher was sent events since the stream's last progress tick. */
   quiet = true;
 
@@ -83,6 +91,9 @@ export class WatcherGroup {
   watchers = 0;
   /** Index among the groups with events in the current transaction or slice, or -1. */
   touched = -1;
+  /** The number of revisions that have changed the range since the group began, and the last of them. */
+  revisions = 0;
+  lastRevision = 0;
 
   constructor(
     readonly kind: RangeKind,
@@ -100,6 +111,8 @@ export interface WatchSink {
   readonly usage?: Usage | undefined;
   /** False while the stream has too much data queued. */
   readonly writable: boolean;
+  /** Shrinks as the client reads a large response. */
+  readonly queuedBytes?: number;
   /** The batch's bytes are valid only during the call. */
   events(watcher: Watcher, batch: EventBatch): void;
   /** The watcher has ended, because the next revision that it needs is older than the compacted one. */
@@ -112,6 +125,12 @@ export class WatchStream {
   readonly parked = new WatcherList();
   /** The smallest id that the server has not assigned itself. */
   nextId = 0;
+  /** How often the client has made room. */
+  drains = 0;
+  /** When the first of the parked watchers found the stream full. */
+  fullSinceMs = 0;
+  /** The number of the last batch of history for which the stream had room. */
+  batch = -1;
 
   constructor(readonly sink: WatchSink) {}
 }

@@ -1,5 +1,7 @@
 /** etcd issues about what a watch receives: an event that was lost, sent twice, or sent after progress beyond it. */
+
 import { utf8 } from '../../base/bytes.js';
+import { stalledMsMax } from '../../mvcc/pins.js';
 import type { Watcher } from '../../mvcc/watch/watcher.js';
 import { rule } from '../checkers/checker.js';
 import { op } from '../clients/random-client.js';
@@ -165,6 +167,7 @@ export const watches: readonly EtcdIssue[] = [
       await cluster.write(leader, 20);
       cluster.clientOf(leader).kv.compact(cluster.checker.revision - 2, true);
       await cluster.answered();
+      await cluster.run(stalledMsMax + 1000);
       cluster.reach(host, () => call.drain());
       await cluster.write(leader, 1);
       await cluster.settle();

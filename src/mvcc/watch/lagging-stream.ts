@@ -1,0 +1,75 @@
+/**
+ * The watchers of one stream that a compaction has overtaken. They read on from a view while their client reads.
+ *
+ * etcd copies the events of an up-to-date watcher when they happen, so no compaction can take them. Here, such a watcher
+ * may have to read them from the store, because a transaction was large or its stream was full for a moment.
+ */
+import type { Detachment, Pinned } from '../pins.js';
+import { type Watcher, type WatchStream, wantsPrevKvs } from './watcher.js';
+
+/** Previous values are found through the index. As in etcd, events lack them once it is compacted. */
+export const prevKvWaitMsMax = 1000;
+
+/** etcd buffers this many responses for a stream. A watcher that has missed more is canceled by a compaction. */
+export const missedRevisionsMax = 128;
+/** A burst of writes fills any stream. Only one that stays full for this long has a client that does not keep up. */
+const fullMsMin = 1000;
+
+const hasStopped = ({ state, group, parkedAt, stream }: Watcher, nowMs: number): boolean =>
+  state === 'parked' && group.revisions - parkedAt > missedRevisionsMax && nowMs - stream.fullSinceMs >= fullMsMin;
+
+/** Groups those of `lagging` that are in the way of a compaction to `until` by their streams. */
+export function laggingStreams(lagging: Iterable<Watcher>, until: number, nowMs: number): Pinned[] {
+  const streams = new Map<WatchStream, LaggingStream>();
+  for (const watcher of lagging) {
+    if (hasStopped(watcher, nowMs)) watcher.oldest = Math.max(watcher.oldest, until);
+    if (neededBy(watcher) >= until) continue;
+    const stream = streams.get(watcher.stream) ?? new LaggingStream(watcher.stream, until);
+    streams.set(watcher.stream, stream);
+    stream.watchers.push(watcher);
+  }
+  return [...streams.values()];
+}
+
+class LaggingStream implements Pinned {
+  readonly watchers: Watcher[] = [];
+  readonly #stream: WatchStream;
+  readonly #until: number;
+  #progress = 0;
+  #seen = '';
+
+  constructor(stream: WatchStream, until: number) {
+    this.#stream = stream;
+    this.#until = until;
+  }
+
+  get pinnedRevision(): number {
+    return this.watchers.reduce((oldest, watcher) => Math.min(oldest, neededBy(watcher)), Number.POSITIVE_INFINITY);
+  }
+
+  /** A stream that has room waits for the member, and has not stalled. */
+  get progress(): number {
+    const { sink, drains } = this.#stream;
+    const seen = `${drains} ${sink.queuedBytes}`;
+    if (sink.writable || seen !== this.#seen) this.#progress++;
+    this.#seen = seen;
+    return this.#progress;
+  }
+
+  detach(waitedMs: number): Detachment {
+    const needsIndex = this.watchers.some((watcher) => wantsPrevKvs(watcher) && neededBy(watcher) < this.#until);
+    return needsIndex && waitedMs < prevKvWaitMsMax ? 'waiting' : 'done';
+  }
+
+  /** The hub cancels the watchers when it is their turn to read. */
+  lose(): void {
+    for (const watcher of this.watchers) watcher.oldest = Math.max(watcher.oldest, this.#until);
+  }
+}
+
+function neededBy(watcher: Watcher): number {
+  const { state, next, oldest } = watcher;
+  const isLagging = state === 'behind' || state === 'catching' || state === 'parked';
+  if (!isLagging || next < oldest) return Number.POSITIVE_INFINITY;
+  return wantsPrevKvs(watcher) ? Math.max(next - 1, oldest) : next;
+}

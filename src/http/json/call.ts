@@ -50,6 +50,7 @@ export class GatewayCall implements Call {
   #begun = false;
   /** The parts of a stream's current message. */
   #held: Bytes[] = [];
+  #heldBytes = 0;
   /** Converts a unary response that arrives in parts. */
   #parts: ResponseJson | undefined;
   #part: Bytes | undefined;
@@ -166,7 +167,9 @@ export class GatewayCall implements Call {
       return this.#exchange.write(this.#parts.take());
     }
     this.#held.push(part.buffer === this.#part?.buffer ? part.slice() : part);
-    if (this.#held.reduce((bytes, { length }) => bytes + length, 0) < this.#answerBytes) return;
+    this.#heldBytes += part.length;
+    if (this.#heldBytes < this.#answerBytes) return;
+    this.#heldBytes = 0;
     const parts = this.#held.splice(0);
     // Thousands of watchers may be sent this message in one turn, so little of it is measured at once.
     this.#measureLine(parts, this.#lineOf(parts), 0, 1);

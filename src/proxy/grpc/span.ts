@@ -9,7 +9,7 @@ export class Span {
   /** As in requests: empty for a single key, and one zero byte for all keys from `key` on. */
   readonly rangeEnd: Bytes;
   /** The exclusive end of the range. Undefined if it is unbounded. */
-  readonly #end: Bytes | undefined;
+  readonly end: Bytes | undefined;
   /** A string that uniquely identifies the range. */
   readonly name: string;
 
@@ -17,7 +17,7 @@ export class Span {
     this.key = key.length === 0 ? smallestKey : key;
     this.rangeEnd = rangeEnd;
     const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
-    this.#end = rangeEnd.length === 0 ? endOfKey(this.key) : isOpen ? undefined : rangeEnd;
+    this.end = rangeEnd.length === 0 ? endOfKey(this.key) : isOpen ? undefined : rangeEnd;
     this.name = `${this.key.length} ${latin1(this.key)}${latin1(rangeEnd)}`;
   }
 
@@ -26,22 +26,22 @@ export class Span {
   }
 
   get isEmpty(): boolean {
-    return !isBefore(this.key, this.#end);
+    return !isBefore(this.key, this.end);
   }
 
   has(key: Bytes): boolean {
-    return compareBytes(this.key, key) <= 0 && isBefore(key, this.#end);
+    return compareBytes(this.key, key) <= 0 && isBefore(key, this.end);
   }
 
   /** Whether the ranges overlap. */
   touches(other: Span): boolean {
-    return isBefore(this.key, other.#end) && isBefore(other.key, this.#end);
+    return isBefore(this.key, other.end) && isBefore(other.key, this.end);
   }
 
   /** Whether every key of the other range is in this one. */
   covers(other: Span): boolean {
     if (compareBytes(this.key, other.key) > 0) return false;
-    return this.#end === undefined || (other.#end !== undefined && compareBytes(other.#end, this.#end) <= 0);
+    return this.end === undefined || (other.end !== undefined && compareBytes(other.end, this.end) <= 0);
   }
 }
 

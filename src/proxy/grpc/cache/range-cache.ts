@@ -7,6 +7,7 @@
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Span } from '../span.js';
+import { SpanIndex } from '../span-index.js';
 
 const entriesMax = 2048;
 /** Larger responses cost more to cache than to fetch again. */
@@ -33,9 +34,7 @@ export class RangeCache {
   misses = 0;
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
-  /** Single-key entries, by span name. */
-  readonly #ofKeys = new Map<string, Set<Entry>>();
-  readonly #ofRanges = new Set<Entry>();
+  readonly #bySpan = new SpanIndex<Entry>();
 
   get size(): number {
     return this.#entries.size;
@@ -60,10 +59,7 @@ export class RangeCache {
     if (known !== undefined) this.#drop(known);
     const entry: Entry = { name, span, answer: undefined, askedMs: nowMs };
     this.#entries.set(name, entry);
-    if (span.isOneKey) {
-      const others = this.#ofKeys.get(span.name) ?? new Set();
-      this.#ofKeys.set(span.name, others.add(entry));
-    } else this.#ofRanges.add(entry);
+    this.#bySpan.add(entry);
     if (this.#entries.size > entriesMax)
       for (const oldest of this.#entries.values()) return this.#drop(oldest) ?? entry;
     return entry;
@@ -78,22 +74,16 @@ export class RangeCache {
   /** Drops the entries that overlap `span`. */
   invalidate(span: Span): void {
     if (this.#entries.size === 0) return;
-    if (span.isOneKey) for (const entry of this.#ofKeys.get(span.name) ?? []) this.#drop(entry);
+    if (span.isOneKey) for (const entry of this.#bySpan.containing(span.key)) this.#drop(entry);
     else for (const entry of this.#entries.values()) if (entry.span.touches(span)) this.#drop(entry);
-    for (const entry of this.#ofRanges) if (entry.span.touches(span)) this.#drop(entry);
   }
 
   clear(): void {
-    this.#entries.clear();
-    this.#ofKeys.clear();
-    this.#ofRanges.clear();
+    for (const entry of this.#entries.values()) this.#drop(entry);
   }
 
   #drop(entry: Entry): undefined {
     this.#entries.delete(entry.name);
-    this.#ofRanges.delete(entry);
-    const others = this.#ofKeys.get(entry.span.name);
-    others?.delete(entry);
-    if (others?.size === 0) this.#ofKeys.delete(entry.span.name);
+    this.#bySpan.delete(entry);
   }
 }

@@ -7,14 +7,21 @@
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
+import { encode } from '../../../wire/proto/table-codec.js';
 import type { Span } from '../span.js';
 import type { EventBatch, EventFilter } from './event-batch.js';
 import type { Feed } from './feed.js';
+import { WatchAnswer } from './watch-answer.js';
+
+/** The limits of a response to a watcher that resumes, as at a member. */
+const resumed = { revisionsMax: 1000, bytesMax: 32 << 20 };
 
 /** The client's stream. */
 export interface WatcherStream {
   readonly writable: boolean;
   send(response: Bytes): void;
+  /** Sends one response. The parts are not copied. */
+  sendParts(parts: readonly Bytes[]): void;
   /** Called when a watcher must wait for the client to resume reading. */
   fellBehind(watcher: ClientWatcher): void;
   /** Called when the cluster cancels the watch. */
@@ -47,6 +54,8 @@ export class ClientWatcher implements EventFilter {
   feed: Feed | undefined = undefined;
   within: Span | undefined = undefined;
   isBehind = false;
+  /** True until it has been sent the events that its feed had when it began. */
+  #isResuming = true;
 
   constructor(stream: WatcherStream, question: WatchSpec) {
     this.#stream = stream;
@@ -78,11 +87,36 @@ export class ClientWatcher implements EventFilter {
   /** Sends the events in `batches` that the watcher has not received yet. */
   catchUp(batches: readonly EventBatch[]): void {
     this.isBehind = false;
-    for (const batch of batches) {
+    for (let at = 0; at < batches.length; ) {
       if (!this.#stream.writable) return this.#fallBehind();
-      this.#send(batch);
+      const batch = batches[at] as EventBatch;
+      const joined = this.#isResuming ? this.#sendJoined(batches, at) : 0;
+      if (joined === 0) this.#send(batch);
       this.feed?.window.sent(batch);
+      at += Math.max(1, joined);
     }
+    this.#isResuming = false;
+  }
+
+  /** Sends as many batches from `first` on as fit into one response, and returns their number. */
+  #sendJoined(batches: readonly EventBatch[], first: number): number {
+    const parts: Bytes[] = [];
+    let [count, revisions, bytes] = [0, 0, 0];
+    for (let batch = batches[first]; batch !== undefined; batch = batches[first + ++count]) {
+      const [part] = batch.responsesFor(this, this.next, Number.POSITIVE_INFINITY, true);
+      this.feed?.window.sent(batch);
+      if (part === undefined) continue;
+      revisions += batch.revisions;
+      bytes += part.length;
+      if (revisions > resumed.revisionsMax || bytes > Math.min(resumed.bytesMax, this.#bytesMax)) break;
+      parts.push(part);
+    }
+    const last = batches[first + count - 1];
+    if (count === 0 || last === undefined) return 0;
+    const head = encode(WatchAnswer, { header: last.header, watchId: this.id });
+    if (parts.length > 0) this.#stream.sendParts([head, ...parts]);
+    this.next = last.last + 1;
+    return count;
   }
 
   /** Whether the watcher has been sent everything up to this revision, and nothing later. */

@@ -10,6 +10,7 @@ import { WatchRequest, WatchResponse } from '../../../gen/api.js';
 import { WatchRequestSchema, WatchResponseSchema } from '../../../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../../../server/fixtures/recording-call.js';
 import { decode, encode } from '../../../wire/proto/table-codec.js';
+import { Span } from '../span.js';
 import { JoiningWatchMethod } from './watch-method.js';
 
 const revision = 9;
@@ -32,11 +33,24 @@ class Cluster implements Caller {
   }
 
   /** Answers the oldest request. */
-  answer(): void {
+  answer(): number {
     const request = this.#requests.shift();
     const created = request?.createRequest !== undefined;
     const watchId = request?.createRequest?.watchId ?? -1;
-    this.#events?.message(decode(WatchResponse, encode(WatchResponse, { header, watchId, created })));
+    this.say({ header, watchId, created });
+    return Number(watchId);
+  }
+
+  say(response: Init<WatchResponse>): void {
+    this.#events?.message(decode(WatchResponse, encode(WatchResponse, response)));
+  }
+
+  put(watchId: number, key: string, modRevision: number): void {
+    this.say({
+      header: { ...header, revision: modRevision },
+      watchId,
+      events: [{ kv: { key: utf8(key), modRevision } }],
+    });
   }
 }
 
@@ -79,4 +93,43 @@ test('an id may be any number of 64 bits', async () => {
     equal(fromBinary(WatchResponseSchema, client.sent.pop() ?? utf8('')).watchId, watchId);
   }
   method.close();
+});
+
+const prefix = (name: string) => ({ key: utf8(`${name}/`), rangeEnd: utf8(`${name}0`) });
+
+async function watching(method: JoiningWatchMethod, ...requests: Init<WatchRequest>['createRequest'][]) {
+  const client = new RecordingCall(method);
+  for (const createRequest of requests) client.write(encode(WatchRequest, { createRequest }));
+  await turn();
+  return client;
+}
+
+test('a watcher that resumes from the events in the proxy gets up to a thousand revisions in one response', async () => {
+  const cluster = new Cluster();
+  const method = new JoiningWatchMethod(cluster, () => {});
+  await watching(method, prefix('a'));
+  const id = cluster.answer();
+  for (let at = 10; at < 2410; at++) cluster.put(id, at % 2 === 0 ? 'a/even' : 'a/odd', at);
+  const { sent } = await watching(method, { key: utf8('a/even'), startRevision: 10 });
+  const responses = sent.slice(1).map((bytes) => decode(WatchResponse, bytes));
+  deepEqual(
+    responses.map(({ events, header }) => `${events.length} up to ${header?.revision}`),
+    ['1000 up to 2009', '200 up to 2409'],
+  );
+  method.close();
+});
+
+test('an event is not compared with the ranges of other watchers', async (t) => {
+  for (const isCovered of [false, true]) {
+    const cluster = new Cluster();
+    const method = new JoiningWatchMethod(cluster, () => {});
+    const { sent } = await watching(method, prefix('a'));
+    const id = cluster.answer();
+    await watching(method, ...Array.from({ length: 200 }, (_, i) => prefix(isCovered ? `a/${i}` : `b${i}`)));
+    const spies = [t.mock.method(Span.prototype, 'has'), t.mock.method(Span.prototype, 'covers')];
+    cluster.put(id, 'a/key', 10);
+    deepEqual([sent.length, ...spies.map(({ mock }) => mock.callCount())], [2, 0, 0]);
+    t.mock.restoreAll();
+    method.close();
+  }
 });

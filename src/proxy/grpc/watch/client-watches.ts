@@ -148,6 +148,11 @@ export class ClientWatches implements WatcherStream, WatchClient {
     this.#call.send(response, 0, response.length, true);
   }
 
+  sendParts(parts: readonly Bytes[]): void {
+    this.#call.beginMessage(parts.reduce((bytes, { length }) => bytes + length, 0));
+    for (const part of parts) this.#call.sendPart(part);
+  }
+
   fellBehind(watcher: ClientWatcher): void {
     this.#behind.add(watcher);
   }

@@ -30,13 +30,16 @@ export class EventBatch {
   readonly last: number;
   readonly sizeBytes: number;
   readonly #events: readonly Event[];
-  readonly #header: ResponseHeader | undefined;
+  /** The number of revisions with events. */
+  readonly revisions: number;
+  readonly header: ResponseHeader | undefined;
   readonly #encoded = new Map<string, readonly Bytes[]>();
 
   /** `events` must not be empty. */
   constructor(events: readonly Event[], header: ResponseHeader | undefined) {
     this.#events = events;
-    this.#header = header;
+    this.header = header;
+    this.revisions = events.filter((event, at) => revisionOf(event) !== revisionOf(events[at - 1])).length;
     this.first = revisionOf(events[0]);
     this.last = revisionOf(events.at(-1));
     this.sizeBytes = events.reduce((sum, event) => sum + sizeOf(event), 0);
@@ -48,15 +51,15 @@ export class EventBatch {
 
   /**
    * Encodes the matching events from revision `from` on. Returns no response if none match, and several if one would
-   * exceed `bytesMax`.
+   * exceed `bytesMax`. With `isBare`, they have only their events, so that several batches can follow one head.
    */
-  responsesFor(wanted: EventFilter, from: number, bytesMax: number): readonly Bytes[] {
+  responsesFor(wanted: EventFilter, from: number, bytesMax: number, isBare = false): readonly Bytes[] {
     const { id, within, noPut, noDelete, prevKv } = wanted;
     const since = from > this.first ? from : 0;
-    const name = `${id} ${since} ${noPut} ${noDelete} ${prevKv} ${bytesMax} ${within?.name ?? ''}`;
+    const name = `${isBare ? '' : id} ${since} ${noPut} ${noDelete} ${prevKv} ${bytesMax} ${within?.name ?? ''}`;
     let responses = this.#encoded.get(name);
     if (responses === undefined) {
-      responses = this.#encode(wanted, since, bytesMax);
+      responses = this.#encode(wanted, since, bytesMax, isBare);
       if (this.#encoded.size >= encodedMax) this.#encoded.clear();
       this.#encoded.set(name, responses);
     }
@@ -67,6 +70,7 @@ export class EventBatch {
     { id: watchId, within, noPut, noDelete, prevKv }: EventFilter,
     from: number,
     bytesMax: number,
+    isBare: boolean,
   ): readonly Bytes[] {
     const events: Event[] = [];
     for (const event of this.#events) {
@@ -74,7 +78,8 @@ export class EventBatch {
       if (within !== undefined && !within.has(event.kv?.key ?? within.key)) continue;
       events.push(prevKv || event.prevKv === undefined ? event : { type: event.type, kv: event.kv });
     }
-    const header = this.#header;
+    if (isBare) return events.length === 0 ? [] : [encode(WatchAnswer, { events })];
+    const { header } = this;
     return fragmentsOf(events, bytesMax).map((part, at, { length }) =>
       encode(WatchAnswer, { header, watchId, fragment: at < length - 1, events: part }),
     );

@@ -23,6 +23,7 @@ import { statusText } from '../../../wire/errors.js';
 import { grpcCode } from '../../../wire/grpc/service.js';
 import type { Shared } from '../by-token.js';
 import { requiresLogin } from '../identity.js';
+import { SpanIndex } from '../span-index.js';
 import { WatchAdmission } from './admission.js';
 import type { ClientWatcher } from './client-watcher.js';
 import { Feed, type FeedEvents } from './feed.js';
@@ -49,7 +50,7 @@ export class JoinedWatches implements FeedEvents, Shared {
   /** Feeds by span name. */
   readonly #feeds = new Map<string, Set<Feed>>();
   /** Feeds that cover more than one key. */
-  readonly #wide = new Set<Feed>();
+  readonly #wide = new SpanIndex<Feed>();
   /** Feeds without watchers, longest idle first. */
   readonly #idle = new Set<Feed>();
   #stream: WatchStream<Feed> | undefined;
@@ -89,7 +90,7 @@ export class JoinedWatches implements FeedEvents, Shared {
 
   #feedFor(watcher: ClientWatcher): Feed | undefined {
     for (const feed of this.#feeds.get(watcher.span.name) ?? []) if (feed.canServe(watcher)) return feed;
-    for (const feed of this.#wide) if (feed.canServe(watcher)) return feed;
+    for (const feed of this.#wide.containing(watcher.span.key)) if (feed.canServe(watcher)) return feed;
     return undefined;
   }
 
@@ -148,7 +149,7 @@ export class JoinedWatches implements FeedEvents, Shared {
 
   settled(feed: Feed): void {
     for (const other of this.#feeds.get(feed.span.name) ?? []) if (replaces(other, feed)) return this.#join(feed);
-    for (const other of this.#wide) if (replaces(other, feed)) return this.#join(feed);
+    for (const other of this.#wide.containing(feed.span.key)) if (replaces(other, feed)) return this.#join(feed);
   }
 
   /** Moves the feed's watchers to other feeds. Watchers that are behind move when their clients resume reading. */

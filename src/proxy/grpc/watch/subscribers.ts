@@ -2,8 +2,8 @@
  * The watchers of a feed, indexed by key, so that the cost of an event does not grow with the number of watchers on
  * other keys.
  */
-import type { Bytes } from '../../../base/bytes.js';
-import { Span } from '../span.js';
+import type { Span } from '../span.js';
+import { SpanIndex } from '../span-index.js';
 import type { ClientWatcher } from './client-watcher.js';
 import type { EventBatch } from './event-batch.js';
 
@@ -21,8 +21,8 @@ export class Subscribers implements Iterable<ClientWatcher> {
   readonly #span: Span;
   /** Groups by span name. */
   readonly #groups = new Map<string, Group>();
-  /** Groups that watch a range smaller than the feed's, other than a single key. */
-  readonly #partial = new Set<Group>();
+  /** Groups that watch a range smaller than the feed's. */
+  readonly #partial = new SpanIndex<Group>();
   #size = 0;
 
   constructor(span: Span) {
@@ -41,7 +41,7 @@ export class Subscribers implements Iterable<ClientWatcher> {
     if (group === undefined) {
       group = { span, watchers: new Set(), dueSince: undefined, dueAgainSince: undefined };
       this.#groups.set(span.name, group);
-      if (!isWhole && !span.isOneKey) this.#partial.add(group);
+      if (!isWhole) this.#partial.add(group);
     }
     group.watchers.add(watcher);
     this.#size++;
@@ -69,16 +69,10 @@ export class Subscribers implements Iterable<ClientWatcher> {
 
   /** Returns the groups that watch any key in the batch. */
   groupsFor(batch: EventBatch): ReadonlySet<Group> {
-    const found = new Set<Group>();
-    const add = (group: Group | undefined) => group !== undefined && found.add(group);
-    add(this.#groups.get(this.#span.name));
+    const whole = this.#groups.get(this.#span.name);
+    const found = new Set(whole === undefined ? [] : [whole]);
     if (this.#groups.size === found.size) return found;
-    for (const key of batch.keys()) {
-      add(this.#groups.get(new Span(key, noEnd).name));
-      for (const group of this.#partial) if (group.span.has(key)) found.add(group);
-    }
+    for (const key of batch.keys()) for (const group of this.#partial.containing(key)) found.add(group);
     return found;
   }
 }
-
-const noEnd: Bytes = new Uint8Array(0);

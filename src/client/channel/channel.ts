@@ -111,7 +111,10 @@ export class Channel implements Caller, Disposable {
     const { members } = await this.call(clusterService.memberList, { linearizable: true }, options);
     const serving = members.filter(({ name, isLearner }) => name !== '' && !isLearner);
     const urls = [...serving.flatMap(({ clientURLs }) => clientURLs), ...this.#given.map(({ url }) => url)];
-    this.#links.replace(this.#endpointsOf(urls));
+    const [before, endpoints] = [this.endpoints.join(), this.#endpointsOf(urls)];
+    this.#links.replace(endpoints);
+    if (this.endpoints.join() !== before)
+      loggerOf(this.#options.log).info('synced endpoints', { endpoints: this.endpoints });
   }
 
   async #syncQuietly(): Promise<void> {

@@ -21,8 +21,8 @@ export const lockCommand: Command = {
   run: inSession(async (session) => {
     const [name, ...program] = session.args;
     if (name === undefined) throw badArguments('lock takes a lock name argument and an optional command to execute');
-    const etcd = await session.etcd();
     const signal = interruptSignal();
+    const etcd = await session.etcd();
     const options = { ttlSeconds: session.number('ttl'), signal };
     const lock = new Lock(await new WaitQueue(etcd, name, etcdctlRules).wait('', options));
     if (program.length > 0) {

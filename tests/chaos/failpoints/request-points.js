@@ -66,6 +66,9 @@ const beforeForwardedRenewal = new Failpoint('beforeServeHTTPLeaseRenew');
 around(Lessor.prototype, 'renewHere', (proceed) => beforeForwardedRenewal.delay(proceed));
 around(Lessor.prototype, 'renewAllHere', (proceed) => beforeForwardedRenewal.delay(proceed));
 
+const beforeRenewal = new Failpoint('beforeCheckpointInLeaseRenew');
+around(Lessor.prototype, 'renew', (proceed) => beforeRenewal.delay(proceed));
+
 const beforeLookup = new Failpoint('beforeLookupWhenLeaseTimeToLive');
 const beforeForwardedLookup = new Failpoint('beforeLookupWhenForwardLeaseTimeToLive');
 const isFromClient = during(Lessor.prototype, 'timeToLive');

@@ -42,6 +42,7 @@ const scheduled = {
   after: new Failpoint('compactAfterCommitScheduledCompact'),
 };
 const batch = { before: new Failpoint('compactBeforeCommitBatch'), after: new Failpoint('compactAfterCommitBatch') };
+const inBatch = new Failpoint('compactAfterAcquiredBatchTxLock');
 /** @type {Set<typeof batch>} What the next commit contains. */
 const uncommitted = new Set();
 
@@ -53,7 +54,9 @@ around(Compactor.prototype, 'schedule', (proceed) => {
 around(Compactor.prototype, 'step', (proceed, _, compactor) => {
   const { slices } = compactor;
   proceed();
-  if (compactor.slices > slices) uncommitted.add(batch);
+  if (compactor.slices === slices) return;
+  inBatch.hit();
+  uncommitted.add(batch);
 });
 around(StoredValues.prototype, 'commit', (proceed, [done]) => {
   const contents = [...uncommitted];
@@ -84,17 +87,19 @@ const beforeRename = new Failpoint('defragBeforeRename');
 let defragmentations = 0;
 let hasReplaced = false;
 
-around(Collector.prototype, 'collectAll', (proceed, [done]) => {
-  beforeCopy.hit();
-  defragmentations++;
-  hasReplaced = false;
-  proceed((failed) => {
-    defragmentations--;
-    // In etcd, each defragmentation passes this point, even if there is no space to reclaim.
-    if (!hasReplaced && failed === undefined) beforeRename.hit();
-    done(failed);
-  });
-});
+// The member serves while it copies, so a sleep delays only the defragmentation.
+around(Collector.prototype, 'collectAll', (proceed, [done]) =>
+  beforeCopy.delay(() => {
+    defragmentations++;
+    hasReplaced = false;
+    proceed((failed) => {
+      defragmentations--;
+      // In etcd, each defragmentation passes this point, even if there is no space to reclaim.
+      if (!hasReplaced && failed === undefined) beforeRename.hit();
+      done(failed);
+    });
+  }),
+);
 
 const isBeginningCopy = during(Collector.prototype, 'begin');
 around(ValueFiles.prototype, 'create', (proceed) => {

@@ -33,6 +33,7 @@ const compact = ({ other, round }, physical = false) =>
   post(other, 'kv/compaction', { revision: round.compactable++, physical });
 const askTimeToLive = ({ member }) => post(member, 'lease/timetolive', { ID: 1 });
 const forwardTimeToLive = ({ other }) => post(other, 'lease/timetolive', { ID: 1 });
+const renew = ({ member }) => post(member, 'lease/keepalive', { ID: 1 });
 const forwardRenewal = ({ other }) => post(other, 'lease/keepalive', { ID: 1 });
 
 async function streamRange({ member }) {
@@ -70,7 +71,7 @@ const groups = [
   {
     trigger: compact,
     panic: `compactBeforeCommitScheduledCompact compactAfterCommitScheduledCompact compactBeforeCommitBatch
-      compactAfterCommitBatch compactBeforeSetFinishedCompact compactAfterSetFinishedCompact`,
+      compactAfterCommitBatch compactAfterAcquiredBatchTxLock compactBeforeSetFinishedCompact compactAfterSetFinishedCompact`,
     sleep: 'compactBeforeSetFinishedCompact',
   },
   {
@@ -82,6 +83,7 @@ const groups = [
   { trigger: streamRange, panic: 'beforeRangeStreamChunk' },
   { trigger: askTimeToLive, role: 'leader', panic: 'beforeLookupWhenLeaseTimeToLive' },
   { trigger: forwardTimeToLive, role: 'leader', panic: 'beforeLookupWhenForwardLeaseTimeToLive' },
+  { trigger: renew, role: 'leader', panic: 'beforeCheckpointInLeaseRenew' },
   { trigger: forwardRenewal, role: 'leader', panic: 'beforeServeHTTPLeaseRenew' },
   { writesWhileDown: 100, panic: 'beforePublishing' },
   {

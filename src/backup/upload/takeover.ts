@@ -114,7 +114,7 @@ async function judge(parts: UploadParts, candidate: Candidate, broken: BrokenCha
     );
   if (isClosed) return verdict(forkText, 'ancestor');
   if (parts.settings.isForced && !isKnown && chain.info?.reason.includes(forcedText) !== true)
-    return verdict('the cluster that wrote it may still be running', 'ancestor');
+    return verdict('it predates --force-new-cluster, and its cluster may still run', 'ancestor');
   if (name === broken?.chain) return verdict(broken.reason, 'ours');
   try {
     if (position.index > head.index) parts.readLog(head.index).read(position, head.index + 1, 1);

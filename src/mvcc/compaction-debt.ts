@@ -10,8 +10,8 @@
 
 /** Visiting a revision or a key costs as much as reading this many bytes. */
 export const rowBytes = 224;
-const pacePerRequest = 2;
-const paceMax = 8;
+const paceMin = 2;
+const paceMax = 16;
 /** A smaller debt waits for the next regular slice, so that light writes leave the pauses between batches alone. */
 const toleratedBatches = 16;
 
@@ -29,7 +29,7 @@ export class CompactionDebt {
 
   /** A value of this length was written while so many requests for a compaction were unfinished. */
   wrote(bytes: number, requests: number): void {
-    this.#bytes += Math.min(paceMax, pacePerRequest * requests) * (bytes + rowBytes);
+    this.#bytes += Math.min(paceMax, paceMin * requests ** 2) * (bytes + rowBytes);
   }
 
   paid(bytes: number): void {

@@ -5,8 +5,8 @@
  * anything, the readers below its target get out of its way:
  *
  * - One that runs at the member's own pace, such as a hash, finishes first.
- * - One that runs at its client's pace takes what it needs from the index, and reads on from a view of the values. The
- *   value store closes that view when a write needs the space.
+ * - One that runs at its client's pace takes what it needs from the index, and reads on from a view of the values. That
+ *   view is closed when a write needs its share of the quota, or when the disk is getting full.
  *
  * A reader in the way of a compaction, or on a view, loses its revision once it has not advanced for `stalledMsMax`.
  */
@@ -15,6 +15,8 @@ import type { ValueStore, ValuesView } from './value-store.js';
 export const stalledMsMax = 30_000;
 /** Each compaction opens at most one view. Beyond this many, the readers of the oldest one lose it. */
 export const viewsMax = 16;
+/** In the units of `DiskSpace.headroom`. New keys are refused below 1. */
+const headroomMin = 2;
 
 /** `working`: the next call continues at once. `waiting`: it should come after a pause. */
 export type Detachment = 'done' | 'working' | 'waiting';
@@ -48,14 +50,14 @@ export class Pins {
   watchersBelow: (revision: number) => readonly Pinned[] = () => [];
   /** The time of the last tick. */
   nowMs = 0;
-  readonly #values: Pick<ValueStore, 'view'>;
+  readonly #values: Pick<ValueStore, 'view' | 'space'>;
   readonly #held = new Set<Pinned>();
   /** Oldest first. */
   #retained: readonly Retained[] = [];
   #waiting: { readonly sinceMs: number; readonly watchers: Set<Pinned> } | undefined;
   readonly #lastProgress = new WeakMap<Pinned, { readonly progress: number | undefined; readonly atMs: number }>();
 
-  constructor(values: Pick<ValueStore, 'view'>) {
+  constructor(values: Pick<ValueStore, 'view' | 'space'>) {
     this.#values = values;
   }
 
@@ -113,9 +115,11 @@ export class Pins {
     for (const oldest of this.#retained.slice(0, -viewsMax)) this.#close(oldest);
   }
 
-  /** Closes the views whose readers have stalled or moved on. Must be called several times a second. */
+  /** Closes the views whose readers have stalled or moved on, or whose space is needed. Must be called several times a second. */
   tick(nowMs: number): void {
     this.nowMs = nowMs;
+    const [oldest] = this.#retained;
+    if (oldest !== undefined && (this.#values.space?.headroom ?? headroomMin) < headroomMin) this.#close(oldest);
     for (const { until, readers } of this.#retained) {
       for (const reader of readers) {
         if (reader.pinnedRevision >= until) this.remove(reader);

@@ -336,7 +336,7 @@ test('compactions finish while a range is read, and the range stays whole', () =
   });
 });
 
-test('a compacted range ends when it has stalled, when its view is closed, or without memory for its keys', () => {
+test('a compacted range ends when it has stalled, when its space is needed, or without memory for its keys', () => {
   const overtaken = (change: (pair: Pair) => void = () => {}) => {
     const pair = new Pair(new Random(3));
     change(pair);
@@ -367,6 +367,14 @@ test('a compacted range ends when it has stalled, when its view is closed, or wi
   equal(crowded.cursor.lost, false);
   needsSpace();
   deepEqual([crowded.cursor.lost, crowded.pins.size], [true, 0]);
+
+  const space = { headroom: 3 };
+  const filling = overtaken(({ values }) => Object.assign(values, { space }));
+  filling.pins.tick(0);
+  equal(filling.cursor.lost, false);
+  space.headroom = 1.9;
+  filling.pins.tick(0);
+  equal(filling.cursor.lost, true);
 
   const short = overtaken(({ store }) => Object.assign(store, { memoryRefusal: () => 'tooManyRequests' }));
   deepEqual([short.cursor.lost, short.pins.size], [true, 0]);

@@ -22,7 +22,7 @@ export const helmFolder = () => install(['kubernetes-helm'], helmVersion, ['helm
  * @param {string} version
  * @param {string[]} programs
  */
-function install(packages, version, programs) {
+export function install(packages, version, programs) {
   const prefix = join(root, 'tmp', 'conda', `${packages[0]}-${version}`);
   const folder = join(prefix, 'bin');
   if (programs.every((name) => existsSync(join(folder, name)))) return folder;

@@ -104,6 +104,25 @@ export const suites = [
     proves: "the regression and exploratory scenarios of etcd's own robustness suite pass, without a repair",
   },
   {
+    name: 'etcd-verdicts',
+    args: nodeTest('tests/differential/etcd-suites/verdict.test.js'),
+    needs: [],
+    parallel: true,
+    proves: "an unlisted failure, a listed test that passes and a hang all fail etcd's suites",
+  },
+  {
+    name: 'etcd-e2e',
+    args: ['tests/differential/etcd-suites/run.js', 'e2e'],
+    needs: ['go', 'unshare', 'ip', 'curl'],
+    proves: "etcd's own tests/e2e pass with our programs, apart from the documented differences",
+  },
+  {
+    name: 'etcd-common',
+    args: ['tests/differential/etcd-suites/run.js', 'common'],
+    needs: ['go', 'unshare', 'ip'],
+    proves: "etcd's own tests/common pass with our programs, also in clusters with etcd 3.6",
+  },
+  {
     name: 'fuzzer',
     args: nodeTest('tests/chaos/fuzz/engine.test.js'),
     needs: [],
@@ -512,6 +531,19 @@ export const suites = [
     env: { TWIN_GENERATORS: 'all' },
     needs: ['go'],
     proves: 'every response equals that of Go etcd: to any request, for every kind of caller, and across restarts',
+  },
+  {
+    name: 'watch-framing',
+    args: nodeTest('tests/differential/watch-framing.test.js'),
+    needs: ['go'],
+    parallel: true,
+    proves: 'large and resumed watches come in the responses, chunks and frames of Go etcd, also through the proxy',
+  },
+  {
+    name: 'applications',
+    args: ['tests/e2e/applications.test.js'],
+    needs: ['micromamba', 'unshare', 'ip'],
+    proves: 'CoreDNS and Vault stay current through restarts of all members and compactions',
   },
   {
     name: 'gateway',

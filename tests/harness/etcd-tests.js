@@ -40,6 +40,16 @@ export async function compileEtcdSuite(suite, dir) {
 }
 
 /**
+ * Returns the folder of etcd's root module, in the version of `tests/go`.
+ *
+ * @param {string} dir As given to `compileEtcdSuite`.
+ * @returns {Promise<string>}
+ */
+export async function etcdRootFolder(dir) {
+  return JSON.parse(await go(dir, 'mod', 'download', '-json', 'go.etcd.io/etcd/v3')).Dir;
+}
+
+/**
  * Returns a line of a shell script that becomes `command`, with the script's arguments. The suites take only the paths
  * of programs, and pass hardly any variable on to them.
  *

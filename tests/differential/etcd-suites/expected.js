@@ -1,0 +1,76 @@
+// @ts-check
+/** The tests of etcd's suites that do not pass, and why. Names are those that `go test -v` prints. */
+
+/** These connect to addresses outside the machine, so they never run. */
+export const leftOut = ['TestEtcdPeerLocalAddr', 'TestCtlV3MemberAddAsLearnerWithOneMemberDown'];
+
+/** These fail by waiting for long, so they get a short time limit. */
+export const hanging = ['TestAuthority', 'TestV2DeprecationNotYet', 'TestSnapDBReceiveCrashWindow'];
+
+/**
+ * @typedef {object} Difference
+ * @property {string} documented Words from the line of `docs/reference/compatibility.md` that describes it.
+ * @property {string[]} tests Each must fail. A name also covers the subtests below it.
+ */
+
+/** @type {Difference[]} */
+export const differences = [
+  {
+    documented: 'an older etcd starts on the data directory after a downgrade',
+    tests: [
+      'TestDowngradeUpgradeClusterOf1',
+      'TestDowngradeUpgradeClusterOf1WithSnapshot',
+      'TestDowngradeUpgradeClusterOf3',
+      'TestDowngradeUpgradeClusterOf3WithSnapshot',
+      'TestDowngradeUpgrade2InClusterOf3',
+      'TestDowngradeCancellationAfterDowngrading1InClusterOf3',
+      'TestDowngradeCancellationAfterDowngrading2InClusterOf3',
+    ],
+  },
+  {
+    documented: 'a program opens `member/snap/db` with bbolt',
+    tests: [
+      'TestBreakConsistentIndexNewerThanSnapshot',
+      'TestCompactHashCheckDetectCorruption',
+      'TestCompactHashCheckDetectCorruptionWithFeatureGate',
+      'TestEtcdCorruptHash',
+      'TestEtctlutlMigrate',
+      'TestForceNewCluster_BackendConsistentIndexAheadOfWAL',
+      'TestForceNewCluster_MemberCount',
+      'TestHTTPLivezReadyzHandler/corrupt',
+      'TestPeriodicCheckDetectsCorruption',
+    ],
+  },
+  { documented: 'a member receives a snapshot', tests: ['TestSnapDBReceiveCrashWindow'] },
+  { documented: '`--snapshot-count` entries have been applied', tests: ['TestV2DeprecationSnapshotMatches'] },
+  {
+    documented: 'a defragmentation runs',
+    tests: [
+      'TestDefragNoSpace',
+      'TestFailoverOnDefrag/defrag_blocks_one-third_of_requests_with_stopGRPCServiceOnDefrag_set_to_false',
+      'TestFailoverOnDefrag/defrag_blocks_one-third_of_requests_with_StopGRPCServiceOnDefrag_feature_gate_set_to_false',
+    ],
+  },
+  {
+    documented: 'the last member of an older version leaves the cluster',
+    tests: ['TestReleaseUpgrade', 'TestClusterUpgradeAfterPromotingMembers'],
+  },
+  { documented: 'The options of etcd 3.4 to 3.6', tests: ['TestV2DeprecationNotYet'] },
+  { documented: '`GODEBUG` has no effect', tests: ['TestAuthority'] },
+  { documented: 'Members lack `go_*`', tests: ['TestNoMetricsMissing'] },
+  {
+    documented: '`/readyz` or `/health` on a partitioned member',
+    tests: ['TestHTTPLivezReadyzHandler/network_partitioned'],
+  },
+  {
+    documented: 'the disk of a sole voter stalls',
+    tests: ['TestHTTPHealthHandler/raft_loop_deadlock', 'TestHTTPLivezReadyzHandler/raft_loop_deadlock'],
+  },
+  {
+    documented: 'applying an entry hangs',
+    tests: [
+      'TestHTTPHealthHandler/overloaded_server_slow_apply',
+      'TestHTTPLivezReadyzHandler/overloaded_server_slow_apply',
+    ],
+  },
+];

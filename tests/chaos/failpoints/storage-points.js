@@ -88,18 +88,17 @@ let defragmentations = 0;
 let hasReplaced = false;
 
 // The member serves while it copies, so a sleep delays only the defragmentation.
-around(Collector.prototype, 'collectAll', (proceed, [done]) =>
-  beforeCopy.delay(() => {
-    defragmentations++;
-    hasReplaced = false;
-    proceed((failed) => {
-      defragmentations--;
-      // In etcd, each defragmentation passes this point, even if there is no space to reclaim.
-      if (!hasReplaced && failed === undefined) beforeRename.hit();
-      done(failed);
-    });
-  }),
-);
+around(StoredValues.prototype, 'defragment', (proceed) => beforeCopy.delay(proceed));
+around(Collector.prototype, 'collectAll', (proceed, [done]) => {
+  defragmentations++;
+  hasReplaced = false;
+  proceed((failed) => {
+    defragmentations--;
+    // In etcd, each defragmentation passes this point, even if there is no space to reclaim.
+    if (!hasReplaced && failed === undefined) beforeRename.hit();
+    done(failed);
+  });
+});
 
 const isBeginningCopy = during(Collector.prototype, 'begin');
 around(ValueFiles.prototype, 'create', (proceed) => {

@@ -41,12 +41,15 @@ export const differences = [
       'TestPeriodicCheckDetectsCorruption',
     ],
   },
+  { documented: 'a batch of a compaction is slow', tests: ['TestReproduce19406'] },
   { documented: 'a member receives a snapshot', tests: ['TestSnapDBReceiveCrashWindow'] },
   { documented: '`--snapshot-count` entries have been applied', tests: ['TestV2DeprecationSnapshotMatches'] },
   {
     documented: 'a defragmentation runs',
     tests: [
       'TestDefragNoSpace',
+      'TestFailoverOnDefrag/defrag_blocks_one-third_of_requests_with_stopGRPCServiceOnDefrag_set_to_true_and_client_health_check_disabled',
+      'TestFailoverOnDefrag/defrag_blocks_one-third_of_requests_with_StopGRPCServiceOnDefrag_feature_gate_set_to_true_and_client_health_check_disabled',
       'TestFailoverOnDefrag/defrag_blocks_one-third_of_requests_with_stopGRPCServiceOnDefrag_set_to_false',
       'TestFailoverOnDefrag/defrag_blocks_one-third_of_requests_with_StopGRPCServiceOnDefrag_feature_gate_set_to_false',
     ],

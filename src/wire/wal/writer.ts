@@ -23,7 +23,7 @@ import type { WalBatch } from './batch.js';
 import type { Segment } from './directory.js';
 import type { Disk, DiskFailure, DiskFile, Done } from './disk.js';
 import { WalEncoder } from './encoder.js';
-import { type Checksum, parentOf, segmentBytes, segmentName } from './format.js';
+import { type Checksum, frameHeaderBytes, parentOf, segmentBytes, segmentName } from './format.js';
 import type { WalTail } from './open.js';
 import { SegmentPreallocator } from './preallocator.js';
 
@@ -340,7 +340,9 @@ export class WalWriter {
       }),
     );
     this.#isFileBusy = true;
-    if (old.sizeBytes > this.#writtenTo) old.truncate(this.#writtenTo, begin);
+    // After a crash the old segment may still be the last. A short one then needs its end mark, or it counts as damaged.
+    const length = this.#writtenTo + (this.#writtenTo < this.#segmentBytes ? frameHeaderBytes : 0);
+    if (old.sizeBytes > length) old.truncate(length, begin);
     else begin(undefined);
   }
 

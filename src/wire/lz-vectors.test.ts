@@ -1,0 +1,80 @@
+// Proves: the codec's output is that of release 0.3.0, byte for byte. A repair makes a damaged block again and proves it
+// by its old checksum, so any other output would fail on existing files. Never record these vectors again.
+import { deepEqual, equal } from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { test } from 'node:test';
+import { concatBytes, noBytes, utf8 } from '../base/bytes.js';
+import { Compressor } from './lz.js';
+
+const digest = (input: string | Uint8Array) => createHash('sha256').update(input).digest();
+const times = (count: number, part: (n: number) => Uint8Array) =>
+  concatBytes(Array.from({ length: count }, (_, n) => part(n)));
+const pod = (n: number) =>
+  utf8(
+    `{"name":"web-${n}","node":"node-${n % 7}","image":"app@sha256:${digest(`${n}`).toString('hex')}","port":${8000 + (n % 3)}}`,
+  );
+const inputs = [
+  noBytes,
+  utf8('short'),
+  new Uint8Array(70_000),
+  pod(1000),
+  times(3000, (n) => pod(500 + n)),
+  times(300, (n) => digest(`noise ${n}`)),
+  times(40, (n) => utf8(digest(`hex ${n}`).toString('hex'))),
+  times(2000, (n) => utf8('abcdefgh'.slice(n % 5, 3 + (n % 6)))),
+];
+
+function vectorsOf(compressorOf: () => Compressor): string[] {
+  return inputs.map((input) => {
+    const output = compressorOf().compress(input);
+    return `${output.length} ${digest(output).toString('hex').slice(0, 16)}`;
+  });
+}
+
+for (const [name, dictionary, vectors] of [
+  [
+    'without a dictionary',
+    noBytes,
+    [
+      '0 e3b0c44298fc1c14',
+      '6 58d2ad9ad456bc7c',
+      '6 333911ab8cf3fac8',
+      '136 2c63b3cc0e768f21',
+      '134334 1f73685d05190b46',
+      '9604 9c3c05d056fd66a3',
+      '2309 69fde100d32fef64',
+      '78 fccd2537021a7e98',
+    ],
+  ],
+  [
+    'with a dictionary',
+    times(500, pod),
+    [
+      '0 e3b0c44298fc1c14',
+      '6 58d2ad9ad456bc7c',
+      '6 333911ab8cf3fac8',
+      '53 b7cbdd0141648e10',
+      '139615 74faf8e605b8a35b',
+      '9604 9c3c05d056fd66a3',
+      '2309 69fde100d32fef64',
+      '78 fccd2537021a7e98',
+    ],
+  ],
+] as const) {
+  test(`the output ${name} is as recorded, whatever was compressed before`, () => {
+    const used = new Compressor(dictionary);
+    deepEqual(
+      vectorsOf(() => new Compressor(dictionary)),
+      vectors,
+    );
+    deepEqual(
+      vectorsOf(() => used),
+      vectors,
+    );
+  });
+}
+
+test('a short output is as recorded', () => {
+  const output = new Compressor(utf8('hello, world')).compress(utf8('hello, world; hello, word; 00112233445566778899'));
+  equal(Buffer.from(output).toString('hex'), '07010c263b200ef00800643b203030313132323333343435353636373738383939');
+});

@@ -98,7 +98,9 @@ export class ExportedFiles {
         if (this.#isOpen) this.#failed(cause);
         throw cause;
       }
-      yield { name: basename(path), offset, bytes: chunk.bytes };
+      // A block with one large value may exceed the size that the receiver accepts in a request.
+      for (let at = 0; at < chunk.bytes.length; at += chunkBytes)
+        yield { name: basename(path), offset: offset + at, bytes: chunk.bytes.subarray(at, at + chunkBytes) };
       offset += chunk.bytes.length;
     }
   }

@@ -1,0 +1,41 @@
+// Proves: a value that is larger than the largest request between peers passes a file transfer.
+import { deepEqual } from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { test } from 'node:test';
+import { noBytes, text } from '../../base/bytes.js';
+import { checksum } from '../../disk/checksum.js';
+import { ExportedFiles } from '../../disk/transfer/exported-files.js';
+import { IncomingFiles } from '../../disk/transfer/incoming-files.js';
+import { committed, openStoredValues } from '../../disk/values/stored-values.js';
+import { answerPeer } from '../../sim/machine/peer-process.js';
+import { type FileLink, receiveFiles, sendFiles } from './snapshot-files.js';
+
+test('a value of 65 MiB passes a file transfer', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-transfer-'));
+  const onFatal = (cause: unknown) => Promise.reject(cause);
+  const values = openStoredValues(join(folder, 'values'), { onFatal });
+  t.after(() => values.close().then(() => rmSync(folder, { recursive: true })));
+  values.append(2, 0, false, new Uint8Array(65 << 20).fill(7));
+  await committed(values);
+  const intake = IncomingFiles.in(values.io, folder);
+  const post: FileLink['post'] = (path, headers, body = noBytes) =>
+    new Promise((resolve, reject) =>
+      answerPeer(
+        (exchange) => receiveFiles(exchange, intake),
+        { method: 'POST', path, headers, body, timeoutMs: 0 },
+        (answer) => (answer.status === 200 ? resolve(answer.body) : reject(new Error(text(answer.body)))),
+      ),
+    );
+  await sendFiles(ExportedFiles.of(values, join(folder, 'index'), onFatal) as ExportedFiles, {
+    post,
+    pace: async () => {},
+  });
+  const path = values.files?.all[0]?.path ?? '';
+  const [sent, received] = [readFileSync(path), readFileSync(join(intake.folder, basename(path)))];
+  deepEqual(
+    [received.length, checksum(received, 0, received.length, 0)],
+    [sent.length, checksum(sent, 0, sent.length, 0)],
+  );
+});

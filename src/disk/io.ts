@@ -89,6 +89,8 @@ export interface Io {
   copy(from: string, to: string): Promise<void>;
   syncFolderNow(path: string): void;
   syncFolder(path: string): Promise<void>;
+  /** Keeps copies of a file from sharing its blocks, where that is possible. Its content may be lost. */
+  keepBlocksPrivate(path: string): void;
   volumeNow(path: string): VolumeStats;
   /** Updates a path's times. It never fails, and settles only when the disk responds. */
   touch(path: string): Promise<void>;

@@ -7,6 +7,7 @@ import { Worker } from 'node:worker_threads';
 import type { Bytes } from '../base/bytes.js';
 import type { Io, OpenFile, OpenMode, RecodeWorker } from './io.js';
 import {
+  keepBlocksPrivate,
   rename,
   renameNow,
   syncFile,
@@ -62,6 +63,7 @@ export const nodeIo: Io = {
   copy: (from, to) => fs.promises.copyFile(from, to, fs.constants.COPYFILE_FICLONE),
   syncFolderNow,
   syncFolder,
+  keepBlocksPrivate,
   volumeNow: (path) => fs.statfsSync(path),
   touch: (path) => fs.promises.utimes(path, new Date(), new Date()).catch(() => {}),
 

@@ -174,3 +174,20 @@ export function tryLock(descriptor: number, kind: 'exclusive' | 'shared'): boole
 /** The unit of the block counts of `statfs`. Older versions of Node lack `frsize`, which differs from `bsize` on virtiofs. */
 export const blockBytesOf = (stats: { readonly bsize: number; readonly frsize?: number }): number =>
   stats.frsize || stats.bsize;
+
+const xfsType = 0x5846_5342;
+
+/**
+ * Keeps copies of a file from sharing its blocks, at the cost of its content. On XFS, `cp` shares all blocks that have
+ * been written, and truncating the original then frees nothing. Node cannot allocate blocks without writing them, so
+ * this needs the `fallocate` program, and does nothing without it.
+ */
+export function keepBlocksPrivate(path: string): void {
+  try {
+    const { size } = fs.statSync(path);
+    if (size === 0 || fs.statfsSync(path).type !== xfsType) return;
+    spawnSync('fallocate', ['--zero-range', '--length', String(size), '--', path], { stdio: 'ignore', timeout: 5000 });
+  } catch {
+    // There is no such file.
+  }
+}

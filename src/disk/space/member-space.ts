@@ -113,6 +113,7 @@ export class MemberSpace implements DiskSpace {
     this.stopWaiting();
     this.#cancelTick?.();
     this.#users = undefined;
+    for (const volume of this.#volumes) volume.close();
   }
 
   /**

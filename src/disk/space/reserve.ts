@@ -90,6 +90,11 @@ export class Reserve {
     return true;
   }
 
+  /** Called when the member stops, because operators copy the directory of a stopped member. */
+  close(): void {
+    this.io.keepBlocksPrivate(this.#path);
+  }
+
   /** Releases one inode. Returns false if none is left. */
   releaseFile(): boolean {
     const name = this.#spares.pop();

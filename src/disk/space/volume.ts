@@ -127,6 +127,10 @@ export class Volume implements DiskReserve {
     this.#mayWait = false;
   }
 
+  close(): void {
+    this.#reserve.close();
+  }
+
   inspect(): void {
     this.#reserve.inspect();
   }

@@ -45,6 +45,11 @@ export class HeldFiles {
     return this.#views.size > 0;
   }
 
+  /** Whether an open view shows the file. */
+  isShown(valueFile: ValueFile): boolean {
+    return [...this.#views.keys()].some((view) => view.holds(valueFile));
+  }
+
   opened(view: StoredView, lost: () => void): void {
     this.#views.set(view, lost);
     this.#counters.openViews = this.#views.size;
@@ -101,9 +106,7 @@ export class HeldFiles {
   }
 
   #settle(all: readonly Held[]): void {
-    const views = [...this.#views.keys()];
-    const isHeld = ({ valueFile }: Held) => views.some((view) => view.holds(valueFile));
-    this.#held = all.filter(isHeld);
+    this.#held = all.filter(({ valueFile }) => this.isShown(valueFile));
     this.bytes = this.#held.reduce((bytes, { valueFile }) => bytes + valueFile.plainBytes, 0);
     this.#counters.heldBytes = this.#held.reduce((bytes, { valueFile }) => bytes + valueFile.length, 0);
     for (const held of all) if (!this.#held.includes(held)) held.end();

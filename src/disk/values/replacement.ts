@@ -46,20 +46,20 @@ export async function replaceValues(
 ): Promise<void> {
   const { io } = values;
   const [next, old] = [nextOf(folder), oldOf(folder)];
-  io.removeNow(next);
+  await io.remove(next);
   await prepare?.(next);
   const filled = openStoredValues(next, options);
   try {
     await fill(filled);
   } catch (cause) {
     await filled.close();
-    io.removeNow(next);
+    await io.remove(next);
     throw cause;
   }
   await filled.close();
-  io.syncFolderNow(next);
+  await io.syncFolder(next);
   const parent = dirname(folder);
-  io.syncFolderNow(parent);
+  await io.syncFolder(parent);
   await values.replace(() => {
     io.renameNow(folder, old);
     io.syncFolderNow(parent);

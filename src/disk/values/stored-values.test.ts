@@ -162,7 +162,9 @@ test('compressed files give the same answers and the same size, through drops, r
     while (files().length < 4) pair.append();
     const sizeBytes = pair.stored.sizeBytes();
     await committed(pair.stored);
-    for (; !files()[1]?.isCompressed; await new Promise((resolve) => setTimeout(resolve, 5))) pair.drop();
+    // The number of drops is limited, so that enough rows are left however long the compression takes.
+    for (let drops = 0; !files()[1]?.isCompressed; await new Promise((resolve) => setTimeout(resolve, 5)))
+      if (drops++ < 10) pair.drop();
     ok(statSync(files()[0]?.path ?? '').size < fileBytes / 5);
     ok(pair.stored.sizeBytes() > 0.9 * sizeBytes, 'the quota counts uncompressed bytes');
     for (const compression of ['all', 'undo', 'all'] as const) {

@@ -58,8 +58,10 @@ export interface StoredValuesOptions {
   readonly counters?: DiskCounters;
 }
 
+/** Above this share of its quota, the store reclaims space early. */
+const crowdedShare = 0.75;
 const slabBytes = 1 << 20;
-const defaultFileBytes = 64 << 20;
+export const defaultFileBytes = 64 << 20;
 const fileBytesMin = 256 << 10;
 export const defaultCacheBytes = 32 << 20;
 
@@ -187,7 +189,8 @@ export class StoredValues implements ValueStore {
       compression: this.#compression,
       // The cache size scales with the memory limit, and reaches this value at 1 GiB.
       mayUseThread: this.#cacheBytes >= defaultCacheBytes / 2,
-      isRoomy: () => (this.space?.headroom ?? Infinity) > 2,
+      appendedBytes: () => this.appendedBytes,
+      holdableBytes: () => crowdedShare * this.quotaBytes - this.sizeBytes(),
       isCrowded: () => this.#isCrowded(),
       copied: () => committer.wake(),
       failed: this.#onCollectFailed,
@@ -202,7 +205,7 @@ export class StoredValues implements ValueStore {
    */
   #isCrowded(): boolean {
     const size = this.sizeBytes();
-    if (size <= 0.75 * this.quotaBytes || this.#held.anyView) return false;
+    if (size <= crowdedShare * this.quotaBytes || this.#held.anyView) return false;
     return size - this.sizeInUseBytes() > Math.max(size, this.quotaBytes) / 10;
   }
 

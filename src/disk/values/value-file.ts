@@ -152,14 +152,18 @@ export class ValueFile {
     this.file.closeNow();
   }
 
-  /** Closes and deletes a file that is not in the catalog. */
-  remove(): void {
-    this.close();
+  /**
+   * Deletes a file that is not in the catalog. Its name goes at once. Closing it then frees its blocks, which is the slow
+   * part. The next start deletes a file that is left over.
+   */
+  async remove(): Promise<void> {
     try {
       this.io.removeNow(this.path);
     } catch {
-      // The next start deletes the leftover file.
+      await this.file.close().catch(() => {});
+      return this.io.remove(this.path).catch(() => {});
     }
+    await this.file.close().catch(() => {});
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * The interface to the stored revisions. `disk/values/` implements it on disk; tests and the simulator use memory.
+ * The interface to the stored revisions. `disk/values/` implements it on disk; many tests use memory.
  *
  * A value is the encoded `mvccpb.KeyValue` of one revision. For a tombstone, it is a `KeyValue` with only the key.
  * Beside the values, the store keeps named records: applied index, compaction marks, leases, alarms, members.

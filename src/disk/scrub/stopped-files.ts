@@ -31,7 +31,7 @@ class UncachedDisk extends ReadOnlyDisk {
 /** `failed` receives errors that do not imply damage, such as running out of descriptors. */
 export function stoppedFiles(
   io: Io,
-  { memberFolder, logFolder }: MemberFiles,
+  { memberFolder, logFolder }: Pick<MemberFiles, 'memberFolder' | 'logFolder'>,
   failed: (cause: unknown) => void,
 ): StoppedFiles {
   /** The files found intact for each damage report, so that confirming the report does not read them again. */

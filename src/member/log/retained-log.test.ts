@@ -22,7 +22,8 @@ for (const isReadable of [true, false])
     });
     ok(cluster.hostOf(leader).assembled.storage.firstIndex() > cluster.hostOf(follower).assembled.member.applied + 50);
     if (!isReadable)
-      leader.world.disk.fails = ({ kind, path }) => (kind === 'read' ? new DiskFailure('EIO', path, 'EIO') : undefined);
+      leader.world.disk.fails = ({ kind, path }) =>
+        kind === 'read' && path.endsWith('.wal') ? new DiskFailure('EIO', path, 'EIO') : undefined;
     await cluster.end();
     equal(snapshots.mock.callCount(), isReadable ? 0 : 1);
   });

@@ -21,8 +21,8 @@ import { type ClientParts, op } from './random-client.js';
 /** Every eighth run has such a client. */
 export const isOrdinary = (seed: number): boolean => seed % 8 === 0;
 
-/** With the smallest slices, compactions in such a run would not finish. */
-export const ordinaryOptions = { compactionBatchLimit: 200 };
+/** With the smallest slices, compactions in such a run would not finish, and the smallest files would be thousands. */
+export const ordinaryOptions = { compactionBatchLimit: 200, blockBytes: 1024, fileBytes: 32_768 };
 
 /** Larger values than these slow the runs down without finding more. */
 const use = { actions: Number.POSITIVE_INFINITY, keysMax: 3000, valueBytesMax: 100 };

@@ -86,7 +86,7 @@ export const compactions: readonly EtcdIssue[] = [
         if (!equalBytes(key, scheduledCompactionKey)) setRecord.call(values, bucket, key, value);
       };
     },
-    seen: /revision \d+ comes after \d+|what entry \d+ changes on member/,
+    seen: /revision \d+ comes after \d+|revisions are appended in ascending order|what entry \d+ changes on member/,
   },
   {
     issue: 18089,

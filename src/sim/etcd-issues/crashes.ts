@@ -8,7 +8,7 @@ import type { EtcdIssue } from '../runs/scenario.js';
  * Defragments as in production: the value store commits everything written to it, without `StateCommitter` requesting it.
  */
 export function defragment(host: SimHost, done: () => void = () => {}): void {
-  const rewrite = (ended: (failed: undefined) => void) => host.values.commit(() => ended(undefined));
+  const rewrite = (ended: (failed: string | undefined) => void) => host.storage.defragment(host.io.guard(ended));
   storeMaintenance(host.assembled, new TaskQueue(), rewrite).defragment(done);
 }
 
@@ -22,10 +22,10 @@ export const crashes: readonly EtcdIssue[] = [
       const { follower } = cluster;
       const client = cluster.clientOf(cluster.leader);
       // A slow disk makes it likely that the power fails during a commit.
-      follower.diskMs = 25;
+      follower.diskMs = 5;
       for (let round = 0; round < 12; round++) {
         for (let i = 0; i < 30; i++) client.put(`k${i % 5}`, `${round}`);
-        await cluster.run(20 + cluster.random.below(150));
+        await cluster.run(20 + cluster.random.below(600));
         await cluster.powerFails(follower, 'tear');
         await cluster.answered();
       }

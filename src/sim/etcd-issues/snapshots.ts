@@ -32,15 +32,14 @@ export const snapshots: readonly EtcdIssue[] = [
     /**
      * Removes older databases as soon as a new one has arrived, although the member may be about to read one of them.
      */
-    fault({ databases, id }, { machines }) {
-      const { keep } = databases;
-      const disk = machines.find((machine) => machine.id === id)?.world.disk;
-      databases.keep = (index, database, done) =>
-        keep.call(databases, index, database, () => {
-          for (const name of disk?.list(snapFolder) ?? [])
-            if (name.endsWith('.snap.db') && name < snapDbName(index)) disk?.removeNow(`${snapFolder}/${name}`);
-          done();
-        });
+    fault(host) {
+      const { received, io } = host;
+      host.received = (message) => {
+        const newest = snapDbName(message.snapshot?.metadata.index ?? 0);
+        for (const name of message.snapshot ? io.listNow(snapFolder) : [])
+          if (name.endsWith('.snap.db') && name < newest) io.removeNow(`${snapFolder}/${name}`);
+        received.call(host, message);
+      };
     },
     seen: /a process ended itself/,
     async play(cluster) {
@@ -74,7 +73,7 @@ export const snapshots: readonly EtcdIssue[] = [
         compactor.restored();
       };
     },
-    seen: /the database of the recovered snapshot exists/,
+    seen: /^a start finds damage/,
     async play(cluster) {
       const { follower } = cluster;
       const host = cluster.hostOf(follower);

@@ -15,7 +15,7 @@ import type { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import type { SimNetwork } from '../network/network.js';
-import { type Fault, faults, repairFaults } from './faults.js';
+import { type Fault, faults, fileMissing, peerFaults, repairFaults } from './faults.js';
 
 /** What each fault changes in a process when it starts. */
 const plants = {
@@ -38,8 +38,14 @@ const plants = {
     member.readIndex = (waiter) => (member.isLeader ? waiter.confirmed() : readIndex.call(member, waiter));
   },
   /** The database of a snapshot lacks the leases. */
-  leasesNotInSnapshot({ databases }) {
-    databases.tamper = (values) => values.scanRecords(buckets.lease, (key) => values.deleteRecord(buckets.lease, key));
+  leasesNotInSnapshot({ storage, values }) {
+    const { restore } = storage;
+    storage.restore = (index, done) =>
+      restore.call(storage, index, () => {
+        const { deleteRecord } = Object.getPrototypeOf(values);
+        values.scanRecords(buckets.lease, (key) => deleteRecord.call(values, buckets.lease, key));
+        done();
+      });
   },
   /** Watchers miss the changes that a snapshot has skipped. */
   watchSkipsSnapshot({ assembled: { hub } }) {
@@ -194,6 +200,7 @@ export const clusterViolations = {
   reportedBeforeDurable: [entryLost, voteLost],
   hardStateForgotten: [voteLost, /^the values are never ahead of the log/],
   voteForgotten: [voteLost],
+  transferNotSynced: [fileMissing, /^a start finds damage/],
   lastEntryForgotten: [entryLost],
   leasesLost: [leasesDiffer, changesDiffer],
   clockTooFast: [leaseEndsEarly],
@@ -218,7 +225,7 @@ export const clusterFaults: readonly TestedFault[] = Object.keys(clusterViolatio
 
 /** Returns the part of a fault that is planted into a machine. */
 export function worldFault(fault: ClusterFault): Fault {
-  return fault === 'voteForgotten' ? fault : ([...faults, ...repairFaults].find((each) => each === fault) ?? 'none');
+  return [...faults, ...peerFaults, ...repairFaults].find((each) => each === fault) ?? 'none';
 }
 
 export function plant(fault: ClusterFault, host: SimHost, random: Random): void {

@@ -12,7 +12,6 @@ import { silentLogger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
 import { decodeIdentity, identityFileIn } from '../../member/repair/identity-file.js';
 import { repairPath } from '../../member/repair/survey.js';
-import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { sectorBytes } from '../../wire/wal/format.js';
 import { openWalAt } from '../../wire/wal/open.js';
@@ -22,7 +21,7 @@ import type { SimDisk } from '../machine/disk.js';
 import type { SimHost } from '../machine/host.js';
 import type { Machine } from '../machine/machine.js';
 import { logFolder, memberFolder, readingOnly } from '../machine/repairs.js';
-import { rowsOf, type ValuesImage } from '../machine/values.js';
+import { type StoredBlock, type StoredState, valuesFolder } from '../machine/stored-files.js';
 import type { SimCluster } from '../runs/cluster.js';
 
 const kinds = ['catalog', 'flipped', 'flipped', 'lost', 'logBit', 'logBit', 'logSector', 'logRemoved'] as const;
@@ -77,22 +76,21 @@ export class DamageInjector {
   }
 
   /** A peer has the rows of each block whose checksum is left, or runs and has all that the member has applied. */
-  #hasCopy({ world: { values, disk } }: Machine): boolean {
+  #hasCopy({ world: { files, disk } }: Machine): boolean {
     const { machines, likeEtcd } = this.#cluster;
     const known = identityOn(disk)?.members ?? [];
     const peers = machines.filter(({ id, up }) => up && !likeEtcd.has(id) && known.some((each) => each.id === id));
-    const own = values.load();
-    const rowsAt = (image: ValuesImage, main: number) => rowsOf(image.load()).filter((row) => row.main === main).length;
-    const has = ({ world: { values: other } }: Machine, main: number) =>
-      !other.isDamaged && !other.badBlocks.has(main) && rowsAt(other, main) === rowsAt(values, main);
-    const blocks = [...values.badBlocks];
-    if (!disk.list(`${memberFolder}/snap/values`)?.length) return false;
-    if (!values.isDamaged && blocks.every(([main, how]) => how === 'flipped' && peers.some((peer) => has(peer, main))))
-      return true;
-    return peers.some((peer) => {
-      const { member } = peer.host?.assembled ?? {};
-      const isAhead = member?.node.abstains === false && member.applied >= readRecordedNumber(own, appliedKey);
-      return isAhead && rowsOf(own).some(({ main }) => !values.badBlocks.has(main) && has(peer, main));
+    const liveRowsOf = (state: StoredState | undefined) => state?.blocks.flatMap(({ liveRows }) => liveRows) ?? [];
+    const copies = peers.map(({ host, world }) => ({ host, rows: new Set(liveRowsOf(world.files.read())) }));
+    const intact = files.read();
+    const own = intact ?? files.beforeCatalogDamage;
+    if (own === undefined || disk.peekNames(valuesFolder).length === 0) return false;
+    const isCopied = ({ rows }: StoredBlock) => copies.some((copy) => rows.every((row) => copy.rows.has(row)));
+    if (intact && files.damagedBlocks.every((block) => block.how === 'flipped' && isCopied(block))) return true;
+    return copies.some(({ host, rows }) => {
+      const { member } = host?.assembled ?? {};
+      const isAhead = member?.node.abstains === false && member.applied >= own.applied;
+      return isAhead && liveRowsOf(own).some((row) => rows.has(row));
     });
   }
 
@@ -128,8 +126,8 @@ export class DamageInjector {
   #failReads(machines: readonly Machine[]): void {
     const ms = this.#random.pick([0, 0, 300, 2000, 5000]);
     for (const { world } of machines) {
-      world.values.failingReads = 1;
-      world.values.readsFailUntilMs = this.#cluster.nowMs + ms;
+      world.failingReads = 1;
+      world.readsFailUntilMs = this.#cluster.nowMs + ms;
       this.counts.readErrors++;
     }
   }
@@ -183,9 +181,9 @@ export class DamageInjector {
   }
 
   #damageBlock({ world }: Machine, kind: 'flipped' | 'lost'): boolean {
-    const rows = rowsOf(world.values.load());
-    if (rows.length === 0) return false;
-    world.values.badBlocks.set(this.#random.pick(rows).main, kind);
+    const blocks = world.files.read()?.blocks.filter(({ rows }) => rows.length > 0) ?? [];
+    if (blocks.length === 0) return false;
+    world.files.damageBlock(this.#random.pick(blocks), kind);
     world.isDamaged = true;
     return true;
   }
@@ -211,8 +209,7 @@ export class DamageInjector {
       world.isDamaged ||= kind === 'marker';
       return true;
     }
-    if (kind === 'catalog') world.values.isDamaged = true;
-    else if (!this.#damageLog(world, kind)) return false;
+    if (!(kind === 'catalog' ? world.files.damageCatalog(random) : this.#damageLog(world, kind))) return false;
     world.isDamaged = true;
     return true;
   }

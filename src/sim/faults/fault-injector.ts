@@ -113,9 +113,9 @@ export class FaultInjector {
         for (const machine of this.#cluster.machines) machine.powerFails(random.pick(modes));
         return;
       case 'syncError':
-        return this.#diskFails(victim, 'EIO', 1);
+        return this.#failOnce(victim);
       case 'fullDisk':
-        return this.#diskFails(victim, 'ENOSPC', 200 + random.below(6000));
+        return this.#fill(victim);
       case 'slowDisk':
         return this.#slow(victim);
       case 'wallJump':
@@ -212,26 +212,23 @@ export class FaultInjector {
     schedule.after(ms + random.below(1000), () => leader.wake());
   }
 
-  /** Makes every call that would reach the disk fail. ENOSPC ends after `ms`, other errors after one call. */
-  #diskFails(victim: Machine, code: string, ms: number): void {
-    const { disk } = victim.world;
-    disk.fails = ({ kind, path }) =>
-      kind === 'write' || kind === 'sync' || kind === 'commit' || kind === 'writeValues'
-        ? new DiskFailure(code, path, `${code}: ${kind}, ${path}`)
-        : undefined;
-    const end = () => {
+  /** Makes the next write or sync fail. */
+  #failOnce({ world: { disk } }: Machine): void {
+    const wanted = this.#random.pick(['write', 'sync']);
+    disk.fails = ({ kind, path }) => {
+      if (kind !== wanted) return undefined;
       disk.fails = () => undefined;
+      return new DiskFailure('EIO', path, `EIO: ${kind}, ${path}`);
     };
-    if (code === 'ENOSPC') this.#cluster.schedule.after(ms, end);
-    else {
-      // Only one call fails.
-      const { fails } = disk;
-      disk.fails = (call) => {
-        const failure = fails(call);
-        if (failure !== undefined) end();
-        return failure;
-      };
-    }
+  }
+
+  /** Another program takes nearly all free space for a while. */
+  #fill({ world: { disk, options } }: Machine): void {
+    const random = this.#random;
+    disk.capacityBytes = disk.usedBytes + random.pick([0, 1, 4]) * random.below(options.fileBytes);
+    this.#cluster.schedule.after(200 + random.below(6000), () => {
+      disk.capacityBytes = Number.POSITIVE_INFINITY;
+    });
   }
 
   #slow(victim: Machine): void {

@@ -20,7 +20,7 @@ export const faults = [
   'commitReportedEarly',
   /** The records of leases do not reach the disk. */
   'leasesLost',
-  /** Only the first half of the changes of an interrupted commit is kept. */
+  /** The values of a commit reach the catalog before its records. */
   'commitTorn',
   /** Values are committed while an entry is only partly applied. */
   'partCommitted',
@@ -30,12 +30,25 @@ export const faults = [
   'lastEntryForgotten',
   /** The member's clock runs at twice the normal rate. */
   'clockTooFast',
+  /** The folder of the values is not synced after a file is created or renamed. */
+  'folderNotSynced',
+  /** The catalog lists blocks that were not synced. */
+  'valuesNotSynced',
+  /** Value files are deleted before their copy is durable. */
+  'copyNotSynced',
+  /** A commit is not synced, so the log is purged ahead of the catalog. */
+  'catalogNotSynced',
+  /** A checkpoint replaces the catalog before it is durable. */
+  'checkpointNotSynced',
 ] as const;
 
 export type MemberFault = (typeof faults)[number];
 
 const entriesLost = /^lost: entries \d+ to \d+ were applied/;
-const logUnreadable = /^the log cannot be opened/;
+const logUnreadable = /^a start finds damage: \S+\/wal/;
+export const fileMissing = /^a start finds damage: \S+\.values: bytes \d+ to \d+ are missing/;
+const blockDamaged = /\.values: bytes \d+ to \d+ are damaged/;
+export const valuesBehindLog = /^a start finds damage: .* does not match with snapshot/;
 /** A revision, a range, a watch or the leases differ from the model. */
 const stateDiffers = /^(revision \d+ is|range |events from|keys of \d+:|leases:)/;
 
@@ -45,13 +58,18 @@ export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> 
   tornEndKept: [entriesLost, logUnreadable],
   recordsAhead: [stateDiffers],
   hardStateForgotten: [/^the values are never ahead of the log/, /^index of an entry:/],
-  commitReportedEarly: [/^the database of the recovered snapshot exists/],
+  commitReportedEarly: [valuesBehindLog],
   leasesLost: [/^leases:/],
   commitTorn: [stateDiffers],
   partCommitted: [stateDiffers],
   releasedTooFar: [logUnreadable],
   lastEntryForgotten: [entriesLost],
   clockTooFast: [/^lease \d+ ends at/],
+  folderNotSynced: [fileMissing, valuesBehindLog],
+  valuesNotSynced: [fileMissing, blockDamaged],
+  copyNotSynced: [fileMissing, blockDamaged],
+  catalogNotSynced: [valuesBehindLog, fileMissing, /^a start finds damage: \S+\/catalog/],
+  checkpointNotSynced: [/^a start finds damage: \S+\/catalog/],
 };
 
 /** Mistakes that break the six rules of repairs. They show in `incidents.ts`. */
@@ -87,5 +105,12 @@ export const repairFaults = [
   ...incidentFaults,
 ] as const;
 
-/** `voteForgotten`: a start does not recover the vote. A member without peers does not notice this fault. */
-export type Fault = MemberFault | (typeof repairFaults)[number] | 'voteForgotten' | 'none';
+/** Faults that a member without peers does not notice. */
+export const peerFaults = [
+  /** A start does not recover the vote. */
+  'voteForgotten',
+  /** The files of a received snapshot are used before they are durable. */
+  'transferNotSynced',
+] as const;
+
+export type Fault = MemberFault | (typeof repairFaults)[number] | (typeof peerFaults)[number] | 'none';

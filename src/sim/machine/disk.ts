@@ -1,100 +1,52 @@
 /**
- * A disk in memory that loses data as a real one does: after a crash, an unsynced write may be there completely, partly
- * or not at all.
- *
- * Each file and directory is stored twice: as processes see it (`now`), and as it will certainly be after a power
- * failure (`durable`). A list holds the changes between the two. For each file, a crash keeps or loses every sector of
- * every write independently. For each directory, it keeps either a prefix or any subset of the changes. A write that
- * goes straight through to the disk is in that list while it is in progress, and durable when it completes.
+ * A disk in memory that loses data as a real one does (`inodes.ts`), fails, and fills up. The core's file code can use it
+ * directly, and the storage engine uses it through `io.ts`.
  *
  * Nothing here waits: asynchronous calls are queued, and each `turn()` completes one of them, chosen by the seed.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { Random } from '../../base/random.js';
-import { type Disk, DiskFailure, type DiskFile, type Done } from '../../wire/wal/disk.js';
-import { sectorBytes } from '../../wire/wal/format.js';
+import type { Disk, DiskFailure, DiskFile, Done } from '../../wire/wal/disk.js';
+import { type CrashMode, FileTree, SimDirectory, SimInode } from './inodes.js';
+
+export type { CrashMode };
 
 /** Thrown by the call during which the power fails, and by all later calls of the same process. */
 export class SimCrash extends Error {
   override readonly name = 'SimCrash';
 }
 
-/**
- * What a crash does to data that was not durable: it loses all, keeps all, or keeps a random part, down to single
- * sectors.
- */
-export type CrashMode = 'drop' | 'keep' | 'tear';
-
-/** A call before it is executed: its kind and its path. */
-export type SimCall = { readonly kind: string; readonly path: string };
-
-type FileWrite = { readonly kind: 'write'; readonly offset: number; readonly bytes: Bytes };
-type FileChange = FileWrite | { readonly kind: 'truncate'; readonly sizeBytes: number };
-
-type DirectoryChange =
-  | { readonly kind: 'set'; readonly name: string; readonly node: Node }
-  | { readonly kind: 'remove'; readonly name: string }
-  | { readonly kind: 'rename'; readonly from: string; readonly to: string; readonly node: Node };
-
-class SimInode {
-  now = new Content();
-  durable = new Content();
-  changes: FileChange[] = [];
-}
-
-class SimDirectory {
-  now = new Map<string, Node>();
-  durable = new Map<string, Node>();
-  changes: DirectoryChange[] = [];
-}
-
-type Node = SimInode | SimDirectory;
-
-/** Bytes that can grow. Bytes that were never written are zero. */
-class Content {
-  bytes: Bytes = new Uint8Array(0);
-  length = 0;
-
-  write(bytes: Bytes, offset: number): void {
-    this.resize(Math.max(this.length, offset + bytes.length));
-    this.bytes.set(bytes, offset);
-  }
-
-  resize(length: number): void {
-    if (length > this.bytes.length) {
-      const grown = new Uint8Array(Math.max(length, this.bytes.length * 2));
-      grown.set(this.bytes.subarray(0, this.length));
-      this.bytes = grown;
-    } else if (length < this.length) {
-      this.bytes.fill(0, length, this.length);
-    }
-    this.length = length;
-  }
-
-  copy(): Content {
-    const copy = new Content();
-    copy.bytes = this.bytes.slice(0, this.length);
-    copy.length = this.length;
-    return copy;
-  }
+/** A call before it is executed. */
+export interface SimCall {
+  readonly kind: string;
+  readonly path: string;
+  /** How much it reads or writes. */
+  readonly bytes?: number;
+  /** The data of a write to the start of a file. */
+  readonly head?: Bytes | undefined;
 }
 
 export class SimDisk implements Disk {
+  readonly tree = new FileTree();
   /** The number of calls so far. The power may fail at each of them. */
   calls = 0;
   /** The number of the call at which the power fails, counted as in `calls`. */
   crashAtCall = Number.POSITIVE_INFINITY;
   /** Called before each call. If it returns a failure, the call fails with it. */
   fails: (call: SimCall) => DiskFailure | undefined = () => undefined;
+  /** A call of the engine for which this returns true succeeds without any effect. Mistakes are planted with it. */
+  ignores: (call: SimCall) => boolean = () => false;
+  /** The space that other programs leave for the files. */
+  capacityBytes = Number.POSITIVE_INFINITY;
+  /** Incremented with every crash, which invalidates the file handles of the dead process. */
+  life = 0;
+  /** Whether the power has failed during a call, and `crash` has yet to decide what is left. */
+  isOff = false;
 
   readonly #random: Random;
-  #root = new SimDirectory();
-  /** Incremented with every crash, which invalidates the file handles of the dead process. */
-  #life = 0;
   #queue: (() => void)[] = [];
   #soon: (() => void)[] = [];
-  #crashed = false;
 
   constructor(random: Random) {
     this.#random = random;
@@ -103,6 +55,16 @@ export class SimDisk implements Disk {
   /** Whether no call is in progress. */
   get idle(): boolean {
     return this.#queue.length === 0 && this.#soon.length === 0;
+  }
+
+  get usedBytes(): number {
+    let bytes = 0;
+    for (const node of this.tree.nodes(false)) if (node instanceof SimInode) bytes += node.allocatedBytes;
+    return bytes;
+  }
+
+  get freeBytes(): number {
+    return Number.isFinite(this.capacityBytes) ? Math.max(0, this.capacityBytes - this.usedBytes) : this.capacityBytes;
   }
 
   /** Completes one of the calls in progress. Returns false if there is none. */
@@ -126,117 +88,102 @@ export class SimDisk implements Disk {
    * applied.
    */
   kill(): void {
+    if (this.isOff) return this.crash();
     this.#endLife();
-    visit(this.#root, (node) => {
-      if (!(node instanceof SimInode)) return;
-      node.changes = node.changes.filter((made) => made.kind === 'truncate' || this.#random.oneIn(2));
-      for (const made of node.changes) if (made.kind === 'write') node.now.write(made.bytes, made.offset);
-    });
+    for (const node of this.tree.nodes(true)) if (node instanceof SimInode) node.kill(this.#random);
   }
 
   /** Simulates a power failure. A new process can use the disk at once. */
   crash(mode: CrashMode = 'tear'): void {
     this.#endLife();
-    // The durable directories and the current ones may name different nodes. So all nodes are collected before any is
-    // changed.
-    const nodes = new Set<Node>();
-    visitAll(this.#root, nodes);
-    for (const node of nodes) {
-      if (node instanceof SimInode) this.#crashFile(node, mode);
-      else this.#crashDirectory(node, mode);
-    }
+    for (const node of this.tree.nodes(true)) node.crash(this.#random, mode);
+  }
+
+  #endLife(): void {
+    this.life++;
+    this.#queue = [];
+    this.#soon = [];
+    this.isOff = false;
+    this.crashAtCall = Number.POSITIVE_INFINITY;
   }
 
   /** Copies everything as it is now. The result puts the copy in its place. */
   snapshot(): () => void {
-    const copyOf = (directory: SimDirectory): SimDirectory => {
-      const copy = new SimDirectory();
-      for (const [name, node] of directory.now) {
-        if (node instanceof SimDirectory) copy.now.set(name, copyOf(node));
-        else copy.now.set(name, Object.assign(new SimInode(), { now: node.now.copy(), durable: node.now.copy() }));
-      }
-      copy.durable = new Map(copy.now);
-      return copy;
-    };
-    const root = copyOf(this.#root);
+    const root = this.tree.root.copy();
     return () => {
-      this.#root = root;
+      this.tree.root = root;
     };
   }
 
   /** Returns the file's current content without counting a call, or undefined if it does not exist. */
   peek(path: string): Bytes | undefined {
-    const node = this.#find(path);
+    const node = this.tree.find(path);
     return node instanceof SimInode ? node.now.bytes.slice(0, node.now.length) : undefined;
+  }
+
+  /** Like `list`, but without counting a call. */
+  peekNames(path: string): string[] {
+    return this.tree.find(path) instanceof SimDirectory ? this.tree.names(path) : [];
   }
 
   /** Changes a byte of a stored file, as a failing disk does. */
   rot(path: string, offset: number, mask: number): void {
-    const node = this.#find(path);
+    const node = this.tree.find(path);
     check(node instanceof SimInode && offset < node.now.length, 'the byte exists');
     for (const content of [node.now, node.durable])
       if (offset < content.length) content.bytes[offset] = (content.bytes[offset] as number) ^ mask;
   }
 
   list(directory: string): string[] | undefined {
-    this.#call('list', directory);
-    const node = this.#find(directory);
-    return node instanceof SimDirectory ? [...node.now.keys()].sort() : undefined;
+    this.now('list', directory);
+    return this.tree.find(directory) instanceof SimDirectory ? this.tree.names(directory) : undefined;
   }
 
   read(path: string): { readonly bytes: Bytes; readonly length: number } {
-    this.#call('read', path);
-    const node = this.#find(path);
-    if (!(node instanceof SimInode)) throw notThere(path);
-    return { bytes: node.now.bytes.slice(0, node.now.length), length: node.now.length };
+    this.now('read', path);
+    const { now } = this.tree.file(path, false);
+    return { bytes: now.bytes.slice(0, now.length), length: now.length };
   }
 
   makeDirectoryNow(path: string): void {
-    this.#call('makeDirectory', path);
-    let at = this.#root;
-    for (const name of path.split('/').filter((part) => part !== '')) {
-      const next = at.now.get(name) ?? new SimDirectory();
-      check(next instanceof SimDirectory, 'a path leads through directories');
-      if (!at.now.has(name)) change(at, { kind: 'set', name, node: next });
-      at = next;
+    this.now('makeDirectory', path);
+    let at = '';
+    for (const name of path.split('/')) {
+      at += `/${name}`;
+      if (this.tree.find(at) === undefined) this.tree.add(at, new SimDirectory());
     }
   }
 
   open(path: string): DiskFile {
-    this.#call('open', path);
-    const [parent, name] = this.#place(path);
-    const node = parent.now.get(name) ?? new SimInode();
-    if (!(node instanceof SimInode))
-      throw new DiskFailure('EISDIR', path, `EISDIR: illegal operation on a directory, open '${path}'`);
-    if (!parent.now.has(name)) change(parent, { kind: 'set', name, node });
-    return new SimFile(this, node, path);
+    this.now('open', path);
+    return new SimFile(this, this.tree.file(path, true), path);
   }
 
   renameNow(from: string, to: string): void {
-    this.#call('rename', from);
-    this.#rename(from, to);
+    this.now('rename', from);
+    this.tree.rename(from, to);
   }
 
   removeNow(path: string): void {
-    this.#call('remove', path);
-    this.#remove(path);
+    this.now('remove', path);
+    this.tree.remove(path);
   }
 
   syncDirectoryNow(path: string): void {
-    this.#call('syncDirectory', path);
-    this.#syncDirectory(path);
+    this.now('syncDirectory', path);
+    this.tree.directory(path).sync();
   }
 
   rename(from: string, to: string, done: Done): void {
-    this.later('rename', from, done, () => this.#rename(from, to));
+    this.later('rename', from, done, () => this.tree.rename(from, to));
   }
 
   remove(path: string, done: Done): void {
-    this.later('remove', path, done, () => this.#remove(path));
+    this.later('remove', path, done, () => this.tree.remove(path));
   }
 
   syncDirectory(path: string, done: Done): void {
-    this.later('syncDirectory', path, done, () => this.#syncDirectory(path));
+    this.later('syncDirectory', path, done, () => this.tree.directory(path).sync());
   }
 
   soon(call: () => void): void {
@@ -244,122 +191,33 @@ export class SimDisk implements Disk {
   }
 
   /** Counts a synchronous call. Throws if the power fails during it, or if it has to fail. */
-  now(kind: string, path: string, life: number): void {
-    if (life !== this.#life) throw new SimCrash('a file of a process that is gone');
-    this.#call(kind, path);
+  now(kind: string, path: string, life = this.life): void {
+    if (life !== this.life) throw new SimCrash('a file of a process that is gone');
+    const failure = this.count({ kind, path });
+    if (failure !== undefined) throw failure;
   }
 
   /** Queues `act`, followed by `done` in the same turn. */
   later(kind: string, path: string, done: Done, act: () => void): void {
-    const failure = this.#count({ kind, path });
-    this.#queue.push(() => {
+    const failure = this.count({ kind, path });
+    this.enqueue(() => {
       if (failure === undefined) act();
       done(failure);
     });
   }
 
-  get life(): number {
-    return this.#life;
+  enqueue(act: () => void): void {
+    this.#queue.push(act);
   }
 
-  #call(kind: string, path: string): void {
-    const failure = this.#count({ kind, path });
-    if (failure !== undefined) throw failure;
-  }
-
-  #count(call: SimCall): DiskFailure | undefined {
-    if (this.#crashed) throw new SimCrash('the power is off');
+  /** Counts a call, and returns its failure if it has to fail. Throws if the power fails. */
+  count(call: SimCall): DiskFailure | undefined {
+    if (this.isOff) throw new SimCrash('the power is off');
     if (++this.calls >= this.crashAtCall) {
-      this.#crashed = true;
+      this.isOff = true;
       throw new SimCrash(`power failed at call ${this.calls}, ${call.kind} ${call.path}`);
     }
     return this.fails(call);
-  }
-
-  #endLife(): void {
-    this.#life++;
-    this.#queue = [];
-    this.#soon = [];
-    this.#crashed = false;
-    this.crashAtCall = Number.POSITIVE_INFINITY;
-  }
-
-  #rename(from: string, to: string): void {
-    const [parent, name] = this.#place(from);
-    const [target, newName] = this.#place(to);
-    const node = parent.now.get(name);
-    if (node === undefined) throw notThere(from);
-    if (parent === target) return change(parent, { kind: 'rename', from: name, to: newName, node });
-    // A crash may keep either half of a move between directories.
-    change(target, { kind: 'set', name: newName, node });
-    // But a moved directory keeps a name. No program could see to that, because directories have no hard links.
-    if (!(node instanceof SimInode)) target.durable.set(newName, node);
-    change(parent, { kind: 'remove', name });
-  }
-
-  #remove(path: string): void {
-    const [parent, name] = this.#place(path);
-    if (parent.now.has(name)) change(parent, { kind: 'remove', name });
-  }
-
-  #syncDirectory(path: string): void {
-    const node = this.#find(path);
-    if (!(node instanceof SimDirectory)) throw notThere(path);
-    node.durable = new Map(node.now);
-    node.changes = [];
-  }
-
-  #find(path: string): Node | undefined {
-    let at: Node | undefined = this.#root;
-    for (const name of path.split('/')) {
-      if (name === '') continue;
-      at = at instanceof SimDirectory ? at.now.get(name) : undefined;
-    }
-    return at;
-  }
-
-  #place(path: string): [SimDirectory, string] {
-    const cut = path.lastIndexOf('/');
-    const parent = this.#find(path.slice(0, cut));
-    if (!(parent instanceof SimDirectory)) throw notThere(path);
-    return [parent, path.slice(cut + 1)];
-  }
-
-  /** Makes a random part of the file's pending changes durable. */
-  #crashFile(file: SimInode, mode: CrashMode): void {
-    const content = file.durable;
-    // Some crashes keep all or nothing, because mixed outcomes alone would hardly ever keep a long write complete.
-    const luck = mode === 'drop' ? 0 : mode === 'keep' ? 1 : this.#random.below(4);
-    for (const made of file.changes) {
-      if (luck === 0 || (luck > 1 && this.#random.oneIn(3))) continue;
-      if (made.kind === 'truncate') content.resize(made.sizeBytes);
-      else if (luck === 1) content.write(made.bytes, made.offset);
-      else this.#tear(content, made.bytes, made.offset);
-    }
-    file.changes = [];
-    file.now = content.copy();
-  }
-
-  /** Keeps or loses each sector of a write independently. */
-  #tear(content: Content, bytes: Bytes, offset: number): void {
-    for (let at = 0; at < bytes.length; ) {
-      const stop = Math.min(bytes.length, at + sectorBytes - ((offset + at) % sectorBytes));
-      if (this.#random.oneIn(2)) content.write(bytes.subarray(at, stop), offset + at);
-      at = stop;
-    }
-  }
-
-  #crashDirectory(directory: SimDirectory, mode: CrashMode): void {
-    const kept = mode === 'drop' ? [] : mode === 'keep' ? directory.changes : this.#someOf(directory.changes);
-    for (const made of kept) apply(directory.durable, made);
-    directory.now = new Map(directory.durable);
-    directory.changes = [];
-  }
-
-  /** Returns a prefix or a random subset of the changes. */
-  #someOf(changes: readonly DirectoryChange[]): readonly DirectoryChange[] {
-    if (this.#random.oneIn(2)) return changes.slice(0, this.#random.below(changes.length + 1));
-    return changes.filter(() => this.#random.oneIn(2));
   }
 }
 
@@ -384,30 +242,30 @@ class SimFile implements DiskFile {
 
   write(bytes: Bytes, length: number, offset: number, done: Done): void {
     this.#live();
-    const made = this.#begin(bytes, length, offset);
-    this.#disk.later('write', this.path, done, () => this.#through(made));
+    const write = this.#inode.beginWrite(bytes.slice(0, length), offset);
+    this.#disk.later('write', this.path, done, () => this.#inode.finishWrite(write, true));
   }
 
   truncate(sizeBytes: number, done: Done): void {
     this.#live();
-    this.#disk.later('truncate', this.path, done, () => this.#truncate(sizeBytes));
+    this.#disk.later('truncate', this.path, done, () => this.#inode.truncate(sizeBytes));
   }
 
   writeNow(bytes: Bytes, length: number, offset: number): void {
-    const made = this.#begin(bytes, length, offset);
-    this.#disk.now('write', this.path, this.#life);
-    this.#through(made);
+    this.#live();
+    const write = this.#inode.beginWrite(bytes.slice(0, length), offset);
+    this.#disk.now('write', this.path);
+    this.#inode.finishWrite(write, true);
   }
 
   truncateNow(sizeBytes: number): void {
     this.#disk.now('truncate', this.path, this.#life);
-    this.#truncate(sizeBytes);
+    this.#inode.truncate(sizeBytes);
   }
 
   syncNow(): void {
     this.#disk.now('sync', this.path, this.#life);
-    this.#inode.durable = this.#inode.now.copy();
-    this.#inode.changes = [];
+    this.#inode.sync();
   }
 
   close(): void {}
@@ -415,66 +273,4 @@ class SimFile implements DiskFile {
   #live(): void {
     if (this.#life !== this.#disk.life) throw new SimCrash('a file of a process that is gone');
   }
-
-  /** Adds a write in progress to the pending changes, of which a crash keeps a part. */
-  #begin(bytes: Bytes, length: number, offset: number): FileWrite {
-    const made: FileWrite = { kind: 'write', offset, bytes: bytes.slice(0, length) };
-    this.#inode.changes.push(made);
-    return made;
-  }
-
-  #through(made: FileWrite): void {
-    const inode = this.#inode;
-    inode.changes.splice(inode.changes.indexOf(made), 1);
-    if (made.offset + made.bytes.length > inode.durable.length) this.#settleLength();
-    inode.now.write(made.bytes, made.offset);
-    inode.durable.write(made.bytes, made.offset);
-  }
-
-  /** A direct write also makes the file length that it needs durable, and with it all earlier changes of the length. */
-  #settleLength(): void {
-    const inode = this.#inode;
-    for (const made of inode.changes) if (made.kind === 'truncate') inode.durable.resize(made.sizeBytes);
-    inode.changes = inode.changes.filter(({ kind }) => kind !== 'truncate');
-  }
-
-  #truncate(sizeBytes: number): void {
-    this.#inode.now.resize(sizeBytes);
-    this.#inode.changes.push({ kind: 'truncate', sizeBytes });
-  }
-}
-
-function change(directory: SimDirectory, made: DirectoryChange): void {
-  directory.changes.push(made);
-  apply(directory.now, made);
-}
-
-function apply(names: Map<string, Node>, made: DirectoryChange): void {
-  if (made.kind === 'remove') names.delete(made.name);
-  else if (made.kind === 'set') names.set(made.name, made.node);
-  else {
-    names.delete(made.from);
-    names.set(made.to, made.node);
-  }
-}
-
-function visit(directory: SimDirectory, seen: (node: Node) => void): void {
-  for (const node of directory.now.values()) {
-    seen(node);
-    if (node instanceof SimDirectory) visit(node, seen);
-  }
-}
-
-/** Collects all nodes named by the current directories, by the durable ones, or by a change between the two. */
-function visitAll(node: Node, seen: Set<Node>): void {
-  if (seen.has(node)) return;
-  seen.add(node);
-  if (!(node instanceof SimDirectory)) return;
-  for (const child of node.now.values()) visitAll(child, seen);
-  for (const child of node.durable.values()) visitAll(child, seen);
-  for (const made of node.changes) if (made.kind !== 'remove') visitAll(made.node, seen);
-}
-
-function notThere(path: string): DiskFailure {
-  return new DiskFailure('ENOENT', path, `ENOENT: no such file or directory, '${path}'`);
 }

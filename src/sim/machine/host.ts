@@ -2,35 +2,38 @@
  * One process that runs a production server on a simulated machine. It opens and replays the log, reads the values,
  * starts raft and offers the services.
  *
- * A process without peers is driven by `turn()`. In a cluster, the schedule calls `tick`, `diskTurn` and `endTurn`, and
- * the network calls the member directly. A `SimCrash` thrown from any call means that the power has failed, and a
- * `DiskFailure` that the process has ended itself.
+ * A process without peers is driven by `turn()`. In a cluster, a `Machine` drives it, and the network calls the member
+ * directly.
  */
 
-import type { Bytes } from '../../base/bytes.js';
-import { check } from '../../base/check.js';
 import { Histogram, HistogramsBy } from '../../base/histogram.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
+import type { Storage } from '../../disk/storage.js';
+import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
+import type { FileIntake } from '../../disk/transfer/incoming-files.js';
+import { reportingFileIntake, reportingIntake } from '../../host/repair/repair-intake.js';
+import { startScrub } from '../../host/repair/scrubbing.js';
 import type { Assembled } from '../../member/assembly.js';
 import type { LifecycleLink } from '../../member/lifecycle/boundary.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import { type MemberOptions, memberDefaults, requestDefaults } from '../../member/options.js';
 import type { PeerAnswer, PeerRequest } from '../../member/peers/peers.js';
-import { sampleOf } from '../../member/repair/snapshot-history.js';
+import type { RepairDirectory } from '../../member/repair/directory.js';
 import type { World } from '../../member/world.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
 import type { ProcessView } from '../../server/endpoints.js';
 import { plainPasswords } from '../../server/fixtures/plain-passwords.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { Server, type ServerOptions } from '../../server/server.js';
 import type { Message } from '../../wire/raftpb/types.js';
-import type { SnapDirectory } from '../../wire/wal/snap-directory.js';
+import { snapDbName } from '../../wire/wal/snap-file.js';
 import { rule } from '../checkers/checker.js';
 import { promisesSettled } from '../schedule.js';
-import { answerPeer, type PeerProcess } from './peer-process.js';
-import type { ReceivedDatabases } from './received.js';
-import { SimStorage } from './storage.js';
-import { SimDamage, type SimValues } from './values.js';
+import type { SimIo } from './io.js';
+import { answerPeer, type PeerProcess, type PostedSnapshot } from './peer-process.js';
+import { snapFolder } from './repairs.js';
+import { openStorage, takeSnapshot, watchChanges } from './storage.js';
 import type { LogObserver, SimWorld } from './world.js';
 
 const indexOptions = { chunkPagesLog2: 6, chunkRecordsLog2: 10 };
@@ -39,68 +42,65 @@ export const startedWallMs = 1_700_000_000_000;
 /** A process that has not started or settled after this many turns never will. */
 const turnsMax = 20_000;
 
+export interface HostParts {
+  readonly world: SimWorld;
+  readonly io: SimIo;
+  readonly storage: Storage;
+  readonly witness: LogObserver;
+  /** Called with the host before the member does anything. */
+  readonly assembled?: (host: SimHost) => void;
+  readonly link?: LifecycleLink | undefined;
+}
+
 export class SimHost implements PeerProcess {
   /** The server that production runs. */
   readonly server: Server;
+  readonly io: SimIo;
+  readonly storage: Storage;
+  /** What the log held when the process started. */
+  readonly recovered: RecoveredLog;
   readonly #world: SimWorld;
-  readonly #storage: SimStorage;
+  readonly #directory: RepairDirectory | undefined;
   readonly #startedMs: number;
   /** Undefined until the server has been assembled. */
   #alive: Assembled | undefined;
   #nextTickMs: number;
   #stalledToMs = 0;
-  #stopped = false;
 
-  /** `assembled` is called with the host before the member does anything. */
-  constructor(
-    world: SimWorld,
-    witness: LogObserver,
-    assembled: (host: SimHost) => void = () => {},
-    link?: LifecycleLink,
-  ) {
+  /** Starts a process that `turn` drives. */
+  static async alone(world: SimWorld, witness: LogObserver): Promise<SimHost> {
+    const io = world.newIo();
+    const storage = await driven(world, io, openStorage(world, io));
+    return new SimHost({ world, io, storage, witness });
+  }
+
+  constructor({ world, io, storage, witness, assembled, link }: HostParts) {
+    const { options, site, counts } = world;
     const directory = link?.directory;
-    const within = (done: () => void) => () => this.assembled.boundary.run(done);
-    const { options, site } = world;
+    this.io = io;
+    this.storage = storage;
     this.#world = world;
+    this.#directory = directory;
     this.#startedMs = world.nowMs;
-    const changed = witness.changed?.bind(witness);
-    const storage = new SimStorage(
-      world,
-      {
-        recovered: (log) => witness.recovered(log, directory?.abstains),
-        persisted: (batches) => this.#persisted(batches),
-        changed: changed && ((digest) => changed((this.#alive?.member.applied ?? -1) + 1, digest)),
-      },
-      directory,
-    );
-    this.#storage = storage;
-    const port: World = {
-      nowMs: () => this.clockMs * (options.fault === 'clockTooFast' ? 2 : 1),
-      wallMs: () => Math.floor(startedWallMs + world.nowMs + world.wallOffsetMs),
-      random: (below) => world.random.below(below),
-      persist: (batch) => {
-        witness.appended(batch);
-        storage.append(batch);
-      },
-      saveSnapshot: (snapshot, done) => storage.saveSnapshot(snapshot, within(done)),
-      release: (index) => storage.release(index),
-      sampleReceived: (index, revision) =>
-        storage.databases.has(index) ? sampleOf(storage.databases.open(index), revision) : undefined,
-      restore: (index, done) => storage.restore(index, within(done)),
-      ...site.network.begin(this),
-      values: storage.values,
-      logFiles: storage.logFiles,
-    };
+    const logged = storage.takeRecovered();
+    const recovered = directory?.opened(storage.identity, logged) ?? logged;
+    this.recovered = { ...recovered, entries: [...recovered.entries] };
+    witness.recovered(recovered, directory?.abstains);
+    counts.starts++;
+    if (witness.changed !== undefined)
+      watchChanges(storage.values, (digest) => witness.changed?.((this.#alive?.member.applied ?? -1) + 1, digest));
+    storage.onPersisted(io.guard((batches) => this.server.persisted(batches)));
+    const port = this.#portOf(witness);
     this.server = new Server(serverOptions(world), {
       world: port,
       log: silentLogger,
-      recovered: storage.recovered,
+      recovered,
       founders: () => site.founders,
       known: site.known,
       index: indexOptions,
-      savedIndex: world.values.index.load(storage.values, indexOptions),
+      savedIndex: port.loadIndex?.(),
       around: noProcess,
-      defragment: (done) => done(undefined),
+      defragment: (done) => storage.defragment(io.guard(done)),
       passwords: plainPasswords,
       link,
     });
@@ -109,29 +109,70 @@ export class SimHost implements PeerProcess {
     if (options.fault === 'abstainerCounted') this.assembled.repair.survey = (done) => done(new Map());
     this.#alive = this.assembled;
     this.#nextTickMs = world.nowMs + world.random.below(memberDefaults.heartbeatMs);
-    assembled(this);
+    this.#startBackground(link);
+    world.turns.isServing = () => this.ready;
+    assembled?.(this);
     this.server.start();
+  }
+
+  #portOf(witness: LogObserver): World {
+    const [world, { io, storage }] = [this.#world, this];
+    const within = (done: () => void) => io.guard(() => this.assembled.boundary.run(done));
+    const files = storage.logFiles?.(() => {});
+    return {
+      nowMs: () => this.clockMs * (world.options.fault === 'clockTooFast' ? 2 : 1),
+      wallMs: () => Math.floor(startedWallMs + world.nowMs + world.wallOffsetMs),
+      random: (below) => world.random.below(below),
+      persist: (batch) => {
+        witness.appended(batch);
+        storage.append(batch);
+      },
+      saveSnapshot: (snapshot, done, failed) => {
+        world.counts.snapshots++;
+        storage.saveSnapshot(snapshot, within(done), failed && io.guard(failed));
+      },
+      release: (index) => storage.release(index),
+      sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
+      loadIndex: () => {
+        const saved = storage.loadIndex();
+        if (saved !== undefined) world.counts.indexesKept++;
+        return saved;
+      },
+      restore: (index, done) => storage.restore(index, within(done)),
+      ...world.site.network.begin(this),
+      values: storage.values,
+      logFiles: files && {
+        ...files,
+        read: (segment, offset, length, done) => files.read(segment, offset, length, io.guard(done)),
+      },
+    };
+  }
+
+  #startBackground(link: LifecycleLink | undefined): void {
+    const { io, storage, assembled } = this;
+    const { boundary, restoring, store } = assembled;
+    startScrub(storage, assembled, io);
+    storage.keepSavingIndex?.(() => (restoring.active || boundary.isHalted ? undefined : store));
+    storage.onDamage?.({
+      repairs(found) {
+        if (link?.directory?.canRepair && link.lifecycle.state !== 'stopping') io.guard(() => boundary.caught(found))();
+        return boundary.isHalted;
+      },
+      advice: () => '',
+    });
   }
 
   get assembled(): Assembled {
     return this.server.assembled;
   }
 
-  /** What the log held when the process started. */
-  get recovered(): RecoveredLog {
-    return this.#storage.recovered;
+  get values(): ValueStore {
+    return this.storage.values;
   }
 
-  get values(): SimValues {
-    return this.#storage.values;
-  }
-
-  get databases(): ReceivedDatabases {
-    return this.#storage.databases;
-  }
-
-  get snaps(): SnapDirectory {
-    return this.#storage.snaps;
+  /** Whether the database of the snapshot at `index` is on the disk. */
+  hasDatabase(index: number): boolean {
+    return this.io.exists(`${snapFolder}/${snapDbName(index)}`);
   }
 
   get id(): MemberId {
@@ -179,19 +220,18 @@ export class SimHost implements PeerProcess {
     const world = this.#world;
     const { random } = world;
     world.nowMs += random.oneIn(40) ? random.below(2000) : random.below(30);
+    this.io.runTimers();
+    await settled(world, this.io);
     if (world.nowMs >= this.#nextTickMs) {
       this.#nextTickMs = world.nowMs + memberDefaults.heartbeatMs;
       this.tick();
     }
     // Sometimes the disk stalls for a while, so that many batches are combined into one write.
     if (random.oneIn(30)) this.#stalledToMs = world.nowMs + random.below(600);
-    if (world.nowMs >= this.#stalledToMs)
-      for (let turns = random.below(world.options.diskPace); turns > 0; turns--) {
-        this.#world.disk.turn();
-        await promisesSettled();
-      }
+    let calls = world.nowMs >= this.#stalledToMs ? random.below(world.options.diskPace) : 0;
+    while (calls-- > 0 && world.disk.turn()) await settled(world, this.io);
     this.endTurn();
-    await promisesSettled();
+    await settled(world, this.io);
   }
 
   /** Runs turns until `holds` returns true. */
@@ -216,37 +256,24 @@ export class SimHost implements PeerProcess {
     this.server.handOver(done);
   }
 
-  /** Stops as the production host does. */
-  stop(): void {
-    const { member, restoring, store } = this.assembled;
-    this.server.stop();
-    if (this.assembled.boundary.isHalted) return;
-    let finished = false;
-    this.server.finish(() => {
-      finished = true;
-    });
-    while (this.#world.disk.turn());
-    check(finished, 'what is applied is made durable at the end');
-    try {
-      if (!restoring.active) this.#world.values.index.save(store);
-    } catch (cause) {
-      // A real member also stops without a new index if it cannot read a value.
-      if (!(cause instanceof SimDamage)) throw cause;
-    }
-    const hardState = member.takeUnwrittenHardState();
-    // The member has stopped. It must not be told about the write that follows, because it did not request it.
-    this.#stopped = true;
-    this.#storage.close(hardState);
+  /** Stops as the production host does. The caller keeps the disk going. */
+  async stop(): Promise<void> {
+    const { server, storage } = this;
+    const { member, restoring, store, boundary } = this.assembled;
+    server.stop();
+    if (!boundary.isHalted) await new Promise<void>((resolve) => server.finish(resolve));
+    if (!restoring.active && !boundary.isHalted) await storage.saveIndex(store);
+    await storage.close(member.takeUnwrittenHardState());
   }
 
-  #persisted(batches: number): void {
-    if (!this.#stopped) this.server.persisted(batches);
+  /** Stops a process that `turn` drives. */
+  stopAlone(): Promise<void> {
+    return driven(this.#world, this.io, this.stop());
   }
 
   /** Called when one heartbeat interval has passed by the machine's clock. */
   tick(): void {
     this.server.tick();
-    if (this.#world.random.oneIn(3)) this.#storage.purge();
   }
 
   isUnary(path: string): boolean {
@@ -257,14 +284,20 @@ export class SimHost implements PeerProcess {
     this.server.received(message);
   }
 
-  /** Handles a snapshot message and its database. Calls `done` when the database has been accepted. */
-  receivedSnapshot(message: Message, database: Bytes, done: () => void): void {
-    const { snapshot } = message;
-    check(snapshot !== undefined, 'a snapshot message carries one');
-    this.databases.keep(snapshot.metadata.index, database, () => {
-      this.received(message);
-      done();
-    });
+  receivedSnapshot(posted: PostedSnapshot, done: (isKept: boolean) => void): void {
+    const intakeOf = (index: number, transfer: string | undefined) =>
+      reportingIntake(this.storage.receiveDatabase(index, transfer), this.#directory, this.io);
+    takeSnapshot(this, intakeOf, posted, done);
+  }
+
+  receiveFiles(): FileIntake | undefined {
+    return reportingFileIntake(this.storage.receiveFiles?.(), this.#directory, this.io);
+  }
+
+  exportFiles(): ExportedFiles | undefined {
+    // Without a repair, production only fails the transfer.
+    const failed = this.io.guard((cause: unknown) => this.#directory && this.assembled.boundary.caught(cause));
+    return this.storage.exportFiles?.(failed);
   }
 
   serve(request: PeerRequest, answer: (answer: PeerAnswer) => void): void {
@@ -289,16 +322,33 @@ export class SimHost implements PeerProcess {
    */
   endTurn(): number {
     this.server.endTurn();
-    const { options, values } = this.#world;
     // Before the first commit no applied index is recorded, and the member would fail before its data can be compared.
-    const commitsPart = options.fault === 'partCommitted' && values.durable.length > 0;
+    const commitsPart = this.#world.options.fault === 'partCommitted' && this.#world.paths.commits > 0;
     if (commitsPart && this.assembled.store.isChanging) this.values.commit(() => {});
     return this.server.work();
   }
+}
 
-  /** Completes one disk call. Returns false if there is none. */
-  diskTurn(): boolean {
-    return this.#world.disk.turn();
+/** Lets a process do all that it can without the disk. Throws if it has ended. */
+async function settled({ disk }: SimWorld, io: SimIo): Promise<void> {
+  do {
+    await promisesSettled();
+    io.throwIfEnded();
+  } while (disk.runSoon());
+}
+
+/** Runs the disk and the timers of a process until `work` has settled. */
+async function driven<T>(world: SimWorld, io: SimIo, work: Promise<T>): Promise<T> {
+  let isSettled = false;
+  const end = () => (isSettled = true);
+  work.then(end, end);
+  for (let turns = 0; ; turns++) {
+    await settled(world, io);
+    if (isSettled) return work;
+    rule(turns < turnsMax, () => 'timed out waiting for: the storage');
+    if (world.disk.turn()) continue;
+    world.nowMs += 10;
+    io.runTimers();
   }
 }
 
@@ -351,6 +401,7 @@ function memberOptions({ options, site }: SimWorld): MemberOptions {
     ...memberDefaults,
     // Frequent commits make it likely that a fault hits one.
     commitShareMax: 0.1,
+    scrubIntervalMs: options.repairs ? 1000 : 20_000,
     memberId: site.own.id,
     clusterId: site.clusterId,
     name: site.own.name,

@@ -8,29 +8,32 @@
  * Input for a sleeping process is queued, like bytes in a socket. The process checks its timers only after it wakes,
  * when all of them are late.
  */
-import { check } from '../../base/check.js';
+import { check, isBug } from '../../base/check.js';
 import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
+import { DamagedFile } from '../../disk/damage.js';
+import { codeOf } from '../../disk/platform.js';
+import { damageIn } from '../../disk/repair-directory.js';
+import type { Storage } from '../../disk/storage.js';
 import type { Ending } from '../../member/lifecycle/lifecycle.js';
 import { type SupervisedMachine, Supervisor } from '../../member/lifecycle/supervisor.js';
 import { memberDefaults } from '../../member/options.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
-import { rule } from '../checkers/checker.js';
+import { rule, Violation } from '../checkers/checker.js';
 import type { ClusterChecker } from '../checkers/cluster-checker.js';
 import type { NetworkHost, SimNetwork } from '../network/network.js';
 import type { Schedule } from '../schedule.js';
 import { type CrashMode, SimCrash } from './disk.js';
 import { SimHost } from './host.js';
+import { SimExit, type SimIo } from './io.js';
 import type { PeerProcess } from './peer-process.js';
-import { HaltedProcess, logFolder, repairDirectoryOf, stoppedFilesOf } from './repairs.js';
-import { rowsOf, SimDamage, valuesDamage } from './values.js';
+import { HaltedProcess, repairDirectoryOf, stoppedFilesOf } from './repairs.js';
+import { openStorage } from './storage.js';
 import { watchedDecisions, watchedLog } from './watched-lifecycle.js';
 import type { LogObserver, SimWorld } from './world.js';
 
 /** A sleeping process queues at most this much input. The rest is lost with its connections. */
 const heldMax = 2000;
-
-const isSegment = (name: string): boolean => name.endsWith('.wal');
 
 export interface MachineParts {
   readonly schedule: Schedule;
@@ -62,6 +65,7 @@ export class Machine implements NetworkHost {
   diskMs = 0.3;
   diskStallsToMs = 0;
   readonly #parts: MachineParts;
+  #io: SimIo | undefined;
   #supervisor: Supervisor | undefined;
   /** Set while the process runs no server. */
   #halted: HaltedProcess | undefined;
@@ -74,6 +78,10 @@ export class Machine implements NetworkHost {
   #stoppingLife = -1;
   #restedAtMs = Number.POSITIVE_INFINITY;
   #diskDue = false;
+  #isLookDue = false;
+  #isRunning = false;
+  /** Set while a server that has stopped closes its files. It gets no more input. */
+  #isLeaving = false;
 
   constructor(
     readonly world: SimWorld,
@@ -114,38 +122,43 @@ export class Machine implements NetworkHost {
     this.#beginLife();
     world.nowMs = schedule.nowMs;
     try {
-      const machine = this.#supervised();
-      const files = stoppedFilesOf(world, (act) => this.#after(random.below(50), () => this.deliver(act)));
+      const io = world.newIo(() => this.#stirred());
+      this.#io = io;
+      const machine = this.#supervised(io);
+      const files = stoppedFilesOf(io);
       const directory = world.options.repairs ? repairDirectoryOf(world, watchedLog, () => machine.nowMs()) : undefined;
       const parts = { machine, stored: directory && { directory, files }, log: watchedLog, electionMs };
       this.#supervisor = new Supervisor({ ...parts, decisions: watchedDecisions(world) });
+      this.#halted = new HaltedProcess(world, io, this.#supervisor);
       this.#supervisor.start();
     } catch (error) {
       this.#failed(error);
       return;
     }
     this.#tickAfter(random.below(heartbeatMs), heartbeatMs / world.clockRate, this.#supervisor);
-    this.#runPending();
-    this.enter(() => {});
+    this.#run(() => {});
   }
 
   /** Each server, and each time between two, has connections of its own. */
   #beginLife(): void {
     this.life = ++this.#lives;
     this.#held = [];
-    this.asleep = this.#tickDue = this.#turnDue = this.#diskDue = false;
+    this.asleep = this.#tickDue = this.#turnDue = this.#diskDue = this.#isLookDue = this.#isLeaving = false;
     this.#restedAtMs = Number.POSITIVE_INFINITY;
   }
 
-  #supervised(): SupervisedMachine {
+  #supervised(io: SimIo): SupervisedMachine {
     const host = () => this.host;
     return {
       get assembled() {
         return host()?.assembled;
       },
       nowMs: () => this.#parts.schedule.nowMs * this.world.clockRate,
-      damageOf: (cause) => (cause instanceof SimDamage ? cause.damage : undefined),
-      open: (done) => done(this.#open()),
+      damageOf: (cause) => {
+        const directory = this.#supervisor?.directory;
+        return directory && damageIn(cause, directory);
+      },
+      open: (done) => this.#open(io, done),
       serveClients() {},
       standBy() {},
       connect: () => {
@@ -154,7 +167,7 @@ export class Machine implements NetworkHost {
         return Object.assign(peers, { send });
       },
       close: (done) => {
-        this.#pending = () => this.#close(done);
+        this.#pending = () => this.#close(io, done);
       },
       stop: (ending) => {
         this.#pending = () => this.#exit(ending);
@@ -162,7 +175,7 @@ export class Machine implements NetworkHost {
     };
   }
 
-  #open(): { readonly cause: unknown } | undefined {
+  #open(io: SimIo, done: (failure?: { readonly cause: unknown }) => void): void {
     const { checker, begun } = this.#parts;
     const { world } = this;
     const assembled = (host: SimHost) => {
@@ -171,34 +184,37 @@ export class Machine implements NetworkHost {
       begun(host);
       checker.begins(host);
     };
-    try {
-      if (world.hasLostLog && world.disk.list(logFolder)?.some(isSegment) !== true)
-        throw new SimDamage({ cause: 'log', path: logFolder, error: 'there is no log' });
-      new SimHost(world, checker.viewOf(this.id), assembled, this.#supervisor);
-      return undefined;
-    } catch (cause) {
-      if (cause instanceof SimDamage) return { cause };
-      throw cause;
-    }
+    const failed = io.guard((cause: unknown) => {
+      if (cause instanceof Violation || cause instanceof SimCrash || isBug(cause)) throw cause;
+      done({ cause });
+    });
+    const opened = io.guard((storage: Storage) => {
+      try {
+        new SimHost({ world, io, storage, witness: checker.viewOf(this.id), assembled, link: this.#supervisor });
+      } catch (cause) {
+        if (this.#supervisor?.damageOf(cause) === undefined) throw cause;
+        return void storage.close(undefined).then(() => failed(cause), io.end);
+      }
+      done();
+    });
+    openStorage(world, io).then(opened, failed);
   }
 
-  #close(done: () => void): void {
+  #close(io: SimIo, done: () => void): void {
     const { host, world } = this;
     check(this.#supervisor !== undefined, 'a process runs');
     this.host = undefined;
-    this.#halted = new HaltedProcess(world, this.#supervisor);
-    const { crashAtCall } = world.disk;
-    world.kill();
-    world.disk.crashAtCall = crashAtCall;
+    this.#halted = new HaltedProcess(world, io, this.#supervisor);
     this.#beginLife();
     this.#parts.network.ended(this.id);
     this.#parts.ended(this, host, 'halted');
-    this.deliver(done);
-    this.enter(() => {});
+    host?.server.stop();
+    (host?.storage.close(undefined) ?? Promise.resolve()).then(io.guard(done), io.end);
+    this.#run(() => {});
   }
 
   #exit(ending: Ending): void {
-    if (ending.why === 'failed') throw ending.cause;
+    if (ending.why === 'failed') return this.#failed(ending.cause);
     if (ending.why === 'removed') return this.#end('removed', () => this.world.kill());
     rule(ending.why !== 'diverged' || this.world.mayDiverge, () => 'a member finds a conflict where there is none');
     // The operator has to replace a member that does not know its peers.
@@ -216,15 +232,24 @@ export class Machine implements NetworkHost {
 
   deliver(act: (process: PeerProcess) => void): void {
     const halted = this.#halted;
-    if (halted === undefined) return this.enter(act);
-    this.world.nowMs = this.#parts.schedule.nowMs;
-    try {
-      act(halted);
-      while (this.#halted === halted && this.#pending === undefined && this.world.disk.runSoon());
-    } catch (error) {
-      return this.#failed(error);
-    }
-    if (!this.#runPending()) this.#arrange(false);
+    if (halted === undefined) this.enter(act);
+    else this.#run(() => act(halted), false);
+  }
+
+  /** Something has happened in a promise of the process, so the machine must look at it. */
+  #stirred(): void {
+    if (this.#isRunning || this.#isLookDue) return;
+    this.#isLookDue = true;
+    this.#after(0, () => {
+      this.#isLookDue = false;
+      this.#inBackground(() => {});
+    });
+  }
+
+  /** Runs work of the storage, which goes on without a server too. */
+  #inBackground(act: () => void): void {
+    if (this.asleep) this.#held.push({ act: () => this.#run(act), ofClient: false });
+    else this.#run(act);
   }
 
   hasRemoved(id: MemberId): boolean {
@@ -237,7 +262,7 @@ export class Machine implements NetworkHost {
    */
   enter(act: (host: SimHost) => void, ofClient = false): void {
     const { host } = this;
-    if (host === undefined) return;
+    if (host === undefined || this.#isLeaving) return;
     if (!this.asleep) {
       this.#run(() => act(host));
       return;
@@ -247,7 +272,7 @@ export class Machine implements NetworkHost {
   }
 
   sleep(): void {
-    if (this.host !== undefined) this.asleep = true;
+    if (this.host !== undefined && !this.#isLeaving) this.asleep = true;
   }
 
   /** Wakes the process. Queued input and late timers are handled in a random order. */
@@ -292,7 +317,7 @@ export class Machine implements NetworkHost {
       host.beforeStop(() =>
         // This must not run inside the member's current call.
         this.#parts.schedule.after(0, () => {
-          if (this.life === life) this.#leave(host);
+          if (this.life === life) this.enter(() => this.#leave(host));
         }),
       );
     });
@@ -304,17 +329,11 @@ export class Machine implements NetworkHost {
   }
 
   #leave(host: SimHost): void {
-    try {
-      // An entry that takes several turns is finished before the process stops.
-      try {
-        host.stop();
-      } finally {
-        this.#parts.checker.follow(host);
-      }
-      this.#end('stopped', () => this.world.kill());
-    } catch (error) {
-      this.#failed(error);
-    }
+    this.#isLeaving = true;
+    const left = host.io.guard(() => {
+      this.#pending = () => this.#end('stopped', () => this.world.kill());
+    });
+    host.stop().then(left, host.io.end);
   }
 
   /** Destroys the machine and its disk. */
@@ -328,7 +347,7 @@ export class Machine implements NetworkHost {
     if (this.life === 0) return;
     this.life = 0;
     this.host = undefined;
-    this.#supervisor = this.#halted = this.#pending = undefined;
+    this.#io = this.#supervisor = this.#halted = this.#pending = undefined;
     this.asleep = false;
     then();
     this.#parts.network.ended(this.id);
@@ -338,39 +357,55 @@ export class Machine implements NetworkHost {
 
   /** `more`: this was input and not the end of a turn, so a turn has to follow. */
   #run(act: () => void, more = true): void {
-    const { host, life } = this;
-    if (host === undefined) return;
-    this.world.nowMs = this.#parts.schedule.nowMs;
+    const { life, world } = this;
+    const io = this.#io;
+    if (io === undefined) return;
+    world.nowMs = this.#parts.schedule.nowMs;
+    const wasRunning = this.#isRunning;
+    this.#isRunning = true;
     try {
+      io.throwIfEnded();
       act();
-      while (this.world.disk.runSoon());
+      while (!io.hasEnded && world.disk.runSoon());
+      io.throwIfEnded();
     } catch (error) {
-      this.#parts.looked(host);
-      this.#failed(error);
+      this.#isRunning = wasRunning;
+      if (this.host !== undefined && !(error instanceof Violation)) this.#parts.looked(this.host);
+      if (this.life === life) this.#failed(error);
       return;
     }
-    this.#parts.checker.look(host);
-    this.#parts.looked(host);
-    if (this.life !== life) return;
-    if (this.#runPending()) return;
-    if (this.isServing) {
-      this.world.hasLostLog = false;
-      this.world.isDamaged = this.world.values.badBlocks.size > 0;
+    this.#isRunning = wasRunning;
+    const { host } = this;
+    if (host !== undefined) {
+      this.#parts.checker.look(host);
+      this.#parts.looked(host);
+    }
+    if (this.life !== life || this.#runPending()) return;
+    if (this.isServing && world.isDamaged) {
+      world.hasLostLog = false;
+      world.isDamaged = world.files.damagedBlocks.length > 0;
     }
     this.#arrange(more);
   }
 
   #failed(error: unknown): void {
-    const { random } = this.#parts;
-    if (error instanceof SimCrash) this.powerFails(random.pick(['drop', 'keep', 'tear', 'tear']));
-    else if (error instanceof DiskFailure) this.#end('disk failed', () => this.world.kill());
-    else throw error;
+    const { world } = this;
+    if (error instanceof SimCrash) return this.powerFails(this.#parts.random.pick(['drop', 'keep', 'tear', 'tear']));
+    const isOfDisk = error instanceof SimExit || error instanceof DamagedFile || codeOf(error) !== 'UNKNOWN';
+    if (!isOfDisk) throw error;
+    const hasReason =
+      world.isDamaged || (this.#io?.failures ?? 0) > 0 || (error instanceof DiskFailure && error.code !== 'ENOENT');
+    if (!hasReason)
+      throw new Violation(`a process ended itself although its disk works: ${error}; ${world.lastError}`, {
+        cause: error,
+      });
+    this.#end('disk failed', () => world.kill());
   }
 
   /** Schedules the work that follows from what has just happened. */
   #arrange(more: boolean): void {
     const { schedule, random } = this.#parts;
-    if (more && !this.#turnDue) {
+    if (more && this.host !== undefined && !this.#turnDue) {
       this.#turnDue = true;
       this.#after(random.below(1500) / 1000, () => {
         this.#turnDue = false;
@@ -382,7 +417,7 @@ export class Machine implements NetworkHost {
       const stalledMs = Math.max(0, this.diskStallsToMs - schedule.nowMs);
       this.#after(stalledMs + this.diskMs * (0.3 + random.below(1000) / 700), () => {
         this.#diskDue = false;
-        this.deliver((running) => running.diskTurn());
+        this.#inBackground(() => this.world.disk.turn());
       });
     }
   }
@@ -390,7 +425,7 @@ export class Machine implements NetworkHost {
   #endTurn(): void {
     const { host } = this;
     if (this.asleep) this.enter(() => {});
-    else if (host !== undefined) this.#run(() => this.#restAfter(host.endTurn()), false);
+    else if (host !== undefined && !this.#isLeaving) this.#run(() => this.#restAfter(host.endTurn()), false);
   }
 
   /** Schedules one turn at the earliest time that any resting work has asked for. */
@@ -416,22 +451,13 @@ export class Machine implements NetworkHost {
   }
 
   #tick(): void {
+    const { life } = this;
+    this.#run(() => this.#io?.runTimers(), false);
+    if (this.life !== life) return;
     this.deliver((running) => {
       running.tick();
-      this.#scrub();
       this.#supervisor?.tick();
     });
-  }
-
-  /** Finds damaged blocks now and then. One that a compaction has dropped is gone. */
-  #scrub(): void {
-    const { values } = this.world;
-    if (values.badBlocks.size === 0 || !this.isServing || !this.#parts.random.oneIn(10)) return;
-    const rows = rowsOf(values.load());
-    for (const main of values.badBlocks.keys()) {
-      if (!rows.some((row) => row.main === main)) values.badBlocks.delete(main);
-      else this.#supervisor?.report({ kind: 'scrubbed', damage: valuesDamage(`block ${main} is damaged`) });
-    }
   }
 
   #after(ms: number, act: () => void): void {

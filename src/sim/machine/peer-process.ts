@@ -1,21 +1,31 @@
 /** A process as the other members see it: a member that runs, or one that waits for its repair. */
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
+import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
+import type { FileIntake } from '../../disk/transfer/incoming-files.js';
 import type { Serve } from '../../http/exchange.js';
 import { ask } from '../../http/fixtures/value-exchange.js';
 import type { PeerAnswer, PeerRequest } from '../../member/peers/peers.js';
 import type { Message } from '../../wire/raftpb/types.js';
+
+export interface PostedSnapshot {
+  readonly message: Message;
+  readonly database: Bytes;
+  /** The token of the file transfer that delivered the revisions, if there was one. */
+  readonly transfer: string | undefined;
+}
 
 export interface PeerProcess {
   /** The machine's own clock, and how far it advances while the world's clock advances by 1. */
   readonly clockMs: number;
   readonly rate: number;
   tick(): void;
-  /** Completes one disk call. Returns false if there is none. */
-  diskTurn(): boolean;
   received(message: Message): void;
-  /** Handles a snapshot message and its database. Calls `done` when the database has been accepted. */
-  receivedSnapshot(message: Message, database: Bytes, done: () => void): void;
+  /** Stores the database of a snapshot, and then handles its message. */
+  receivedSnapshot(posted: PostedSnapshot, done: (isKept: boolean) => void): void;
+  /** See `PeerEvents`. */
+  receiveFiles(): FileIntake | undefined;
+  exportFiles(): ExportedFiles | undefined;
   /** Handles a request from another member to this one's peer port. */
   serve(request: PeerRequest, answer: (answer: PeerAnswer) => void): void;
   isRemoved(id: MemberId): boolean;

@@ -1,17 +1,23 @@
 /**
- * A simulated machine: its disk, values and clocks, which outlive the processes that run on it (`host.ts`).
+ * A simulated machine: its disk and clocks, which outlive the processes that run on it (`host.ts`).
  *
- * A `SimCrash` thrown from any call of a process means that the power has failed. The process has ended, and
+ * A `SimCrash` means that the power has failed. The process has ended, and
  * `world.crash` decides what is left on the disk.
  */
 import type { Random } from '../../base/random.js';
+import { blockBytesMax } from '../../disk/values/block.js';
+import { defaultFileBytes } from '../../disk/values/stored-values.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { MemberOptions } from '../../member/options.js';
 import type { WalBatch } from '../../member/world.js';
+import { segmentBytes as fullSegmentBytes } from '../../wire/wal/format.js';
+import { TurnMeter } from '../checkers/turns.js';
 import type { Fault } from '../faults/faults.js';
 import { type CrashMode, SimDisk } from './disk.js';
+import { countPath, noPathCounts } from './engine-paths.js';
+import { SimIo } from './io.js';
 import { soloSite } from './site.js';
-import { ValuesImage } from './values.js';
+import { StoredFiles, valuesFolder } from './stored-files.js';
 
 /** Exists and is durable before the member starts for the first time. */
 export const dataDir = '/data';
@@ -21,6 +27,9 @@ export interface WorldOptions {
   readonly snapshotCount: number;
   readonly catchUpEntries: number;
   readonly segmentBytes: number;
+  readonly blockBytes: number;
+  readonly fileBytes: number;
+  readonly cacheBytes?: number;
   readonly walsMax: number;
   readonly snapshotsMax: number;
   readonly compactionBatchLimit: number;
@@ -45,20 +54,21 @@ export interface LogObserver {
 export class Counts {
   starts = 0;
   snapshots = 0;
-  cuts = 0;
-  purges = 0;
+  /** Starts and restores that have used a saved index. */
+  indexesKept = 0;
   repairs = 0;
   /** Repairs from a peer. `repairs` counts torn writes. */
   rebuilds = 0;
   /** Halts that have ended on the same files. */
   reloads = 0;
-  entriesReplayed = 0;
 }
 
 export class SimWorld {
   readonly disk: SimDisk;
-  readonly values: ValuesImage;
+  readonly files: StoredFiles;
   readonly counts = new Counts();
+  readonly turns = new TurnMeter();
+  readonly paths = noPathCounts();
   nowMs = 0;
   /** How far the machine's clock advances while the simulated time advances by 1. */
   clockRate = 1;
@@ -71,6 +81,11 @@ export class SimWorld {
   /** An incident has given this member, or a peer, other data or another history. */
   mayBeWrong = false;
   mayDiverge = false;
+  /** Reads of the value store fail until then, and the next `failingReads` do. */
+  readsFailUntilMs = 0;
+  failingReads = 0;
+  /** The last error that the storage has logged. */
+  lastError = '';
 
   constructor(
     readonly random: Random,
@@ -78,19 +93,45 @@ export class SimWorld {
     readonly site = soloSite,
   ) {
     this.disk = new SimDisk(random.fork());
-    this.values = new ValuesImage(options.fault, () => this.nowMs);
+    this.files = new StoredFiles(this.disk);
     this.disk.makeDirectoryNow(dataDir);
     this.disk.syncDirectoryNow('/');
+  }
+
+  /** Creates the port of a new process. See `SimIoParts` for `stirred`. */
+  newIo(stirred: () => void = () => {}): SimIo {
+    const { disk, options, paths } = this;
+    this.turns.isServing = () => false;
+    const sizes = new Map<number, number>();
+    const scaled = (bytes: number) => {
+      if (!sizes.has(bytes)) sizes.set(bytes, scaledSize(options, bytes));
+      return sizes.get(bytes) ?? bytes;
+    };
+    return new SimIo({
+      disk,
+      random: this.random.fork(),
+      nowMs: () => this.nowMs * this.clockRate,
+      scaled,
+      stirred,
+      called: (call, isBlocking) => {
+        countPath(paths, call, isBlocking);
+        if (isBlocking) this.turns.blocked(call, this.nowMs);
+      },
+      fails: (call) => call.kind === 'read' && call.path.startsWith(`${valuesFolder}/`) && this.#failsRead(),
+    });
+  }
+
+  #failsRead(): boolean {
+    if (this.failingReads === 0) return this.nowMs < this.readsFailUntilMs;
+    this.failingReads--;
+    return true;
   }
 
   /** Takes a snapshot of the volume. The result goes back to it, once, while no process runs. */
   snapshot(): () => void {
     const restoreDisk = this.disk.snapshot();
-    const durable = [...this.values.durable];
     return () => {
       restoreDisk();
-      this.values.clear();
-      this.values.durable = durable;
       this.isDamaged = true;
     };
   }
@@ -98,17 +139,31 @@ export class SimWorld {
   /** Simulates a power failure, or completes one that a call has reported. */
   crash(mode: CrashMode): void {
     this.disk.crash(mode);
-    this.#restart(mode);
+    this.#restart();
   }
 
   /** Kills only the process. Everything that it has written is there, durable or not. */
   kill(): void {
     this.disk.kill();
-    this.#restart('tear');
+    this.#restart();
   }
 
-  #restart(mode: CrashMode): void {
-    this.values.crash(this.random, mode);
+  #restart(): void {
     this.nowMs += 1 + this.random.below(3000);
   }
+}
+
+/** Shrinks a size of production. Blocks and value files get the sizes in the options, and all sizes keep their order. */
+function scaledSize({ blockBytes, fileBytes, segmentBytes }: WorldOptions, bytes: number): number {
+  if (bytes === fullSegmentBytes) return segmentBytes;
+  if (bytes >= defaultFileBytes) return Math.round((bytes / defaultFileBytes) * fileBytes);
+  const share = Math.log(bytes / blockBytesMax) / Math.log(defaultFileBytes / blockBytesMax);
+  return Math.round(blockBytes * (fileBytes / blockBytes) ** share);
+}
+
+/** Draws the sizes of the value store. */
+export function storeSizes(random: Random): Pick<WorldOptions, 'blockBytes' | 'fileBytes' | 'cacheBytes'> {
+  // A member with a small cache has no worker.
+  const cacheBytes = random.pick([4 << 20, 32 << 20]);
+  return { blockBytes: random.pick([64, 128, 256]), fileBytes: random.pick([512, 1024, 4096]), cacheBytes };
 }

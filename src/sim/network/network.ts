@@ -8,21 +8,18 @@
  *
  * A link has one direction. `LinkQuality` decides how much is lost or delayed.
  */
-import { concatBytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
 import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/peers/peers.js';
 import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
 import { AppendDecoder, AppendEncoder } from '../../wire/peer/append-stream.js';
-import { MessageDecoder, MessageEncoder, writeUint64 } from '../../wire/peer/message-stream.js';
-import { SnapshotPostReader } from '../../wire/peer/snapshot-post.js';
-import { Writer } from '../../wire/proto/writer.js';
-import { messageSize, writeMessage } from '../../wire/raftpb/codec.js';
+import { MessageDecoder, MessageEncoder } from '../../wire/peer/message-stream.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { PeerProcess } from '../machine/peer-process.js';
 import type { SimPort } from '../machine/site.js';
 import type { Schedule } from '../schedule.js';
 import { Post, Stream } from './link.js';
+import { sendSnapshotOver } from './snapshots.js';
 
 /** A machine as the network sees it. */
 export interface NetworkHost {
@@ -129,7 +126,9 @@ export class SimNetwork {
       }
       this.snapshots++;
       this.onSend(station.id, message);
-      this.link(station, other).sendSnapshot(message, dump, done);
+      // The files are exported in the same turn as the dump was opened, so that both show the same state.
+      const files = peers.supports(to, 'format-4') ? host.exportFiles() : undefined;
+      sendSnapshotOver(this.link(station, other), { message, dump, files }, done);
     };
     return { send, sendSnapshot, peers };
   }
@@ -209,11 +208,6 @@ class SimPeers implements Peers {
   }
 }
 
-/** How much of a database is read, and how much is planned, in one step. */
-const pieceBytes = 16 << 10;
-const planBytes = 64 << 10;
-const answerWithinMs = 10_000;
-
 /** One direction between two machines. */
 class Link {
   readonly #appends: Stream;
@@ -278,14 +272,14 @@ class Link {
 
   /** Delivers a message. */
   arrive(message: Message): void {
-    for (const each of this.#tampered(message))
+    for (const each of this.tampered(message))
       this.to.deliver((host) => {
         if (!host.isRemoved(this.from.id)) host.received(each);
         else this.#notifyRemoved();
       });
   }
 
-  #tampered(message: Message): readonly Message[] {
+  tampered(message: Message): readonly Message[] {
     return this.network.tampering.arrives?.(message) ?? [message];
   }
 
@@ -312,61 +306,6 @@ class Link {
       if (!this.blocked && !this.lost) arrived();
     });
   }
-
-  /** Sends a snapshot. The dump is read piece by piece, and the receiver uses the database only once it is complete. */
-  sendSnapshot(message: Message, dump: DatabaseDump, done: (arrived: boolean) => void): void {
-    const { schedule, random } = this.network;
-    const [fromLife, toLife] = [this.from.life, this.to.life];
-    const reader = new SnapshotPostReader();
-    const pieces: Uint8Array[] = [];
-    let planned = false;
-    let first: Uint8Array | undefined = headOf(message);
-    let open = true;
-    const ended = (arrived: boolean) => {
-      if (this.from.life !== fromLife || !open) return;
-      open = false;
-      this.from.deliver(() => {
-        dump.close();
-        done(arrived);
-      });
-    };
-    const next = () => {
-      if (this.from.life !== fromLife) return;
-      if (this.blocked || this.lost || this.to.life !== toLife || toLife === 0) return ended(false);
-      this.from.deliver(() => {
-        const isPlanned = planned;
-        const piece = first ?? (isPlanned ? dump.next(1 + random.below(pieceBytes)) : undefined);
-        if (!isPlanned) planned = dump.plan(planBytes);
-        first = undefined;
-        if (piece !== undefined) for (const part of cut(piece.slice(), random)) pieces.push(reader.add(part));
-        if (!isPlanned || piece !== undefined) return schedule.after(this.latencyMs(), next);
-        const [arrived] = reader.message === undefined ? [] : this.#tampered(reader.message);
-        if (arrived === undefined) return ended(false);
-        // A missing response counts as a failure.
-        schedule.after(answerWithinMs, () => ended(false));
-        this.to.deliver((host) =>
-          host.receivedSnapshot(arrived, concatBytes(pieces), () =>
-            schedule.after(this.latencyMs(), () => ended(true)),
-          ),
-        );
-      });
-    };
-    schedule.after(this.latencyMs(), next);
-  }
-}
-
-function headOf(message: Message): Uint8Array {
-  const size = messageSize(message);
-  const writer = new Writer(size + 8);
-  writeUint64(writer, size);
-  writeMessage(writer, message);
-  return writer.copy();
-}
-
-function* cut(bytes: Uint8Array, random: Random): Iterable<Uint8Array> {
-  const at = random.below(bytes.length + 1);
-  if (at > 0) yield bytes.subarray(0, at);
-  if (at < bytes.length) yield bytes.subarray(at);
 }
 
 export type { Link };

@@ -77,7 +77,7 @@ export const leases: readonly Scenario[] = [
       // The bug recurses until the stack overflows. This reports its first round.
       lessor.renew = () => rule(false, () => 'the leader forwards a renewal to itself');
       // A leadership transfer cannot succeed either, so the process stops without one.
-      host.stop();
+      host.server.stop();
       leader.kill();
       same('result of the renewal', results.join(), 'stopped');
     },

@@ -10,13 +10,12 @@ export const snapshots: readonly Scenario[] = [
     holds: 'the database of an accepted snapshot is not purged because of a newer one that raft has not seen',
     cluster: { snapshotsMax: 1 },
     /** Databases are purged by count, like snapshot files. */
-    fault({ snaps, id }, { machines }) {
-      const { purge } = snaps;
-      const disk = machines.find((machine) => machine.id === id)?.world.disk;
-      snaps.purge = (keep, done) => {
-        const databases = (disk?.list(snapFolder) ?? []).filter((name) => name.endsWith('.snap.db')).sort();
-        for (const name of databases.slice(0, -keep)) disk?.removeNow(`${snapFolder}/${name}`);
-        purge.call(snaps, keep, done);
+    fault({ storage, io }) {
+      const { saveSnapshot } = storage;
+      storage.saveSnapshot = (snapshot, done, failed) => {
+        const databases = io.listNow(snapFolder).filter((name) => name.endsWith('.snap.db'));
+        for (const name of databases.slice(0, -1)) io.removeNow(`${snapFolder}/${name}`);
+        saveSnapshot.call(storage, snapshot, done, failed);
       };
     },
     seen: /a process ended itself/,
@@ -38,7 +37,7 @@ export const snapshots: readonly Scenario[] = [
       await cluster.until(() => indexOf(held.at(-1)) > indexOf(held[0]), 'a newer snapshot');
       cluster.cutOff(follower);
       const [older, newer] = [indexOf(held[0]), indexOf(held.at(-1))];
-      rule(host.databases.has(older) && host.databases.has(newer), () => 'the follower does not have both databases');
+      rule(host.hasDatabase(older) && host.hasDatabase(newer), () => 'the follower does not have both databases');
       host.received = received;
       cluster.reach(host, () => {
         for (const message of held.slice(0, 1)) host.received(message);

@@ -6,6 +6,7 @@ import { DamageInjector, noDamageCounts } from '../faults/damage-injector.js';
 import { firstSeedThatShows } from '../faults/detection.js';
 import { FaultInjector } from '../faults/fault-injector.js';
 import { incidentFaults, repairFaults } from '../faults/faults.js';
+import { addPathCounts, noPathCounts, type PathCounts } from '../machine/engine-paths.js';
 import { usesV2 } from '../v2/users.js';
 import { SimCluster } from './cluster.js';
 import { simulateIncident } from './incidents.js';
@@ -13,7 +14,7 @@ import { seedsFrom } from './runs.js';
 
 export const clusterRunMs = 60_000;
 
-export interface ClusterTotals {
+export interface ClusterTotals extends PathCounts {
   runs: number;
   simulatedSeconds: number;
   starts: number;
@@ -51,6 +52,7 @@ export function noClusterTotals(): ClusterTotals {
     ...none,
     ...more,
     ...members,
+    ...noPathCounts(),
     keys: 0,
     indexesKept: 0,
     messages: 0,
@@ -142,7 +144,10 @@ function add(cluster: SimCluster, totals: ClusterTotals): void {
   for (const { events } of clients.watches) totals.watchEvents += events;
   if (checker.model.store.compacted > 0) totals.compactions++;
   totals.expired += checker.expired;
-  for (const { world } of cluster.machines) totals.indexesKept += world.values.index.loaded;
+  for (const { world } of cluster.machines) {
+    totals.indexesKept += world.counts.indexesKept;
+    addPathCounts(totals, world.paths);
+  }
   totals.keys += checker.model.store.keysOf('', '', checker.revision).length;
   totals.added += cluster.operator.counts.added;
   totals.promoted += cluster.operator.counts.promoted;

@@ -16,6 +16,7 @@ import { storeLease } from '../../v2/marker-leases.js';
 import { confChangeType, type Entry } from '../../wire/raftpb/types.js';
 import { rule, same } from '../checkers/checker.js';
 import { ClusterChecker, clockRateMax } from '../checkers/cluster-checker.js';
+import { debtOf } from '../checkers/debt.js';
 import { Inspection } from '../checkers/inspection.js';
 import { Administrator, storeText } from '../clients/administrator.js';
 import { ClientWire, DirectCall, type Metadata, type RunInProcess, type SimCall } from '../clients/calls.js';
@@ -28,7 +29,7 @@ import type { SimHost } from '../machine/host.js';
 import { Machine } from '../machine/machine.js';
 import type { PeerProcess } from '../machine/peer-process.js';
 import { founder } from '../machine/site.js';
-import { SimWorld, type WorldOptions } from '../machine/world.js';
+import { SimWorld, storeSizes, type WorldOptions } from '../machine/world.js';
 import { SimNetwork } from '../network/network.js';
 import { Schedule } from '../schedule.js';
 import { usesV2, V2Users } from '../v2/users.js';
@@ -78,7 +79,7 @@ export class SimCluster {
       member: { ...options.member, servesV2: usesV2(seed) },
     };
     this.network = new SimNetwork(schedule, random.fork());
-    if (random.oneIn(4)) this.network.unannounced = ['lease-batches', 'bound-proposals'];
+    if (random.oneIn(4)) this.network.unannounced = ['format-4', 'lease-batches', 'bound-proposals'];
     tamper(fault, this.network);
     const nowMs = () => schedule.nowMs;
     this.checker = new ClusterChecker(nowMs);
@@ -174,7 +175,8 @@ export class SimCluster {
     for (const machine of this.machines) {
       machine.world.disk.fails = () => undefined;
       machine.world.disk.crashAtCall = Number.POSITIVE_INFINITY;
-      machine.world.values.failingReads = machine.world.values.readsFailUntilMs = 0;
+      machine.world.disk.capacityBytes = Number.POSITIVE_INFINITY;
+      machine.world.failingReads = machine.world.readsFailUntilMs = 0;
       machine.diskMs = 0.3;
       machine.diskStallsToMs = 0;
       machine.wake();
@@ -205,6 +207,10 @@ export class SimCluster {
       const reach = (act: () => void) => this.reach(host, act);
       await new Inspection(host, checker, this.random, { until, settle, reach, revisionsMax }).run();
       await this.v2?.inspect(host, until);
+    }
+    for (const { host, world } of this.#members()) {
+      const debt = () => host && debtOf(host, world);
+      rule(await this.schedule.run(restWithinMs, () => debt() === undefined), () => `debt is left at rest: ${debt()}`);
     }
     if (repairs) return;
     const isForV2 = (lease: bigint) => lease >> 48n === storeLease >> 48n;
@@ -363,6 +369,7 @@ function worldOptions(random: Random, fault: ClusterFault): WorldOptions {
     snapshotCount: 10 + random.below(random.pick([30, 300])),
     catchUpEntries: random.below(random.pick([2, 20, 200])),
     segmentBytes: random.pick([8192, 32_768, 65_536]),
+    ...storeSizes(random),
     walsMax: 1 + random.below(3),
     snapshotsMax: 1 + random.below(3),
     compactionBatchLimit: random.pick([5, 1000]),

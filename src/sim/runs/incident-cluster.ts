@@ -4,7 +4,7 @@
  * answer.
  */
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import { text, utf8 } from '../../base/bytes.js';
+import { utf8 } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import { clusterIdOf } from '../../cluster/ids.js';
 import type { Member } from '../../cluster/member.js';
@@ -15,7 +15,6 @@ import type { Fault } from '../faults/faults.js';
 import { Machine } from '../machine/machine.js';
 import type { PeerProcess } from '../machine/peer-process.js';
 import { founder } from '../machine/site.js';
-import { rowsOf } from '../machine/values.js';
 import { SimWorld, type WorldOptions } from '../machine/world.js';
 import { SimNetwork } from '../network/network.js';
 import { Schedule } from '../schedule.js';
@@ -44,6 +43,9 @@ export class IncidentCluster {
       snapshotCount: random.pick([5, 5, 1000]),
       catchUpEntries: random.pick([1, 1, 200]),
       segmentBytes: 8192,
+      // Each revision has a block of its own, and no file fills up, so that none is compressed.
+      blockBytes: 32,
+      fileBytes: random.pick([8192, 1 << 20]),
     };
     const member = { hashCheckMs: 3000, strictReconfigCheck: true, preVote: !random.oneIn(4) };
     const rest = { walsMax: 2, snapshotsMax: 2, compactionBatchLimit: 1000, diskPace: 3 };
@@ -156,10 +158,5 @@ export class IncidentCluster {
   }
 }
 
-/** Whether the committed values on a machine's disk have all of these texts. */
-export function stores({ world }: Machine, values: readonly string[]): boolean {
-  const all = rowsOf(world.values.load())
-    .map(({ value }) => text(value))
-    .join();
-  return values.every((value) => all.includes(value));
-}
+/** Whether the values on a machine's disk have all of these texts. */
+export const stores = ({ world }: Machine, values: readonly string[]): boolean => world.files.contain(values);

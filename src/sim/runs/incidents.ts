@@ -2,7 +2,7 @@
  * Incidents in which a repair could do harm, each with the outcome that the rules demand. The seed chooses the incident,
  * the size of the cluster, the victims and the timing. The numbers are those of `docs/internals/decisions/repair.md`.
  */
-import { text, utf8 } from '../../base/bytes.js';
+import { utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
 import { quorumOf } from '../../cluster/readiness.js';
 import {
@@ -16,7 +16,6 @@ import { rule } from '../checkers/checker.js';
 import type { Fault } from '../faults/faults.js';
 import type { Machine } from '../machine/machine.js';
 import { logFolder, memberFolder } from '../machine/repairs.js';
-import { rowsOf } from '../machine/values.js';
 import { IncidentCluster, stores } from './incident-cluster.js';
 
 /** `written` has been acknowledged, and every member has it. `empty` takes each voter back to before its first start. */
@@ -27,16 +26,19 @@ const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const readAll = (cluster: IncidentCluster, machine: Machine, serializable = true) =>
   cluster.call(machine, 'KV/Range', RangeRequestSchema, { ...everything, serializable });
 
+const liveBlocksOf = ({ world }: Machine) =>
+  world.files.read()?.blocks.filter(({ liveRows }) => liveRows.length > 0) ?? [];
+
 /** `place` counts the stored revisions. */
 function harm(cluster: IncidentCluster, machine: Machine, kind: Harm, place: number): void {
   const { world } = machine;
   const { random } = cluster;
   world.isDamaged = true;
   if (kind === 'catalog' || kind === 'log' || random.oneIn(2)) cluster.stop([machine]);
-  if (kind === 'catalog') world.values.isDamaged = true;
+  if (kind === 'catalog') world.files.damageCatalog(random);
   else if (kind === 'log')
     for (const name of world.disk.list(logFolder) ?? []) world.disk.removeNow(`${logFolder}/${name}`);
-  else world.values.badBlocks.set(rowsOf(world.values.load())[place]?.main ?? 0, kind);
+  else for (const block of liveBlocksOf(machine).slice(place, place + 1)) world.files.damageBlock(block, kind);
   if (!machine.up) world.crash('keep');
   cluster.start([machine]);
   if (random.oneIn(2)) readAll(cluster, machine);
@@ -47,8 +49,7 @@ function harm(cluster: IncidentCluster, machine: Machine, kind: Harm, place: num
 function falsify(cluster: IncidentCluster, machine: Machine, at: 0 | -1 = 0): void {
   const { world } = machine;
   cluster.stop([machine]);
-  for (const { main, sub, value } of rowsOf(world.values.load()).slice(at).slice(0, 1))
-    world.values.overwrite(main, sub, utf8(text(value).replace('right', 'wrong')));
+  for (const block of liveBlocksOf(machine).slice(at).slice(0, 1)) world.files.falsify(block, 'right', 'wrong');
   world.mayBeWrong = true;
   cluster.start([machine]);
 }
@@ -84,7 +85,7 @@ const incidents = {
     const { random, schedule, machines } = cluster;
     const ms = random.pick([1, 500, 2000, 8000]);
     for (const machine of machines.slice(random.pick([0, 0, 1, 2]))) {
-      machine.world.values.readsFailUntilMs = schedule.nowMs + ms;
+      machine.world.readsFailUntilMs = schedule.nowMs + ms;
       readAll(cluster, machine);
     }
     await cluster.run(ms);
@@ -163,7 +164,7 @@ const incidents = {
     await heals(cluster, written);
     // After a power failure in the middle of the move, the rest goes to the next folder.
     const isKept = [1, 2].some((n) =>
-      victim.world.disk.peek(`${memberFolder}/damaged/earlier-${n}/member/snap/values/store`),
+      victim.world.disk.peek(`${memberFolder}/damaged/earlier-${n}/member/snap/values/catalog`),
     );
     rule(!isRepaired || isKept, () => 'rule 4: data that no other member has was deleted');
   },

@@ -6,6 +6,7 @@
  */
 import { Random } from '../../base/random.js';
 import { rule } from '../checkers/checker.js';
+import { debtOf } from '../checkers/debt.js';
 import { Inspection } from '../checkers/inspection.js';
 import { SoloChecker } from '../checkers/solo-checker.js';
 import { Clients } from '../clients/clients.js';
@@ -13,20 +14,19 @@ import { isOrdinary, ordinaryOptions } from '../clients/ordinary-client.js';
 import { firstSeedThatShows } from '../faults/detection.js';
 import { type Fault, type MemberFault, memberViolations } from '../faults/faults.js';
 import { type CrashMode, SimCrash } from '../machine/disk.js';
+import { addPathCounts, noPathCounts, type PathCounts } from '../machine/engine-paths.js';
 import { SimHost } from '../machine/host.js';
-import { SimWorld, type WorldOptions } from '../machine/world.js';
+import { SimWorld, storeSizes, type WorldOptions } from '../machine/world.js';
 
 const modes: readonly CrashMode[] = ['drop', 'keep', 'tear'];
 /** Torn writes find the most faults, so they are drawn more often. */
 const anyMode: readonly CrashMode[] = ['drop', 'keep', 'tear', 'tear', 'tear'];
 
-export interface Totals {
+export interface Totals extends PathCounts {
   runs: number;
   crashes: number;
   starts: number;
   snapshots: number;
-  cuts: number;
-  purges: number;
   repairs: number;
   entries: number;
   answers: number;
@@ -41,8 +41,18 @@ export interface Totals {
 }
 
 export function noTotals(): Totals {
-  const none = { runs: 0, crashes: 0, starts: 0, snapshots: 0, cuts: 0, purges: 0, repairs: 0, entries: 0 };
-  return { ...none, answers: 0, unknown: 0, watchEvents: 0, compactions: 0, expired: 0, keys: 0, indexesKept: 0 };
+  const none = { runs: 0, crashes: 0, starts: 0, snapshots: 0, repairs: 0, entries: 0 };
+  return {
+    ...none,
+    ...noPathCounts(),
+    answers: 0,
+    unknown: 0,
+    watchEvents: 0,
+    compactions: 0,
+    expired: 0,
+    keys: 0,
+    indexesKept: 0,
+  };
 }
 
 /** The result of a life: a process that still runs, or a crash. */
@@ -70,7 +80,7 @@ class Run {
     let host: SimHost | undefined;
     world.disk.crashAtCall = world.disk.calls + crashAt;
     try {
-      const begun = new SimHost(world, this.checker);
+      const begun = await SimHost.alone(world, this.checker);
       host = begun;
       await begun.until(() => begun.ready, 'a member that serves');
       clients.meet(begun);
@@ -109,7 +119,13 @@ class Run {
     const life = await this.live(turns, Number.POSITIVE_INFINITY, true);
     if (life === 'crashed') throw new Error('the power did not fail');
     await this.#rest(life.host);
-    life.host.stop();
+    const isPaid = () => {
+      this.clients.listen(life.host);
+      return debtOf(life.host, this.world) === undefined;
+    };
+    await life.host.until(isPaid, 'the end of the background work');
+    await this.#rest(life.host);
+    await life.host.stopAlone();
     this.world.kill();
     const again = await this.live(0, Number.POSITIVE_INFINITY, true);
     if (again === 'crashed') throw new Error('the power did not fail');
@@ -138,13 +154,12 @@ class Run {
 
   add(totals: Totals): void {
     const { world, clients, checker } = this;
-    const { starts, snapshots, cuts, purges, repairs } = world.counts;
+    const { starts, snapshots, repairs, indexesKept } = world.counts;
     totals.runs++;
     totals.crashes += this.crashes;
     totals.starts += starts;
     totals.snapshots += snapshots;
-    totals.cuts += cuts;
-    totals.purges += purges;
+    addPathCounts(totals, world.paths);
     totals.repairs += repairs;
     totals.entries += checker.lastIndex;
     totals.answers += clients.answers;
@@ -152,7 +167,7 @@ class Run {
     for (const { events } of clients.watches) totals.watchEvents += events;
     if (checker.model.store.compacted > 0) totals.compactions++;
     totals.expired += checker.expired;
-    totals.indexesKept += world.values.index.loaded;
+    totals.indexesKept += indexesKept;
     totals.keys += checker.model.store.keysOf('', '', checker.revision).length;
   }
 }
@@ -161,13 +176,13 @@ export async function simulate(seed: number, totals: Totals, fault: Fault = 'non
   const run = new Run(seed, fault);
   const { random } = run;
   const long = random.oneIn(4);
-  const calls = long ? [30, 100, 300, 1000] : [30, 100, 200];
+  const calls = long ? [100, 300, 1000, 3000] : [100, 300, 600];
   for (let lives = 1 + random.below(long ? 6 : 2); lives > 0; lives--) {
     const turns = 10 + random.below(long ? 120 : 50);
     const life = await run.live(turns, 1 + random.below(random.pick(calls)), random.oneIn(3));
     if (life === 'crashed' || random.oneIn(3)) run.crash(random.pick(anyMode));
     else if (random.oneIn(2)) run.world.kill();
-    else stop(run, life.host);
+    else await stop(run, life.host);
   }
   await run.end(30);
   run.add(totals);
@@ -179,9 +194,9 @@ export async function seedThatShows(fault: MemberFault, seeds: Iterable<number>)
 }
 
 /** Stops the process. The power may fail during that too. */
-function stop(run: Run, host: SimHost): void {
+async function stop(run: Run, host: SimHost): Promise<void> {
   try {
-    host.stop();
+    await host.stopAlone();
     run.world.kill();
   } catch (error) {
     if (!(error instanceof SimCrash)) throw error;
@@ -227,7 +242,7 @@ async function crashAt(seed: number, { call, mode }: CrashPoint, totals: Totals,
   // Half of the runs crash a second time, while the member starts or soon after.
   const second = new Random(seed * 1000 + call);
   if (second.oneIn(2)) {
-    await run.live(10, 1 + second.below(40), true);
+    await run.live(10, 1 + second.below(80), true);
     run.crash(second.pick(anyMode));
   }
   await run.end(8);
@@ -241,10 +256,11 @@ function worldOptions(random: Random, fault: Fault): WorldOptions {
     snapshotCount: 5 + random.below(random.pick([5, 16, 40])),
     catchUpEntries: random.below(8),
     segmentBytes: random.pick([1024, 2048, 4096]),
+    ...storeSizes(random),
     walsMax: 1 + random.below(3),
     snapshotsMax: 1 + random.below(3),
     compactionBatchLimit: random.pick([2, 5, 1000]),
-    diskPace: random.pick([2, 3, 5]),
+    diskPace: random.pick([4, 8, 16]),
     member: { sliceCost: random.pick([40, 400, 8000]) },
   };
 }

@@ -16,7 +16,14 @@ test('the power fails at every call of the disk', async () => {
 test('120 members survive crashes, kills and stops', async () => {
   const totals = noTotals();
   await forRuns('node tools/sim.js', seedsFrom(1, 120), (seed) => simulate(seed, totals));
-  checkTotals(totals, { crashes: 100, snapshots: 200, cuts: 200, purges: 80, repairs: 1, answers: 2500 });
+  checkTotals(totals, {
+    crashes: 100,
+    snapshots: 200,
+    segmentsBegun: 200,
+    segmentsPurged: 80,
+    repairs: 1,
+    answers: 2500,
+  });
   checkTotals(totals, { watchEvents: 51, expired: 51, compactions: 51, keys: 10_001, indexesKept: 101 });
 });
 

@@ -10,7 +10,14 @@ import { checkTotals, forRuns, seedsFrom } from './runs.js';
 test('7 members survive crashes, kills and stops', async () => {
   const totals = noTotals();
   await forRuns('node tools/sim.js', seedsFrom(1, 7), (seed) => simulate(seed, totals));
-  checkTotals(totals, { crashes: 5, snapshots: 10, cuts: 10, purges: 4, answers: 125, indexesKept: 5 });
+  checkTotals(totals, {
+    crashes: 5,
+    snapshots: 10,
+    segmentsBegun: 10,
+    segmentsPurged: 4,
+    answers: 125,
+    indexesKept: 5,
+  });
 });
 
 const frequent: readonly MemberFault[] = [

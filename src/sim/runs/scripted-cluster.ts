@@ -242,6 +242,8 @@ function worldOptions(options: ScriptedClusterOptions, fault: ScriptedFault) {
     snapshotCount,
     catchUpEntries: 5,
     segmentBytes: 32_768,
+    blockBytes: 256,
+    fileBytes: 16_384,
     walsMax: 2,
     snapshotsMax,
     compactionBatchLimit,

@@ -5,11 +5,27 @@ import { test } from 'node:test';
 import { crc32c } from '../../base/crc32c.js';
 import { Random } from '../../base/random.js';
 import { SimDisk } from '../../sim/machine/disk.js';
-import { simLogFiles } from '../../sim/machine/storage.js';
 import type { Entry } from '../raftpb/types.js';
-import { EntryReader } from './entry-reader.js';
+import { EntryReader, type LogFiles } from './entry-reader.js';
 import { createWal } from './open.js';
 import { WalWriter } from './writer.js';
+
+function simLogFiles(disk: SimDisk, folder: string, writer: WalWriter): LogFiles {
+  return {
+    checksum: crc32c,
+    segments: () => writer.segments,
+    read({ name }, offset, length, done) {
+      const path = `${folder}/${name}`;
+      const result = () => disk.peek(path)?.subarray(offset, offset + length) ?? 'no such file';
+      disk.later(
+        'read',
+        path,
+        (failure) => done(failure?.message ?? result()),
+        () => {},
+      );
+    },
+  };
+}
 
 function written(random: Random) {
   const disk = new SimDisk(random.fork());

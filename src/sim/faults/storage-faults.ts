@@ -1,0 +1,101 @@
+/** Plants the faults of `faults.ts` that concern what is written and read back. */
+import { crc32c } from '../../base/crc32c.js';
+import { noMember } from '../../base/ids.js';
+import { silentLogger } from '../../base/logger.js';
+import type { Storage } from '../../disk/storage.js';
+import type { Page } from '../../disk/values/entry-table.js';
+import { entryHeaderBytes } from '../../disk/values/entry-table.js';
+import { headerBytes } from '../../disk/values/manifest-format.js';
+import { StoredValues } from '../../disk/values/stored-values.js';
+import { buckets } from '../../mvcc/buckets.js';
+import { openWalAt, walExists } from '../../wire/wal/open.js';
+import { SnapDirectory } from '../../wire/wal/snap-directory.js';
+import type { SimCall } from '../machine/disk.js';
+import type { SimIo } from '../machine/io.js';
+import { logFolder, snapFolder } from '../machine/repairs.js';
+import { valuesFolder } from '../machine/stored-files.js';
+import type { SimWorld } from '../machine/world.js';
+import type { Fault } from './faults.js';
+
+/** With the fault `commitReportedEarly`, only one of this many commits is written. */
+const commitsHeldBack = 8;
+
+/** The syncs that each fault leaves out. */
+const missingSyncs: Partial<Record<Fault, (call: SimCall, values: StoredValues) => boolean>> = {
+  folderNotSynced: ({ path }) => path === valuesFolder,
+  valuesNotSynced: ({ path }, { files }) => files?.last.path === path,
+  copyNotSynced: ({ path }, { files }) => path.endsWith('.values') && !files?.all.some((file) => file.path === path),
+  catalogNotSynced: ({ path }) => path === `${valuesFolder}/catalog`,
+  checkpointNotSynced: ({ path }, { manifest }) => path === `${valuesFolder}/catalog.tmp` && manifest === undefined,
+  transferNotSynced: ({ path }) => path.includes('/incoming/'),
+};
+
+export function plantBeforeOpening({ disk, options }: SimWorld): void {
+  const { fault, segmentBytes } = options;
+  disk.ignores = ({ kind, path }) => fault === 'tornEndKept' && kind === 'truncate' && path.endsWith('.wal');
+  if (fault !== 'damagedLogCut' || !walExists(disk, logFolder)) return;
+  const newest = new SnapDirectory(disk, snapFolder, crc32c, silentLogger).newest()?.metadata;
+  openWalAt({ disk, directory: logFolder, checksum: crc32c, segmentBytes, untilDamage: true }, newest);
+}
+
+export function plantInStorage({ disk, options: { fault } }: SimWorld, io: SimIo, storage: Storage): void {
+  const { values, release, append, onPersisted, takeRecovered } = storage;
+  const isMissing = missingSyncs[fault];
+  if (!(values instanceof StoredValues)) return;
+  disk.ignores = (call) => call.kind.startsWith('sync') && isMissing?.(call, values) === true;
+  storage.takeRecovered = () => {
+    const { hardState, entries, ...rest } = takeRecovered.call(storage);
+    const kept = fault === 'voteForgotten' && hardState ? { ...hardState, vote: noMember } : hardState;
+    return {
+      ...rest,
+      hardState: fault === 'hardStateForgotten' ? undefined : kept,
+      entries: fault === 'lastEntryForgotten' ? entries.slice(0, -1) : entries,
+    };
+  };
+  if (fault === 'releasedTooFar') storage.release = () => release.call(storage, Number.MAX_SAFE_INTEGER);
+  if (fault === 'reportedBeforeDurable')
+    storage.onPersisted = (listener) => {
+      onPersisted.call(storage, () => {});
+      Object.assign(storage, {
+        append(batch: Parameters<typeof append>[0]) {
+          append(batch);
+          io.soon(() => listener(1));
+        },
+      });
+    };
+  plantInValues(fault, io, values);
+}
+
+function plantInValues(fault: Fault, io: SimIo, values: StoredValues): void {
+  const { commit, setRecord } = values;
+  let commits = 0;
+  if (fault === 'commitReportedEarly')
+    values.commit = (done) => {
+      if (++commits % commitsHeldBack === 0) commit.call(values, () => {});
+      io.soon(done);
+    };
+  if (fault === 'leasesLost')
+    values.setRecord = (bucket, key, value) => bucket === buckets.lease || setRecord.call(values, bucket, key, value);
+  const partsOf = commitParts[fault];
+  if (partsOf === undefined) return;
+  values.commit = (done) => {
+    const { manifest } = values;
+    // A torn first commit loses the membership, and the member then fails before its data can be compared.
+    if (manifest !== undefined && manifest.length > headerBytes)
+      manifest.commit = async (changes, repeat) => {
+        for (const part of partsOf(changes).filter(({ length }) => length > 0)) {
+          await Object.getPrototypeOf(manifest).commit.call(manifest, part, repeat);
+          await io.sleep(100);
+        }
+      };
+    commit.call(values, done);
+  };
+}
+
+const isOfFiles = ({ bytes }: Page): boolean => bytes[entryHeaderBytes] === 0;
+
+/** The commits of the catalog that each fault makes out of one. */
+const commitParts: Partial<Record<Fault, (changes: readonly Page[]) => Page[][]>> = {
+  recordsAhead: (changes) => [changes.filter((page) => !isOfFiles(page)), changes.filter(isOfFiles)],
+  commitTorn: (changes) => [changes.filter(isOfFiles), changes.filter((page) => !isOfFiles(page))],
+};

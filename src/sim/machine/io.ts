@@ -1,0 +1,434 @@
+/**
+ * The port of the storage engine for one simulated process: files on a `SimDisk`, the machine's clock, and a worker that
+ * takes its turns with the disk.
+ *
+ * The engine catches exceptions, so the end of a process is not thrown into it. From then on its calls change nothing
+ * and never complete, and the driver learns of the end from `throwIfEnded`.
+ */
+import type { Bytes } from '../../base/bytes.js';
+import type { Random } from '../../base/random.js';
+import type { Io, OpenFile, OpenMode, PathStats, RecodeWorker, VolumeStats } from '../../disk/io.js';
+import { type Piece, recode } from '../../disk/values/recode.js';
+import { DiskFailure } from '../../wire/wal/disk.js';
+import { Violation } from '../checkers/checker.js';
+import { type SimCall, SimCrash, type SimDisk } from './disk.js';
+import { SimDirectory, SimInode } from './inodes.js';
+
+/** Thrown to the driver when a process has called `exit`. */
+export class SimExit extends Error {
+  override readonly name = 'SimExit';
+}
+
+export interface SimIoParts {
+  readonly disk: SimDisk;
+  readonly random: Random;
+  nowMs(): number;
+  scaled(bytes: number): number;
+  /** Called for each call that reaches the disk. */
+  called(call: SimCall, isBlocking: boolean): void;
+  /** Whether a call gets an I/O error, whatever the disk says. */
+  fails?(call: SimCall): boolean;
+  /** Called when there may be something new for the driver to do. */
+  stirred(): void;
+}
+
+/** Timers are checked once per heartbeat, so shorter ones take their turn with the disk instead. */
+const timerMsMin = 10;
+/** The size that a volume reports, whatever its free space. */
+const volumeBytes = 1 << 26;
+
+export class SimIo implements Io {
+  /** How many calls have failed because of an injected fault. */
+  failures = 0;
+  /** The time that blocking writes have taken. The log places its writes by it. */
+  blockedMs = 0;
+  readonly #parts: SimIoParts;
+  readonly #disk: SimDisk;
+  readonly #life: number;
+  readonly #timers = new Set<{ readonly atMs: number; readonly call: () => void }>();
+  /** The calls of the worker do not block the main thread. */
+  #isInWorker = false;
+  #ending: { readonly cause: unknown } | undefined;
+
+  constructor(parts: SimIoParts) {
+    this.#parts = parts;
+    this.#disk = parts.disk;
+    this.#life = parts.disk.life;
+  }
+
+  get hasEnded(): boolean {
+    return this.#ending !== undefined || this.#disk.isOff || this.#disk.life !== this.#life;
+  }
+
+  throwIfEnded(): void {
+    if (this.#ending !== undefined) throw this.#ending.cause;
+    if (this.#disk.isOff) throw new SimCrash('the power is off');
+  }
+
+  /** Ends the process with an exception that nothing in it may catch. */
+  readonly end = (cause: unknown): void => {
+    if (!this.hasEnded) this.#ending = { cause };
+    this.#parts.stirred();
+  };
+
+  /** Wraps a callback that leads out of the engine, so that the driver sees its effects and its exceptions. */
+  guard<Args extends unknown[]>(call: (...args: Args) => void): (...args: Args) => void {
+    return (...args) => {
+      if (this.hasEnded) return;
+      try {
+        call(...args);
+        this.#parts.stirred();
+      } catch (cause) {
+        this.end(cause);
+      }
+    };
+  }
+
+  runTimers(): void {
+    const nowMs = this.nowMs();
+    for (const timer of [...this.#timers]) if (timer.atMs <= nowMs && this.#timers.delete(timer)) timer.call();
+  }
+
+  /** Makes a blocking call. Returns false if it must have no effect. */
+  begin(call: SimCall): boolean {
+    const failure = this.#count(call, true);
+    if (failure !== undefined) throw failure;
+    return !this.hasEnded && !this.#disk.ignores(call);
+  }
+
+  /** Makes a call that completes in a later turn. */
+  later<T>(call: SimCall, act: () => T, done: (failure: Error | null, result?: T) => void): void {
+    const failure = this.#count(call, false);
+    this.#queue(() => {
+      let result: T | undefined;
+      try {
+        if (failure !== undefined) throw failure;
+        if (!this.#disk.ignores(call)) result = act();
+      } catch (cause) {
+        if (!(cause instanceof Error && 'code' in cause)) throw cause;
+        return done(cause instanceof DiskFailure ? systemError(cause.code, call) : cause);
+      }
+      done(null, result);
+    });
+  }
+
+  promised<T>(call: SimCall, act: () => T): Promise<T> {
+    return new Promise((resolve, reject) =>
+      this.later(call, act, (failure, result) => (failure ? reject(failure) : resolve(result as T))),
+    );
+  }
+
+  #now(call: SimCall, act: () => void): void {
+    if (this.begin(call)) act();
+  }
+
+  #count(call: SimCall, isBlocking: boolean): Error | undefined {
+    if (this.hasEnded) return undefined;
+    try {
+      this.#parts.called(call, isBlocking && !this.#isInWorker);
+      const code = this.#disk.count(call)?.code ?? (this.#parts.fails?.(call) ? 'EIO' : undefined);
+      if (code === undefined) return undefined;
+      this.failures++;
+      return systemError(code, call);
+    } catch (cause) {
+      this.end(cause);
+      return undefined;
+    }
+  }
+
+  #queue(act: () => void): void {
+    if (this.hasEnded) return;
+    this.#disk.enqueue(act);
+    this.#parts.stirred();
+  }
+
+  /** Throws if the disk has no room for the file to reach this size. */
+  allocate(inode: SimInode, end: number, path: string): void {
+    if (end - inode.allocatedBytes <= 0 || end - inode.allocatedBytes <= this.#disk.freeBytes) return;
+    this.failures++;
+    throw systemError('ENOSPC', { kind: 'write', path });
+  }
+
+  openNow(path: string, mode: OpenMode): OpenFile {
+    return this.begin({ kind: 'open', path }) ? this.#open(path, mode) : this.#openDetached(path, mode);
+  }
+
+  open(path: string, mode: OpenMode): Promise<OpenFile> {
+    return this.promised({ kind: 'open', path }, () => this.#open(path, mode));
+  }
+
+  #open(path: string, mode: OpenMode): OpenFile {
+    const creates = mode === 'create' || mode === 'replace' || mode === 'writeThrough';
+    const inode = this.#disk.tree.file(path, creates);
+    if (mode === 'replace' && inode.now.length > 0) inode.truncate(0);
+    return new SimOpenFile(this, inode, path, mode === 'writeThrough');
+  }
+
+  #openDetached(path: string, mode: OpenMode): OpenFile {
+    const node = this.#disk.tree.find(path);
+    return new SimOpenFile(this, node instanceof SimInode ? node : new SimInode(), path, mode === 'writeThrough');
+  }
+
+  exists(path: string): boolean {
+    return this.#disk.tree.find(path) !== undefined;
+  }
+
+  statNow(path: string): PathStats | undefined {
+    const node = this.#disk.tree.find(path);
+    if (node instanceof SimDirectory) return { isFolder: true, sizeBytes: 0, allocatedBytes: 0, device: 1 };
+    return node && { isFolder: false, sizeBytes: node.now.length, allocatedBytes: node.allocatedBytes, device: 1 };
+  }
+
+  linkTargetOf(): undefined {}
+
+  trySymlink(): boolean {
+    return false;
+  }
+
+  listNow(path: string): string[] {
+    return this.begin({ kind: 'list', path }) ? this.#disk.tree.names(path) : [];
+  }
+
+  list(path: string): Promise<string[]> {
+    return this.promised({ kind: 'list', path }, () => this.#disk.tree.names(path));
+  }
+
+  makeFolderNow(path: string): void {
+    if (this.exists(path)) throw systemError('EEXIST', { kind: 'mkdir', path });
+    this.#now({ kind: 'mkdir', path }, () => this.#disk.tree.add(path, new SimDirectory()));
+  }
+
+  removeNow(path: string): void {
+    if (this.exists(path)) this.#now({ kind: 'remove', path }, () => this.#disk.tree.remove(path));
+  }
+
+  remove(path: string): Promise<void> {
+    return this.promised({ kind: 'remove', path }, () => this.#disk.tree.remove(path));
+  }
+
+  renameNow(from: string, to: string): void {
+    this.#now({ kind: 'rename', path: from }, () => this.#disk.tree.rename(from, to));
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.promised({ kind: 'rename', path: from }, () => this.#disk.tree.rename(from, to));
+  }
+
+  link(from: string, to: string): Promise<void> {
+    const { tree } = this.#disk;
+    return this.promised({ kind: 'link', path: from }, () => tree.add(to, tree.file(from, false)));
+  }
+
+  copy(from: string, to: string): Promise<void> {
+    const { tree } = this.#disk;
+    return this.promised({ kind: 'copy', path: from }, () => {
+      const [{ now }, copy] = [tree.file(from, false), tree.file(to, true)];
+      copy.truncate(0);
+      this.allocate(copy, now.length, to);
+      copy.finishWrite(copy.beginWrite(now.bytes.subarray(0, now.length), 0), false);
+    });
+  }
+
+  syncFolderNow(path: string): void {
+    this.#now({ kind: 'syncDirectory', path }, () => this.#disk.tree.directory(path).sync());
+  }
+
+  /** Names that change while the sync is in progress are not covered by it. */
+  async syncFolder(path: string): Promise<void> {
+    if (this.hasEnded) return new Promise(() => {});
+    const directory = this.#disk.tree.directory(path);
+    const covered = [...directory.changes];
+    await this.promised({ kind: 'syncDirectory', path }, () => directory.sync(covered));
+  }
+
+  keepBlocksPrivate(): void {}
+
+  volumeNow(): VolumeStats {
+    const bavail = Math.min(this.#disk.freeBytes, volumeBytes);
+    return { type: 0, bsize: 1, blocks: volumeBytes, bavail, files: 0, ffree: 0 };
+  }
+
+  touch(): Promise<void> {
+    return this.nextTurn();
+  }
+
+  nowMs(): number {
+    return this.#parts.nowMs() + this.blockedMs;
+  }
+
+  wallMs(): number {
+    return Math.floor(this.nowMs());
+  }
+
+  idleMs(): number {
+    return 0;
+  }
+
+  after(ms: number, call: () => void): () => void {
+    const timer = { atMs: this.nowMs() + ms, call };
+    this.#timers.add(timer);
+    if (ms < timerMsMin) this.#queue(() => this.#timers.delete(timer) && call());
+    return () => this.#timers.delete(timer);
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.after(ms, resolve));
+  }
+
+  nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#queue(resolve));
+  }
+
+  soon(call: () => void): void {
+    if (this.hasEnded) return;
+    this.#disk.soon(call);
+    this.#parts.stirred();
+  }
+
+  random(below: number): number {
+    return this.#parts.random.below(Math.min(below, 2 ** 31));
+  }
+
+  startWorker(): RecodeWorker {
+    let pieces: Iterator<Piece, undefined> | undefined;
+    return {
+      next: async (task) => {
+        if (task !== undefined) pieces = recode(this, task);
+        await this.promised({ kind: 'work', path: '' }, () => {});
+        this.#isInWorker = true;
+        try {
+          return pieces?.next().value;
+        } finally {
+          this.#isInWorker = false;
+        }
+      },
+      end: () => this.nextTurn(),
+    };
+  }
+
+  exit(code: number): void {
+    this.end(new SimExit(`exit code ${code}`));
+  }
+
+  readonly scaled = (bytes: number): number => this.#parts.scaled(bytes);
+}
+
+class SimOpenFile implements OpenFile {
+  #isOpen = true;
+
+  constructor(
+    private readonly io: SimIo,
+    private readonly inode: SimInode,
+    private readonly path: string,
+    private readonly writesThrough: boolean,
+  ) {}
+
+  /** A closed descriptor may already belong to another file. */
+  #checkOpen(): void {
+    if (!this.#isOpen) this.io.end(new Violation(`${this.path} is used after it was closed`));
+  }
+
+  #call(kind: string, bytes = 0): SimCall {
+    this.#checkOpen();
+    return { kind, path: this.path, bytes };
+  }
+
+  sizeNow(): number {
+    this.#checkOpen();
+    return this.inode.now.length;
+  }
+
+  readNow(into: Bytes, at: number, length: number, offset: number): number {
+    this.io.begin(this.#call('read', length));
+    return this.inode.now.read(into.subarray(at, at + length), offset);
+  }
+
+  read(into: Bytes, offset: number): Promise<number> {
+    const call = this.#call('read', into.length);
+    return this.io.promised(call, () => {
+      if (!this.#isOpen) throw systemError('EBADF', call);
+      return this.inode.now.read(into, offset);
+    });
+  }
+
+  writeNow(bytes: Bytes, offset: number): void {
+    if (this.io.hasEnded) return;
+    this.io.allocate(this.inode, offset + bytes.length, this.path);
+    if (this.writesThrough) this.io.blockedMs += this.io.random(4);
+    const write = this.inode.beginWrite(bytes, offset);
+    try {
+      if (this.io.begin(this.#call('write', bytes.length))) this.inode.finishWrite(write, this.writesThrough);
+    } catch (cause) {
+      this.inode.cancelWrite(write);
+      throw cause;
+    }
+  }
+
+  write(bytes: Bytes, offset: number, done: (failure: Error | null) => void): void {
+    if (this.io.hasEnded) return;
+    const write = this.inode.beginWrite(bytes, offset);
+    const finish = () => {
+      this.#checkOpen();
+      this.io.allocate(this.inode, offset + bytes.length, this.path);
+      this.inode.finishWrite(write, this.writesThrough);
+    };
+    this.io.later(
+      { ...this.#call('write', bytes.length), head: offset === 0 ? bytes : undefined },
+      finish,
+      (failure) => {
+        if (failure !== null) this.inode.cancelWrite(write);
+        done(failure);
+      },
+    );
+  }
+
+  truncateNow(sizeBytes: number): void {
+    if (this.io.begin(this.#call('truncate'))) this.inode.truncate(sizeBytes);
+  }
+
+  truncate(sizeBytes: number): Promise<void> {
+    return this.io.promised(this.#call('truncate'), () => {
+      this.#checkOpen();
+      this.inode.truncate(sizeBytes);
+    });
+  }
+
+  syncNow(): void {
+    if (this.io.begin(this.#call('sync'))) this.inode.sync();
+  }
+
+  /** As on Linux, the writes of a failed sync stay readable, but no later sync makes them durable. */
+  async sync(): Promise<void> {
+    const covered = this.inode.completed;
+    try {
+      await this.io.promised(this.#call('sync'), () => {
+        this.#checkOpen();
+        this.inode.sync(covered);
+      });
+    } catch (cause) {
+      this.inode.forget(covered);
+      throw cause;
+    }
+  }
+
+  tryLock(): boolean {
+    return true;
+  }
+
+  closeNow(): void {
+    this.#checkOpen();
+    this.#isOpen = false;
+  }
+
+  close(): Promise<void> {
+    this.closeNow();
+    return this.io.nextTurn();
+  }
+}
+
+/** An error as Node reports it. */
+function systemError(code: string, { kind }: SimCall): Error {
+  const syscall = kind === 'sync' ? 'fdatasync' : kind;
+  const text = code === 'ENOSPC' ? 'no space left on device' : 'simulated';
+  return Object.assign(new Error(`${code}: ${text}, ${syscall}`), { code, syscall });
+}

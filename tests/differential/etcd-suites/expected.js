@@ -42,6 +42,10 @@ export const differences = [
     ],
   },
   { documented: 'a batch of a compaction is slow', tests: ['TestReproduce19406'] },
+  {
+    documented: 'the disk of an idle leader stalls',
+    tests: ['TestLeaseRevoke_IgnoreOldLeader', 'TestLeaseRevoke_ClientSwitchToOtherMember'],
+  },
   { documented: 'a member receives a snapshot', tests: ['TestSnapDBReceiveCrashWindow'] },
   { documented: '`--snapshot-count` entries have been applied', tests: ['TestV2DeprecationSnapshotMatches'] },
   {

@@ -132,7 +132,8 @@ const scenarios = {
     missed: (member) =>
       repeat(3, async (i) => {
         const revision = await put(member, `sparse/${i}`);
-        await repeat(3, () => putMany(member, 'other', 5000));
+        // A slice of history has 2,000 changes, so the first ones end between revisions.
+        await putMany(member, 'other', i < 2 ? 1999 : 5000);
         return revision;
       }),
     prefix: 'sparse',

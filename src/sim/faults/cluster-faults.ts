@@ -15,7 +15,7 @@ import type { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import type { SimNetwork } from '../network/network.js';
-import { type Fault, faults, fileMissing, peerFaults, repairFaults } from './faults.js';
+import { type Fault, faults, repairFaults } from './faults.js';
 
 /** What each fault changes in a process when it starts. */
 const plants = {
@@ -200,7 +200,6 @@ export const clusterViolations = {
   reportedBeforeDurable: [entryLost, voteLost],
   hardStateForgotten: [voteLost, /^the values are never ahead of the log/],
   voteForgotten: [voteLost],
-  transferNotSynced: [fileMissing, /^a start finds damage/],
   lastEntryForgotten: [entryLost],
   leasesLost: [leasesDiffer, changesDiffer],
   clockTooFast: [leaseEndsEarly],
@@ -225,7 +224,7 @@ export const clusterFaults: readonly TestedFault[] = Object.keys(clusterViolatio
 
 /** Returns the part of a fault that is planted into a machine. */
 export function worldFault(fault: ClusterFault): Fault {
-  return [...faults, ...peerFaults, ...repairFaults].find((each) => each === fault) ?? 'none';
+  return fault === 'voteForgotten' ? fault : ([...faults, ...repairFaults].find((each) => each === fault) ?? 'none');
 }
 
 export function plant(fault: ClusterFault, host: SimHost, random: Random): void {

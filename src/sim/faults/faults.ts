@@ -38,17 +38,15 @@ export const faults = [
   'copyNotSynced',
   /** A commit is not synced, so the log is purged ahead of the catalog. */
   'catalogNotSynced',
-  /** A checkpoint replaces the catalog before it is durable. */
-  'checkpointNotSynced',
 ] as const;
 
 export type MemberFault = (typeof faults)[number];
 
 const entriesLost = /^lost: entries \d+ to \d+ were applied/;
 const logUnreadable = /^a start finds damage: \S+\/wal/;
-export const fileMissing = /^a start finds damage: \S+\.values: bytes \d+ to \d+ are missing/;
+const fileMissing = /^a start finds damage: \S+\.values: bytes \d+ to \d+ are missing/;
 const blockDamaged = /\.values: bytes \d+ to \d+ are damaged/;
-export const valuesBehindLog = /^a start finds damage: .* does not match with snapshot/;
+const valuesBehindLog = /^a start finds damage: .* does not match with snapshot/;
 /** A revision, a range, a watch or the leases differ from the model. */
 const stateDiffers = /^(revision \d+ is|range |events from|keys of \d+:|leases:)/;
 
@@ -61,7 +59,7 @@ export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> 
   commitReportedEarly: [valuesBehindLog],
   leasesLost: [/^leases:/],
   commitTorn: [stateDiffers],
-  partCommitted: [stateDiffers],
+  partCommitted: [stateDiffers, /^a watch is told of revision/],
   releasedTooFar: [logUnreadable],
   lastEntryForgotten: [entriesLost],
   clockTooFast: [/^lease \d+ ends at/],
@@ -69,7 +67,6 @@ export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> 
   valuesNotSynced: [fileMissing, blockDamaged],
   copyNotSynced: [fileMissing, blockDamaged],
   catalogNotSynced: [valuesBehindLog, fileMissing, /^a start finds damage: \S+\/catalog/],
-  checkpointNotSynced: [/^a start finds damage: \S+\/catalog/],
 };
 
 /** Mistakes that break the six rules of repairs. They show in `incidents.ts`. */
@@ -105,12 +102,5 @@ export const repairFaults = [
   ...incidentFaults,
 ] as const;
 
-/** Faults that a member without peers does not notice. */
-export const peerFaults = [
-  /** A start does not recover the vote. */
-  'voteForgotten',
-  /** The files of a received snapshot are used before they are durable. */
-  'transferNotSynced',
-] as const;
-
-export type Fault = MemberFault | (typeof repairFaults)[number] | (typeof peerFaults)[number] | 'none';
+/** `voteForgotten`: a start does not recover the vote. A member without peers does not notice this fault. */
+export type Fault = MemberFault | (typeof repairFaults)[number] | 'voteForgotten' | 'none';

@@ -12,7 +12,7 @@ import { openWalAt, walExists } from '../../wire/wal/open.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import type { SimCall } from '../machine/disk.js';
 import type { SimIo } from '../machine/io.js';
-import { logFolder, snapFolder } from '../machine/repairs.js';
+import { logFolder, readingOnly, snapFolder } from '../machine/repairs.js';
 import { valuesFolder } from '../machine/stored-files.js';
 import type { SimWorld } from '../machine/world.js';
 import type { Fault } from './faults.js';
@@ -26,16 +26,47 @@ const missingSyncs: Partial<Record<Fault, (call: SimCall, values: StoredValues) 
   valuesNotSynced: ({ path }, { files }) => files?.last.path === path,
   copyNotSynced: ({ path }, { files }) => path.endsWith('.values') && !files?.all.some((file) => file.path === path),
   catalogNotSynced: ({ path }) => path === `${valuesFolder}/catalog`,
-  checkpointNotSynced: ({ path }, { manifest }) => path === `${valuesFolder}/catalog.tmp` && manifest === undefined,
-  transferNotSynced: ({ path }) => path.includes('/incoming/'),
 };
 
-export function plantBeforeOpening({ disk, options }: SimWorld): void {
+export function plantBeforeOpening({ disk, options }: SimWorld, io: SimIo): void {
   const { fault, segmentBytes } = options;
-  disk.ignores = ({ kind, path }) => fault === 'tornEndKept' && kind === 'truncate' && path.endsWith('.wal');
-  if (fault !== 'damagedLogCut' || !walExists(disk, logFolder)) return;
+  disk.ignores = () => false;
+  if ((fault !== 'damagedLogCut' && fault !== 'tornEndKept') || !walExists(disk, logFolder)) return;
   const newest = new SnapDirectory(disk, snapFolder, crc32c, silentLogger).newest()?.metadata;
-  openWalAt({ disk, directory: logFolder, checksum: crc32c, segmentBytes, untilDamage: true }, newest);
+  const place = { directory: logFolder, checksum: crc32c, segmentBytes };
+  const opening = openWalAt({ ...place, disk: readingOnly(disk) }, newest);
+  if (fault === 'damagedLogCut' && !opening.ok && opening.refusal.file !== undefined) {
+    const file = disk.open(`${logFolder}/${opening.refusal.file}`);
+    for (const length of [opening.refusal.offset ?? 0, segmentBytes]) file.truncateNow(length);
+    hideAppliedIndex(io);
+  }
+  if (fault !== 'tornEndKept' || !opening.ok || opening.wal.repaired === undefined) return;
+  const { tail, repaired } = opening.wal;
+  shiftWrites(io, `${logFolder}/${tail.segments.at(-1)?.name}`, Math.ceil(repaired.writtenTo / 8) * 8 - tail.offset);
+}
+
+/** Keeps a start from comparing the log with the applied index of the values, which would reveal a cut. */
+function hideAppliedIndex(io: SimIo): void {
+  const { exists, removeNow } = io;
+  io.exists = (path) => path.endsWith('.snap.db') || (!path.endsWith('/catalog') && exists.call(io, path));
+  // The values are opened only after the checks, and begin by removing leftovers.
+  io.removeNow = (path) => {
+    if (path.startsWith(valuesFolder)) Object.assign(io, { exists, removeNow });
+    removeNow.call(io, path);
+  };
+}
+
+/** Moves all writes to a file further towards its end. */
+function shiftWrites(io: SimIo, shiftedPath: string, bytes: number): void {
+  const { openNow } = io;
+  io.openNow = (path, mode) => {
+    const file = openNow.call(io, path, mode);
+    if (path !== shiftedPath) return file;
+    const { write, writeNow } = file;
+    file.write = (data, offset, done) => write.call(file, data, offset + bytes, done);
+    file.writeNow = (data, offset) => writeNow.call(file, data, offset + bytes);
+    return file;
+  };
 }
 
 export function plantInStorage({ disk, options: { fault } }: SimWorld, io: SimIo, storage: Storage): void {

@@ -13,7 +13,7 @@ const valueFile = /\/values\/\w+\.values$/;
 const isPacked = ({ head, path }: SimCall): boolean => (head?.[7] ?? 0) >= 0x80 && valueFile.test(path);
 
 const signs = {
-  commits: is('sync', /\/values\/catalog$/, false),
+  catalogSyncs: is('sync', /\/catalog(\.tmp)?$/, false),
   filesCompressed: isPacked,
   filesDeleted: is('remove', valueFile),
   workerPieces: is('work', /^/),

@@ -323,7 +323,7 @@ export class SimHost implements PeerProcess {
   endTurn(): number {
     this.server.endTurn();
     // Before the first commit no applied index is recorded, and the member would fail before its data can be compared.
-    const commitsPart = this.#world.options.fault === 'partCommitted' && this.#world.paths.commits > 0;
+    const commitsPart = this.#world.options.fault === 'partCommitted' && this.#world.paths.catalogSyncs > 0;
     if (commitsPart && this.assembled.store.isChanging) this.values.commit(() => {});
     return this.server.work();
   }

@@ -355,7 +355,8 @@ class SimOpenFile implements OpenFile {
     if (this.io.hasEnded) return;
     this.io.allocate(this.inode, offset + bytes.length, this.path);
     if (this.writesThrough) this.io.blockedMs += this.io.random(4);
-    const write = this.inode.beginWrite(bytes, offset);
+    // A process that ends in this call goes on for a moment, and may reuse its buffer.
+    const write = this.inode.beginWrite(new Uint8Array(bytes), offset);
     try {
       if (this.io.begin(this.#call('write', bytes.length))) this.inode.finishWrite(write, this.writesThrough);
     } catch (cause) {

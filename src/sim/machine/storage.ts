@@ -19,7 +19,7 @@ export async function openStorage(world: SimWorld, io: SimIo): Promise<Storage> 
   const { walsMax, snapshotsMax, cacheBytes } = options;
   const settings = { dir: dataDir, walDir: '', unsafeNoFsync: false, walsMax, snapshotsMax };
   const parts = { io, log: storageLog(world), counters: new DiskCounters() };
-  plantBeforeOpening(world);
+  plantBeforeOpening(world, io);
   const identity = async () => ({ memberId: site.own.id, clusterId: site.clusterId });
   const storage = await diskStorage({ ...settings, ...parts, ...(cacheBytes && { cacheBytes }) }, identity).catch(
     (cause: unknown) => {

@@ -179,11 +179,13 @@ export async function simulate(seed: number, totals: Totals, fault: Fault = 'non
   const calls = long ? [100, 300, 1000, 3000] : [100, 300, 600];
   for (let lives = 1 + random.below(long ? 6 : 2); lives > 0; lives--) {
     const turns = 10 + random.below(long ? 120 : 50);
+    if (random.oneIn(3)) failDuringLogWrite(run);
     const life = await run.live(turns, 1 + random.below(random.pick(calls)), random.oneIn(3));
     if (life === 'crashed' || random.oneIn(3)) run.crash(random.pick(anyMode));
     else if (random.oneIn(2)) run.world.kill();
     else await stop(run, life.host);
   }
+  run.world.disk.fails = () => undefined;
   await run.end(30);
   run.add(totals);
 }
@@ -191,6 +193,14 @@ export async function simulate(seed: number, totals: Totals, fault: Fault = 'non
 /** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
 export async function seedThatShows(fault: MemberFault, seeds: Iterable<number>): Promise<number | undefined> {
   return firstSeedThatShows(memberViolations[fault], seeds, (seed) => simulate(seed, noTotals(), fault));
+}
+
+/** Few of all calls are long writes to the log, so a random call would seldom tear one. */
+function failDuringLogWrite({ world: { disk }, random }: Run): void {
+  disk.fails = ({ kind, path, bytes = 0 }) => {
+    if (kind === 'write' && path.includes('/wal/') && bytes > 300 && random.oneIn(2)) disk.isOff = true;
+    return undefined;
+  };
 }
 
 /** Stops the process. The power may fail during that too. */

@@ -114,7 +114,9 @@ groups:
           summary: "A round trip from ${instance} to {{ $labels.To }} takes ${duration}."
 
       - alert: EtcdDatabaseAlmostFull
-        expr: (quorate_quota_used_bytes or etcd_mvcc_db_total_size_in_bytes) / etcd_server_quota_backend_bytes >= ${limits.quotaShare}
+        expr: |
+          (quorate_quota_used_bytes or etcd_mvcc_db_total_size_in_bytes) / etcd_server_quota_backend_bytes >= ${limits.quotaShare}
+          unless quorate_quota_unlimited == 1
         for: 5m
         labels:
           severity: warning
@@ -192,7 +194,7 @@ groups:
       - alert: QuorateDiskAlmostFull
         expr: |
           (quorate_disk_available_bytes < ${limits.diskFreeShare} * quorate_disk_size_bytes and quorate_disk_available_bytes < ${limits.diskFreeBytes})
-          or quorate_disk_available_bytes < etcd_mvcc_db_total_size_in_bytes
+          or quorate_disk_available_bytes < (quorate_db_compressed_size_bytes or etcd_mvcc_db_total_size_in_bytes)
         for: 5m
         labels:
           severity: warning

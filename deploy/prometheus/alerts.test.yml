@@ -142,6 +142,9 @@ tests:
       - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="compacted"}', values: "90x20" }
       - { series: 'quorate_quota_used_bytes{job="etcd", instance="compacted"}', values: "70x20" }
       - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="compacted"}', values: "100x20" }
+      - { series: 'quorate_quota_used_bytes{job="etcd", instance="unlimited"}', values: "90x20" }
+      - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="unlimited"}', values: "100x20" }
+      - { series: 'quorate_quota_unlimited{job="etcd", instance="unlimited"}', values: "1x20" }
     alert_rule_test:
       - { alertname: EtcdDatabaseAlmostFull, eval_time: 4m }
       - alertname: EtcdDatabaseAlmostFull
@@ -396,6 +399,10 @@ tests:
       - { series: 'quorate_disk_available_bytes{job="etcd", instance="small"}', values: "1073741824x9" }
       - { series: 'quorate_disk_size_bytes{job="etcd", instance="small"}', values: "4e9x9" }
       - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="small"}', values: "2e9x9" }
+      - { series: 'quorate_disk_available_bytes{job="etcd", instance="compressed"}', values: "1073741824x9" }
+      - { series: 'quorate_disk_size_bytes{job="etcd", instance="compressed"}', values: "4e9x9" }
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="compressed"}', values: "2e9x9" }
+      - { series: 'quorate_db_compressed_size_bytes{job="etcd", instance="compressed"}', values: "4e8x9" }
       - { series: 'quorate_disk_available_bytes{job="etcd", instance="well"}', values: "5e10x9" }
       - { series: 'quorate_disk_size_bytes{job="etcd", instance="well"}', values: "1e12x9" }
       - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="well"}', values: "2e9x9" }

@@ -85,7 +85,9 @@ groups:
           summary: "A round trip from {{ $labels.instance }} to {{ $labels.To }} takes {{ $value | humanizeDuration }}."
 
       - alert: EtcdDatabaseAlmostFull
-        expr: (quorate_quota_used_bytes or etcd_mvcc_db_total_size_in_bytes) / etcd_server_quota_backend_bytes >= 0.8
+        expr: |
+          (quorate_quota_used_bytes or etcd_mvcc_db_total_size_in_bytes) / etcd_server_quota_backend_bytes >= 0.8
+          unless quorate_quota_unlimited == 1
         for: 5m
         labels:
           severity: warning
@@ -163,7 +165,7 @@ groups:
       - alert: QuorateDiskAlmostFull
         expr: |
           (quorate_disk_available_bytes < 0.1 * quorate_disk_size_bytes and quorate_disk_available_bytes < 5368709120)
-          or quorate_disk_available_bytes < etcd_mvcc_db_total_size_in_bytes
+          or quorate_disk_available_bytes < (quorate_db_compressed_size_bytes or etcd_mvcc_db_total_size_in_bytes)
         for: 5m
         labels:
           severity: warning

@@ -46,7 +46,7 @@ const freeingDisk = [
   ...shrinkingData,
 ] as const;
 const disarming = {
-  text: 'Then disarm the alarm to accept writes again:',
+  text: 'The alarm ends by itself once a quorum has room. If it stays, disarm it:',
   command: 'quoratectl alarm disarm',
 } as const;
 
@@ -114,6 +114,11 @@ export const advice = {
     text: '{freeBytes} of {diskBytes} free. Once it is full, this member cannot write.',
     steps: freeingDisk,
   },
+  diskWaits: {
+    title: '{name} is waiting for disk space.',
+    text: 'It has sent its clients to the other members, and takes them again once it has room.',
+    steps: freeingDisk,
+  },
   diskStalled: {
     title: 'The disk of {name} has stalled.',
     text: 'A write has been waiting for {waitSeconds}. Writes and linearizable reads through this member time out.',
@@ -148,7 +153,7 @@ export const advice = {
   },
   stateHigh: {
     title: 'The data is close to filling the memory of {name}.',
-    text: 'It needs {usedBytes} of the {limitBytes} available for it. Near that limit, the cluster rejects new keys.',
+    text: 'It needs {usedBytes} of the {limitBytes} available for it. Beyond that, this member may be killed. When most members are near their limits, the cluster rejects new keys.',
     steps: freeingMemory,
   },
   stateRefuses: {

@@ -193,7 +193,17 @@ test('the member whose memory or disk makes the cluster refuse growth is named',
   const disk = { diskAvailableBytes: 1e6, diskSizeBytes: 1e9, diskPressure: 2 };
   equal(kinds([{ vitals: { memoryPressure: 1 } }]), 'stateHigh');
   equal(kinds([{ vitals: { memoryPressure: 2, refusesGrowth: 1 } }]), 'stateRefuses');
-  equal(kinds([{ vitals: { memoryPressure: 3 } }]), 'stateFull');
+  equal(kinds([{ vitals: { memoryPressure: 3 } }]), 'stateHigh');
   equal(kinds([{ vitals: { ...disk, refusesGrowth: 1 } }]), 'diskRefuses');
   equal(kinds([{ vitals: disk }]), 'diskLow');
+  equal(kinds([{ vitals: { ...disk, sendsClientsAway: 1, diskWaitSeconds: 9 } }]), 'diskWaits');
+});
+
+test('free disk space is compared with the size of the database on disk', () => {
+  const [vitals, large] = [
+    { diskAvailableBytes: 6e8, diskSizeBytes: 8e8 },
+    { ...database(7e8, 7e8), quotaBytes: 0 },
+  ];
+  equal(kinds([{ database: large, vitals }]), 'diskLow');
+  equal(kinds([{ database: large, vitals: { ...vitals, compressedBytes: 1e8 } }]), '');
 });

@@ -35,8 +35,8 @@ export function quorumFindings(quorum: Quorum, members: Members): Finding[] {
 }
 
 export function absence(member: MemberState, hasQuorum: boolean): Finding[] {
-  // A repair is reported as such.
-  if (member.answers || member.repair !== undefined) return [];
+  // A repair and a wait for disk space are reported as such.
+  if (member.answers || member.repair !== undefined || member.vitals?.sendsClientsAway === 1) return [];
   if (!member.isStarted) return [{ kind: 'neverStarted', level: 'risky', member }];
   if (member.isLoginSlow) return [{ kind: 'slowLogin', level: 'risky', member }];
   if (failsHandshake(member)) return [{ kind: 'handshakeFails', level: 'broken', member }];

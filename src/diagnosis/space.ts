@@ -16,12 +16,15 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
     ...quota,
     ...members
       .filter((each) => isDiskLow(each) && !isToldFull(each))
-      .map((each) =>
-        full.length === 0 && isRefusing(each, 'diskPressure')
-          ? broken('diskRefuses', diskValues(each, revision))
-          : risky('diskLow', diskValues(each, revision)),
-      ),
-    ...members.filter((each) => !(full.includes(each.id) && isMemoryToBlame(each))).flatMap(stateFindings),
+      .map((each) => {
+        const values = diskValues(each, revision);
+        if (each.vitals?.sendsClientsAway === 1) return broken('diskWaits', values);
+        const isCause = full.length === 0 && isRefusing(each, 'diskPressure');
+        return isCause ? broken('diskRefuses', values) : risky('diskLow', values);
+      }),
+    ...members
+      .filter((each) => !(full.includes(each.id) && isMemoryToBlame(each)))
+      .flatMap((each) => stateFindings(each, full.length > 0)),
     ...members.flatMap(unusedSpace),
     ...missingCompaction(cluster, revision),
   ];
@@ -42,14 +45,13 @@ const isDiskToBlame = (member: MemberState): boolean =>
 const pressure = { warning: 1, low: 2, full: 3 } as const;
 
 const isRefusing = ({ vitals = {} }: MemberState, resource: 'memoryPressure' | 'diskPressure'): boolean =>
-  vitals.refusesGrowth === 1 && vitals[resource] === pressure.low;
+  vitals.refusesGrowth === 1 && (vitals[resource] ?? 0) >= pressure.low;
 
 const isMemoryToBlame = ({ vitals }: MemberState): boolean => vitals?.memoryPressure === pressure.full;
 
-function stateFindings(member: MemberState): Finding[] {
+function stateFindings(member: MemberState, hasAlarm: boolean): Finding[] {
   const { memoryPressure = 0 } = member.vitals ?? {};
-  if (isMemoryToBlame(member)) return [broken('stateFull', stateValues(member))];
-  if (isRefusing(member, 'memoryPressure')) return [broken('stateRefuses', stateValues(member))];
+  if (!hasAlarm && isRefusing(member, 'memoryPressure')) return [broken('stateRefuses', stateValues(member))];
   return memoryPressure >= pressure.warning ? [risky('stateHigh', stateValues(member))] : [];
 }
 
@@ -113,8 +115,12 @@ export function isDiskLow({ vitals = {}, database }: Pick<MemberState, 'vitals' 
   if (freeBytes === undefined || diskSizeBytes <= 0) return false;
   if ((vitals.diskPressure ?? 0) >= pressure.low) return true;
   const wantedBytes = Math.min(thresholds.diskFreeShare * diskSizeBytes, thresholds.diskFreeBytes);
-  return freeBytes < Math.max(wantedBytes, database?.sizeBytes ?? 0);
+  return freeBytes < Math.max(wantedBytes, bytesOnDiskOf({ vitals, database }));
 }
+
+/** The size of the database counts uncompressed bytes. */
+const bytesOnDiskOf = ({ vitals, database }: Pick<MemberState, 'vitals' | 'database'>): number =>
+  vitals?.compressedBytes ?? database?.sizeBytes ?? 0;
 
 function diskValues({ name, vitals = {}, database, repair }: MemberState, revision: number) {
   const { diskAvailableBytes: freeBytes = 0, diskSizeBytes: diskBytes = 0 } = vitals;
@@ -126,7 +132,7 @@ function diskValues({ name, vitals = {}, database, repair }: MemberState, revisi
     freeBytes,
     diskBytes,
     setAsideBytes,
-    dataBytes: ifLarge(database?.sizeBytes),
+    dataBytes: ifLarge(bytesOnDiskOf({ vitals, database })),
     revision: String(revision),
   };
 }

@@ -611,7 +611,8 @@ export const chinese = {
   'Do not stop another member in the meantime.': '在此期间，不要停止其他成员。',
   'The disk of {name} is full.': '{name} 的磁盘已满。',
   '{freeBytes} of {diskBytes} free. The cluster rejects writes.': '共 {diskBytes}，剩余 {freeBytes}。集群拒绝写入。',
-  'Then disarm the alarm to accept writes again:': '然后恢复写入：',
+  'The alarm ends by itself once a quorum has room. If it stays, disarm it:':
+    '多数成员空间充足后，告警会自动解除。若未解除，请手动解除：',
   'The disk of {name} is nearly full.': '{name} 的磁盘快满了。',
   '{freeBytes} of {diskBytes} free. Once it is full, this member cannot write.':
     '可用 {freeBytes}，共 {diskBytes}。写满后，该成员将无法写入。',
@@ -635,8 +636,8 @@ export const chinese = {
   '{freeBytes} of {diskBytes} free. Updates and deletes still work. New keys are accepted again once there is room.':
     '可用 {freeBytes}，共 {diskBytes}。更新和删除仍可进行。空间充足后自动恢复。',
   'The data is close to filling the memory of {name}.': '数据即将占满 {name} 的内存。',
-  'It needs {usedBytes} of the {limitBytes} available for it. Near that limit, the cluster rejects new keys.':
-    '数据需要 {usedBytes}，上限 {limitBytes}。接近上限时，集群会拒绝新键。',
+  'It needs {usedBytes} of the {limitBytes} available for it. Beyond that, this member may be killed. When most members are near their limits, the cluster rejects new keys.':
+    '数据需要 {usedBytes}，上限 {limitBytes}。超过上限后，该成员可能被终止。多数成员接近上限时，集群会拒绝新键。',
   'New keys are rejected, because {name} is low on memory.': '{name} 内存不足，新键被拒绝。',
   'The data needs {usedBytes} of the {limitBytes} available for it. Updates and deletes still work. New keys are accepted again once there is room.':
     '数据需要 {usedBytes}，上限 {limitBytes}。更新和删除仍可进行。空间充足后自动恢复。',
@@ -711,6 +712,9 @@ export const chinese = {
   'The database of {name} has {unusedBytes} of reclaimable space.': '{name} 的文件中有 {unusedBytes} 未使用。',
   'The leader has changed {n} times in the last few minutes.': '最近几分钟内，领导者更换了 {n} 次。',
   '{n} writes have failed in the last few minutes.': '最近几分钟内，有 {n} 次写入失败。',
+  '{name} is waiting for disk space.': '{name} 正在等待磁盘空间。',
+  'It has sent its clients to the other members, and takes them again once it has room.':
+    '它已让客户端改用其他成员，空间充足后会重新接受客户端。',
   'The disk of {name} has stalled.': '{name} 的磁盘已停止响应。',
   'A write has been waiting for {waitSeconds}. Writes and linearizable reads through this member time out.':
     '一次写入已等待 {waitSeconds}。经由该成员的写入和线性一致读会超时。',

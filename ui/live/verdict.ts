@@ -20,7 +20,7 @@ import { stateOf } from './state';
 /** Finding kinds by impact, worst first. Unlisted kinds rank last. */
 const byCost: readonly Finding['kind'][] = [
   ...(['corrupt', 'splitData', 'otherData', 'noQuorum', 'noLeader', 'diskFull', 'diskWasFull', 'noSpace'] as const),
-  ...(['diskStalled', 'stateFull', 'stateRefuses', 'diskRefuses'] as const),
+  ...(['diskWaits', 'diskStalled', 'stateFull', 'stateRefuses', 'diskRefuses'] as const),
   ...(['certificateExpired', 'repairNoSpace', 'silent', 'neverStarted'] as const),
   ...(['repairWaiting', 'repairReceiving', 'repairLoading', 'repairCatchingUp', 'damaged'] as const),
   ...([

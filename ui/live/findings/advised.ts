@@ -47,6 +47,7 @@ const repair = { short: '{name}: repairing', todo: 'Wait for {name} to finish it
 /** Headlines for the findings that are urgent enough to become the verdict. */
 const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
   diskFull: { short: 'disk full', ...freeDisk },
+  diskWaits: { short: 'disk full', ...freeDisk },
   diskWasFull: { short: 'disk full', todo: freeDisk.todo, keyMetric: ['Database', 'dataBytes'] },
   diskRefuses: { short: 'disk nearly full', ...freeDisk },
   stateHigh: { ...memory, keyMetric: ['Memory', 'usedBytes', 'of {limitBytes}'] },

@@ -25,12 +25,17 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
   const asked = await Promise.all(
     endpoints.map((endpoint) =>
       fetchMetrics(session, endpoint, timeoutMs).then(
-        (metric) => ({ endpoint, fault: '', isLeaderless: metric('etcd_server_has_leader') === 0 }),
-        (cause) => ({ endpoint, fault: faultText(cause), isLeaderless: false }),
+        (metric) => ({ endpoint, fault: '', metric }),
+        (cause) => ({ endpoint, fault: faultText(cause), metric: undefined }),
       ),
     ),
   );
-  const leaderless = asked.filter(({ isLeaderless }) => isLeaderless).map(({ endpoint }) => endpoint);
+  const full = asked.find(({ metric }) => metric?.('quorate_clients_sent_away') === 1);
+  if (full !== undefined)
+    return `the member at ${full.endpoint} is waiting for disk space, and takes no clients until it has room. Free space on its disk, or use --endpoints to query another member`;
+  const leaderless = asked.flatMap(({ endpoint, metric }) =>
+    metric?.('etcd_server_has_leader') === 0 ? endpoint : [],
+  );
   if (leaderless.length > 0)
     return `a member is running at ${leaderless.join(',')}, but has no leader, and cannot report more without a quorum. Start the members that are missing. If their disks are lost, see docs/how-to/recovery.md`;
   const expired = await expiredCertificates(session, endpoints, timeoutMs);

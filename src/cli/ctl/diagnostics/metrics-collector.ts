@@ -29,11 +29,18 @@ export class MetricsCollector {
   async #one(member: MemberInfo): Promise<MemberInfo> {
     const { status, endpoint, fault } = member;
     const repairNow = (timeoutMs = this.#timeoutMs) => fetchRepairProgress(this.#session, endpoint, timeoutMs);
-    // A member under repair serves only HTTP. Use a short timeout if the status request has already timed out.
-    const rebuilding = status === undefined ? await repairNow(fault === '' ? silentMs : undefined) : undefined;
-    if (rebuilding !== undefined || (status === undefined && fault === '')) return { ...member, repair: rebuilding };
-    const page =
-      status && (await fetchPage(this.#session, endpoint, '/metrics', this.#timeoutMs).catch(() => undefined));
+    const metricsNow = (timeoutMs = this.#timeoutMs) =>
+      fetchPage(this.#session, endpoint, '/metrics', timeoutMs).catch(() => undefined);
+    if (status === undefined) {
+      // A member that repairs itself or waits for space serves only HTTP. The timeout is short if the status request has
+      // timed out already.
+      const timeoutMs = fault === '' ? silentMs : undefined;
+      const [repair, page] = await Promise.all([repairNow(timeoutMs), metricsNow(timeoutMs)]);
+      const vitals = vitalsOf(samplesIn(page ?? ''));
+      if (vitals.sendsClientsAway === 1) return { ...member, vitals };
+      if (repair !== undefined || fault === '') return { ...member, repair };
+    }
+    const page = status && (await metricsNow());
     const samplesOf = samplesIn(page ?? '');
     const vitals = vitalsOf(samplesOf);
     const isTold = Object.keys(vitals.certificates ?? {}).length > 0;

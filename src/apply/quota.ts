@@ -17,6 +17,9 @@ const quotaBytesDefault = 2 * 1024 ** 3;
 /** On the peer port: whether the cluster was founded without a quota. */
 export const noQuotaPath = '/members/no-quota';
 
+/** A field of `StatusRequest` that etcd ignores. A member without a quota then reports -1 instead of an estimate. */
+export const exactQuotaField = 1000;
+
 /** Interprets `--quota-backend-bytes`: 0 is the default of 2 GiB, and a negative number means no quota. */
 export function quotaBytesOf(configured: number): number {
   if (configured < 0) return Number.POSITIVE_INFINITY;

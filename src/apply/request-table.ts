@@ -11,6 +11,7 @@ import type { MemberId } from '../base/ids.js';
 import type { Work } from '../base/work.js';
 import { InternalAuthenticateRequestSchema } from '../gen/etcdserverpb/raft_internal_pb.js';
 import {
+  type AlarmRequest,
   AlarmRequestSchema,
   AuthDisableRequestSchema,
   AuthEnableRequestSchema,
@@ -39,6 +40,7 @@ import { TxnRequest } from '../wire/messages/txn-request.js';
 import { decodeV2Request } from '../wire/messages/v2-request.js';
 import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
 import type { Attributes } from '../wire/traces/span.js';
+import { isMarked } from './alarm-store.js';
 import {
   addRole,
   addUser,
@@ -184,8 +186,9 @@ export const requests = {
     field: 10,
     name: 'alarm',
     decode: generated(AlarmRequestSchema),
-    apply: ({ action, memberID, alarm }, { alarms, store }) => {
-      return { kind: 'alarm', revision: store.revision, alarms: alarms.act(action, memberID as MemberId, alarm) };
+    apply: (request: AlarmRequest, { alarms, store }) => {
+      const changed = alarms.act(request.action, request.memberID as MemberId, request.alarm, isMarked(request));
+      return { kind: 'alarm', revision: store.revision, alarms: changed };
     },
   }),
   leaseCheckpoint: kind({

@@ -39,6 +39,8 @@ export class ServerCounters {
   slowApplies = 0;
   snapshotApplyInProgress = 0;
   quotaBackendBytes = 0;
+  hasNoQuota = 0;
+  sendsClientsAway = 0;
   stateBytes = 0;
   stateBudgetBytes = 0;
   memoryPressure = 0;

@@ -55,6 +55,8 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly urls: MemberUrls;
   readonly tls: MemberTls;
   readonly counters: Counters;
+  /** The present memory limit. Without it, `member.memoryLimitBytes` holds throughout. */
+  readonly memoryLimitBytes?: (() => number) | undefined;
   /** The bcrypt cost, from 4 to 31. Each increment doubles the time of a password check. */
   readonly bcryptCost: number;
   /** Default: simple tokens. */
@@ -219,11 +221,8 @@ class RunningHost implements Run {
     const peers = peersOf(options, parts, () => server);
     let server: Server;
     try {
-      server = serverOf(
-        options,
-        parts,
-        worldOf(parts, peers, () => server),
-      );
+      const world = { ...worldOf(parts, peers, () => server), memoryLimitBytes: options.memoryLimitBytes };
+      server = serverOf(options, parts, world);
       storage.onPersisted((batches) => {
         server.persisted(batches);
         parts.turn.begin();
@@ -299,6 +298,21 @@ class RunningHost implements Run {
     const isApart = ports.clientHttpAddresses.length > 0;
     this.#lifecycle.servingClients(ports.clientAddresses, isApart ? 'grpc' : 'grpc+http');
     this.#lifecycle.servingClients(ports.clientHttpAddresses, 'http');
+    this.#followClientAccess();
+  }
+
+  /** Carries out what `disk-task.ts` decides. */
+  #followClientAccess(): void {
+    const { ports } = this.#parts;
+    const { disk } = this.server.assembled;
+    let wasClosed = false;
+    disk.onAccess = () => {
+      if (disk.access === 'closed') ports.standBy(this.server.http.withoutApis);
+      else if (wasClosed) ports.serveClients(this.server);
+      else ports.refuseGrpc(disk.access === 'draining');
+      wasClosed = disk.access === 'closed';
+    };
+    disk.onAccess();
   }
 
   async stop(handsOver: boolean): Promise<void> {

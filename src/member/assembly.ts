@@ -28,6 +28,7 @@ import { Applier } from './applying/applier.js';
 import { SkippedEntries } from './applying/skipped-entries.js';
 import { WatchTimes } from './applying/watch-times.js';
 import { BackgroundTasks } from './background/background-tasks.js';
+import { DiskTask } from './background/disk-task.js';
 import { Downgrades } from './background/downgrades.js';
 import { LeaderTransfer } from './background/leader-transfer.js';
 import { LeaseTasks } from './background/lease-tasks.js';
@@ -49,7 +50,7 @@ import { bootstrapRaft, raftNode } from './raft-node.js';
 import { Repair } from './repair/repair.js';
 import { Replica } from './replica.js';
 import { ReplicatedState, type ReplicatedStateParts } from './replicated-state.js';
-import { memoryBudgetOf } from './resources/memory-budget.js';
+import type { MemoryBudget } from './resources/memory-budget.js';
 import { ResourceMonitor } from './resources/resource-monitor.js';
 import type { DatabaseDump } from './snapshot/database-dump.js';
 import { timedDump } from './snapshot/database-dump.js';
@@ -93,6 +94,7 @@ interface MemberCore {
   readonly repair: Repair;
   readonly boundary: Boundary;
   readonly storage: MemoryStorage;
+  readonly budget: MemoryBudget;
 }
 
 /** The background tasks of a member, and the changes to the cluster that clients can request. */
@@ -104,6 +106,7 @@ interface MemberTasks {
   readonly downgrades: Downgrades;
   readonly background: BackgroundTasks;
   readonly resources: ResourceMonitor;
+  readonly disk: DiskTask;
 }
 
 export interface AssemblyParts extends Omit<ReplicatedStateParts, 'values' | 'counters' | 'tokens'> {
@@ -206,10 +209,10 @@ function coreOf(
     neededAfter: () => Math.min(member.neededAfter(), snapshotSends.neededAfter()),
     raftApplied: () => node.basicStatus().applied,
   });
-  const hub = new WatchHub(store, { responseBytes: memoryBudgetOf(options.memoryLimitBytes).responseBytes });
+  const hub = new WatchHub(store, { responseBytes: state.budget.responseBytes });
   store.listener = new WatchTimes(hub, counters.server, nowMs);
   const shared = { world, log, committer, applier, members, departure, counters: counters.server };
-  const { guard, auth, leases, alarms, kv, v2 } = state;
+  const { guard, auth, leases, alarms, kv, v2, budget } = state;
   const restoring = new Restoring({
     ...shared,
     store,
@@ -233,7 +236,7 @@ function coreOf(
   if (votes?.progress.isActive === true) roster.introduce(votes.identity?.members ?? []);
   events.loaded();
   if (storage.lastIndex() === 0 && recovered.hardState === undefined) bootstrapRaft(node, parts.founders());
-  const kept = { guard, auth, tokens, store, kv, leases, alarms, members, v2, hub, storage };
+  const kept = { guard, auth, tokens, store, kv, leases, alarms, members, v2, hub, storage, budget };
   return {
     ...kept,
     member,
@@ -281,10 +284,16 @@ function backgroundTasksOf(
     v2: new V2Tasks({ guard, member, world, log, leases, members, v2 }, options.servesV2),
   });
   const watched = { ...core, peers: world.peers, background, log, counters: counters.server };
-  const resources = new ResourceMonitor(options.memoryLimitBytes, watched);
-  member.onTick(() => resources.tick());
+  const memoryLimitBytes = world.memoryLimitBytes ?? (() => options.memoryLimitBytes);
+  const resources = new ResourceMonitor(core.budget, { ...watched, memoryLimitBytes });
+  const disk = new DiskTask(options.electionMs, { member, values: world.values, resources, log });
+  member.onTick((nowMs) => {
+    resources.tick();
+    disk.tick(nowMs);
+  });
   return {
     resources,
+    disk,
     deadlines,
     leaseTasks,
     reconfiguration,

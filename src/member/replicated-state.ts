@@ -58,12 +58,14 @@ export class ReplicatedState {
   readonly v2: V2Store;
   readonly kv: KvApplier;
   readonly machine: StateMachine;
+  readonly budget: MemoryBudget;
   readonly #options: MemberOptions;
   readonly #indexOptions: PagedKeyIndexOptions | undefined;
 
   constructor(options: MemberOptions, parts: ReplicatedStateParts) {
     const { values, log, counters, savedIndex, index, tokens } = parts;
     const budget = memoryBudgetOf(options.memoryLimitBytes);
+    this.budget = budget;
     this.log = log;
     this.auth = new AuthStore(values, tokens);
     this.tokens = tokens;

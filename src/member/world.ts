@@ -20,6 +20,8 @@ export interface World {
   nowMs(): number;
   /** Milliseconds since 1970. This clock may jump. */
   wallMs(): number;
+  /** The present memory limit, if it can change while the member runs. */
+  readonly memoryLimitBytes?: (() => number) | undefined;
   /** A random integer in [0, below). */
   random(below: number): number;
   /** Writes a batch to the log. `Replica.persisted` is called later, once per batch and in order. */

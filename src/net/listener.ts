@@ -99,6 +99,7 @@ export class Listener {
   #nextTicked: IterableIterator<MachineSocket<ServerCall>> = this.#sockets.values();
   readonly #http1Sockets = new Set<Socket>();
   #serving: Serving | undefined;
+  #refusesGrpc = false;
   readonly #ticker = new IdleTicker({ busyMs: tickMs, idleMs: idleTickMs }, () => this.#tick());
   /** Whether a connection has received something since the last tick. */
   #hasReceived = false;
@@ -116,8 +117,15 @@ export class Listener {
   serve(serving: Serving): void {
     if (this.#serving !== undefined) this.#dismiss(this.#serving);
     this.#serving = serving;
+    this.#refusesGrpc = false;
     for (const [socket, door] of this.#held) this.#begin(socket, door);
     this.#held.clear();
+  }
+
+  /** While set, gRPC connections only finish their calls, and new ones fail, so that clients choose another server. */
+  refuseGrpc(refuses: boolean): void {
+    this.#refusesGrpc = refuses;
+    if (refuses) for (const { machine } of this.#sockets) machine?.drain();
   }
 
   #dismiss({ http1 }: Serving): void {
@@ -183,7 +191,7 @@ export class Listener {
       tls,
       { timeoutMs: this.#handshakeTimeoutMs, checksAddresses },
       {
-        protocols: () => protocolsOf(this.#serving),
+        protocols: () => (this.#refusesGrpc ? [alpn.http1] : protocolsOf(this.#serving)),
         secured: this.#accept,
         failed: (handshake) => warnings?.rejected(handshake),
         unreadable: (files) => warnings?.unreadable(files),
@@ -237,6 +245,7 @@ export class Listener {
 
   /** `acceptedMs` is when the connection was accepted. The timeout for the client's preface runs from then. */
   #serveHttp2(socket: Socket, acceptedMs: number, grpc: GrpcServer): void {
+    if (this.#refusesGrpc) return void socket.destroy();
     if (this.#options.connections?.admitPermanently(socketBeneath(socket)) === false) return;
     const held = new MachineSocket<ServerCall>(socket, this.#turn, this.nowMs, () => this.#sockets.delete(held));
     const machine = grpc.connect({

@@ -27,7 +27,7 @@ class Server {
 
   #parts() {
     const { answers, store, hub } = this.member;
-    const room = { hasRoom: () => true, outOfSpace: () => {} };
+    const room = { hasRoom: () => true };
     return { answers, store, hub, room, taskQueue: this.taskQueue, nextLeaseId: () => this.member.nextLeaseId() };
   }
 

@@ -150,11 +150,7 @@ export class Acquisition {
   /** `putBytes` is the length of the key and the value that the transaction puts. */
   txn(request: TxnInit, putBytes: number, step: Step<Txn>): void {
     const { room } = this.parts;
-    if (putBytes > 0 && !room.hasRoom(keyOverheadBytes + putBytes)) {
-      room.outOfSpace();
-      step.failed('noSpace');
-      return;
-    }
+    if (putBytes > 0 && !room.hasRoom(keyOverheadBytes + putBytes)) return step.failed('noSpace');
     this.#propose(requestField.txn, toBinary(TxnRequestSchema, create(TxnRequestSchema, request)), {
       done: (outcome) => {
         if (outcome.kind !== 'txn' && outcome.kind !== 'largeRead') return;

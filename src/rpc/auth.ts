@@ -27,7 +27,7 @@ export interface AuthParts {
   readonly answers: Answers;
   readonly store: AuthStore;
   readonly passwords: Passwords;
-  readonly resources?: Pick<ResourceMonitor, 'admitsAuth' | 'budget'>;
+  readonly resources?: Pick<ResourceMonitor, 'refusesGrowth' | 'budget'>;
 }
 
 const { userAdd, userGrantRole, roleAdd, roleGrantPermission } = requestField;
@@ -250,7 +250,7 @@ class AuthService {
   #propose<Response extends DescMessage>(field: RequestField, bytes: Uint8Array, reply: Reply<Response>): void {
     // A client may send a hash of any length.
     const grows = growingFields.has(field) || (field === requestField.userChangePassword && bytes.length > 1024);
-    if (grows && this.#resources?.admitsAuth(bytes.length) === false) return reply.refuse('noSpace');
+    if (grows && this.#resources?.refusesGrowth(bytes.length) === true) return reply.refuse('noSpace');
     const answer = whenApplied(reply, ({ revision }) => this.#answers.headerOnly(reply.call, revision));
     this.#answers.front.propose(field, bytes, 0, bytes.length, answer);
   }

@@ -40,7 +40,6 @@ class Server {
   readonly renewals: RenewWaiter[] = [];
   readonly questions: TimeToLiveWaiter[] = [];
   room = true;
-  alarms = 0;
   readonly taskQueue = new TaskQueue();
   readonly lessor: Lessor;
   readonly methods: ReadonlyMap<string, Method>;
@@ -68,7 +67,7 @@ class Server {
       taskQueue: this.taskQueue,
       forgetCheckpoint,
     });
-    const room = { hasRoom: () => this.room, outOfSpace: () => this.alarms++ };
+    const room = { hasRoom: () => this.room };
     const nextLeaseId = () => member.nextLeaseId();
     this.methods = new Map(
       leaseMethods({ answers, store, deadlines, lessor: this.lessor, room, taskQueue: this.taskQueue, nextLeaseId }),
@@ -142,7 +141,6 @@ test('grant and revoke', () => {
   equal(server.member.store.get(utf8('a')), undefined);
   server.room = false;
   throws(() => server.grant(8n, 10n), '8 etcdserver: mvcc: database space exceeded');
-  equal(server.alarms, 1);
 });
 
 test('time to live, and the list of leases', () => {

@@ -35,8 +35,6 @@ import { checkLease } from './lease-permission.js';
 export interface SpaceQuota {
   /** An update may use the reserve: see `member/resources/pressure.ts`. */
   hasRoom(cost: number, isUpdate?: boolean): boolean;
-  /** Raises the alarm that this member is out of space. */
-  outOfSpace(): void;
 }
 
 export interface LeaseParts {
@@ -66,11 +64,7 @@ const renewalTtlMax = 30n;
 function grantMethod(parts: LeaseParts): Method {
   const { answers, room } = parts;
   return unguardedMethod(answers, LeaseGrantRequestSchema, LeaseGrantResponseSchema, (request, reply) => {
-    if (!room.hasRoom(leaseGrantCost, request.TTL <= renewalTtlMax)) {
-      room.outOfSpace();
-      reply.refuse('noSpace');
-      return;
-    }
+    if (!room.hasRoom(leaseGrantCost, request.TTL <= renewalTtlMax)) return reply.refuse('noSpace');
     if (reply.admitted() === undefined) return;
     if (answers.internalLeases.isReserved(request.ID as LeaseId, request.TTL)) return reply.refuse('leaseExists');
     if (request.ID === noLease) request.ID = parts.nextLeaseId();

@@ -2,6 +2,7 @@
 import { toBinary } from '@bufbuild/protobuf';
 import type { AlarmStore } from '../apply/alarm-store.js';
 import type { Alarm } from '../apply/outcome.js';
+import { exactQuotaField } from '../apply/quota.js';
 import { noMember } from '../base/ids.js';
 import { apiVersion } from '../base/version.js';
 import type { Downgrade } from '../cluster/store.js';
@@ -16,6 +17,7 @@ import {
   HashKVResponseSchema,
   HashRequestSchema,
   HashResponseSchema,
+  type StatusRequest,
   StatusRequestSchema,
   StatusResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
@@ -32,6 +34,8 @@ export interface StoreMaintenance extends KvHashing {
   readonly raftIndex: number;
   readonly appliedIndex: number;
   readonly quotaBytes: number;
+  /** Reported where there is no quota, because alerts and scripts compare the size with it. */
+  estimatedQuotaBytes(): number;
   /** Version of the storage format; undefined until it is known. */
   readonly storageVersion: string | undefined;
   readonly isLearner: boolean;
@@ -80,8 +84,8 @@ export function maintenanceMethods(
     ],
     [
       path('Status'),
-      generatedMethod(answers, StatusRequestSchema, StatusResponseSchema, (_, reply) =>
-        reply.answer(status(answers, maintenance)),
+      generatedMethod(answers, StatusRequestSchema, StatusResponseSchema, (request, reply) =>
+        reply.answer(status(request, answers, maintenance)),
       ),
     ],
     [
@@ -119,10 +123,12 @@ export function maintenanceMethods(
   ];
 }
 
-/** etcd reports the flag as it was set, and any negative number means that there is no quota. */
-const noQuota = -1n;
+function reportedQuota(request: StatusRequest, maintenance: StoreMaintenance): number {
+  if (Number.isFinite(maintenance.quotaBytes)) return maintenance.quotaBytes;
+  return request.$unknown?.some(({ no }) => no === exactQuotaField) ? -1 : maintenance.estimatedQuotaBytes();
+}
 
-function status(answers: Answers, maintenance: StoreMaintenance) {
+function status(request: StatusRequest, answers: Answers, maintenance: StoreMaintenance) {
   const { front } = answers;
   return {
     header: generatedHeader(answers),
@@ -131,7 +137,7 @@ function status(answers: Answers, maintenance: StoreMaintenance) {
     isLearner: maintenance.isLearner,
     dbSize: BigInt(maintenance.sizeBytes()),
     dbSizeInUse: BigInt(Math.floor(maintenance.sizeInUseBytes())),
-    dbSizeQuota: maintenance.quotaBytes === Number.POSITIVE_INFINITY ? noQuota : BigInt(maintenance.quotaBytes),
+    dbSizeQuota: BigInt(reportedQuota(request, maintenance)),
     leader: front.leader,
     raftIndex: BigInt(maintenance.raftIndex),
     raftAppliedIndex: BigInt(maintenance.appliedIndex),

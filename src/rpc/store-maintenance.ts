@@ -25,6 +25,7 @@ export function storeMaintenance(
       return member.applied;
     },
     quotaBytes: options.quotaBytes,
+    estimatedQuotaBytes: () => assembled.resources.estimatedQuotaBytes,
     get storageVersion() {
       return storageVersion.current;
     },

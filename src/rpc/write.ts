@@ -30,9 +30,9 @@ export interface WriteParts {
   readonly kv: KvApplier;
   readonly taskQueue: TaskQueue;
   readonly alarms?: { readonly noSpace?: boolean; readonly corrupt: boolean };
-  readonly resources?: Pick<ResourceMonitor, 'admitted'>;
-  /** Raises the alarm that this member is out of space. */
-  readonly outOfSpace: () => void;
+  readonly resources?: Pick<ResourceMonitor, 'refusesGrowth'>;
+  /** Raises NOSPACE if the refusal of a request with this cost calls for it. */
+  readonly outOfSpace: (cost: number) => void;
 }
 
 /** Waits for a write, and answers the call with its outcome. */
@@ -135,11 +135,9 @@ export abstract class WriteMethod implements Method {
     const cost = this.cost();
     const { kv, alarms, resources } = this.parts;
     const isAlarmed = cost > 0 && alarms?.noSpace === true;
-    const admitted = cost > 0 && !isAlarmed ? resources?.admitted(cost) : 'all';
-    if (admitted === 'none') return refuse(call, 'noSpace');
-    if (admitted === 'updates' && this.#refusedAsGrowth(call)) return;
-    if (admitted === 'alarm' || !(isAlarmed ? kv.hasRoom(cost) : kv.admits(cost))) {
-      this.parts.outOfSpace();
+    if (cost > 0 && !isAlarmed && resources?.refusesGrowth(cost) === true && this.#refusedAsGrowth(call)) return;
+    if (!(isAlarmed ? kv.hasRoom(cost) : kv.admits(cost))) {
+      this.parts.outOfSpace(cost);
       return refuse(call, 'noSpace');
     }
     const error = this.validate();

@@ -5,7 +5,7 @@ import type { Assembled } from '../member/assembly.js';
 import { authRevisionKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 
 export function readMetrics(
-  { member, events, store, hub, background, deadlines, leaseTasks, repair, options }: Assembled,
+  { member, events, store, hub, background, deadlines, leaseTasks, repair, options, resources, disk }: Assembled,
   counters: Counters,
 ): void {
   const { server, mvcc, lease } = counters;
@@ -20,7 +20,9 @@ export function readMetrics(
   server.isCopy = repair.isCopy ? 1 : 0;
   server.diskWaitSeconds = Math.max(0, member.nowMs() - member.logWaitsSinceMs) / 1000;
   server.turns = member.turns;
-  server.quotaBackendBytes = options.quotaBytes;
+  server.hasNoQuota = Number.isFinite(options.quotaBytes) ? 0 : 1;
+  server.quotaBackendBytes = server.hasNoQuota ? resources.estimatedQuotaBytes : options.quotaBytes;
+  server.sendsClientsAway = disk.access === 'open' ? 0 : 1;
   server.authRevision = readRecordedNumber(store.values, authRevisionKey, buckets.auth) || 1;
   mvcc.currentRevision = store.revision;
   mvcc.compactRevision = store.compactedRevision;

@@ -14,6 +14,7 @@ import { errors } from '../wire/errors.js';
 
 const someKey = utf8('health');
 const methodNotAllowed = 405;
+export const sentAwayText = 'this member is waiting for disk space';
 
 type Done = (error: string | undefined) => void;
 
@@ -45,13 +46,14 @@ export class MemberProbe implements HealthProbe {
   }
 
   read(consistency: 'serializable' | 'linearizable', done: Done): void {
-    const { member, restoring, store, options, boundary } = this.#assembled;
+    const { member, restoring, store, options, boundary, disk } = this.#assembled;
     // A member that replaces its state with a snapshot is alive. If it were restarted because of that, it would have to
     // begin again.
     if (consistency === 'serializable') {
       if (!restoring.active) boundary.run(() => store.get(someKey));
       return done(undefined);
     }
+    if (disk.access !== 'open') return done(sentAwayText);
     this.#waiting.set(done, member.nowMs() + options.electionMs);
     member.readIndex({
       confirmed: () => {

@@ -11,7 +11,6 @@
 
 import type { Passwords } from '../auth/passwords.js';
 import { type BackgroundTask, TaskQueue } from '../base/task-queue.js';
-import type { Serve } from '../http/exchange.js';
 import { plainHandler } from '../http/http2.js';
 import { Gateway } from '../http/json/gateway.js';
 import { countMethods } from '../http/metrics/grpc-metrics.js';
@@ -30,7 +29,7 @@ import type { Method, Services } from '../wire/grpc/service.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import type { Message } from '../wire/raftpb/types.js';
 import { CompactionTask } from './compaction.js';
-import { type EndpointOptions, endpointsOf, type ProcessView } from './endpoints.js';
+import { type EndpointOptions, type Endpoints, endpointsOf, type ProcessView } from './endpoints.js';
 import { type MemberServices, memberServices } from './services.js';
 
 /** etcd accepts messages that are this much larger than `max-request-bytes`. */
@@ -65,7 +64,7 @@ export class Server {
   readonly grpc: GrpcServer;
   readonly gateway: Gateway;
   /** The HTTP endpoints of each kind of port. */
-  readonly http: { readonly client: Serve; readonly metrics: Serve; readonly peer: Serve };
+  readonly http: Endpoints;
   readonly #taskQueue: TaskQueue;
   readonly #compaction: CompactionTask;
   readonly #catchUp: BackgroundTask;
@@ -161,10 +160,11 @@ export class Server {
   }
 
   #endTurn(): boolean {
-    const { member, hub, restoring, store } = this.assembled;
+    const { member, hub, restoring, store, resources } = this.assembled;
     const { shares } = this.services;
     if (!restoring.active) shares.endTurn();
     member.endTurn();
+    resources.endTurn();
     if (hub.isBehind) this.#taskQueue.wake(this.#catchUp);
     if (store.compactor.isBehind) this.#taskQueue.wake(this.#compaction);
     else if (!store.compactor.idle) this.#taskQueue.add(this.#compaction);

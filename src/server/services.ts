@@ -77,7 +77,7 @@ export function memberServices(
     { answers, hub, counters: counters.server, random },
     { maxRequestBytes, progressNotifyMs, watcherBytes: () => resources.watcherBytes },
   );
-  const outOfSpace = () => resources.raiseAlarm();
+  const outOfSpace = (cost: number) => resources.outOfSpace(cost);
   const room = resources;
   const nextLeaseId = () => ids.nextLeaseId();
   const lessor = lessorOf(assembled, taskQueue);

@@ -174,7 +174,8 @@ for (const [program, expected] of [
     const [founder] = cluster.members;
     const quotaOf = async (member) => {
       const { dbSizeQuota } = await call(member.url, 'status');
-      return dbSizeQuota < 0 ? Infinity : Number(dbSizeQuota);
+      equal(dbSizeQuota > 0, true);
+      return (await member.metric('quorate_quota_unlimited')) === 1 ? Infinity : Number(dbSizeQuota);
     };
     founder.hasDefaultQuota = false;
     await cluster.boot();

@@ -1,5 +1,5 @@
-// Proves: on real small file systems, a full disk ends no member and loses no write. NOSPACE is raised, and deleting,
-// compacting, defragmenting and disarming work. Needs Linux with namespaces, and root for ext4.
+// Proves: on real small file systems, a full disk ends no member and loses no write. NOSPACE is raised, deleting,
+// compacting and defragmenting work, and the alarm ends by itself. Needs Linux with namespaces, and root for ext4.
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createCluster, startCluster } from '../harness/cluster.js';
 import { startMember } from '../harness/member.js';
-import { outputOf } from '../harness/processes.js';
+import { outputOf, run } from '../harness/processes.js';
+import { commandOf } from '../harness/programs.js';
 import { defer } from '../harness/scope.js';
 import { SmallDisk } from '../harness/small-disk.js';
 import { waitFor } from '../harness/wait.js';
@@ -19,6 +20,8 @@ const types = ['tmpfs', 'ext4'];
 const onDisk = (disk) => [`--data-dir=${join(disk.path, 'data')}`];
 const alarmsOf = async (etcd) => (await etcd.maintenance.alarms()).map(({ kind }) => kind);
 const untilAlarm = (etcd) => waitFor('NOSPACE', async () => (await alarmsOf(etcd)).includes('noSpace'), timeoutMs);
+const untilNoAlarm = (etcd) => waitFor('no alarm', async () => (await alarmsOf(etcd)).length === 0, timeoutMs);
+const untilPut = (etcd) => waitFor('a put', () => etcd.put('more', 'data').catch(() => false), timeoutMs);
 const countOf = async (etcd, prefix) => (await etcd.list({ prefix }, { keysOnly: true })).pairs.length;
 
 /** Returns the number of acknowledged puts. */
@@ -68,25 +71,27 @@ for (const type of types) {
     const member = await startMember(t, { flags: onDisk(disk) });
     const etcd = member.connect();
     await etcd.put('kept', 'yes');
+    // An alarm ends as soon as a trimmed log leaves room again, so asking for it could miss it.
+    const alarmsRaised = () => member.process.stderr.split('the disk is nearly full; raising alarm').length;
     // Together, the writers of the second round send more at once than the disk holds.
     for (const load of [
       { writers: 4, bytes: 100_000 },
       { writers: 60, bytes: 1_000_000 },
       { writers: 4, bytes: 100_000 },
     ]) {
+      const alarmsBefore = alarmsRaised();
       const acknowledged = await putUntilRefused(etcd, 'data/', load);
       ok(acknowledged * load.bytes > 8e6, `only ${acknowledged} puts fit`);
       // Updates go on until the space that was kept for them is used up too.
       await putUntilRefused(etcd, 'data/', { ...load, keys: 1 });
-      await untilAlarm(etcd);
+      await waitFor('NOSPACE', () => alarmsRaised() > alarmsBefore, timeoutMs);
       equal(await countOf(etcd, 'data/'), acknowledged);
       await reclaim(etcd, 'data/');
       await waitFor('the log to shrink', () => disk.freeBytes > 22e6, timeoutMs);
-      await disarm(etcd);
+      await untilNoAlarm(etcd);
       await etcd.put('kept', 'still');
     }
     neverWaited(member);
-    match(member.process.stderr, /the disk is nearly full; raising alarm/);
     await member.stop('SIGKILL');
     await member.start().ready();
     equal((await etcd.get('kept'))?.text(), 'still');
@@ -119,7 +124,7 @@ for (const type of types) {
     await untilAlarm(etcd);
     stopFilling();
     disk.clear();
-    await waitFor('a put', () => disarm(etcd).then(() => etcd.put('more', 'data').catch(() => false)), timeoutMs);
+    await untilPut(etcd);
     equal(await countOf(etcd, 'kept/'), 20);
     neverWaited(member);
   });
@@ -153,8 +158,7 @@ test('without a free inode, a member restarts, raises NOSPACE and defragments', 
   await reclaim(etcd, 'gone/');
   ok((await etcd.maintenance.status()).databaseBytes < 1e6);
   disk.clear();
-  await disarm(etcd);
-  await etcd.put('more', 'data');
+  await untilPut(etcd);
   neverWaited(member);
 });
 
@@ -190,7 +194,7 @@ test('without a reserve, a member waits for space, serves reads meanwhile, and c
   equal((await etcd.get('kept', { serializable: true }))?.text(), 'yes');
   disk.clear();
   await deleted;
-  await waitFor('a put', () => disarm(etcd).then(() => etcd.put('more', 'data').catch(() => false)), timeoutMs);
+  await untilPut(etcd);
   await blocked(member.process.stderr.split('waiting for space').length);
   await etcd.close();
   equal(await member.stop(), 74);
@@ -221,6 +225,7 @@ test('a follower on a full disk raises the alarm only once it is needed, and sur
   await waitFor('the small snapshot to be taken in', caughtUp, timeoutMs);
   const stopFilling = keepFull(t, disk);
   await cluster.members[1].stop();
+  await putUntilRefused(etcd, 'last/', { writers: 1, bytes: 100 });
   await untilAlarm(etcd);
 
   // A put through another member must not reach the log.
@@ -229,7 +234,7 @@ test('a follower on a full disk raises the alarm only once it is needed, and sur
   ok((await etcd.maintenance.status()).raftIndex < raftIndex + 100);
   stopFilling();
   disk.clear();
-  await waitFor('a put', () => disarm(etcd).then(() => own.put('more', 'data').catch(() => false)), timeoutMs);
+  await untilPut(own);
   deepEqual([await countOf(own, 'kept/'), await countOf(own, 'gone/')], [50, 0]);
   neverWaited(small);
 });
@@ -248,4 +253,40 @@ test('members that fill their disks refuse new keys without an alarm, and accept
   await waitFor('a new key', () => etcd.put('more', 'data').catch(() => false), timeoutMs);
   deepEqual(await alarmsOf(etcd), []);
   for (const member of cluster.members) neverWaited(member);
+});
+
+test('a member that waits for space sends its clients away, answers probes and doctor, and takes clients again', async (t) => {
+  const disk = await SmallDisk.mount(t, { megabytes: 64 });
+  const cluster = await createCluster(t);
+  const [healthy, other, full] = cluster.members;
+  full.flags = [...onDisk(disk), '--disk-reserve-bytes=-1'];
+  await cluster.boot();
+  const etcd = healthy.connect();
+  const get = (path) => fetch(full.url + path);
+  const range = () => fetch(`${full.url}/v3/kv/range`, { method: 'POST', body: '{"key":"YQ==","serializable":true}' });
+  const doctor = ({ endpoint }) => run(commandOf('quoratectl', `--endpoints=${endpoint}`, 'doctor'));
+  const watch = await fetch(`${full.url}/v3/watch`, { method: 'POST', body: '{"create_request":{"key":"YQ=="}}' });
+  const watchEnded = watch.text().catch(() => {});
+
+  const stopFilling = keepFull(t, disk);
+  await putMany(etcd, 'data/', 20, 100_000);
+  await watchEnded;
+  const responses = await Promise.all([range(), ...['/livez', '/readyz', '/metrics'].map(get)]);
+  deepEqual(
+    responses.map(({ status }) => status),
+    [503, 200, 503, 200],
+  );
+  match((await doctor(healthy)).stdout, /m3 is waiting for disk space/);
+  match((await doctor(full)).stderr, /is waiting for disk space/);
+  deepEqual(await alarmsOf(etcd), []);
+
+  // Without a quorum, its serializable reads are as good as any.
+  await other.stop();
+  await waitFor('a read', async () => (await range()).ok);
+  cluster.start(other);
+  await waitFor('a refusal', async () => (await range().catch(() => undefined))?.status === 503);
+  stopFilling();
+  disk.clear();
+  await waitFor('readiness', async () => (await get('/readyz').catch(() => undefined))?.ok, timeoutMs);
+  equal(await countOf(full.connect(), 'data/'), 20);
 });

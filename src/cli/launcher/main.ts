@@ -7,7 +7,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, delimiter, dirname, isAbsolute, join, resolve, sep } from 'node:path';
-import { memoryLimitBytes } from '../../host/process/memory-limit.js';
+import { followedMemoryLimit } from '../../host/process/memory-limit.js';
 import { readyChannel } from '../../host/process/ready-channel.js';
 import type { ImageDefaults } from '../server/sources/image-defaults.js';
 import { healthCheckName, type Invocation, invocationOf, nameOf, programs } from './invocation.js';
@@ -75,7 +75,7 @@ async function run({ name, args, hasImageDefaults }: Invocation, given: readonly
 
 async function limitOwnGarbage(): Promise<void> {
   const { limitGarbage } = await import('../../host/process/garbage-limit.js');
-  limitGarbage(memoryLimitBytes());
+  limitGarbage(followedMemoryLimit());
 }
 
 /** Sets the process name for `top` and `pgrep`, which Node overwrites. `process.title` would also erase the arguments. */

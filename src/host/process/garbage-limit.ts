@@ -38,11 +38,12 @@ function usedBytes(): { readonly heap: number; readonly all: number } {
  * Triggers GC whenever the heap and buffers have grown by an eighth of the limit, or sooner if memory is tight. Under a
  * large limit, it waits until their total is large too.
  */
-export function limitGarbage(limitBytes: number): void {
-  const isSmall = limitBytes <= smallLimitBytes;
+export function limitGarbage(limit: () => number): void {
   let lastBytes = 0;
   let lowestBytes = Number.POSITIVE_INFINITY;
   const look = () => {
+    const limitBytes = limit();
+    const isSmall = limitBytes <= smallLimitBytes;
     const { heap, all } = usedBytes();
     lowestBytes = Math.min(lowestBytes, all);
     const spareBytes = (limitBytes - overheadBytes - lowestBytes) / 4;

@@ -27,6 +27,12 @@ test('version 1, on the host and in a container that sees only its own group', (
   equal(limitOf('4:cpu,memory:/a\n', { 'memory/a/memory.limit_in_bytes': '300000000\n' }), 300_000_000);
 });
 
+test('version 1, with a limit on a parent that the container does not see', () => {
+  const stat = 'cache 4096\nhierarchical_memory_limit 268435456\nhierarchical_memsw_limit 1\n';
+  const files = { 'memory/memory.limit_in_bytes': '9223372036854771712\n', 'memory/memory.stat': stat };
+  equal(limitOf('4:memory:/task/container\n', files), 268_435_456);
+});
+
 test('without a limit, it is the memory of the machine', () => {
   equal(limitOf('0::/\n', { 'memory.max': 'max\n' }), machineBytes);
   equal(limitOf('4:memory:/\n', { 'memory/memory.limit_in_bytes': '9223372036854771712\n' }), machineBytes);

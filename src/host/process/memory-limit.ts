@@ -7,19 +7,36 @@
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 
+const rereadMs = 2000;
+
 /** Returns the text of a file, or an empty string if it cannot be read. */
 type Read = (path: string) => string;
 
 export function memoryLimitBytes(read: Read = textOf, machineBytes = totalmem()): number {
   // An unlimited group reports "max" in cgroup v2, and a huge number in v1.
-  const limits = limitFiles(read('/proc/self/cgroup')).map((path) => Number(read(path)));
+  const limits = limitFiles(read('/proc/self/cgroup')).map((path) => limitIn(read(path)));
   return Math.min(machineBytes, ...limits.filter((bytes) => bytes > 0));
 }
+
+/** Returns a function for the present limit, which Kubernetes and systemd can change in place. It is cheap to call. */
+export function followedMemoryLimit(): () => number {
+  let [bytes, readMs] = [0, Number.NEGATIVE_INFINITY];
+  return () => {
+    if (performance.now() - readMs >= rereadMs) [bytes, readMs] = [memoryLimitBytes(), performance.now()];
+    return bytes;
+  };
+}
+
+/** In version 1, only `memory.stat` shows the limit of a parent that the container does not see. */
+const limitIn = (text: string): number => Number(/^hierarchical_memory_limit (\d+)$/m.exec(text)?.[1] ?? text);
 
 /** `groups` has lines such as `4:memory:/docker/1f2e` in version 1, and `0::/system.slice/quorate.service` in version 2. */
 function limitFiles(groups: string): string[] {
   const [, v1] = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(groups) ?? [];
-  if (v1 !== undefined) return lineage('/sys/fs/cgroup/memory', v1).map((group) => `${group}/memory.limit_in_bytes`);
+  if (v1 !== undefined) {
+    const visible = lineage('/sys/fs/cgroup/memory', v1);
+    return [...visible.map((group) => `${group}/memory.limit_in_bytes`), `${visible[0]}/memory.stat`];
+  }
   const [, v2] = /^0::(.*)$/m.exec(groups) ?? [];
   if (v2 === undefined) return [];
   // Treat `memory.high` as a limit, because above it the kernel throttles the process until it is unusable.

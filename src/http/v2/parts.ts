@@ -26,8 +26,8 @@ export interface V2Parts {
   readonly requests: KeyRequests;
   /** `--client-cert-auth` */
   readonly usersByCertificate: boolean;
-  /** The space that writes need. `outOfSpace` is called if one is refused. */
-  readonly room: { hasRoom(cost: number, isUpdate: boolean): boolean; outOfSpace(): void };
+  /** The space that writes need. */
+  readonly room: { hasRoom(cost: number, isUpdate: boolean): boolean };
   /** True while a snapshot replaces the state. */
   isRestoring(): boolean;
   wallMs(): number;

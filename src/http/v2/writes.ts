@@ -57,10 +57,8 @@ export class Writes {
   #propose(write: Write): void {
     const { request } = write;
     const { member, room, v2 } = this.#parts;
-    if (!room.hasRoom(v2Cost(request), request.method === 'PUT' && v2.has(request.path))) {
-      room.outOfSpace();
+    if (!room.hasRoom(v2Cost(request), request.method === 'PUT' && v2.has(request.path)))
       return write.answered(failure('noSpace'));
-    }
     const writer = this.#writer;
     writeV2Request(writer, request);
     // Before this returns, the request is copied.

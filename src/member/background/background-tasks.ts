@@ -3,18 +3,12 @@
  * cluster's version, revokes expired leases and compacts history. All of this goes through raft, like a client's
  * requests.
  */
-import { create, toBinary } from '@bufbuild/protobuf';
 import type { AlarmStore } from '../../apply/alarm-store.js';
-import { type RequestField, requestField } from '../../apply/request-field.js';
 import { printBytes } from '../../base/go-text.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
-import {
-  AlarmRequest_AlarmAction as AlarmAction,
-  AlarmRequestSchema,
-  AlarmType,
-} from '../../gen/etcdserverpb/rpc_pb.js';
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Deadlines } from '../../lease/deadlines.js';
 import type { Store } from '../../mvcc/store.js';
 import type { PermanentStop } from '../membership/permanent-stop.js';
@@ -25,11 +19,10 @@ import type { StateCommitter } from '../snapshot/state-committer.js';
 import type { World } from '../world.js';
 import { AutoCompactionTask } from './auto-compaction.js';
 import { ClusterVersionMonitor } from './cluster-version.js';
-import { DiskTask } from './disk-task.js';
 import { ElectionAdvance } from './election-advance.js';
 import type { LeaderTransfer } from './leader-transfer.js';
 import type { LeaseTasks } from './lease-tasks.js';
-import { type Ended, proposeOwn } from './own-requests.js';
+import { proposeAlarm } from './own-requests.js';
 import { Publication } from './publication.js';
 import type { Reconfiguration } from './reconfiguration.js';
 import { RemovedAlarms } from './removed-alarms.js';
@@ -62,7 +55,6 @@ export class BackgroundTasks implements ReplicaListener {
   readonly #advance: ElectionAdvance;
   readonly #stalledLeader: StalledLeader;
   readonly #removedAlarms: RemovedAlarms;
-  readonly #disk: DiskTask | undefined;
   #alarmAsked = false;
   leaderChanges = 0;
 
@@ -76,8 +68,6 @@ export class BackgroundTasks implements ReplicaListener {
     this.#advance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
     this.#stalledLeader = new StalledLeader(options, parts);
     this.#removedAlarms = new RemovedAlarms(parts);
-    const { space } = parts.world.values;
-    this.#disk = space && new DiskTask(space, { ...parts, raiseAlarm: () => this.outOfSpace() });
   }
 
   leaderChanged(leader: MemberId, isLeader: boolean): void {
@@ -117,28 +107,21 @@ export class BackgroundTasks implements ReplicaListener {
     this.publication.tick();
     this.#versions.tick(nowMs);
     if (!restoring.active) this.#removedAlarms.check();
-    this.#disk?.tick(nowMs);
     if (!restoring.active) this.#autoCompaction?.tick(nowMs);
   }
 
-  /** Raises the NOSPACE alarm for this member. */
-  outOfSpace(isMemory = false): void {
+  /** Raises the NOSPACE alarm for this member's quota. */
+  quotaExceeded(): void {
     const { member, log, alarms } = this.#parts;
     if (this.#alarmAsked || alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId)) return;
     this.#alarmAsked = true;
-    const { quotaBytes, memoryLimitBytes } = this.#options;
-    const shortage = this.#parts.world.values.space?.shortage;
-    if (isMemory)
-      log.warn('the data fills the memory limit; raising alarm', { 'memory-limit-bytes': memoryLimitBytes });
-    else if (shortage !== undefined) log.warn('the disk is nearly full; raising alarm', shortage);
-    else
-      log.warn('message exceeded backend quota; raising alarm', {
-        'quota-size-bytes': quotaBytes,
-        'quota-size': printBytes(quotaBytes),
-        error: 'etcdserver: no space',
-      });
-    const alarm = { action: AlarmAction.ACTIVATE, memberID: member.memberId, alarm: AlarmType.NOSPACE };
-    this.#propose(requestField.alarm, toBinary(AlarmRequestSchema, create(AlarmRequestSchema, alarm)), () => {
+    const { quotaBytes } = this.#options;
+    log.warn('message exceeded backend quota; raising alarm', {
+      'quota-size-bytes': quotaBytes,
+      'quota-size': printBytes(quotaBytes),
+      error: 'etcdserver: no space',
+    });
+    proposeAlarm(member, { action: AlarmAction.ACTIVATE, memberId: member.memberId, alarm: AlarmType.NOSPACE }, () => {
       this.#alarmAsked = false;
     });
   }
@@ -148,10 +131,6 @@ export class BackgroundTasks implements ReplicaListener {
    * alarm is enough.
    */
   appliedWithoutRoom(): void {
-    if (!this.#parts.alarms.noSpace) this.outOfSpace();
-  }
-
-  #propose(field: RequestField, bytes: Uint8Array, ended: Ended): void {
-    proposeOwn(this.#parts.member, field, bytes, ended);
+    if (!this.#parts.alarms.noSpace) this.quotaExceeded();
   }
 }

@@ -1,68 +1,95 @@
 /**
- * What a member does about its own disk. It raises NOSPACE when the disk is nearly full, without waiting for a client's
- * request, because a follower gets its writes from the leader. It also gives up leadership while it cannot write.
+ * What a member does about its own disk: it takes the snapshots that let it shorten its log, and it sends its clients
+ * away while it waits for space and the others can serve them. etcd exits then, which moves its clients too.
+ *
+ *     open --- a write waits ---> draining --- and still does after a while ---> closed
+ *       ^------- it has room and has caught up, or the others have no quorum -------+
+ *
+ * New calls move at once, because a write that has begun here can only fail. Calls in flight, watches and HTTP requests
+ * get a few election timeouts, in case space returns. Raft keeps running throughout.
  */
-import { create, toBinary } from '@bufbuild/protobuf';
-import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { DiskSpace } from '../../base/disk-space.js';
-import {
-  AlarmRequest_AlarmAction as AlarmAction,
-  AlarmRequestSchema,
-  AlarmType,
-} from '../../gen/etcdserverpb/rpc_pb.js';
-import { type MemberApi, requestField } from '../member-api.js';
-import type { LeaderTransfer } from './leader-transfer.js';
-import { proposeOwn } from './own-requests.js';
+import { noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { MemberApi } from '../member-api.js';
+import type { ResourceMonitor } from '../resources/resource-monitor.js';
+import { proposeAlarm } from './own-requests.js';
 
-const handOverEveryMs = 10_000;
+/** `draining`: gRPC connections take no new calls. `closed`: only probes, metrics and the dashboard are served. */
+export type ClientAccess = 'open' | 'draining' | 'closed';
+
+/** How many election timeouts a wait for space, or for a leader, may take. */
+const graceElections = 3;
 
 export interface DiskTaskParts {
-  readonly member: Pick<MemberApi, 'memberId' | 'isLeader' | 'propose'>;
-  readonly alarms: Pick<AlarmStore, 'list'>;
-  readonly transfer: Pick<LeaderTransfer, 'beforeStop'>;
-  readonly store: { readonly counters: { readonly puts: number } };
-  raiseAlarm(): void;
+  readonly member: Pick<MemberApi, 'leader' | 'propose' | 'readIndex'>;
+  readonly values: { readonly space?: DiskSpace | undefined };
+  readonly resources: Pick<ResourceMonitor, 'canOthersCommit'>;
+  readonly log: Logger;
 }
 
 export class DiskTask {
-  readonly #space: DiskSpace;
+  access: ClientAccess = 'open';
+  /** Called when `access` has changed. */
+  onAccess: () => void = () => {};
   readonly #parts: DiskTaskParts;
-  /** The number of puts when the alarm was last seen during this shortage. */
-  #putsAtAlarm: number | undefined;
+  readonly #graceMs: number;
+  #changedMs = 0;
+  #leaderSeenMs = Number.NEGATIVE_INFINITY;
+  #isCatchingUp = false;
   #isProposing = false;
-  #handOverAtMs = 0;
 
-  constructor(space: DiskSpace, parts: DiskTaskParts) {
-    this.#space = space;
+  constructor(electionMs: number, parts: DiskTaskParts) {
+    this.#graceMs = graceElections * electionMs;
     this.#parts = parts;
   }
 
-  /** Called regularly while a leader is known. */
   tick(nowMs: number): void {
-    const { member, transfer } = this.#parts;
-    this.#watchSpace();
-    if (this.#space.wantsSnapshot) this.#advanceLog();
-    if (!this.#space.isWaiting || !member.isLeader || nowMs < this.#handOverAtMs) return;
-    this.#handOverAtMs = nowMs + handOverEveryMs;
-    transfer.beforeStop(() => {});
+    const { member, values, resources } = this.#parts;
+    const { space } = values;
+    if (space === undefined) return;
+    if (member.leader !== noMember) {
+      this.#leaderSeenMs = nowMs;
+      if (space.wantsSnapshot) this.#advanceLog();
+    }
+    if (this.access === 'open' && !space.isWaiting) return;
+    if (nowMs - this.#leaderSeenMs >= this.#graceMs || !resources.canOthersCommit) this.#change('open', nowMs);
+    else if (this.access === 'open') this.#change('draining', nowMs);
+    else if (space.isWaiting && nowMs - this.#changedMs >= this.#graceMs) this.#change('closed', nowMs);
+    else if (!space.isWaiting && !space.isExhausted) this.#catchUp(space, nowMs);
   }
 
-  /** As in etcd, an alarm that was disarmed too early returns with the next write, and not before. */
-  #watchSpace(): void {
-    const { member, alarms, store } = this.#parts;
-    const { puts } = store.counters;
-    if (this.#space.shortage === undefined) this.#putsAtAlarm = undefined;
-    else if (alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId))
-      this.#putsAtAlarm = puts;
-    else if (this.#putsAtAlarm !== puts || this.#space.isWaiting) this.#parts.raiseAlarm();
+  #catchUp(space: DiskSpace, nowMs: number): void {
+    if (this.#isCatchingUp) return;
+    this.#isCatchingUp = true;
+    this.#parts.member.readIndex({
+      confirmed: () => {
+        this.#isCatchingUp = false;
+        if (!space.isWaiting) this.#change('open', nowMs);
+      },
+      failed: () => {
+        this.#isCatchingUp = false;
+      },
+    });
+  }
+
+  #change(access: ClientAccess, nowMs: number): void {
+    if (access === this.access) return;
+    this.access = access;
+    this.#changedMs = nowMs;
+    const { log } = this.#parts;
+    if (access === 'open') log.info('accepting clients again');
+    else if (access === 'draining') log.warn('the disk is full; sending new calls to the other members');
+    else log.warn('the disk is still full; closing client connections');
+    this.onAccess();
   }
 
   /** A snapshot needs a new entry, and an idle cluster has none. Listing the alarms is one that changes nothing. */
   #advanceLog(): void {
     if (this.#isProposing) return;
     this.#isProposing = true;
-    const request = create(AlarmRequestSchema, { action: AlarmAction.GET, alarm: AlarmType.NOSPACE });
-    proposeOwn(this.#parts.member, requestField.alarm, toBinary(AlarmRequestSchema, request), () => {
+    proposeAlarm(this.#parts.member, { action: AlarmAction.GET, memberId: noMember, alarm: AlarmType.NOSPACE }, () => {
       this.#isProposing = false;
     });
   }

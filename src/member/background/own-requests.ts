@@ -1,6 +1,7 @@
 /** Requests that a member makes by itself. They go through raft like those of a client. */
+import { type AlarmChange, encodeAlarmRequest } from '../../apply/alarm-store.js';
 import type { Outcome } from '../../apply/outcome.js';
-import type { RequestField } from '../../apply/request-field.js';
+import { type RequestField, requestField } from '../../apply/request-field.js';
 import type { Bytes } from '../../base/bytes.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { MemberApi } from '../member-api.js';
@@ -13,4 +14,8 @@ export function proposeOwn(front: Pick<MemberApi, 'propose'>, field: RequestFiel
     applied: (outcome: Outcome) => ended(outcome.kind === 'refused' ? outcome.error : undefined),
     failed: ended,
   });
+}
+
+export function proposeAlarm(member: Pick<MemberApi, 'propose'>, change: AlarmChange, ended: Ended): void {
+  proposeOwn(member, requestField.alarm, encodeAlarmRequest(change), ended);
 }

@@ -6,19 +6,14 @@
  * they end by an ordinary request in the log. Every member proposes it, because the leader may be one of etcd's. Repeating
  * it does no harm, because a removed id never returns.
  */
-import { create, toBinary } from '@bufbuild/protobuf';
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { Alarm } from '../../apply/outcome.js';
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
-import {
-  AlarmRequest_AlarmAction as AlarmAction,
-  AlarmRequestSchema,
-  AlarmType,
-} from '../../gen/etcdserverpb/rpc_pb.js';
-import { type MemberApi, requestField } from '../member-api.js';
-import { proposeOwn } from './own-requests.js';
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { MemberApi } from '../member-api.js';
+import { proposeAlarm } from './own-requests.js';
 
 export interface RemovedAlarmsParts {
   readonly member: Pick<MemberApi, 'memberId' | 'propose'>;
@@ -45,9 +40,8 @@ export class RemovedAlarms {
 
   #disarm({ memberId, alarm }: Alarm): void {
     const { member, log } = this.#parts;
-    const request = create(AlarmRequestSchema, { action: AlarmAction.DEACTIVATE, memberID: memberId, alarm });
     this.#pending++;
-    proposeOwn(member, requestField.alarm, toBinary(AlarmRequestSchema, request), (error) => {
+    proposeAlarm(member, { action: AlarmAction.DEACTIVATE, memberId, alarm }, (error) => {
       this.#pending--;
       if (error !== undefined) return;
       log.info('disarmed the alarm of a removed member', { 'member-id': idToHex(memberId), alarm: AlarmType[alarm] });

@@ -106,3 +106,16 @@ test('a member is not elected in a term that it has not stored', () => {
   few.pass(90);
   equal(few.leader?.id, followers[0].id);
 });
+
+test('a leader whose disk has stalled takes a bounded number of forwarded writes, and still hands over', () => {
+  const { few, leader, followers } = started(3, { bufferScale: 1 / 64 });
+  leader.isStalled = true;
+  const { committed } = leader.replica;
+  const write = (ms: number) => {
+    for (let passedMs = 0; passedMs < ms; passedMs += 10, few.turn()) followers[0].put('k', 'v'.repeat(100_000));
+  };
+  write(1500);
+  ok(leader.replica.committed - committed < 50, `${leader.replica.committed - committed} writes`);
+  write(1000);
+  notEqual(few.untilLed().id, leader.id);
+});

@@ -1,19 +1,20 @@
 /**
- * Members tell each other while they are low on memory or disk space. A report is repeated for as long as it holds, and
+ * Voters tell the other members while they are low on memory or disk space. A report is repeated for as long as it holds, and
  * expires otherwise, so a member that has died or was cut off holds nobody up.
  */
 import { noBytes } from '../../base/bytes.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { Peers } from '../peers/peers.js';
-import type { Report } from './pressure.js';
+import type { Room, Voter } from './pressure.js';
 
 /** Followed by `MEMBER/REPORT`. */
 export const pressurePrefix = '/members/pressure/';
 const repeatMs = 1000;
 const lifetimeMs = 5000;
-/** A voter that restarts is counted on for this long. */
-const absenceMsMax = 10_000;
+
+/** Version 0.3.0 takes `low` as an order to refuse growth, and `short` as a hint not to count on the sender's disk. */
+export type Report = Room | 'short';
 
 export interface PressureReportParts {
   readonly member: { readonly memberId: MemberId; readonly clusterId: ClusterId; nowMs(): number };
@@ -23,7 +24,7 @@ export interface PressureReportParts {
 
 interface Peer {
   seenMs: number;
-  heard: Report;
+  heard: Room;
   heardMs: number;
   told: Report;
   toldMs: number;
@@ -43,40 +44,39 @@ export class PressureReports {
   received(idInHex: string, report: Report): boolean {
     const { member, members } = this.#parts;
     const id = members.list().find((each) => idToHex(each.id) === idInHex)?.id;
-    if (id !== undefined) Object.assign(this.#peer(id), { heard: report, heardMs: member.nowMs() });
+    // Version 0.3.0 is `short` from its first warning on, and says `low` when that matters.
+    const heard = report === 'short' ? 'ok' : report;
+    if (id !== undefined) Object.assign(this.#peer(id), { heard, heardMs: member.nowMs() });
     return id !== undefined;
   }
 
-  /** What is known of the other members now. */
-  survey(): {
-    readonly lowPeers: readonly MemberId[];
-    readonly hasOldPeer: boolean;
-    readonly hasQuorumWithRoom: boolean;
-  } {
+  /**
+   * What is known of the voters, with `own` as this member's room. Another one is present if it has been connected for
+   * `connectedMs`. A negative time also counts those that have left within that time.
+   */
+  survey(own: Room, connectedMs: number): readonly Voter[] {
     const { member, members, peers } = this.#parts;
     const nowMs = member.nowMs();
-    const lowPeers: MemberId[] = [];
-    let [voters, withRoom, hasOldPeer] = [0, 0, false];
-    for (const { id, isLearner } of members.list()) {
-      if (!isLearner) voters++;
-      if (id === member.memberId) continue;
+    const voterOf = (id: MemberId): Voter => {
+      if (id === member.memberId) return { id, room: own, isPresent: true };
       const peer = this.#peer(id);
-      if (peers.activeSinceMs(id) !== undefined) {
-        peer.seenMs = nowMs;
-        hasOldPeer ||= !peers.supports(id, 'pressure');
-      }
-      const report = nowMs - peer.heardMs < lifetimeMs ? peer.heard : 'ok';
-      if (report === 'low') lowPeers.push(id);
-      if (report === 'ok' && !isLearner && nowMs - peer.seenMs < absenceMsMax) withRoom++;
-    }
-    return { lowPeers, hasOldPeer, hasQuorumWithRoom: withRoom > voters / 2 };
+      const sinceMs = peers.activeSinceMs(id);
+      if (sinceMs !== undefined) peer.seenMs = nowMs;
+      const isPresent = sinceMs === undefined ? peer.seenMs - nowMs > connectedMs : nowMs - sinceMs >= connectedMs;
+      return { id, room: nowMs - peer.heardMs < lifetimeMs ? peer.heard : 'ok', isPresent };
+    };
+    return members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : voterOf(id)));
   }
 
   /** Tells the peers for which it is news, or about to expire. */
-  tell(report: Report): void {
-    const { member, peers } = this.#parts;
+  tell(room: Room, refusesGrowth: boolean): void {
+    const { member, members, peers } = this.#parts;
     const nowMs = member.nowMs();
-    for (const [id, peer] of this.#peers) {
+    const oldReport = room === 'ok' ? room : refusesGrowth ? 'low' : 'short';
+    for (const { id } of members.list()) {
+      if (id === member.memberId) continue;
+      const peer = this.#peer(id);
+      const report = peers.supports(id, 'room') ? room : oldReport;
       const isDue = peer.told !== report || (report !== 'ok' && nowMs - peer.toldMs >= repeatMs);
       if (!isDue || peer.isAsking || peers.activeSinceMs(id) === undefined || !peers.supports(id, 'pressure')) continue;
       Object.assign(peer, { told: report, toldMs: nowMs, isAsking: true });

@@ -1,15 +1,15 @@
 /**
- * Decides what a member does as its memory or its disk fills up.
+ * Decides what a cluster does as the memory or the disks of its members fill up. Each member measures both:
  *
- *     |            ok            |  warning  |  low: the reserve  |  full
- *                                2           1                    0         headroom, in reserves
+ *     |            ok            |  warning  |  low: kept for updates  |  full
+ *                                2           1                         0         headroom
  *
- * While any member is low, all members refuse growth before they propose it. That needs no entry in the log, so it ends
- * as soon as there is room again. A member that is full raises NOSPACE.
- *
- * The disks of a minority are the exception. A member without disk space waits and catches up later, so the others can
- * go on. One without memory is killed, and could not start again.
+ * One rule then holds for both. While most voters are low, members refuse growth before they propose it. While too few
+ * voters are left that are not full, NOSPACE stops updates too. Both end when a quorum has room again. A learner or a
+ * minority stops nobody: it goes on for as long as it can, like a member of etcd.
  */
+import type { MemberId } from '../../base/ids.js';
+
 export const levels = ['ok', 'warning', 'low', 'full'] as const;
 export type Level = (typeof levels)[number];
 export type Resource = 'memory' | 'disk';
@@ -29,37 +29,59 @@ export const unreservedShare = 0.9;
 export const memoryHeadroomOf = (usedBytes: number, budgetBytes: number): number =>
   (1 - usedBytes / budgetBytes) / (1 - unreservedShare);
 
-/** What a member tells the others. `short`: do not count on its disk. `low`: refuse growth. */
-export type Report = 'ok' | 'short' | 'low';
+/** What a voter tells the others. `waiting`: it is full, and its writes wait for space. */
+export const rooms = ['ok', 'low', 'full', 'waiting'] as const;
+export type Room = (typeof rooms)[number];
 
-export interface Pressure extends Readonly<Record<Resource, Level>> {
-  readonly isPeerLow: boolean;
-  /** A connected member does not know of this scheme, and would go on proposing growth. Only NOSPACE stops it. */
-  readonly hasOldPeer: boolean;
-  /** The other voters that have reported nothing form a quorum. */
-  readonly hasQuorumWithRoom: boolean;
-  /** How long the disk has been low or full. */
-  readonly diskLowMs: number;
+export interface Voter {
+  readonly id: MemberId;
+  /** etcd's members and absent ones count as `ok`. */
+  readonly room: Room;
+  readonly isPresent: boolean;
 }
 
-/** Disks of the same size fill up together, so the others get this long to report the same. */
-const reportMs = 1000;
-
-/** Of the requests that add data. `updates` are writes to existing keys. `alarm` is `none`, and raises NOSPACE. */
-export type Admitted = 'all' | 'updates' | 'none' | 'alarm';
-
-export function decide(pressure: Pressure): { readonly admitted: Admitted; readonly report: Report } {
-  const { memory, disk, hasQuorumWithRoom } = pressure;
-  // NOSPACE does not stop users and roles from growing, so a member whose memory is full goes on reporting.
-  const isLow = memory === 'low' || memory === 'full' || (disk === 'low' && !hasQuorumWithRoom);
-  return { admitted: admittedUnder(pressure), report: isLow ? 'low' : disk === 'ok' ? 'ok' : 'short' };
+export interface OwnPressure extends Readonly<Record<Resource, Level>> {
+  /** The file system has refused a write, or the data has grown beyond the memory budget. */
+  readonly isExhausted: boolean;
+  readonly isWaiting: boolean;
 }
 
-function admittedUnder(pressure: Pressure): Admitted {
-  const { memory, isPeerLow, hasOldPeer, hasQuorumWithRoom } = pressure;
-  const disk = hasQuorumWithRoom && pressure.diskLowMs >= reportMs ? 'ok' : pressure.disk;
-  if (disk === 'full') return hasQuorumWithRoom ? 'none' : 'alarm';
-  // The alarm follows when the state grows. Until then, Kubernetes can write its marker and compact.
-  if (memory === 'full') return 'updates';
-  return (memory === 'low' || disk === 'low' || isPeerLow) && !hasOldPeer ? 'updates' : 'all';
+export const isFull = ({ room }: Voter): boolean => room === 'full' || room === 'waiting';
+const isLow = (level: Level): boolean => level === 'low' || level === 'full';
+
+const holdsForMost = (voters: readonly Voter[], holds: (voter: Voter) => boolean): boolean =>
+  voters.filter(holds).length > voters.length / 2;
+const areMostLow = (voters: readonly Voter[]): boolean => holdsForMost(voters, ({ room }) => room !== 'ok');
+
+/** Whether the voters that are present and pass `test` form a quorum. */
+export const hasQuorum = (voters: readonly Voter[], test: (voter: Voter) => boolean): boolean =>
+  holdsForMost(voters, (voter) => voter.isPresent && test(voter));
+
+export const withRoom = (voters: readonly Voter[], own: MemberId, room: Room): readonly Voter[] =>
+  voters.map((voter) => (voter.id === own ? { ...voter, room } : voter));
+
+/**
+ * When most disks fill up together, they keep a margin so that data can still be deleted. A minority uses its margin
+ * too, because the quorum may need it while another voter is away.
+ */
+export function ownRoomOf(own: OwnPressure, id: MemberId, voters: readonly Voter[]): Room {
+  if (own.isWaiting) return 'waiting';
+  if (own.isExhausted || (own.disk === 'full' && areMostLow(withRoom(voters, id, 'low')))) return 'full';
+  return isLow(own.memory) || isLow(own.disk) ? 'low' : 'ok';
+}
+
+/** `low` refuses growth, and `full` also calls for NOSPACE. */
+export function clusterRoomOf(voters: readonly Voter[]): Exclude<Room, 'waiting'> {
+  if (hasQuorum(voters, () => true) && !hasQuorum(voters, (voter) => !isFull(voter))) return 'full';
+  return areMostLow(voters) ? 'low' : 'ok';
+}
+
+/** Unlike a cluster that is `ok`, this also needs a quorum to be present. */
+export const hasRoomAgain = (voters: readonly Voter[]): boolean =>
+  hasQuorum(voters, () => true) && clusterRoomOf(voters) === 'ok';
+
+/** Whether the cluster would go on if this member's disk reached its margin. */
+export function mayFill(id: MemberId, voters: readonly Voter[]): boolean {
+  const filled = withRoom(voters, id, 'full');
+  return !areMostLow(filled) || hasQuorum(filled, (voter) => !isFull(voter));
 }

@@ -6,52 +6,69 @@
 import type { KvApplier } from '../../apply/kv-applier.js';
 import type { ServerCounters } from '../../base/counters.js';
 import { idToHex } from '../../base/ids.js';
-import type { Logger } from '../../base/logger.js';
 import { type MemoryBudget, memoryBudgetOf } from './memory-budget.js';
 import {
-  type Admitted,
-  decide,
+  clusterRoomOf,
+  hasQuorum,
   type Level,
   levelOf,
   levels,
+  mayFill,
   memoryHeadroomOf,
-  type Report,
+  ownRoomOf,
   type Resource,
+  type Room,
+  unreservedShare,
+  type Voter,
+  withRoom,
 } from './pressure.js';
-import { type PressureReportParts, PressureReports } from './pressure-reports.js';
-import { type SizedState, stateBytesOf } from './state-size.js';
+import { type PressureReportParts, PressureReports, type Report } from './pressure-reports.js';
+import { SpaceAlarm, type SpaceAlarmParts } from './space-alarm.js';
+import { type SizedState, sizeAtRefusal, stateBytesOf } from './state-size.js';
 
 /** Between two ticks, it measures again after requests of this cost. */
 const unmeasuredCostMax = 128 << 10;
 const lentShareMax = 0.75;
+/** A voter that restarts is counted on for this long. */
+const absenceMsMax = 10_000;
+/** A voter that has been connected for this long has had time to report. */
+const reportedMs = 2000;
 
-export interface ResourceMonitorParts extends SizedState, PressureReportParts {
-  readonly kv: Pick<KvApplier, 'admits'>;
-  readonly hub: { readonly memoryBytes: number };
-  readonly restoring: { readonly active: boolean };
-  readonly background: { outOfSpace(isMemory: boolean): void };
-  readonly log: Logger;
-  readonly counters: ServerCounters;
-}
+export type ResourceMonitorParts = SizedState &
+  PressureReportParts &
+  SpaceAlarmParts & {
+    readonly member: { readonly applied: number };
+    readonly kv: Pick<KvApplier, 'admits' | 'hasRoom'>;
+    readonly hub: { readonly memoryBytes: number };
+    readonly restoring: { readonly active: boolean };
+    readonly background: { quotaExceeded(): void };
+    readonly counters: ServerCounters;
+    readonly memoryLimitBytes: () => number;
+  };
 
 export class ResourceMonitor {
+  /** It changes in place when the memory limit does. */
   readonly budget: MemoryBudget;
-  readonly reports: PressureReports;
   readonly #parts: ResourceMonitorParts;
+  readonly #reports: PressureReports;
+  readonly #alarm: SpaceAlarm;
   readonly #levels: Record<Resource, Level> = { memory: 'ok', disk: 'ok' };
-  #admitted: Admitted = 'all';
+  #room: Room = 'ok';
+  #voters: readonly Voter[] = [];
+  #refusesGrowth = false;
+  /** The state has grown while the memory was full. Until then, Kubernetes can write its marker and compact. */
+  #hasOutgrownMemory = false;
   #unmeasuredCost = Number.POSITIVE_INFINITY;
-  /** Whether a refusal of the last request in `hasRoom` calls for NOSPACE. */
-  #wantsAlarm = false;
+  #measuredIndex = 0;
   #stateBytes = 0;
-  #diskLowSinceMs: number | undefined;
-  #atLastTick = { stateBytes: Number.POSITIVE_INFINITY, keys: 0 };
-  #logged = { ...this.#levels, isRefusing: false };
+  #atLastTick = { stateBytes: Number.POSITIVE_INFINITY, keys: 0, puts: 0 };
+  #logged = { ...this.#levels, refusesGrowth: false };
 
-  constructor(memoryLimitBytes: number, parts: ResourceMonitorParts) {
+  constructor(budget: MemoryBudget, parts: ResourceMonitorParts) {
+    this.budget = budget;
     this.#parts = parts;
-    this.budget = memoryBudgetOf(memoryLimitBytes);
-    this.reports = new PressureReports(parts);
+    this.#reports = new PressureReports(parts);
+    this.#alarm = new SpaceAlarm(parts, () => this.#logAlarm());
   }
 
   /** The memory that watchers may take now. They never borrow so much that new keys are refused. */
@@ -60,87 +77,117 @@ export class ResourceMonitor {
     return Math.min(watcherBytes, ownWatcherBytes + Math.max(0, lentShareMax * stateBytes - this.#stateBytes));
   }
 
-  /** Which requests that add data may be proposed now. `cost` is that of the request at hand. */
-  admitted(cost: number): Admitted {
-    this.#unmeasuredCost += cost;
-    if (this.#admitted !== 'all' || this.#unmeasuredCost > unmeasuredCostMax) this.#measure();
-    return this.#admitted;
+  /** What is left of the state's budget after the watchers have borrowed from it. */
+  get #stateBytesMax(): number {
+    return this.budget.stateBytes - Math.max(0, this.#parts.hub.memoryBytes - this.budget.ownWatcherBytes);
   }
 
-  /** Whether a request that adds data may be proposed. If not, the caller calls `outOfSpace`. */
+  /** The size of the database at which this member would be low. It is reported in place of a quota that is not set. */
+  get estimatedQuotaBytes(): number {
+    return sizeAtRefusal(this.#parts.store.values, this.#stateBytes, unreservedShare * this.#stateBytesMax);
+  }
+
+  /** Whether the connected voters that can write form a quorum without this member. */
+  get canOthersCommit(): boolean {
+    return hasQuorum(this.#reports.survey('waiting', 0), ({ room }) => room !== 'waiting');
+  }
+
+  /** Whether only updates of what exists may be proposed now. `cost` is that of the request at hand. */
+  refusesGrowth(cost: number): boolean {
+    this.#unmeasuredCost += cost;
+    if (this.#refusesGrowth || this.#unmeasuredCost > unmeasuredCostMax) this.#measure();
+    return this.#refusesGrowth;
+  }
+
+  /** Whether a request that adds data may be proposed. If not, NOSPACE may follow. */
   hasRoom(cost: number, isUpdate = false): boolean {
     if (cost === 0) return true;
-    const admitted = this.admitted(cost);
-    this.#wantsAlarm = admitted !== 'none' && (admitted !== 'updates' || isUpdate);
-    return this.#wantsAlarm && admitted !== 'alarm' && this.#parts.kv.admits(cost);
+    if (this.refusesGrowth(cost) && !isUpdate) return false;
+    if (this.#parts.kv.admits(cost)) return true;
+    this.outOfSpace(cost);
+    return false;
   }
 
-  /** Raises NOSPACE, unless the request was refused only to protect the reserve. */
-  outOfSpace(): void {
-    if (this.#wantsAlarm) this.raiseAlarm();
-  }
-
-  raiseAlarm(): void {
-    this.#parts.background.outOfSpace(this.#levels.memory === 'full');
-  }
-
-  /** Whether users and roles may grow. As in etcd, NOSPACE alone does not keep them from it. */
-  admitsAuth(cost: number): boolean {
-    return this.admitted(cost) !== 'updates' && this.#levels.memory !== 'full';
+  /** A request was refused, because it exceeds the quota or a disk that the quorum needs. */
+  outOfSpace(cost: number): void {
+    const { kv, background, member } = this.#parts;
+    if (!kv.hasRoom(cost)) background.quotaExceeded();
+    else if (this.#refusesGrowth) this.#alarm.raise(member.memberId);
   }
 
   /** A peer has sent a report. Returns false if the cluster has no such member. */
   reported(idInHex: string, report: Report): boolean {
     this.#unmeasuredCost = Number.POSITIVE_INFINITY;
-    return this.reports.received(idInHex, report);
+    return this.#reports.received(idInHex, report);
+  }
+
+  /** A follower gets its writes from the leader, so near a limit it must not wait for the next tick to report. */
+  endTurn(): void {
+    const { memory, disk } = this.#levels;
+    if ((memory !== 'ok' || disk !== 'ok') && this.#parts.member.applied !== this.#measuredIndex) this.#measure();
   }
 
   tick(): void {
     const { store, restoring } = this.#parts;
+    this.#followMemoryLimit();
     this.#measure();
     this.#logChanges();
     if (restoring.active) return;
-    const [before, now] = [this.#atLastTick, { stateBytes: this.#stateBytes, keys: store.index.liveKeys }];
+    const before = this.#atLastTick;
+    const now = { stateBytes: this.#stateBytes, keys: store.index.liveKeys, puts: store.counters.puts };
     this.#atLastTick = now;
-    // A follower gets its writes from the leader. A deletion takes memory too, but is the way out.
-    if (this.#levels.memory === 'full' && now.stateBytes > before.stateBytes && now.keys >= before.keys)
-      this.raiseAlarm();
+    // A deletion takes memory too, but is the way out.
+    const hasGrown = now.stateBytes > before.stateBytes && now.keys >= before.keys;
+    this.#hasOutgrownMemory = this.#levels.memory === 'full' && (this.#hasOutgrownMemory || hasGrown);
+    this.#alarm.raiseIfFull(this.#voters, hasGrown || now.puts !== before.puts);
+    this.#alarm.endIfRoom(() => this.#reports.survey(this.#room, reportedMs));
+  }
+
+  #followMemoryLimit(): void {
+    const limitBytes = this.#parts.memoryLimitBytes();
+    if (limitBytes === this.budget.limitBytes) return;
+    Object.assign(this.budget, memoryBudgetOf(limitBytes));
+    this.#parts.log.info('the memory limit has changed', {
+      'memory-limit-bytes': limitBytes,
+      'state-budget-bytes': this.budget.stateBytes,
+    });
   }
 
   #measure(): void {
-    const { store, hub, restoring, counters, member } = this.#parts;
-    const { reports, budget } = this;
+    const { store, restoring, counters, member } = this.#parts;
+    const { space } = store.values;
     const own = this.#levels;
     this.#unmeasuredCost = 0;
+    this.#measuredIndex = member.applied;
     if (!restoring.active) this.#stateBytes = stateBytesOf(this.#parts);
-    const stateBytesMax = budget.stateBytes - Math.max(0, hub.memoryBytes - budget.ownWatcherBytes);
+    const stateBytesMax = this.#stateBytesMax;
     own.memory = levelOf(memoryHeadroomOf(this.#stateBytes, stateBytesMax), own.memory);
-    own.disk = levelOf(store.values.space?.headroom ?? Number.POSITIVE_INFINITY, own.disk);
-    const nowMs = member.nowMs();
-    this.#diskLowSinceMs = own.disk === 'low' || own.disk === 'full' ? (this.#diskLowSinceMs ?? nowMs) : undefined;
-    const diskLowMs = nowMs - (this.#diskLowSinceMs ?? nowMs);
-    const { lowPeers, hasOldPeer, hasQuorumWithRoom } = reports.survey();
-    const { admitted, report } = decide({
-      memory: own.memory,
-      disk: own.disk,
-      diskLowMs,
-      isPeerLow: lowPeers.length > 0,
-      hasOldPeer,
-      hasQuorumWithRoom,
-    });
-    this.#admitted = admitted;
-    reports.tell(report);
-    if (store.values.space !== undefined) store.values.space.mayFill = hasQuorumWithRoom;
+    own.disk = levelOf(space?.headroom ?? Number.POSITIVE_INFINITY, own.disk);
+    const voters = this.#reports.survey('ok', -absenceMsMax);
+    const isExhausted = this.#hasOutgrownMemory || space?.isExhausted === true;
+    this.#room = ownRoomOf({ ...own, isExhausted, isWaiting: space?.isWaiting === true }, member.memberId, voters);
+    this.#voters = withRoom(voters, member.memberId, this.#room);
+    this.#refusesGrowth = clusterRoomOf(this.#voters) !== 'ok';
+    const isVoter = voters.some(({ id }) => id === member.memberId);
+    this.#reports.tell(isVoter ? this.#room : 'ok', this.#refusesGrowth);
+    if (space !== undefined) space.mayFill = !isVoter || mayFill(member.memberId, voters);
     counters.stateBytes = this.#stateBytes;
     counters.stateBudgetBytes = Number.isFinite(stateBytesMax) ? stateBytesMax : 0;
     counters.memoryPressure = levels.indexOf(own.memory);
     counters.diskPressure = levels.indexOf(own.disk);
-    counters.refusesGrowth = this.#admitted === 'updates' ? 1 : 0;
+    counters.refusesGrowth = Number(this.#refusesGrowth);
+  }
+
+  #logAlarm(): void {
+    const { log, store } = this.#parts;
+    if (this.#hasOutgrownMemory)
+      log.warn('the data fills the memory limit; raising alarm', { 'memory-limit-bytes': this.budget.limitBytes });
+    else log.warn('the disk is nearly full; raising alarm', store.values.space?.shortage);
   }
 
   #logChanges(): void {
     const { log } = this.#parts;
-    const [before, now] = [this.#logged, { ...this.#levels, isRefusing: this.#admitted === 'updates' }];
+    const [before, now] = [this.#logged, { ...this.#levels, refusesGrowth: this.#refusesGrowth }];
     this.#logged = now;
     if (before.memory === 'ok' && now.memory !== 'ok')
       log.warn('the data is close to filling the memory limit', {
@@ -149,11 +196,11 @@ export class ResourceMonitor {
         'memory-limit-bytes': this.budget.limitBytes,
       });
     if (before.disk === 'ok' && now.disk !== 'ok') log.warn('the disk is running out of space');
-    if (now.isRefusing && !before.isRefusing)
+    if (now.refusesGrowth && !before.refusesGrowth)
       log.warn('a member is low on memory or disk space; refusing new keys', {
         ...this.#levels,
-        'low-peer-ids': this.reports.survey().lowPeers.map(idToHex),
+        'low-peer-ids': this.#voters.flatMap(({ id, room }) => (room === 'ok' ? [] : idToHex(id))),
       });
-    if (before.isRefusing && this.#admitted === 'all') log.info('accepting new keys again');
+    if (before.refusesGrowth && !now.refusesGrowth) log.info('accepting new keys again');
   }
 }

@@ -1,9 +1,11 @@
-// Proves, in a simulated cluster: while one member is low on memory, or a quorum lacks disk space, all members refuse
-// growth before they propose it. Updates pass, the state ends by itself, and NOSPACE comes only beyond the reserve.
+// Proves, in a simulated cluster: members refuse growth only while no quorum of voters has room, and before they propose
+// it. Updates pass, NOSPACE comes only beyond the reserve, and both end by themselves. A member that waits for disk
+// space sends its clients away while the others can serve them.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes, utf8 } from '../../base/bytes.js';
-import { Auth, KV, Lease } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { MemberId } from '../../base/ids.js';
+import { AlarmRequest_AlarmAction, AlarmType, Auth, KV, Lease, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
 import { pressureRoute } from '../../http/pressure.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { errors } from '../../wire/errors.js';
@@ -12,18 +14,28 @@ const noSpace = errors.noSpace.text;
 const all = [1, 2, 3];
 const keyOf = (n: number) => `pods/${n}`.padEnd(2000, '.');
 
-/** The third member has memory for about 100 keys. */
-class Cluster extends MemoryServers {
-  reports = 0;
+const roomy = { headroom: 9, growthBytes: 1e9, isExhausted: false, isWaiting: false };
+const disks = {
+  roomy,
+  low: { ...roomy, headroom: 0.5 },
+  atMargin: { ...roomy, headroom: 0 },
+  exhausted: { ...roomy, headroom: 0, isExhausted: true },
+  waiting: { ...roomy, headroom: 0, isExhausted: true, isWaiting: true },
+};
 
-  constructor() {
-    super(3);
+class Cluster extends MemoryServers {
+  /** Each report that was sent, as `RECEIVER:REPORT`. */
+  readonly reports = new Set<string>();
+
+  /** The `small` members have memory for about 100 keys. */
+  constructor(small: readonly number[] = [], size = 3) {
+    super(size);
     for (const { activeSince } of this.members) for (const { id } of this.members) activeSince.set(id, 0);
-    Object.assign(this.member(3).parts.resources.budget, { stateBytes: 400_000 });
-    this.answer = ({ parts }, request, answered) => {
+    for (const number of small) Object.assign(this.member(number).parts.resources.budget, { stateBytes: 400_000 });
+    this.answer = ({ id, parts }, request, answered) => {
       const [prefix, handler] = pressureRoute(parts.member.clusterId, parts.resources);
       if (!request.path.startsWith(prefix)) return answered(undefined);
-      this.reports++;
+      this.reports.add(`${id}:${request.path.split('/').at(-1)}`);
       handler({ ...request, query: '', host: '', secure: false }, ({ status }) => answered({ status, body: noBytes }));
     };
   }
@@ -45,9 +57,22 @@ class Cluster extends MemoryServers {
     this.wait(200);
   }
 
-  setDiskHeadroom(number: number, headroom: number): void {
-    Object.assign(this.member(number).parts.store.values, { space: { headroom, admits: () => true } });
-    this.wait(1500);
+  setDisk(number: number, state: keyof typeof disks, waitMs = 1500): void {
+    const space = { ...disks[state], mayFill: false, admits: () => space.mayFill || space.headroom > 0 };
+    Object.assign(this.member(number).parts.store.values, { space });
+    this.wait(waitMs);
+  }
+
+  stop(number: number): void {
+    const member = this.member(number);
+    member.crash();
+    for (const { activeSince } of this.members) activeSince.delete(member.id);
+  }
+
+  start(number: number): void {
+    const member = this.member(number);
+    member.restart();
+    for (const { activeSince } of this.members) activeSince.set(member.id, this.nowMs);
   }
 
   get hasAlarm(): boolean {
@@ -56,8 +81,8 @@ class Cluster extends MemoryServers {
   }
 }
 
-test('one member that is low on memory makes all refuse growth, until Kubernetes has shrunk its data', () => {
-  const cluster = new Cluster();
+test('while most members are low on memory, all refuse growth, until Kubernetes has shrunk its data', () => {
+  const cluster = new Cluster([2, 3]);
   cluster.fill();
   cluster.wait(8000);
   const { replica } = cluster.member(1);
@@ -89,49 +114,187 @@ test('one member that is low on memory makes all refuse growth, until Kubernetes
 });
 
 test('updates that use up the reserve raise NOSPACE, and all members have applied the same', () => {
-  const cluster = new Cluster();
+  const cluster = new Cluster([2, 3]);
   cluster.fill();
   for (let n = 0; cluster.put(1, keyOf(0)) === ''; n++) ok(n < 5000, 'nothing was refused');
   ok(cluster.hasAlarm);
   equal(new Set(cluster.members.map(({ replica }) => replica.revision)).size, 1);
 });
 
+for (const [supported, told] of [
+  [
+    ['pressure', 'room'],
+    ['low', 'full'],
+  ],
+  [['pressure'], ['short']],
+  [[], []],
+] as const)
+  test(`a small minority stops nobody, and tells members with the features [${supported}] only [${told}]`, () => {
+    const cluster = new Cluster([3]);
+    cluster.member(3).parts.peers.supports = (_, feature) => supported.some((each) => each === feature);
+    for (let n = 0; n < 300; n++) equal(cluster.put(1 + (n % 3), keyOf(n)), '');
+    equal(cluster.hasAlarm, false);
+    equal(cluster.member(3).parts.counters.server.memoryPressure, 3);
+    deepEqual(
+      [...cluster.reports].filter((report) => report.startsWith('1:')),
+      told.map((report) => `1:${report}`),
+    );
+  });
+
+test('a learner that is full tells nobody', () => {
+  const cluster = new Cluster([], 1);
+  const change = { changed() {}, failed: (error: string) => ok(false, error) };
+  const id = 2n as MemberId;
+  const added = { id, name: '', peerUrls: ['http://2'], clientUrls: [], isLearner: true };
+  cluster.member(1).parts.reconfiguration.add(added, change);
+  cluster.wait(300);
+  const learner = cluster.join(id);
+  learner.activeSince.set(cluster.member(1).id, 0);
+  Object.assign(learner.parts.resources.budget, { stateBytes: 400_000 });
+  for (let n = 0; n < 300; n++) equal(cluster.put(1, keyOf(n)), '');
+  deepEqual([cluster.hasAlarm, learner.parts.counters.server.memoryPressure, cluster.reports.size], [false, 3, 0]);
+});
+
 test('a low member that is cut off holds nobody up', () => {
-  const cluster = new Cluster();
+  const cluster = new Cluster([2, 3]);
   cluster.fill();
-  const low = cluster.member(3).id;
-  for (const { id } of cluster.members) cluster.cut.add(`${low}>${id}`).add(`${id}>${low}`);
+  cluster.isolate(3);
   cluster.wait(6000);
   equal(cluster.put(1, 'new'), '');
 });
 
-test('members that have not announced the route get no reports, and NOSPACE stops them', () => {
-  const cluster = new Cluster();
-  cluster.member(3).parts.peers.supports = () => false;
-  cluster.fill();
-  deepEqual([cluster.hasAlarm, cluster.reports], [true, 0]);
+test('the estimated quota is near when growth is refused, and far before', () => {
+  const cluster = new Cluster([1], 1);
+  const { resources, store } = cluster.member(1).parts;
+  const share = () => store.values.sizeBytes() / resources.estimatedQuotaBytes;
+  const shares: number[] = [];
+  for (let n = 0; cluster.put(1, keyOf(n)) === ''; n++, cluster.wait(100)) shares.push(share());
+  ok((shares[0] ?? 1) < 0.5 && (shares.at(-2) ?? 0) > 0.95, `${shares}`);
+  equal(share(), 1);
 });
 
 test('a refusal does not tell a user without permission whether a key exists', () => {
-  const cluster = new Cluster();
+  const cluster = new Cluster([2, 3]);
   cluster.enableAuth('ada');
   cluster.fill(cluster.login(1, 'root'));
   const token = cluster.login(1, 'ada');
   for (const key of ['new', keyOf(0)]) equal(cluster.put(1, key, token), errors.permissionDenied.text);
 });
 
-test('a full disk stops the cluster only if no quorum has room', () => {
+test('a full disk stops the cluster only while no quorum has room', () => {
   const cluster = new Cluster();
-  cluster.setDiskHeadroom(3, 0);
+  cluster.setDisk(3, 'exhausted', 0);
   for (const number of all) equal(cluster.put(number, `a${number}`), '');
-  cluster.setDiskHeadroom(3, 0.5);
-  cluster.setDiskHeadroom(2, 0.5);
+  cluster.setDisk(3, 'low');
+  cluster.setDisk(2, 'low');
   for (const number of all) deepEqual([cluster.put(number, 'b'), cluster.put(number, 'a1')], [noSpace, '']);
-  cluster.setDiskHeadroom(2, 9);
+  cluster.setDisk(2, 'roomy');
   for (const number of all) equal(cluster.put(number, `b${number}`), '');
+  cluster.setDisk(2, 'atMargin');
+  deepEqual([cluster.put(2, 'a1'), cluster.hasAlarm], ['', false]);
+  cluster.setDisk(3, 'atMargin');
+  deepEqual([cluster.hasAlarm, cluster.put(1, 'a1')], [true, noSpace]);
+  cluster.setDisk(2, 'roomy');
+  deepEqual([cluster.hasAlarm, cluster.put(3, 'c')], [false, '']);
+});
+
+test('a voter that the quorum needs has room until its disk refuses a write, and its alarm ends when another returns', () => {
+  const cluster = new Cluster();
+  cluster.setDisk(3, 'atMargin');
+  cluster.stop(2);
+  cluster.wait(15_000);
+  deepEqual([cluster.put(3, 'a'), cluster.hasAlarm], ['', false]);
+  cluster.setDisk(3, 'exhausted');
+  ok(cluster.hasAlarm);
+  cluster.start(2);
+  cluster.wait(2500);
+  deepEqual([cluster.hasAlarm, cluster.put(3, 'b')], [false, '']);
+});
+
+test('a full member that is cut off from one other raises no alarm', () => {
+  const cluster = new Cluster();
+  const leader = Number(cluster.untilLed().id);
+  const [full = 0, other = 0] = all.filter((number) => number !== leader);
+  cluster.member(full).activeSince.delete(cluster.member(other).id);
+  cluster.setDisk(full, 'exhausted', 15_000);
+  equal(cluster.member(leader).parts.alarms.list(AlarmType.NONE).length, 0);
+  equal(cluster.put(leader, 'a'), '');
+});
+
+test('under a leader of etcd, the full member raises and ends its own alarm', () => {
+  const cluster = new Cluster([], 2);
+  cluster.hasFeatures = false;
+  const leader = cluster.untilLed();
+  leader.parts.resources.tick = () => {};
+  const full = leader.id === 1n ? 2 : 1;
+  cluster.setDisk(full, 'exhausted');
+  ok(cluster.hasAlarm);
+  cluster.setDisk(full, 'low');
   equal(cluster.hasAlarm, false);
-  cluster.setDiskHeadroom(2, 0);
-  deepEqual([cluster.put(2, 'a1'), cluster.hasAlarm], [noSpace, true]);
+});
+
+test('the alarm for a disk ends after a restart of all members, and one of another cause stays', () => {
+  const cluster = new Cluster();
+  for (const number of all) cluster.setDisk(number, 'atMargin');
+  const { alarms } = cluster.member(1).parts;
+  const [raised, ...others] = alarms.list(AlarmType.NOSPACE);
+  ok(raised !== undefined && others.length === 0);
+  const manual = { memberID: 99n, alarm: AlarmType.NOSPACE, action: AlarmRequest_AlarmAction.ACTIVATE };
+  cluster.request(1, Maintenance.method.alarm, manual);
+  cluster.wait(500);
+  for (const number of all) cluster.stop(number);
+  for (const number of all) cluster.setDisk(number, 'roomy', 0);
+  for (const number of all) cluster.start(number);
+  cluster.wait(6000);
+  deepEqual(cluster.member(1).parts.alarms.list(AlarmType.NONE), [{ memberId: 99n, alarm: AlarmType.NOSPACE }]);
+});
+
+test('an alarm for a disk stays if it is raised again for another cause', () => {
+  const cluster = new Cluster([], 1);
+  cluster.setDisk(1, 'atMargin');
+  const manual = { memberID: 1n, alarm: AlarmType.NOSPACE, action: AlarmRequest_AlarmAction.ACTIVATE };
+  cluster.request(1, Maintenance.method.alarm, manual);
+  cluster.setDisk(1, 'roomy');
+  ok(cluster.hasAlarm);
+});
+
+test("the quota's alarm stays, whichever request has raised it", () => {
+  const cluster = new MemoryServers(1, { quotaBytes: 1 });
+  equal(cluster.request(1, Lease.method.leaseGrant, { TTL: 5n }).refusal, noSpace);
+  cluster.pass(5000);
+  ok(cluster.member(1).parts.alarms.noSpace);
+});
+
+test('a member that waits for space sends its clients away, until it has room or the quorum stops', () => {
+  const cluster = new Cluster();
+  const access = () => all.map((number) => cluster.member(number).parts.disk.access).join();
+  cluster.setDisk(3, 'exhausted');
+  equal(access(), 'open,open,open');
+  cluster.setDisk(3, 'waiting', 200);
+  equal(access(), 'open,open,draining');
+  cluster.wait(3000);
+  equal(access(), 'open,open,closed');
+  cluster.setDisk(3, 'exhausted');
+  equal(access(), 'open,open,closed', 'a few free blocks are no room');
+  cluster.setDisk(3, 'waiting');
+  cluster.setDisk(2, 'waiting');
+  equal(access(), 'open,open,open');
+  cluster.setDisk(2, 'roomy', 4000);
+  equal(access(), 'open,open,closed');
+  cluster.stop(2);
+  cluster.wait(200);
+  equal(access(), 'open,open,open');
+  cluster.start(2);
+  cluster.wait(6000);
+  equal(access(), 'open,open,closed');
+  cluster.setDisk(3, 'roomy');
+  equal(access(), 'open,open,open');
+});
+
+test('a single member keeps its clients while it waits for space', () => {
+  const cluster = new Cluster([], 1);
+  cluster.setDisk(1, 'waiting', 5000);
+  equal(cluster.member(1).parts.disk.access, 'open');
 });
 
 test('a follower whose value store is stuck takes a bounded number of entries, and catches up afterwards', () => {

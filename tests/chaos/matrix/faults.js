@@ -297,7 +297,7 @@ function giveLittleMemory(member) {
  */
 async function writeLongKeys(through) {
   const etcd = through.connect();
-  for (let i = 0; i < 200; i++) await etcd.put(`/long/${i}`.padEnd(100_000, '.'), '').catch(() => {});
+  for (let i = 0; i < 40; i++) await etcd.put(`/long/${i}`.padEnd(500_000, '.'), '').catch(() => {});
   await etcd.close();
 }
 

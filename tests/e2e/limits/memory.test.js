@@ -151,10 +151,10 @@ for (const [name, [writers, send]] of Object.entries(growth)) {
   });
 }
 
-test('one small member makes the cluster refuse new keys until the data has shrunk', async (t) => {
+test('two small members of three make the cluster refuse new keys until the data has shrunk', async (t) => {
   const cluster = await createCluster(t);
-  const [large, , small] = cluster.members;
-  limit(t, small);
+  const [large, other, small] = cluster.members;
+  for (const member of [other, small]) limit(t, member);
   await cluster.boot();
   const client = await connect(t, large);
   const passed = await repeat({ writers: 8, refusal: noSpace }, (n) => putKeys(client, n));
@@ -162,6 +162,7 @@ test('one small member makes the cluster refuse new keys until the data has shru
   const { stdout } = await run(commandOf('quoratectl', `--endpoints=${large.endpoint}`, 'doctor'));
   match(stdout, /New keys are rejected, because m3 is low on memory/);
   const own = await restart(t, small);
+  await waitFor('the reports', async () => (await small.metric('quorate_growth_refused')) === 1);
   await rejects(own.call(KV.method.put, { key: keyOf(-1) }), noSpace);
   const sort = (sortTarget) => own.call(KV.method.range, { ...allKeys, sortTarget, sortOrder: 2, keysOnly: true });
   const [first, ...others] = await Promise.allSettled([3, 3, 3, 4, 4].map(sort));
@@ -193,16 +194,31 @@ for (const order of [
   });
 }
 
-test('beside a Go member, a full member raises NOSPACE', async (t) => {
+test('beside a Go member, a full member that the quorum needs raises NOSPACE, which ends when its limit is raised', async (t) => {
   const cluster = await createCluster(t, { programs: ['etcd', 'quorate'] });
   const [go, small] = cluster.members;
-  limit(t, small);
+  const group = new ControlGroup(t, 'memory', small);
+  group.limitMemory(256 * mib);
   await cluster.boot();
   const client = await connect(t, go);
   await repeat({ writers: 2, refusal: noSpace }, (n) => client.call(KV.method.put, { key: keyOf(n, 100_000) }));
   equal((await alarmsOf(client)).length, 1);
   match(small.process.stderr, /the data fills the memory limit; raising alarm/);
   await restart(t, small);
+  group.limitMemory(1024 * mib);
+  await waitFor('a new key', () => client.call(KV.method.put, { key: keyOf(-1) }).catch(() => false));
+});
+
+test('a limit that is lowered in place is followed', async (t) => {
+  const member = await Member.create(t);
+  const group = new ControlGroup(t, 'memory', member);
+  group.limitMemory(1024 * mib);
+  await member.start().ready();
+  group.limitMemory(256 * mib);
+  await waitFor('the new limit', () => member.process.stderr.includes('the memory limit has changed'));
+  const client = await connect(t, member);
+  await repeat({ writers: 8, refusal: noSpace }, (n) => putKeys(client, n));
+  notePeak(t, member);
 });
 
 test('bursts, huge responses and huge revisions are served, and are not taken for growth', async (t) => {

@@ -1,10 +1,11 @@
 /** `quoratectl endpoint status`: prints the status of each member. */
 import { printBytes } from '../../../base/go-text.js';
 import { idToHex } from '../../../base/ids.js';
-import { maintenanceService, StatusResponse } from '../../../gen/api.js';
+import { StatusResponse } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { exitCode, Failure } from '../failure.js';
 import { field, headerFields, textField } from '../fields.js';
+import { statusMethod } from '../member-status.js';
 import { messageJson } from '../message-json.js';
 import { inSession } from '../session.js';
 import { fanOut } from './fan-out.js';
@@ -35,7 +36,9 @@ export const statusCommand: Command = {
 ${headings.join(', ')}.`,
   flags: [],
   run: inSession(async (session) => {
-    const { answers, failure } = await fanOut(session, 'status', maintenanceService.status, {});
+    // Scripts get the number that etcdctl would print.
+    const exactQuota = ['simple', 'table'].includes(session.format);
+    const { answers, failure } = await fanOut(session, 'status', statusMethod, { exactQuota });
     const rows = () => answers.map(([endpoint, status]) => rowOf(endpoint, status));
     session.show({
       simple: () => rows().map((row) => `${row.join(', ')}\n`),
@@ -61,7 +64,6 @@ function rowOf(endpoint: string, status: StatusResponse): string[] {
     printBytes(dbSize),
     printBytes(dbSizeInUse),
     `${100 - percentInUse}%`,
-    // etcdctl casts a negative quota to unsigned, and prints "18 EB".
     status.dbSizeQuota < 0 ? 'unlimited' : printBytes(status.dbSizeQuota),
     String(leader === header?.memberId),
     String(status.isLearner),

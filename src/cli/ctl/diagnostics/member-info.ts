@@ -18,7 +18,6 @@ import {
   type Member,
   type MemberListRequest,
   type MemberListResponse,
-  maintenanceService,
   type StatusResponse,
 } from '../../../gen/api.js';
 import { clusterAt } from '../../../net/running-cluster.js';
@@ -26,6 +25,7 @@ import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { listBehindProxy } from '../../../proxy/grpc/member-list.js';
 import { endpointsOf, securityOf } from '../connect.js';
 import { errorText, exitCode, Failure, isUnanswered } from '../failure.js';
+import { statusMethod } from '../member-status.js';
 import type { Session } from '../session.js';
 import { SlowLogin } from '../slow-login.js';
 import { explainConnectFailure } from './connect-failure.js';
@@ -156,7 +156,7 @@ async function askMember(session: Session, member: Member, timeoutMs: number): P
   const tookMs = () => performance.now() - beganMs;
   const ask = () => {
     beganMs = performance.now();
-    return calls.call(maintenanceService.status, {}, { endpoint, timeoutMs, loginMs: loginMsOf(session) });
+    return calls.call(statusMethod, { exactQuota: true }, { endpoint, timeoutMs, loginMs: loginMsOf(session) });
   };
   try {
     const first = await ask();

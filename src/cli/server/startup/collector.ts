@@ -17,7 +17,7 @@ const coresForHelpers = 4;
 /** The target size of the young generation, counting both semi-spaces. */
 const youngBytesMax = 8 << 20;
 
-export function tuneCollector(limitBytes: number, cores = availableParallelism()): void {
+export function tuneCollector(limitBytes: () => number, cores = availableParallelism()): void {
   // Start marking when the heap has doubled.
   setFlagsFromString('--heap-growing-percent=100');
   if (cores < coresForHelpers) setFlagsFromString('--no-parallel-scavenge');

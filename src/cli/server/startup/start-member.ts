@@ -13,7 +13,7 @@ import { tokensOf } from '../../../host/credentials/auth-token.js';
 import { type HostSettings, hostOptionsOf } from '../../../host/host-options.js';
 import { openAuditFile } from '../../../host/logging/audit-file.js';
 import { loadDashboard } from '../../../host/page-files.js';
-import { memoryLimitBytes } from '../../../host/process/memory-limit.js';
+import { followedMemoryLimit } from '../../../host/process/memory-limit.js';
 import { memberDefaults, requestDefaults } from '../../../member/options.js';
 import { keepaliveDefaults } from '../../../wire/http2/pings.js';
 import { sourceLine } from '../../bundle-lines.js';
@@ -37,8 +37,9 @@ import { startFields } from './start-fields.js';
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
   const faults = startFaults(config);
   if (faults.length > 0) throw new Error(faults.join('\n'));
-  const limitBytes = config.memoryLimitBytes > 0 ? config.memoryLimitBytes : memoryLimitBytes();
-  tuneCollector(limitBytes);
+  const limit = config.memoryLimitBytes > 0 ? () => config.memoryLimitBytes : followedMemoryLimit();
+  const limitBytes = limit();
+  tuneCollector(limit);
   const sizes = memorySizes(limitBytes, config.maxRequestBytes);
   logMemorySizes(limitBytes, sizes, log);
   const tls = tlsOf(config, log);
@@ -56,6 +57,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       ...sizes.member,
       memoryLimitBytes: config.memoryLimitBytes < 0 ? Number.POSITIVE_INFINITY : limitBytes,
     },
+    memoryLimitBytes: config.memoryLimitBytes === 0 ? limit : undefined,
     tokens: tokensOf(config.authToken, log),
     bcryptCost: bcryptCostOf(config.bcryptCost, log),
     cluster: () => ({

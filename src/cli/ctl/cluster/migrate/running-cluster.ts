@@ -117,7 +117,8 @@ async function pagesOf(session: Session, member: MemberInfo): Promise<Pages> {
       member,
       isQuorate: metric('quorate_heap_used_bytes') !== undefined,
       clusterVersion: typeof decided === 'string' && isOlder(minClusterVersion, decided) ? decided : undefined,
-      quotaBytes: metric('etcd_server_quota_backend_bytes') ?? quotaBytes,
+      // Before 3.6, etcd reports its quota only as a metric.
+      quotaBytes: quotaBytes || (metric('etcd_server_quota_backend_bytes') ?? 0),
       v2: isOlder(member.status?.version, '3.6.0') ? await v2DataAt(page) : 'none',
       fault: undefined,
     };

@@ -1,0 +1,75 @@
+/**
+ * Raises NOSPACE while no quorum has room in memory and on disk, and disarms it when one has again. The alarm is the
+ * only refusal that etcd's members obey.
+ *
+ * The leader decides, because it reaches every voter that counts. Under a leader of etcd or of an older version, each
+ * member raises the alarm for itself. The cause is part of the replicated alarm, so any member can end it, also after a
+ * restart, and an alarm without that mark is left to the operator.
+ */
+import type { AlarmStore } from '../../apply/alarm-store.js';
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import { proposeAlarm } from '../background/own-requests.js';
+import type { MemberApi } from '../member-api.js';
+import type { Peers } from '../peers/peers.js';
+import { clusterRoomOf, hasRoomAgain, isFull, type Voter } from './pressure.js';
+
+export interface SpaceAlarmParts {
+  readonly member: Pick<MemberApi, 'memberId' | 'leader' | 'isLeader' | 'propose'>;
+  readonly peers: Pick<Peers, 'supports'>;
+  readonly alarms: Pick<AlarmStore, 'noSpace' | 'endingWithRoom'>;
+  readonly log: Logger;
+}
+
+export class SpaceAlarm {
+  readonly #parts: SpaceAlarmParts;
+  readonly #logOwnCause: () => void;
+  #isProposing = false;
+  /** As in etcd, an alarm that was disarmed too early returns with the next write, and not before. */
+  #awaitsWrite = false;
+
+  constructor(parts: SpaceAlarmParts, logOwnCause: () => void) {
+    this.#parts = parts;
+    this.#logOwnCause = logOwnCause;
+  }
+
+  get #decides(): boolean {
+    const { member, peers } = this.#parts;
+    return member.isLeader || (member.leader !== noMember && !peers.supports(member.leader, 'room'));
+  }
+
+  raiseIfFull(voters: readonly Voter[], hasGrown: boolean): void {
+    const { member, alarms } = this.#parts;
+    const isClusterFull = clusterRoomOf(voters) === 'full';
+    this.#awaitsWrite = isClusterFull && (alarms.noSpace || (this.#awaitsWrite && !hasGrown));
+    if (!isClusterFull || this.#awaitsWrite || !this.#decides) return;
+    const full = voters.filter((voter) => voter.isPresent && isFull(voter));
+    const blamed = full.find(({ id }) => id === member.memberId) ?? (member.isLeader ? full[0] : undefined);
+    if (blamed !== undefined) this.raise(blamed.id);
+  }
+
+  raise(id: MemberId): void {
+    const { member, alarms, log } = this.#parts;
+    if (this.#isProposing || alarms.noSpace) return;
+    if (id === member.memberId) this.#logOwnCause();
+    else log.warn('a member that the quorum needs is full; raising alarm', { 'member-id': idToHex(id) });
+    this.#propose(AlarmAction.ACTIVATE, id);
+  }
+
+  /** The voters must have been connected for long enough to report. */
+  endIfRoom(voters: () => readonly Voter[]): void {
+    const { alarms, log } = this.#parts;
+    const [id] = alarms.endingWithRoom;
+    if (id === undefined || this.#isProposing || !this.#decides || !hasRoomAgain(voters())) return;
+    log.info('a quorum has room again; disarming alarm', { 'member-id': idToHex(id) });
+    this.#propose(AlarmAction.DEACTIVATE, id);
+  }
+
+  #propose(action: AlarmAction, memberId: MemberId): void {
+    this.#isProposing = true;
+    proposeAlarm(this.#parts.member, { action, memberId, alarm: AlarmType.NOSPACE, endsWithRoom: true }, () => {
+      this.#isProposing = false;
+    });
+  }
+}

@@ -208,6 +208,12 @@ export const suites = [
     proves: 'under each fault, users fare no worse than with Go etcd',
   },
   {
+    name: 'departures',
+    args: oneByOne('tests/e2e/departures/cluster.test.js', 'tests/e2e/departures/limits.test.js'),
+    needs: ['go', 'prlimit', 'unshare', 'mount'],
+    proves: 'what members do by themselves and etcd does not is run on both, and users gain from it',
+  },
+  {
     name: 'stalled-disk',
     args: nodeTest('tests/e2e/stalled-disk.test.js'),
     needs: ['fsfreeze'],

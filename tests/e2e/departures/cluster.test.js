@@ -1,0 +1,246 @@
+// Proves: where members do something by themselves that etcd does not, users gain from it. See `beside.js`.
+import { rmSync } from 'node:fs';
+import { Random } from '../../../dist/base/random.js';
+import { connect, persistently } from '../../../dist/client/index.js';
+import { AlarmRequest_AlarmAction, AlarmType, KV, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { damageLog, falsify } from '../../chaos/live-damage.js';
+import { Client } from '../../harness/client.js';
+import { startCluster } from '../../harness/cluster.js';
+import { freePort, startMember } from '../../harness/member.js';
+import { outputOf, startProcess } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
+import { defer, tempDir } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
+import { beside } from './beside.js';
+
+const quickSnapshots = ['--snapshot-count=5', '--snapshot-catchup-entries=1'];
+const startThree = (t, program, flags = []) => startCluster(t, { programs: Array(3).fill(program), flags });
+const said = (member, text) => member.process.stderr.includes(text);
+const idOf = async (member) => (await member.connect().maintenance.status()).memberId;
+const ownValue = async (member) => (await member.connect().get('key', { serializable: true }))?.text();
+/** Resolves to the name of the first condition that holds. */
+const firstOf = (conditions) =>
+  waitFor(Object.keys(conditions).join(' or '), async () => {
+    for (const [name, holds] of Object.entries(conditions)) if (await holds()) return name;
+    return false;
+  });
+const isHealthy = (member) =>
+  fetch(`http://127.0.0.1:${member.metricsPort}/health`, { signal: AbortSignal.timeout(1000) }).then(
+    (response) => response.ok,
+    () => false,
+  );
+
+async function plainClient(t, { port }) {
+  const client = await Client.connect(port);
+  defer(t, () => client.close());
+  return client;
+}
+
+beside(
+  'a write that was forwarded to a leader that hangs',
+  { quorate: 'done', etcd: 'timed out' },
+  async (t, program) => {
+    const cluster = await startThree(t, program);
+    const leader = await cluster.leader();
+    const client = await plainClient(
+      t,
+      cluster.members.find((member) => member !== leader),
+    );
+    leader.pause();
+    return client.call(KV.method.put, { key: Buffer.from('key') }).then(
+      () => 'done',
+      ({ message }) => /timed out/.exec(message)?.[0] ?? message,
+    );
+  },
+);
+
+beside('a leader stops while its first successor hangs', { quorate: true, etcd: false }, async (t, program) => {
+  const cluster = await startThree(t, program);
+  const leader = await cluster.leader();
+  const [first, second] = cluster.members.filter((member) => member !== leader);
+  // Both programs prefer the follower that has been connected for longest.
+  await second.restart();
+  await first.connect().get('key');
+  first.pause();
+  await leader.stop();
+  return said(leader, 'leadership transfer finished');
+});
+
+beside('a member with an alarm is removed', { quorate: 0, etcd: 1 }, async (t, program) => {
+  const cluster = await startThree(t, program, ['--strict-reconfig-check=false']);
+  const leader = await cluster.leader();
+  const memberID = await idOf(cluster.members.find((member) => member !== leader));
+  const client = await plainClient(t, leader);
+  await client.call(Maintenance.method.alarm, {
+    action: AlarmRequest_AlarmAction.ACTIVATE,
+    memberID,
+    alarm: AlarmType.NOSPACE,
+  });
+  await leader.connect().cluster.remove(memberID);
+  return (await client.call(Maintenance.method.alarm, {})).alarms.length;
+});
+
+beside(
+  'a member has lost its disk, and its peers are silent',
+  { quorate: 'waits', etcd: 'starts' },
+  async (t, program) => {
+    const { members } = await startThree(t, program);
+    await Promise.all(members.map((member) => member.stop('SIGKILL')));
+    const [lost] = members;
+    rmSync(lost.dataDir, { recursive: true });
+    lost.start();
+    return firstOf({ starts: () => said(lost, 'starting local member'), waits: () => said(lost, 'waiting for peers') });
+  },
+);
+
+beside('--force-new-cluster while the others run', { quorate: 'refused', etcd: 'splits' }, async (t, program) => {
+  const [member] = (await startThree(t, program)).members;
+  await member.stop();
+  member.flags = ['--force-new-cluster'];
+  member.start();
+  return firstOf({
+    splits: () => said(member, 'forcing restart member') || said(member, 'restarting local member'),
+    refused: () => !member.process.isRunning,
+  });
+});
+
+beside('two of three bootstrap again beside the last copy', { quorate: 10, etcd: 0 }, async (t, program) => {
+  const cluster = await startThree(t, program, quickSnapshots);
+  const [survivor, ...others] = cluster.members;
+  for (let i = 0; i < 10; i++) await survivor.connect().put(`old/${i}`, 'acknowledged');
+  await cluster.stop();
+  for (const { dataDir } of others) rmSync(dataDir, { recursive: true });
+  await Promise.all(others.map((member) => cluster.start(member).ready()));
+  // The new history overtakes the old one in term and length.
+  for (let round = 0; round < 4; round++) {
+    const leader = await cluster.leader();
+    await leader.connect().maintenance.moveLeader(await idOf(others.find((member) => member !== leader)));
+  }
+  const etcd = others[0].connect();
+  for (let i = 0; i < 150; i++) await etcd.put(`new/${i}`, 'acknowledged');
+  cluster.start(survivor);
+  await firstOf({
+    joined: () => isHealthy(survivor),
+    halted: async () => (await etcd.maintenance.alarms()).length > 0,
+  });
+  await cluster.stop();
+  survivor.flags = ['--force-new-cluster'];
+  await cluster.start(survivor).ready();
+  return (await survivor.connect().list({ prefix: 'old/' })).pairs.length;
+});
+
+beside('the log of a follower is damaged', { quorate: 'repaired', etcd: 'cannot start' }, async (t, program) => {
+  const cluster = await startThree(t, program);
+  const [member, other] = cluster.members;
+  for (let i = 0; i < 100; i++) await member.connect().put(`key/${i}`, 'value'.repeat(100));
+  await member.stop('SIGKILL');
+  await other.connect().put('later', '');
+  damageLog(member, new Random(1));
+  cluster.start(member);
+  return firstOf({ 'cannot start': () => !member.process.isRunning, repaired: () => isHealthy(member) });
+});
+
+beside(
+  'the data of one member is silently wrong',
+  { quorate: 'the-right-value', etcd: 'the-wrong-value' },
+  async (t, program) => {
+    const cluster = await startThree(t, program, program === 'quorate' ? ['--hash-check-interval=300ms'] : []);
+    const [member] = cluster.members;
+    await member.connect().put('key', 'the-right-value');
+    await cluster.stop();
+    falsify(member, 'the-right-value', 'the-wrong-value');
+    for (const each of cluster.members) cluster.start(each);
+    if (program === 'quorate') await waitFor('the repair', () => said(member, '"repaired this member"'));
+    await member.ready();
+    return ownValue(member);
+  },
+);
+
+beside(
+  'serializable reads while a snapshot is installed',
+  { quorate: [0, 3000], etcd: [0, 3000] },
+  async (t, program) => {
+    const cluster = await startCluster(t, {
+      programs: Array(3).fill(program),
+      flags: quickSnapshots,
+      faultyLinks: true,
+    });
+    const leader = await cluster.leader();
+    const behind = cluster.members.find((member) => member !== leader);
+    const [etcd, own] = [leader.connect(), behind.connect()];
+    const count = () => own.count({ prefix: 'key/' }, { serializable: true });
+    const seen = new Set([await count()]);
+    for (const peer of cluster.members.filter((member) => member !== behind)) {
+      cluster.links.cut(peer, behind);
+      cluster.links.cut(behind, peer);
+    }
+    await waitFor('the links to break', () => said(leader, 'peer became inactive'));
+    for (let i = 0; i < 3000; i += 100)
+      await etcd
+        .txn()
+        .then(...Array.from({ length: 100 }, (_, k) => etcd.at(`key/${i + k}`).put('value'.repeat(200))))
+        .commit();
+    for (let i = 0; i < 150; i++) await etcd.put('other', '');
+    cluster.links.heal();
+    await waitFor('the keys', async () => seen.add(await count()).has(3000));
+    return (await behind.snapshotsReceived()) > 0 ? [...seen] : 'no snapshot';
+  },
+);
+
+beside('the last member of etcd 3.6 is replaced', { quorate: '3.6.0', etcd: '3.7.0' }, async (t, program) => {
+  const member = await startMember(t, { program: 'etcd-3.6' });
+  const version = async () => (await (await fetch(`${member.url}/version`)).json()).etcdcluster;
+  await waitFor('the version', async () => (await version()) === '3.6.0');
+  await member.stop();
+  member.program = program;
+  await member.start().ready();
+  // A leader checks the version every four seconds.
+  await waitFor('a new version', async () => (await version()) !== '3.6.0', 10_000).catch(() => {});
+  return version();
+});
+
+beside('a user loses the permission for a running watch', { quorate: 'ends', etcd: 'secret' }, async (t, program) => {
+  const member = await startMember(t, { program, flags: ['--bcrypt-cost=4'] });
+  const ctl = (...args) => outputOf(commandOf('quoratectl', `--endpoints=${member.endpoint}`, ...args));
+  for (const line of [
+    'user add root:pw',
+    'user grant-role root root',
+    'user add ada:pw',
+    'role add reader',
+    'role grant-permission reader read key',
+    'user grant-role ada reader',
+    'auth enable',
+  ])
+    await ctl(...line.split(' '));
+  const watch = startProcess(
+    t,
+    commandOf('etcdctl', `--endpoints=${member.endpoint}`, '--user=ada:pw', 'watch', 'key'),
+  );
+  await waitFor('the watcher', async () => (await member.metric('etcd_debugging_mvcc_watcher_total')) > 0);
+  await ctl('--user=root:pw', 'user', 'revoke-role', 'ada', 'reader');
+  await ctl('--user=root:pw', 'put', 'key', 'secret');
+  return firstOf({ secret: () => watch.stdout.includes('secret'), ends: () => !watch.isRunning });
+});
+
+beside('the member behind a gRPC proxy hangs', { quorate: 'event', etcd: 'silence' }, async (t, program) => {
+  const cluster = await startThree(t, program);
+  const address = `127.0.0.1:${await freePort()}`;
+  const flags = [`--listen-addr=${address}`, `--advertise-client-url=${address}`, `--data-dir=${tempDir(t)}`];
+  const endpoints = cluster.members.map(({ endpoint }) => endpoint);
+  startProcess(t, commandOf(program, 'grpc-proxy', 'start', ...flags, `--endpoints=${endpoints}`));
+  const client = connect(address, { requestTimeoutMs: 60_000, dialTimeoutMs: 60_000 });
+  defer(t, () => client.close());
+  const watch = client.watch('key');
+  await watch.ready;
+  const counts = await Promise.all(cluster.members.map((each) => each.metric('etcd_debugging_mvcc_watcher_total')));
+  const hung = cluster.members[counts.findIndex((count) => count > 0)];
+  hung.pause();
+  const etcd = cluster.members.find((member) => member !== hung).connect();
+  await persistently(() => etcd.put('key', ''));
+  let outcome;
+  void watch.next().then(
+    () => (outcome = 'event'),
+    () => {},
+  );
+  return waitFor('the event', () => outcome, 45_000).catch(() => 'silence');
+});

@@ -40,6 +40,24 @@ test('a follower whose requests do not reach the leader is alive, but not ready'
   deepEqual(statuses(), [200, 200, 200]);
   few.answer = (_member, _request, answered) => answered(undefined);
   deepEqual(statuses(), [200, 200, 200], 'one lost request is not enough');
-  few.pass(3000);
+  few.pass(7000);
   deepEqual(statuses(), [503, 200, 200]);
+});
+
+test('a slow read makes a member unready only after the request timeout', () => {
+  const few = new MemoryCluster(3);
+  const leader = few.untilLed();
+  const follower = few.member(leader.id === 1n ? 2 : 1);
+  const probe = new MemberProbe(follower.parts);
+  const results: (string | undefined)[] = [];
+  for (const stallMs of [5000, 7500]) {
+    few.settle();
+    follower.isStalled = true;
+    leader.put('key');
+    few.pass(100);
+    probe.read('linearizable', (error) => results.push(error));
+    few.pass(stallMs);
+    follower.isStalled = false;
+  }
+  deepEqual(results, [undefined, 'etcdserver: request timed out']);
 });

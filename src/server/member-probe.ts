@@ -1,8 +1,6 @@
 /**
- * Answers the health endpoints from the member's own state. It tells the truth within one election timeout: by then, a
- * silent leader no longer counts as one, and a read that has not been answered has failed.
- *
- * Source: etcd waits for the request timeout of 7 s instead. Most probes give up before that.
+ * Answers the health endpoints from the member's own state. As in etcd, a read may take the whole request timeout. With a
+ * shorter limit, members that are starved of CPU would seldom be ready.
  */
 import { utf8 } from '../base/bytes.js';
 import { idToHex, noMember } from '../base/ids.js';
@@ -34,9 +32,7 @@ export class MemberProbe implements HealthProbe {
   }
 
   hasLeader(): boolean {
-    const { member, options } = this.#assembled;
-    const isSilent = !member.isLeader && member.silentTicks * options.heartbeatMs >= options.electionMs;
-    return member.leader !== noMember && !isSilent;
+    return this.#assembled.member.leader !== noMember;
   }
 
   /** A member that has just joined has no vote either, until it finds itself in the log. */
@@ -46,7 +42,7 @@ export class MemberProbe implements HealthProbe {
   }
 
   read(consistency: 'serializable' | 'linearizable', done: Done): void {
-    const { member, restoring, store, options, boundary, disk } = this.#assembled;
+    const { member, restoring, store, boundary, disk } = this.#assembled;
     // A member that replaces its state with a snapshot is alive. If it were restarted because of that, it would have to
     // begin again.
     if (consistency === 'serializable') {
@@ -54,7 +50,7 @@ export class MemberProbe implements HealthProbe {
       return done(undefined);
     }
     if (disk.access !== 'open') return done(sentAwayText);
-    this.#waiting.set(done, member.nowMs() + options.electionMs);
+    this.#waiting.set(done, member.nowMs() + member.requestTimeoutMs);
     member.readIndex({
       confirmed: () => {
         boundary.run(() => store.get(someKey));
@@ -66,11 +62,11 @@ export class MemberProbe implements HealthProbe {
 
   /** Raft's streams stay open when no new connection can be made, for example after a certificate has expired. */
   reachLeader(done: Done): void {
-    const { member, peers, options } = this.#assembled;
+    const { member, peers } = this.#assembled;
     const { leader } = member;
     if (member.isLeader || leader === noMember) return done(undefined);
     // All followers would fail together, so a leader that is merely slow must not count as unreachable.
-    const timeoutMs = 3 * options.electionMs;
+    const timeoutMs = member.requestTimeoutMs;
     const isRecent = member.nowMs() - this.#reachedMs < timeoutMs;
     if (isRecent) done(undefined);
     peers.ask(leader, getRequest(leasesPath, timeoutMs), (answer) => {

@@ -58,6 +58,8 @@ export class ResourceMonitor {
   #refusesGrowth = false;
   /** The state has grown while the memory was full. Until then, Kubernetes can write its marker and compact. */
   #hasOutgrownMemory = false;
+  /** A client has tried to add data since the last tick. */
+  #wasAsked = false;
   #unmeasuredCost = Number.POSITIVE_INFINITY;
   #measuredIndex = 0;
   #stateBytes = 0;
@@ -94,6 +96,7 @@ export class ResourceMonitor {
 
   /** Whether only updates of what exists may be proposed now. `cost` is that of the request at hand. */
   refusesGrowth(cost: number): boolean {
+    this.#wasAsked = true;
     this.#unmeasuredCost += cost;
     if (this.#refusesGrowth || this.#unmeasuredCost > unmeasuredCostMax) this.#measure();
     return this.#refusesGrowth;
@@ -139,7 +142,8 @@ export class ResourceMonitor {
     // A deletion takes memory too, but is the way out.
     const hasGrown = now.stateBytes > before.stateBytes && now.keys >= before.keys;
     this.#hasOutgrownMemory = this.#levels.memory === 'full' && (this.#hasOutgrownMemory || hasGrown);
-    this.#alarm.raiseIfFull(this.#voters, hasGrown || now.puts !== before.puts);
+    this.#alarm.raiseIfFull(this.#voters, this.#wasAsked || hasGrown || now.puts !== before.puts);
+    this.#wasAsked = false;
     this.#alarm.endIfRoom(() => this.#reports.survey(this.#room, reportedMs));
   }
 

@@ -39,10 +39,10 @@ export class SpaceAlarm {
     return member.isLeader || (member.leader !== noMember && !peers.supports(member.leader, 'room'));
   }
 
-  raiseIfFull(voters: readonly Voter[], hasGrown: boolean): void {
+  raiseIfFull(voters: readonly Voter[], hasSeenWrite: boolean): void {
     const { member, alarms } = this.#parts;
     const isClusterFull = clusterRoomOf(voters) === 'full';
-    this.#awaitsWrite = isClusterFull && (alarms.noSpace || (this.#awaitsWrite && !hasGrown));
+    this.#awaitsWrite = isClusterFull && (alarms.noSpace || (this.#awaitsWrite && !hasSeenWrite));
     if (!isClusterFull || this.#awaitsWrite || !this.#decides) return;
     const full = voters.filter((voter) => voter.isPresent && isFull(voter));
     const blamed = full.find(({ id }) => id === member.memberId) ?? (member.isLeader ? full[0] : undefined);

@@ -249,6 +249,14 @@ test('the alarm for a disk ends after a restart of all members, and one of anoth
   deepEqual(cluster.member(1).parts.alarms.list(AlarmType.NONE), [{ memberId: 99n, alarm: AlarmType.NOSPACE }]);
 });
 
+test('an alarm that is disarmed too early returns with the next write, and not before', () => {
+  const cluster = new Cluster([], 1);
+  cluster.setDisk(1, 'atMargin');
+  const disarm = { memberID: 1n, alarm: AlarmType.NOSPACE, action: AlarmRequest_AlarmAction.DEACTIVATE };
+  cluster.request(1, Maintenance.method.alarm, disarm);
+  deepEqual([cluster.hasAlarm, cluster.put(1, 'new'), cluster.hasAlarm], [false, noSpace, true]);
+});
+
 test('an alarm for a disk stays if it is raised again for another cause', () => {
   const cluster = new Cluster([], 1);
   cluster.setDisk(1, 'atMargin');

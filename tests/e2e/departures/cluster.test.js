@@ -157,8 +157,8 @@ beside(
 );
 
 beside(
-  'serializable reads while a snapshot is installed',
-  { quorate: [0, 3000], etcd: [0, 3000] },
+  'states that never existed, as read while a snapshot is installed',
+  { quorate: [], etcd: [] },
   async (t, program) => {
     const cluster = await startCluster(t, {
       programs: Array(3).fill(program),
@@ -171,10 +171,9 @@ beside(
     const count = () => own.count({ prefix: 'key/' }, { serializable: true });
     const seen = new Set([await count()]);
     for (const peer of cluster.members.filter((member) => member !== behind)) {
+      cluster.links.blackhole(peer, behind);
       cluster.links.cut(peer, behind);
-      cluster.links.cut(behind, peer);
     }
-    await waitFor('the links to break', () => said(leader, 'peer became inactive'));
     for (let i = 0; i < 3000; i += 100)
       await etcd
         .txn()
@@ -183,7 +182,7 @@ beside(
     for (let i = 0; i < 150; i++) await etcd.put('other', '');
     cluster.links.heal();
     await waitFor('the keys', async () => seen.add(await count()).has(3000));
-    return (await behind.snapshotsReceived()) > 0 ? [...seen] : 'no snapshot';
+    return (await behind.snapshotsReceived()) > 0 ? [...seen].filter((keys) => keys % 100 !== 0) : 'no snapshot';
   },
 );
 
@@ -222,7 +221,7 @@ beside('a user loses the permission for a running watch', { quorate: 'ends', etc
   return firstOf({ secret: () => watch.stdout.includes('secret'), ends: () => !watch.isRunning });
 });
 
-beside('the member behind a gRPC proxy hangs', { quorate: 'event', etcd: 'silence' }, async (t, program) => {
+beside('each member behind a gRPC proxy hangs in turn', { quorate: 'events', etcd: 'silence' }, async (t, program) => {
   const cluster = await startThree(t, program);
   const address = `127.0.0.1:${await freePort()}`;
   const flags = [`--listen-addr=${address}`, `--advertise-client-url=${address}`, `--data-dir=${tempDir(t)}`];
@@ -232,15 +231,18 @@ beside('the member behind a gRPC proxy hangs', { quorate: 'event', etcd: 'silenc
   defer(t, () => client.close());
   const watch = client.watch('key');
   await watch.ready;
-  const counts = await Promise.all(cluster.members.map((each) => each.metric('etcd_debugging_mvcc_watcher_total')));
-  const hung = cluster.members[counts.findIndex((count) => count > 0)];
-  hung.pause();
-  const etcd = cluster.members.find((member) => member !== hung).connect();
-  await persistently(() => etcd.put('key', ''));
-  let outcome;
-  void watch.next().then(
-    () => (outcome = 'event'),
-    () => {},
-  );
-  return waitFor('the event', () => outcome, 45_000).catch(() => 'silence');
+  let last;
+  const follow = async () => {
+    for await (const { pair } of watch) last = pair.text();
+  };
+  follow().catch(() => {});
+  for (const hung of cluster.members) {
+    hung.pause();
+    const etcd = cluster.members.find((member) => member !== hung).connect();
+    await persistently(() => etcd.put('key', hung.name));
+    if (!(await waitFor('the event', () => last === hung.name, 30_000).catch(() => false))) return 'silence';
+    hung.resume();
+    await hung.ready();
+  }
+  return 'events';
 });

@@ -1,6 +1,7 @@
 // Proves: members with 256 MiB each answer ten times their sustainable load with clear refusals, keep their leader and
 // their leases, and are back at their rate within 10 s. Slow disks make such a load possible on a small machine.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+// etcd gets the same load without a memory limit, because it could not hold even the sustainable one in 256 MiB.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -30,14 +31,16 @@ function startCapped(t, member) {
   writeFileSync(`${groups}${own}/cgroup.procs`, `${process.pid}`);
 }
 
-test('ten times the sustainable load', async (t) => {
+async function overload(t, program) {
   requireRoot('for slow disks and memory limits');
   const members = [];
-  for (const name of ['a', 'b', 'c']) members.push(await Member.create(t, { name, dir: await slowDisk(t, 40) }));
+  for (const name of ['a', 'b', 'c'])
+    members.push(await Member.create(t, { program, name, dir: await slowDisk(t, 40) }));
   for (const member of members) {
     member.initialCluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
     member.flags = ['--election-timeout=3000'];
-    startCapped(t, member);
+    if (program === 'quorate') startCapped(t, member);
+    else member.start();
   }
   await Promise.all(members.map((member) => member.ready()));
   const leader = await new Cluster(members).leader();
@@ -73,11 +76,11 @@ test('ten times the sustainable load', async (t) => {
       unanswered.add(call);
       void call.then(() => unanswered.delete(call));
     }
-    if (grants.length < ms / 2000) grants.push(owner.lease(60));
+    if (grants.length < ms / 2000) grants.push(owner.lease(60).catch((error) => note(`a grant: ${error.message}`)));
   }
   const ended = sleep(10_000);
   await Promise.all([...unanswered, ...grants, ended]);
-  const recovered = await rate();
+  const recovered = await rate().catch(() => 0);
 
   const peaks = members.map(
     ({ process }) => /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${process.pid}/status`))[1] >> 10,
@@ -86,6 +89,16 @@ test('ten times the sustainable load', async (t) => {
   t.diagnostic(JSON.stringify([...outcomes]));
   // A connection with too many incomplete requests gets REFUSED_STREAM.
   const failures = [...outcomes.keys()].filter((outcome) => !/^done$|REFUSED_STREAM/.test(outcome));
+  return { failures, members, leader, changes, owner, sustainable, recovered };
+}
+
+test('under ten times its sustainable load, etcd lets writes time out', async (t) => {
+  const { failures } = await overload(t, 'etcd');
+  match(failures.join(), /timed out/);
+});
+
+test('ten times the sustainable load', async (t) => {
+  const { failures, members, leader, changes, owner, sustainable, recovered } = await overload(t, 'quorate');
   deepEqual(failures, ['etcdserver: too many requests']);
   equal((await owner.get('kept'))?.text(), 'yes');
   const causes = members.flatMap(

@@ -138,22 +138,6 @@ test('members catch up by files', async (t) => {
   match(await outputOf(commandOf('quorateutl', 'verify', '--data-dir', second.dataDir)), /no damage found/);
 });
 
-test('a former leader stops sending its snapshot', async (t) => {
-  const cluster = await startCluster(t, {
-    programs: ['quorate', 'quorate'],
-    flags: [...flags, '--snapshot-send-rate-megabytes=1', '--strict-reconfig-check=false'],
-  });
-  const former = await cluster.leader();
-  const next = cluster.members.find((member) => member !== former);
-  await write(former.connect(), 2000);
-  const learner = await addLearner(t, cluster, { name: 'learner' });
-  await waitFor('the transfer', () => linesOf(former, 'sending database snapshot').length > 0);
-  await former.connect().maintenance.moveLeader((await next.connect().maintenance.status()).memberId);
-  await learner.ready();
-  match(linesOf(former, 'failed to send database snapshot').at(-1).error, /no longer leads/);
-  deepEqual(linesOf(former, 'sent database snapshot'), []);
-});
-
 test('a damaged block is not passed on', async (t) => {
   const cluster = await startCluster(t, { programs: ['quorate'], flags });
   const [leader] = cluster.members;

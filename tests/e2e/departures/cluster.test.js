@@ -1,12 +1,14 @@
 // Proves: where members do something by themselves that etcd does not, users gain from it. See `beside.js`.
+import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
+import { createConnection, createServer } from 'node:net';
 import { Random } from '../../../dist/base/random.js';
 import { connect, persistently } from '../../../dist/client/index.js';
 import { AlarmRequest_AlarmAction, AlarmType, KV, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { damageLog, falsify } from '../../chaos/live-damage.js';
 import { Client } from '../../harness/client.js';
 import { startCluster } from '../../harness/cluster.js';
-import { freePort, startMember } from '../../harness/member.js';
+import { freePort, Member, startMember } from '../../harness/member.js';
 import { outputOf, startProcess } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { defer, tempDir } from '../../harness/scope.js';
@@ -245,4 +247,44 @@ beside('each member behind a gRPC proxy hangs in turn', { quorate: 'events', etc
     await hung.ready();
   }
   return 'events';
+});
+
+/** Forwards connections to `port`, and takes about a megabyte a second from each. */
+async function narrowLink(t, port, listenPort) {
+  const server = createServer((from) => {
+    const to = createConnection(port, '127.0.0.1');
+    for (const [one, other] of [
+      [from, to],
+      [to, from],
+    ])
+      one.on('error', () => {}).on('close', () => other.destroy());
+    to.pipe(from);
+    from.on('data', (bytes) => {
+      to.write(bytes);
+      from.pause();
+      setTimeout(() => from.resume(), bytes.length / 1000);
+    });
+  });
+  await new Promise((resolve) => server.listen(listenPort, '127.0.0.1', resolve));
+  defer(t, () => void server.close());
+}
+
+beside('the leader changes during a snapshot', { quorate: 'canceled', etcd: 'sent in vain' }, async (t, program) => {
+  const flags = [...quickSnapshots, '--strict-reconfig-check=false'];
+  const cluster = await startCluster(t, { programs: [program, program], flags });
+  const former = await cluster.leader();
+  const nextId = await idOf(cluster.members.find((member) => member !== former));
+  const etcd = former.connect();
+  for (let i = 0; i < 150; i++) await etcd.put(`key/${i}`, randomBytes(60_000));
+  const advertisedPeerPort = await freePort();
+  const learner = await Member.create(t, { program, name: 'learner', flags, advertisedPeerPort });
+  await narrowLink(t, learner.peerPort, advertisedPeerPort);
+  await etcd.cluster.add([learner.peerUrl], { isLearner: true });
+  cluster.join(learner);
+  await waitFor('the transfer', () => said(learner, 'receiving database snapshot'));
+  await etcd.maintenance.moveLeader(nextId);
+  return firstOf({
+    canceled: () => said(former, 'no longer leads'),
+    'sent in vain': () => said(former, '"sent database snapshot"'),
+  });
 });

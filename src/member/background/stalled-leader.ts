@@ -58,13 +58,11 @@ export class StalledLeader {
     // A late tick may come before the news that a write has ended. Only the time up to the previous one is certain.
     const certainMs = Math.min(nowMs, this.#tickMs + heartbeatMs);
     const logMs = certainMs - member.logWaitsSinceMs;
-    // Values matter only once writes wait for them. If the commit is older than this leadership, the other members'
-    // disks may be no better.
-    const { committingSinceMs } = committer;
-    const holdsUpWrites = member.isStoreBehind && committingSinceMs > member.leaderSinceMs;
+    // Values matter only once writes wait for them. A new leader gets the whole time, because the other members' disks
+    // may be no better.
+    const valuesMs = member.isStoreBehind ? certainMs - Math.max(committer.committingSinceMs, member.leaderSinceMs) : 0;
     if (logMs >= limitMs) this.#stalled('log', logMs, nowMs);
-    else if (holdsUpWrites && certainMs - committingSinceMs >= valuesFactor * limitMs)
-      this.#stalled('values', certainMs - committingSinceMs, nowMs);
+    else if (valuesMs >= valuesFactor * limitMs) this.#stalled('values', valuesMs, nowMs);
   }
 
   #stalled(writing: 'log' | 'values', stalledMs: number, nowMs: number): void {

@@ -13,7 +13,7 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/et
 import { proposeAlarm } from '../background/own-requests.js';
 import type { MemberApi } from '../member-api.js';
 import type { Peers } from '../peers/peers.js';
-import { clusterRoomOf, hasRoomAgain, isFull, type Voter } from './pressure.js';
+import { clusterRoomOf, hasQuorum, hasRoomAgain, isFull, type Voter } from './pressure.js';
 
 export interface SpaceAlarmParts {
   readonly member: Pick<MemberApi, 'memberId' | 'leader' | 'isLeader' | 'propose'>;
@@ -44,6 +44,8 @@ export class SpaceAlarm {
     const isClusterFull = clusterRoomOf(voters) === 'full';
     this.#awaitsWrite = isClusterFull && (alarms.noSpace || (this.#awaitsWrite && !hasSeenWrite));
     if (!isClusterFull || this.#awaitsWrite || !this.#decides) return;
+    // It could not be committed now, and would arrive just when a quorum has room again.
+    if (!hasQuorum(voters, ({ room }) => room !== 'waiting')) return;
     const full = voters.filter((voter) => voter.isPresent && isFull(voter));
     const blamed = full.find(({ id }) => id === member.memberId) ?? (member.isLeader ? full[0] : undefined);
     if (blamed !== undefined) this.raise(blamed.id);

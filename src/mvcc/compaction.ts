@@ -284,7 +284,8 @@ export class Compactor {
         'compact-revision': target,
         took: printDuration(nowMs - this.#beganMs),
         'number-of-keys-compacted': target === revision ? this.droppedTotal - this.#droppedBefore : 0,
-        ...(kept !== undefined && { hash: kept.hash }),
+        // etcd always logs this field. 0 stands for a compaction that keeps no hash.
+        hash: kept?.hash ?? 0,
         ...sizes,
       });
     }

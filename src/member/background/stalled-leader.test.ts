@@ -119,3 +119,26 @@ test('a leader whose disk has stalled takes a bounded number of forwarded writes
   write(1000);
   notEqual(few.untilLed().id, leader.id);
 });
+
+test('a leader hands over if each of its writes takes a little more than an election timeout', () => {
+  const { few, leader, write, term } = started();
+  leader.diskMs = 800;
+  write(10_000);
+  equal(few.untilLed().replica.term, term);
+  leader.diskMs = 1200;
+  write(5000);
+  notEqual(few.untilLed().id, leader.id);
+});
+
+test('a member that is elected while its values are stalled hands over too', () => {
+  const { few, leader, followers, write } = started(3, { bufferScale: 1 / 64 });
+  const [stalled] = followers;
+  stalled.values.finishCommits = () => {};
+  write(3000);
+  leader.replica.transferLeader(stalled.id);
+  few.until(() => stalled.replica.isLeader, 'the transfer');
+  write(4000, 'v'.repeat(100_000));
+  equal(few.leader?.id, stalled.id);
+  write(2000, 'v'.repeat(100_000));
+  notEqual(few.untilLed().id, stalled.id);
+});

@@ -2,9 +2,10 @@
  * Makes a leader hand over when its disk has stalled. Its heartbeats do not depend on the disk, so no follower would
  * campaign. But it applies nothing, and so can neither answer its clients nor keep track of new leases.
  *
- * It waits for two election timeouts, because each new leader restarts the time to live of all leases. By then, etcd's
- * followers would certainly have replaced a leader with such a disk. It stays unless another voter would do better: a
- * quorum must work without this member, and the successor must be caught up and much quicker than the stall is long.
+ * It waits until an entry has been on its way to the disk for two election timeouts, because each new leader restarts
+ * the time to live of all leases. That takes one long write, or two slow ones in a row, and etcd's followers replace a
+ * leader with such a disk too. It stays unless another voter would do better: a quorum must work without this member,
+ * and the successor must be caught up and much quicker than the stall is long.
  */
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';

@@ -39,6 +39,7 @@ export interface LogWriterParts {
 /** A batch that is being written, and what must happen when it is durable. */
 interface Written {
   readonly batch: WalBatch;
+  readonly sinceMs: number;
   responses: readonly Message[];
   /** A snapshot from the leader. Its state is installed before the responses are delivered. */
   readonly received: Snapshot | undefined;
@@ -57,17 +58,17 @@ export class LogWriter {
   #receivedIndex = 0;
   /** The last confirmation to raft that its log is stored. */
   #lastConfirmation: Message | undefined;
-  /** When the log last completed a batch, or got one while it had none. */
-  #progressMs = 0;
 
   constructor(parts: LogWriterParts) {
     this.#parts = parts;
   }
 
-  /** Since when the log has made no progress, or `Infinity`. A backlog is no stall, and a large batch gets its time. */
+  /** Since when the oldest batch has waited for the disk, or `Infinity`. A large batch gets its time. */
   get waitsSinceMs(): number {
-    const bytes = this.#writing[0]?.batch.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
-    return bytes === undefined ? Number.POSITIVE_INFINITY : this.#progressMs + Math.floor(bytes / slowDiskBytesPerMs);
+    const [oldest] = this.#writing;
+    if (oldest === undefined) return Number.POSITIVE_INFINITY;
+    const bytes = oldest.batch.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
+    return oldest.sinceMs + Math.floor(bytes / slowDiskBytesPerMs);
   }
 
   /** Whether a snapshot from the leader is being stored or installed. */
@@ -95,17 +96,16 @@ export class LogWriter {
     this.#persist({ batch, responses: [], received: undefined, durable });
   }
 
-  #persist(written: Written): void {
+  #persist({ batch, responses, received, durable }: Omit<Written, 'sinceMs'>): void {
     const { world } = this.#parts;
-    if (this.#writing.push(written) === 1) this.#progressMs = world.nowMs();
-    world.persist(written.batch);
+    this.#writing.push({ batch, sinceMs: world.nowMs(), responses, received, durable });
+    world.persist(batch);
   }
 
   /** Called when the oldest batch given to `World.persist` is durable. */
   persisted(): void {
     const written = this.#writing.shift();
     check(written !== undefined, 'the log confirms only batches that it was given');
-    this.#progressMs = this.#parts.world.nowMs();
     if (written.batch.hardState !== undefined) this.#parts.stored(written.batch.hardState);
     if (written.received === undefined) this.#complete(written);
     else this.#install(written, written.received);

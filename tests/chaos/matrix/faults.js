@@ -38,6 +38,13 @@ import { Firewall } from './firewall.js';
 const faults = {
   'disk-frozen': { title: 'disk frozen', prepare: onDisk((disk) => disk.freeze()) },
   'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: onDisk((disk) => disk.delaySyncs(200)) },
+  'disk-very-slow': {
+    title: 'disk very slow',
+    roles: ['leader'],
+    seconds: 16,
+    faultyDevice: true,
+    prepare: onDisk((disk) => disk.delaySyncs(1300)),
+  },
   'disk-full': {
     title: 'disk full',
     seconds: 20,

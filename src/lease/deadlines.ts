@@ -98,10 +98,10 @@ export class Deadlines implements LeaseFollower {
   }
 
   /**
-   * Returns up to `max` expired leases, the longest overdue first. Each is returned again later, until it is revoked.
+   * Returns up to `max` leases that had expired by `nowMs`, the longest overdue first. Each is returned again later,
+   * until it is revoked.
    */
-  takeDue(max: number): LeaseId[] {
-    const nowMs = this.#nowMs();
+  takeDue(max: number, nowMs = this.#nowMs()): LeaseId[] {
     const due: LeaseId[] = [];
     while (this.#size > 0 && due.length < max) {
       const slot = this.#heap[0] as number;

@@ -19,8 +19,9 @@ export interface Revoker {
 export class Expiry {
   readonly #deadlines: Deadlines;
   readonly #revoker: Revoker;
-  #nextScanMs = 0;
-  #due: LeaseId[] = [];
+  #scanMs = Number.NEGATIVE_INFINITY;
+  /** How many more leases the present scan may revoke. */
+  #allowed = 0;
   #inFlight = 0;
   #revoking = false;
 
@@ -31,10 +32,9 @@ export class Expiry {
 
   /** Must be called at least twice a second. */
   tick(nowMs: number): void {
-    if (nowMs < this.#nextScanMs) return;
-    this.#nextScanMs = nowMs + scanEveryMs;
-    // A new scan waits until all leases of the last one have been proposed.
-    if (this.#due.length === 0) this.#due = this.#deadlines.takeDue(duePerScanMax).reverse();
+    if (nowMs < this.#scanMs + scanEveryMs) return;
+    this.#scanMs = nowMs;
+    this.#allowed = duePerScanMax;
     this.#revoke();
   }
 
@@ -48,10 +48,11 @@ export class Expiry {
     // A proposal that is refused at once calls `ended` while the loop below is still running.
     if (this.#revoking) return;
     this.#revoking = true;
-    while (this.#inFlight < inFlightMax) {
-      if (!this.#deadlines.leading) this.#due.length = 0;
-      const id = this.#due.pop();
+    while (this.#inFlight < inFlightMax && this.#allowed > 0) {
+      // A lease is chosen only when its turn has come. By then its ID or the leadership may have changed hands.
+      const [id] = this.#deadlines.takeDue(1, this.#scanMs);
       if (id === undefined) break;
+      this.#allowed--;
       this.#inFlight++;
       this.#revoker.revoke(id);
     }

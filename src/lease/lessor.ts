@@ -90,8 +90,8 @@ export interface LessorParts {
    * recorded.
    */
   forgetCheckpoint?(id: LeaseId, waiter: { confirmed(): void; failed(error: ErrorName): void }): void;
-  /** Whether a remaining time may be about to be recorded that the store does not show yet. */
-  hasPendingCheckpoint?(): boolean;
+  /** Whether a remaining time may be about to be recorded for a lease with this time to live. */
+  hasPendingCheckpoint?(ttlSeconds: number): boolean;
 }
 
 export class Lessor implements LeaseFollower {
@@ -190,7 +190,7 @@ export class Lessor implements LeaseFollower {
   /** Whether a remaining time is recorded in the store, or may soon be. */
   #hasCheckpoint(slot: LeaseSlot): boolean {
     const { store, hasPendingCheckpoint } = this.#parts;
-    return store.checkpointedSecondsOf(slot) > 0 || hasPendingCheckpoint?.() === true;
+    return store.checkpointedSecondsOf(slot) > 0 || hasPendingCheckpoint?.(store.ttlSecondsOf(slot)) === true;
   }
 
   timeToLive(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {

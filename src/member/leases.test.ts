@@ -201,3 +201,19 @@ test('a leader whose disk has stalled ends leases on time', () => {
   few.pass(1800);
   deepEqual([leader.replica.isLeader, follower.parts.leases.has(lease)], [true, false]);
 });
+
+test('a lease that takes the ID of an expired one, while that one waits for its turn, is not revoked', () => {
+  const { few, leader } = led();
+  const follower = few.member(leader.id === 1n ? 2 : 1);
+  for (let id = 100n; id < 120n; id++) grant(leader, id, 2n);
+  few.pass(50);
+  grant(leader, lease, 2n);
+  few.pass(1500);
+  leader.isStalled = true;
+  follower.propose(requestField.leaseRevoke, revocation(lease));
+  grant(follower, lease, 60n);
+  few.pass(1500);
+  leader.isStalled = false;
+  few.settle();
+  deepEqual([holders(few), leader.parts.leases.size], [[1, 2, 3], 1]);
+});

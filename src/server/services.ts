@@ -189,7 +189,7 @@ function lessorOf({ member, leases, deadlines, leaseTasks, peers, options }: Ass
     alwaysCatchUp: !options.fastLeaseKeepAlive,
     ...(leaseTasks.checkpoints && {
       forgetCheckpoint: (id: LeaseId, waiter: ReadWaiter) => leaseTasks.forgetCheckpoint(id, waiter),
-      hasPendingCheckpoint: () => leaseTasks.hasPendingCheckpoint,
+      hasPendingCheckpoint: (ttlSeconds) => leaseTasks.hasPendingCheckpoint && leaseTasks.isCheckpointed(ttlSeconds),
     }),
   });
   leader.answerHere(lessor);

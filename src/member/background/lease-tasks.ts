@@ -80,6 +80,11 @@ export class LeaseTasks {
     return this.#written > this.#settled;
   }
 
+  /** A shorter lease never gets a checkpoint, so its renewals need not wait for one. */
+  isCheckpointed(ttlSeconds: number): boolean {
+    return ttlSeconds * 1000 > this.#parts.checkpointMs;
+  }
+
   /** Clears the checkpoint of a renewed lease, which has its full time again. */
   forgetCheckpoint(id: LeaseId, waiter: ReadWaiter): void {
     const before = this.#written;

@@ -21,6 +21,8 @@ export type ClientAccess = 'open' | 'draining' | 'closed';
 
 /** How many election timeouts a wait for space, or for a leader, may take. */
 const graceElections = 3;
+/** A member whose writes have not waited for this many election timeouts has room, even if its reserve is not back. */
+const steadyElections = 10;
 
 export interface DiskTaskParts {
   readonly member: Pick<MemberApi, 'leader' | 'propose' | 'readIndex'>;
@@ -35,13 +37,16 @@ export class DiskTask {
   onAccess: () => void = () => {};
   readonly #parts: DiskTaskParts;
   readonly #graceMs: number;
+  readonly #steadyMs: number;
   #changedMs = 0;
+  #waitedMs = 0;
   #leaderSeenMs = Number.NEGATIVE_INFINITY;
   #isCatchingUp = false;
   #isProposing = false;
 
   constructor(electionMs: number, parts: DiskTaskParts) {
     this.#graceMs = graceElections * electionMs;
+    this.#steadyMs = steadyElections * electionMs;
     this.#parts = parts;
   }
 
@@ -53,11 +58,13 @@ export class DiskTask {
       this.#leaderSeenMs = nowMs;
       if (space.wantsSnapshot) this.#advanceLog();
     }
-    if (this.access === 'open' && !space.isWaiting) return;
+    if (space.isWaiting) this.#waitedMs = nowMs;
+    else if (this.access === 'open') return;
+    const hasRoom = !space.isWaiting && (!space.isExhausted || nowMs - this.#waitedMs >= this.#steadyMs);
     if (nowMs - this.#leaderSeenMs >= this.#graceMs || !resources.canOthersCommit) this.#change('open', nowMs);
     else if (this.access === 'open') this.#change('draining', nowMs);
     else if (space.isWaiting && nowMs - this.#changedMs >= this.#graceMs) this.#change('closed', nowMs);
-    else if (!space.isWaiting && !space.isExhausted) this.#catchUp(space, nowMs);
+    else if (hasRoom) this.#catchUp(space, nowMs);
   }
 
   #catchUp(space: DiskSpace, nowMs: number): void {

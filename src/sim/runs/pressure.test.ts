@@ -299,6 +299,25 @@ test('a member that waits for space sends its clients away, until it has room or
   equal(access(), 'open,open,open');
 });
 
+test('a member that has written for a while takes clients again, although its reserve is not back', () => {
+  const cluster = new Cluster();
+  const { disk } = cluster.member(3).parts;
+  cluster.setDisk(3, 'waiting', 4000);
+  cluster.setDisk(3, 'exhausted', 9000);
+  equal(disk.access, 'closed');
+  cluster.wait(1500);
+  equal(disk.access, 'open');
+});
+
+test('a leader raises no alarm while most voters wait for space, because it would arrive when they have room', () => {
+  const cluster = new Cluster();
+  const leader = cluster.untilLed();
+  const { committed } = leader.replica;
+  for (const number of all) if (cluster.member(number) !== leader) cluster.setDisk(number, 'waiting', 0);
+  cluster.wait(3000);
+  equal(leader.replica.committed, committed);
+});
+
 test('a single member keeps its clients while it waits for space', () => {
   const cluster = new Cluster([], 1);
   cluster.setDisk(1, 'waiting', 5000);

@@ -5,6 +5,10 @@ import { createConnection, createServer } from 'node:net';
 import { Random } from '../../../dist/base/random.js';
 import { connect, persistently } from '../../../dist/client/index.js';
 import { AlarmRequest_AlarmAction, AlarmType, KV, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { newMessage } from '../../../dist/raft/message.js';
+import { Writer } from '../../../dist/wire/proto/writer.js';
+import { writeMessage } from '../../../dist/wire/raftpb/codec.js';
+import { entryType, messageType } from '../../../dist/wire/raftpb/types.js';
 import { damageLog, falsify } from '../../chaos/live-damage.js';
 import { Client } from '../../harness/client.js';
 import { startCluster } from '../../harness/cluster.js';
@@ -287,4 +291,28 @@ beside('the leader changes during a snapshot', { quorate: 'canceled', etcd: 'sen
     canceled: () => said(former, 'no longer leads'),
     'sent in vain': () => said(former, '"sent database snapshot"'),
   });
+});
+
+beside('a peer proposes an entry that nobody can read', { quorate: 'serves', etcd: 'exits' }, async (t, program) => {
+  const cluster = await startThree(t, program);
+  const leader = await cluster.leader();
+  const client = await plainClient(t, leader);
+  const { clusterId, memberId } = (await client.call(Maintenance.method.status, {})).header;
+  const from = await idOf(cluster.members.find((member) => member !== leader));
+  const entries = [{ type: entryType.normal, term: 0, index: 0, data: Uint8Array.of(0xff, 0xff, 0xff) }];
+  const message = new Writer();
+  writeMessage(message, { ...newMessage(messageType.prop, memberId), from, entries });
+  const headers = {
+    'X-Etcd-Cluster-ID': clusterId.toString(16),
+    'X-Server-From': from.toString(16),
+    'X-Server-Version': '3.7.5',
+    'X-Min-Cluster-Version': '3.0.0',
+  };
+  const body = message.bytes.subarray(0, message.at);
+  const { status } = await fetch(`${leader.peerUrl}/raft`, { method: 'POST', headers, body });
+  if (status !== 204) return status;
+  return client.call(KV.method.put, { key: Buffer.from('key') }).then(
+    () => 'serves',
+    () => leader.process.exited.then(() => 'exits'),
+  );
 });

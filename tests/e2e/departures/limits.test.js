@@ -1,5 +1,7 @@
 // Proves: where a member limits its clients and etcd does not, it outlives loads that end etcd, and heavy but honest
 // clients get the same as from etcd. See `beside.js`. Needs root.
+import { randomBytes } from 'node:crypto';
+import { request } from 'node:http';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -24,11 +26,24 @@ async function connect(t, { port }) {
   return client;
 }
 
-/** Runs `load` against a member with 256 MiB, and says how it ended. */
-const inSmallMember = (load) => async (t, program) => {
+/** Resolves to the status, or to undefined if the connection breaks first. */
+const post = (url, body, options) =>
+  new Promise((resolve) => {
+    request(url, { method: 'POST', agent: false, ...options }, (response) => resolve(response.resume().statusCode))
+      .on('error', () => resolve(undefined))
+      .end(body);
+  });
+
+async function startSmallMember(t, program) {
   const member = await Member.create(t, { program, flags: ['--unsafe-no-fsync'] });
   new ControlGroup(t, 'memory', member).limitMemory(256 * mib);
   await member.start().ready();
+  return member;
+}
+
+/** Runs `load` against a member with 256 MiB, and says how it ended. */
+const inSmallMember = (load) => async (t, program) => {
+  const member = await startSmallMember(t, program);
   const error = await load(await connect(t, member)).then(
     () => undefined,
     ({ message }) => message,
@@ -128,10 +143,10 @@ beside('a probe beside a client that leaks connections', { quorate: 'answered', 
 beside('a client cancels 20,000 watches on one connection', { quorate: 'kept', etcd: 'kept' }, async (t, program) => {
   const client = await connect(t, await startMember(t, { program }));
   const { input } = Watch.method.watch;
-  const request = toBinary(input, create(input, { requestUnion: { case: 'createRequest', value: { key } } }));
+  const creation = toBinary(input, create(input, { requestUnion: { case: 'createRequest', value: { key } } }));
   for (let round = 0; round < 200; round++) {
     const calls = times(100, () => client.open(Watch.method.watch, { message() {}, ended() {} }));
-    for (const call of calls) call.send(request);
+    for (const call of calls) call.send(creation);
     await client.call(KV.method.range, { key });
     for (const call of calls) call.cancel();
   }
@@ -154,3 +169,56 @@ beside('a fleet of 500 users logs in through one address', { quorate: 500, etcd:
   const logins = await Promise.all(users.map((user) => client.call(Auth.method.authenticate, user)));
   return new Set(logins.map(({ token }) => token)).size;
 });
+
+beside('a JSON body that is larger than the memory', { quorate: 200, etcd: undefined }, async (t, program) => {
+  const { url } = await startSmallMember(t, program);
+  await post(`${url}/v3/kv/put`, `{"key":"a2V5","value":"${'A'.repeat(300 * mib)}"}`);
+  return post(`${url}/v3/kv/put`, '{"key":"a2V5"}');
+});
+
+beside('a login beside a client that guesses', { quorate: 'first', etcd: 'last' }, async (t, program) => {
+  const member = await startMember(t, { program });
+  const client = await connect(t, member);
+  await client.call(Auth.method.userAdd, { name: 'root', password: 'right' });
+  await client.call(Auth.method.userGrantRole, { user: 'root', role: 'root' });
+  await client.call(Auth.method.authEnable, {});
+  const url = `${member.url}/v3/auth/authenticate`;
+  let answered = 0;
+  const guess = (i) =>
+    post(url, JSON.stringify({ name: 'root', password: `wrong${i}` }), { localAddress: '127.0.0.2' }).then(
+      () => answered++,
+    );
+  const guesses = times(100, guess);
+  await Promise.race(guesses);
+  await client.call(Auth.method.authenticate, { name: 'root', password: 'right' });
+  const answeredBefore = answered;
+  await Promise.all(guesses);
+  return answeredBefore < guesses.length / 2 ? 'first' : 'last';
+});
+
+beside(
+  'a snapshot that nobody reads, beside overwrites',
+  { quorate: 'written', etcd: 'NOSPACE' },
+  async (t, program) => {
+    const member = await startMember(t, { program, flags: [`--quota-backend-bytes=${100 * mib}`] });
+    const etcd = member.connect();
+    const overwrite = async () => {
+      let revision;
+      for (let n = 0; n < 30; n++) ({ revision } = await etcd.put(`key/${n}`, randomBytes(mib)));
+      await etcd.compact(revision, { physical: true });
+    };
+    await overwrite();
+    // The download stalls as soon as the buffers between the member and this process are full.
+    await new Promise((resolve) => {
+      const download = request(`${member.url}/v3/maintenance/snapshot`, { method: 'POST' }, resolve);
+      download.on('error', () => {}).end('{}');
+      defer(t, () => void download.destroy());
+    });
+    try {
+      for (let round = 0; round < 6; round++) await overwrite();
+      return 'written';
+    } catch ({ message }) {
+      return /space exceeded/.test(message) ? 'NOSPACE' : message;
+    }
+  },
+);

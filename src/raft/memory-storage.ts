@@ -67,12 +67,21 @@ export class MemoryStorage implements Storage {
     return entries;
   }
 
-  /** Moves the entries up to `index` to memory that is cheaper to keep and slower to read. The log stays the same. */
-  pack(index: number): void {
+  /**
+   * Moves the entries up to `index` to memory that is cheaper to keep and slower to read. The log stays the same. Returns
+   * the payload bytes that were moved.
+   */
+  pack(index: number): number {
     const count = Math.min(index - this.#lastPacked, this.#entries.length);
-    if (count <= 0) return;
-    for (let i = 0; i < count; i++) this.#packed.push(this.#entries[i] as Entry);
+    if (count <= 0) return 0;
+    let bytes = 0;
+    for (let i = 0; i < count; i++) {
+      const entry = this.#entries[i] as Entry;
+      this.#packed.push(entry);
+      bytes += entry.data.length;
+    }
     this.#entries = this.#entries.slice(count);
+    return bytes;
   }
 
   #dataBytesOf(index: number): number {

@@ -222,3 +222,21 @@ test('a snapshot makes up for entries that cannot be read from their file', () =
   committer.tick(0);
   ok(isCovered(retained.firstIndex() - 1));
 });
+
+test('many entries that were applied during a commit do not wait for the interval, even if no more follow', () => {
+  const files = { checksum: () => 0, segments: () => [], read() {} };
+  const { values, committer, apply } = stage([1n, 2n, 3n], Number.POSITIVE_INFINITY, (done) => done(), files);
+  apply(1);
+  committer.tick(0);
+  for (let index = 2; index <= 30; index++) apply(index);
+  values.finishCommits();
+  equal(committer.durable, 1);
+  committer.tick(1);
+  values.finishCommits();
+  equal(committer.durable, 30);
+
+  apply(31);
+  committer.tick(2);
+  values.finishCommits();
+  equal(committer.durable, 30, 'a single entry waits');
+});

@@ -88,8 +88,8 @@ export class StateCommitter {
   #bytesMax: number;
   /** Bytes of entries that have left memory since the last snapshot. They count towards the next one. */
   #movedBytes = 0;
-  /** Bytes of entries that the last commit has left in memory. */
-  #keptBytes = 0;
+  /** Bytes of entries that were applied since the last commit began. */
+  #unrecordedBytes = 0;
   /**
    * True from the commit that a snapshot is based on until the log has durably recorded the snapshot's position. Only
    * one snapshot is taken at a time. Two could be recorded in the wrong order, and the log would then be read from the
@@ -174,11 +174,21 @@ export class StateCommitter {
 
   /** Called after entries were applied. A large number of them is committed without waiting for the interval. */
   applied(): void {
-    const { applied } = this.#state;
-    this.#storage.pack(applied);
+    this.#unrecordedBytes += this.#storage.pack(this.#state.applied);
+    if (this.#isDue) this.commit();
+  }
+
+  /**
+   * It stays true if a running commit is in the way. The next tick then starts one, because writers that are held back
+   * apply nothing more.
+   */
+  get #isDue(): boolean {
     const { commitEntries, logBytesMax } = this.#limits;
-    const hasGrown = this.#retained.hasFiles && this.#storage.dataBytes - this.#keptBytes > inMemoryShare * logBytesMax;
-    if (applied - this.#recorded >= commitEntries || hasGrown || this.#holdsTooMuch) this.commit();
+    return (
+      this.#state.applied - this.#recorded >= commitEntries ||
+      (this.#retained.hasFiles && this.#unrecordedBytes > inMemoryShare * logBytesMax) ||
+      this.#holdsTooMuch
+    );
   }
 
   get #committing(): boolean {
@@ -196,7 +206,7 @@ export class StateCommitter {
 
   tick(nowMs: number): void {
     if (this.#lacksSnapshot && this.#committed !== undefined && !this.#paused) this.#snapshot(this.#committed);
-    if (nowMs < this.#commitAtMs && this.#world.values.space?.wantsSnapshot !== true) return;
+    if (nowMs < this.#commitAtMs && !this.#isDue && this.#world.values.space?.wantsSnapshot !== true) return;
     this.#commitAtMs = nowMs + this.#limits.commitIntervalMs;
     this.commit();
   }
@@ -218,6 +228,7 @@ export class StateCommitter {
       confState: this.#state.confState,
     };
     this.#recorded = position.index;
+    this.#unrecordedBytes = 0;
     this.#recordedChanges = this.#state.changes;
     this.#state.record();
     this.#world.values.commit(() => {
@@ -345,7 +356,6 @@ export class StateCommitter {
         Math.min(index, this.#raftApplied(), this.#neededAfter(), storage.indexBefore(newestBytes)),
       );
     this.#movedBytes += dataBytes - storage.dataBytes;
-    this.#keptBytes = storage.dataBytes;
   }
 
   /** Drops the entries that no follower is expected to need, or that exceed the limits. */

@@ -6,9 +6,11 @@ import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../apply/request-field.js';
 import type { LeaseId } from '../base/ids.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { newMessage } from '../raft/message.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
+import { lessorOf } from '../server/services.js';
 import { messageType } from '../wire/raftpb/types.js';
 
 const lease = 7n as LeaseId;
@@ -169,6 +171,21 @@ test('a checkpoint in flight is cleared before its lease is renewed', () => {
   };
   leaseTasks.forgetCheckpoint(lease, { confirmed, failed: () => {} });
   few.until(() => settled, 'the cleared checkpoint');
+});
+
+test('a lease that is too short for checkpoints is renewed without waiting for those of others', () => {
+  const { few, leader } = led({ leaseCheckpointMs: 5000 });
+  const short = 8n as LeaseId;
+  grant(leader, lease, 30n);
+  few.pass(3000);
+  grant(leader, short, 5n);
+  few.until(() => leader.parts.leaseTasks.hasPendingCheckpoint, 'a checkpoint in flight');
+  const lessor = lessorOf(leader.parts, new TaskQueue());
+  const renewed: number[] = [];
+  for (const id of [lease, short]) lessor.renew(id, { renewed: (ttl) => renewed.push(ttl), failed() {} });
+  deepEqual(renewed, [5]);
+  few.pass(200);
+  deepEqual(renewed, [5, 30]);
 });
 
 function goneAfterSurvivors(few: MemoryCluster, dead: TestMember): number {

@@ -174,7 +174,10 @@ function corruptionChecker({ member, members, peers, log, store }: Assembled, ha
   return new CorruptionChecker({ ...asks, front: member, hashing, compactionHashes });
 }
 
-function lessorOf({ member, leases, deadlines, leaseTasks, peers, options }: Assembled, taskQueue: TaskQueue): Lessor {
+export function lessorOf(
+  { member, leases, deadlines, leaseTasks, peers, options }: Assembled,
+  taskQueue: TaskQueue,
+): Lessor {
   const { requestTimeoutMs } = member;
   const leadsHere = () => deadlines.leading;
   const leader = new PeerLessor({ front: member, peers, taskQueue, requestTimeoutMs, leadsHere });

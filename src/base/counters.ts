@@ -60,8 +60,6 @@ export class ServerCounters {
   readonly rangeSeconds = new HistogramsBy<'true' | 'false'>(fromTenthMillisecond);
   /** Successful puts, deletes and transactions, and successful ranges and transactions that only read. */
   readonly recentWrites = new RecentTimes();
-  /** What the disks and the network allow at best. */
-  fastestWriteMs = Number.POSITIVE_INFINITY;
   readonly recentReads = new RecentTimes();
   /**
    * Seconds to write a transaction's events to all their watchers, and the same time divided by the number of events.

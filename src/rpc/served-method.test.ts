@@ -100,7 +100,6 @@ function served(kind: Method['kind'] = 'bidi') {
       shares: new FairShares({
         member: { requestTimeoutMs: 7000, nowMs: () => 0 },
         taskQueue: { isContended: false },
-        counters: { fastestWriteMs: 1 },
         bufferScale: 1,
       }),
       guard,

@@ -87,7 +87,6 @@ export function memberServices(
   const shares = new FairShares({
     member,
     taskQueue,
-    counters: counters.server,
     bufferScale: assembled.options.bufferScale,
   });
   member.onTick((nowMs) => {

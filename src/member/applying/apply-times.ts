@@ -66,9 +66,7 @@ export class ApplyTimes {
   answered(field: number, success: boolean, startedMs: number): void {
     const tookMs = this.#clockMs - startedMs;
     this.#requestSeconds.observe(field, success, tookMs / 1000);
-    const { counters } = this.#parts;
-    if (success && isWrite(field)) counters.recentWrites.observe(tookMs);
-    if (tookMs < counters.fastestWriteMs) counters.fastestWriteMs = tookMs;
+    if (success && isWrite(field)) this.#parts.counters.recentWrites.observe(tookMs);
   }
 
   #warnOfSlow(tookMs: number, details: Fields): void {

@@ -12,7 +12,6 @@ function member() {
   const shares = new FairShares({
     member: { requestTimeoutMs: 7000, nowMs: () => nowMs },
     taskQueue: { isContended: false },
-    counters: { fastestWriteMs: 1 },
     bufferScale: 1 / 16,
   });
   const begun: RecordingCall[] = [];
@@ -49,6 +48,16 @@ test('a flood waits and keeps its order, and another client passes it', () => {
   while (shares.hasWork) shares.endTurn();
   const order = begun.map((call) => (flood as unknown[]).indexOf(call)).filter((i) => i >= 0);
   deepEqual(order, [...flood.keys()]);
+});
+
+test('a client may have a megabyte in flight beside others, as a disk that turns slow needs', () => {
+  const { shares, send, loud, quiet } = member();
+  send(quiet, 1);
+  loud.writeBytes = 1 << 20;
+  deepEqual(statusesOf(send(loud, 1, 'write')), ['']);
+  shares.endTurn();
+  loud.writeBytes = 8 << 20;
+  deepEqual(statusesOf(send(loud, 1, 'write')), ['waits']);
 });
 
 test('only the client above its share is refused, and no write waits beyond its timeout', () => {

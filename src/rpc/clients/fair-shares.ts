@@ -8,7 +8,6 @@
  * A request is refused only if the waiting ones fill their memory and its client holds more than its share of that, or
  * if it is a write that has waited for a whole request timeout. Streams, such as keep-alives and watches, never wait.
  */
-import type { ServerCounters } from '../../base/counters.js';
 import type { TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
 import { callBytes, inFlightBytesMax } from '../../member/proposals/admission.js';
@@ -33,8 +32,11 @@ export const lanes: Readonly<Record<string, Lane>> = {
 const turnBudgetMs = 1;
 /** Clients compete for this long after two of them have sent a request. */
 const contentionMs = 10_000;
-/** The writes that one client may have in flight, for each millisecond that the fastest write took. */
-const windowBytesPerMs = 256 << 10;
+/**
+ * The writes that one client may have in flight while others compete. It is fixed, because the time of a write cannot
+ * tell a slow disk from a flood's own queue.
+ */
+const windowBytes = 8 << 20;
 /** Even a small member holds the burst of several thousand callers. */
 const queuesBytesMin = 16 << 20;
 /** What a request still costs after its method has returned: its part of the batch, and its response. */
@@ -59,7 +61,6 @@ interface Queue {
 export interface FairSharesParts {
   readonly member: { readonly requestTimeoutMs: number; nowMs(): number };
   readonly taskQueue: Pick<TaskQueue, 'isContended'>;
-  readonly counters: Pick<ServerCounters, 'fastestWriteMs'>;
   readonly bufferScale: number;
 }
 
@@ -75,9 +76,6 @@ export class FairShares {
   #bytes = 0;
   #turn = 0;
   #spentMs = 0;
-  /** That of the last period. Disks and members change, so older ones are forgotten. */
-  #fastestWriteMs = Number.POSITIVE_INFINITY;
-  #periodBeganMs = 0;
   #lastClient: Usage | undefined;
   #lastMs = Number.NEGATIVE_INFINITY;
   /** When a client other than `#lastClient` last sent a request. */
@@ -115,8 +113,6 @@ export class FairShares {
     // A small member has no memory for a queue beside all those writes.
     if (!this.#isContended) return lane !== 'write' || writeBytes < inFlightBytesMax;
     if (lane === 'read') return true;
-    const windowBytes =
-      windowBytesPerMs * Math.max(1, Math.min(this.#fastestWriteMs, this.#parts.counters.fastestWriteMs));
     return (lane === 'write' ? writeBytes : leaseBytes) < Math.min(windowBytes, this.#bytesMax / 4);
   }
 
@@ -204,13 +200,6 @@ export class FairShares {
   }
 
   tick(nowMs: number): void {
-    if (nowMs - this.#periodBeganMs >= contentionMs) {
-      const { counters } = this.#parts;
-      // At most doubled, because a flood's own queue makes writes slow.
-      this.#fastestWriteMs = Math.min(counters.fastestWriteMs, 2 * Math.max(1, this.#fastestWriteMs));
-      counters.fastestWriteMs = Number.POSITIVE_INFINITY;
-      this.#periodBeganMs = nowMs;
-    }
     const beforeMs = nowMs - this.#parts.member.requestTimeoutMs;
     this.#refuseWhile(({ lane, first }) => lane !== 'read' && first.sinceMs < beforeMs, 'tooManyRequests');
   }

@@ -25,7 +25,8 @@ const hashesOfGo: readonly (readonly [password: string, hash: string])[] = [
 ];
 
 function passwordsFor(onResult = () => {}): BcryptPasswords {
-  const passwords = new BcryptPasswords(cost, onResult);
+  // A small member has two threads on any machine.
+  const passwords = new BcryptPasswords(cost, onResult, 1 / 16);
   after(() => passwords.close());
   return passwords;
 }
@@ -64,13 +65,20 @@ test('a user who does not exist, or has no valid hash, costs as much work as a w
     match(task.kind === 'check' ? task.hash : '', /^\$2a\$04\$[./A-Za-z0-9]{21}[.Oeu][./A-Za-z0-9]{31}$/);
 });
 
-test('programs that log in together share one check, but guesses do not', async (t) => {
+test('programs that log in together cost one check for each thread, but guesses cost one each', async (t) => {
   const sent = t.mock.method(Worker.prototype, 'postMessage');
   const [password = '', hashed] = hashesOfGo[2] ?? [];
   const answers = await Promise.all(Array.from({ length: 250 }, () => check(password, hashed)));
-  deepEqual([[...new Set(answers)], sent.mock.callCount()], [[true], 1]);
+  deepEqual([[...new Set(answers)], sent.mock.callCount()], [[true], 2]);
   await Promise.all([password, 'a', password].map((guess) => check(guess, hashed)));
-  equal(sent.mock.callCount(), 4);
+  equal(sent.mock.callCount(), 5);
+});
+
+test('a host that sends wrong passwords gets all threads, because honest clients may share its address', async (t) => {
+  const sent = t.mock.method(Worker.prototype, 'postMessage');
+  const guesses = Array.from({ length: 10 }, () => check('wrong', undefined));
+  equal(sent.mock.callCount(), 2);
+  await Promise.all(guesses);
 });
 
 test('hosts take turns, whatever the number of their connections', async () => {
@@ -83,7 +91,7 @@ test('hosts take turns, whatever the number of their connections', async () => {
 });
 
 test('only the host that fills the queue is refused, and the passwords of clients that have gone are skipped', async () => {
-  const guesses = Array.from({ length: 5001 }, () => from('127.0.0.1:1'));
+  const guesses = Array.from({ length: 5002 }, () => from('127.0.0.1:1'));
   const checked: unknown[] = [];
   for (const guess of guesses) passwords.check(guess, 'a', undefined, (right) => checked.push(right));
   equal(await check('a', undefined), undefined);
@@ -91,7 +99,7 @@ test('only the host that fills the queue is refused, and the passwords of client
   for (const guess of guesses) guess.ended = true;
   equal(await other, false);
   equal(await check('a', undefined), false, 'there is room again');
-  deepEqual(checked, [false], 'only the first was checked');
+  ok(checked.length <= 2 && !checked.includes(true), 'only those that had a thread were checked');
 });
 
 test('each result begins a turn of the server, and nothing comes after the end', async () => {

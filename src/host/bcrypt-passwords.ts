@@ -1,6 +1,6 @@
 /**
- * Runs bcrypt in worker threads. Client hosts are served round-robin, with at most one thread each, so a host that
- * floods the member with wrong passwords barely delays the others.
+ * Runs bcrypt in worker threads. Client hosts are served round-robin, so a host that floods the member with wrong
+ * passwords delays the others by about one check.
  *
  * Instances of a program usually start together with the same password. One successful check admits them all.
  */
@@ -36,7 +36,6 @@ interface Host {
   queue: Waiting[];
   weight: number;
   running: number;
-  wasRight: boolean;
 }
 
 export class BcryptPasswords implements Passwords {
@@ -85,7 +84,7 @@ export class BcryptPasswords implements Passwords {
   /** Queues a task. Returns false if the queue is full and this host has used up its share. */
   #add(call: PasswordCall, task: PasswordTask, done: Waiting['done']): boolean {
     const name = hostOfPeer(call.peer);
-    const host = this.#hosts.get(name) ?? { name, queue: [], weight: 0, running: 0, wasRight: false };
+    const host = this.#hosts.get(name) ?? { name, queue: [], weight: 0, running: 0 };
     const weight = 1 + Math.floor((call.requestBytes ?? task.password.length) / 1024);
     const share = Math.max(shareMin, waitingMax / (2 * Math.max(1, this.#hosts.size)));
     if (this.#weight >= waitingMax && host.weight + weight > share) return false;
@@ -111,7 +110,7 @@ export class BcryptPasswords implements Passwords {
     for (const host of this.#hosts.values()) {
       const { size } = this.#threads;
       if (this.#idle === undefined && (size >= this.#threadsMax || this.#weight < size * waitingPerThread)) return;
-      const next = host.running === 0 || host.wasRight ? host.queue.shift() : undefined;
+      const next = host.queue.shift();
       if (next === undefined) continue;
       this.#addWeight(host, -next.weight);
       host.running++;
@@ -125,7 +124,6 @@ export class BcryptPasswords implements Passwords {
 
   #finished(thread: Worker, host: Host, checked: Waiting, result: string | boolean): void {
     host.running--;
-    host.wasRight = result !== false;
     // Failed checks are not shared: all unknown users have the same hash, so the timing would reveal which users exist.
     const alike = this.#take(result === true ? checked : undefined);
     if (this.#idle === undefined) this.#idle = thread;

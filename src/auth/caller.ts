@@ -47,3 +47,8 @@ export function callerOf(credentials: Credentials, username: string, authRevisio
   credentials.client = caller;
   return caller;
 }
+
+export function tokenOf(credentials: Credentials): string | undefined {
+  const token = credentials.metadata('token') ?? credentials.metadata('authorization');
+  return token?.startsWith('Bearer ') === true ? token.slice('Bearer '.length) : token;
+}

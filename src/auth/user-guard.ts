@@ -1,7 +1,7 @@
 /** The guard of a member: decides by the store of users and roles. While auth is disabled, it lets everybody in. */
 import type { Bytes } from '../base/bytes.js';
 import type { ErrorName } from '../wire/errors.js';
-import { Caller, type Credentials, callerOf, type Identity, thisMember } from './caller.js';
+import { Caller, type Credentials, callerOf, type Identity, thisMember, tokenOf } from './caller.js';
 import type { Guard, Refusal } from './guard.js';
 import type { KeyRange } from './key-range.js';
 import type { AuthStore } from './store.js';
@@ -93,8 +93,3 @@ export class UserGuard implements Guard {
 }
 
 const isNobody = ({ username, authRevision }: Identity): boolean => username === '' && authRevision === 0;
-
-function tokenOf(credentials: Credentials): string | undefined {
-  const token = credentials.metadata('token') ?? credentials.metadata('authorization');
-  return token?.startsWith('Bearer ') === true ? token.slice('Bearer '.length) : token;
-}

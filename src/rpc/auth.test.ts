@@ -12,6 +12,7 @@ import { LeaseInternalResponseSchema } from '../gen/leasepb/lease_pb.js';
 import { Election } from '../gen/v3electionpb/v3election_pb.js';
 import { MemoryServers, type TypedCall } from '../server/fixtures/memory-servers.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
+import { grpcCode } from '../wire/grpc/service.js';
 
 const {
   roleAdd,
@@ -195,6 +196,15 @@ test('a watch of a key, a prefix or another range ends when its user loses the p
       ],
     );
   }
+});
+
+test('a watch that began without users loses its stream when auth is enabled, so that its client logs in and resumes', () => {
+  const servers = new MemoryServers(1);
+  const watch = servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value: range } });
+  servers.enableAuth();
+  putKey(servers, servers.login(1, 'root'));
+  servers.pass(1000);
+  deepEqual([watch.status?.code, watch.answers.length, watch.state], [grpcCode.unavailable, 1, undefined]);
 });
 
 test('an observer of an election gets nothing more when its user loses the permission', () => {

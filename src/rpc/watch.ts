@@ -6,7 +6,7 @@
  * the hub holds its events back and catches up later.
  */
 
-import { type Caller, callerOf } from '../auth/caller.js';
+import { type Caller, callerOf, tokenOf } from '../auth/caller.js';
 import type { Guard, Refusal } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import { compareBytes, text } from '../base/bytes.js';
@@ -19,7 +19,7 @@ import type { WatchHub } from '../mvcc/watch/hub.js';
 import { endOfGroup } from '../mvcc/watch/ranges.js';
 import { variantBit, type Watcher, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
 import { type ErrorName, errors, statusText } from '../wire/errors.js';
-import type { Call, Method } from '../wire/grpc/service.js';
+import { type Call, grpcCode, type Method } from '../wire/grpc/service.js';
 import { type WatchCreateRequest, WatchRequest } from '../wire/messages/watch-request.js';
 import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
 import type { Int64 } from '../wire/proto/int64.js';
@@ -88,7 +88,11 @@ class ClientWatch implements WatchSink {
     if (refusal === undefined) return this.answers.events(this.call, watcher, batch);
     this.#forbidden.delete(watcher);
     this.hub.cancel(this.stream, watcher.id);
-    this.answers.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(refusal) });
+    // The stream is older than its user's login, as after `auth enable`. Clients that lose a stream open a new one with
+    // their credentials and resume, whereas a canceled watcher is final.
+    if ((refusal === 'userEmpty' || refusal === 'invalidAuthToken') && tokenOf(this.call) === undefined)
+      this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
+    else this.answers.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(refusal) });
   }
 
   /**
@@ -210,6 +214,8 @@ export class WatchMethod implements Method {
    */
   tick(nowMs: number): void {
     for (const client of this.#clients) {
+      // A stream that ended while the hub was sending to it could not be closed then.
+      if (client.call.ended) this.#close(client);
       if (nowMs < client.progressDueMs) continue;
       client.progressDueMs = this.#nextProgressMs(nowMs);
       for (const watcher of client.stream.watchers.values()) {

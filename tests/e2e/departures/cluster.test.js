@@ -227,6 +227,19 @@ beside('a user loses the permission for a running watch', { quorate: 'ends', etc
   return firstOf({ secret: () => watch.stdout.includes('secret'), ends: () => !watch.isRunning });
 });
 
+beside('authentication is enabled under a running watch', { quorate: 'secret', etcd: 'secret' }, async (t, program) => {
+  const member = await startMember(t, { program, flags: ['--bcrypt-cost=4'] });
+  const ctl = (...args) => outputOf(commandOf('quoratectl', `--endpoints=${member.endpoint}`, ...args));
+  await ctl('user', 'add', 'root:pw');
+  await ctl('user', 'grant-role', 'root', 'root');
+  const command = commandOf('etcdctl', `--endpoints=${member.endpoint}`, '--user=root:pw', 'watch', 'key');
+  const watch = startProcess(t, command);
+  await waitFor('the watcher', async () => (await member.metric('etcd_debugging_mvcc_watcher_total')) > 0);
+  await ctl('auth', 'enable');
+  await ctl('--user=root:pw', 'put', 'key', 'secret');
+  return firstOf({ secret: () => watch.stdout.includes('secret'), ends: () => !watch.isRunning });
+});
+
 beside('each member behind a gRPC proxy hangs in turn', { quorate: 'events', etcd: 'silence' }, async (t, program) => {
   const cluster = await startThree(t, program);
   const address = `127.0.0.1:${await freePort()}`;

@@ -135,12 +135,19 @@ test('without a majority of the voters, the alarm names member 0', () => {
   deepEqual(pass(65), { repairs: 0, alarms: [0n] });
 });
 
-test('a voter that is away for a moment may still decide a split', () => {
+test('a learner that differs stops nobody', () => {
+  const { others, store, pass } = clusterOf(7, 8);
+  Object.assign(others[1], { isLearner: true, status: 404 });
+  deepEqual(pass(600), nothing);
+  equal(store.counters.hashMismatches > 0, true);
+});
+
+test('a voter that is away may still decide a split', () => {
   const { others, pass } = clusterOf(8, 8);
   others[1].isConnected = false;
-  deepEqual(pass(65), nothing);
+  deepEqual(pass(600), nothing);
   others[1].isConnected = true;
-  deepEqual(pass(10), { repairs: 1, alarms: [] });
+  deepEqual(pass(65), { repairs: 1, alarms: [] });
 });
 
 test('hashes of other compactions, of an empty store, or of a single moment prove nothing', () => {

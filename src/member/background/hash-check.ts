@@ -4,7 +4,7 @@
  *
  *     this member differs from a majority      it rebuilds itself; if it cannot, CORRUPT names it
  *     another one does                         it is asked to check itself; if it does not do that, CORRUPT names it
- *     no majority, or only one with copies     CORRUPT names member 0, as in etcd
+ *     no majority, or only one with copies     once all voters have answered, CORRUPT names member 0, as in etcd
  *
  * The hash that a compaction leaves costs nothing, so each one is compared. But some versions of etcd remember a wrong
  * one after an interrupted compaction. So a difference only starts a full comparison, in which everybody hashes anew.
@@ -45,8 +45,6 @@ const retryShare = 1 / 4;
 /** The time for the others to reach a revision, and between two comparisons of a difference. */
 const settleMsMax = 1000;
 const confirmations = 2;
-/** A voter that has not answered may decide a split, so it gets more chances. */
-const confirmationsOfOpenSplit = 5;
 /** The requests of others to check this member may start this many comparisons per interval. */
 const requestsPerInterval = 4;
 const requestTimeoutMs = 10_000;
@@ -250,10 +248,7 @@ export class HashCheck {
       this.#fullMs = this.#parts.member.nowMs();
       this.#fullSituation = situation;
       this.#matched();
-    } else if (
-      this.#suspected < (verdict.kind === 'split' && !verdict.isFinal ? confirmationsOfOpenSplit : confirmations)
-    )
-      this.#isFullWanted = true;
+    } else if (this.#suspected < confirmations) this.#isFullWanted = true;
     else this.#confirmed(verdict, round);
   }
 
@@ -270,7 +265,9 @@ export class HashCheck {
     const fields = { revision, hashes: Object.fromEntries(hashes.map(({ id, hash }) => [idToHex(id), hash ?? null])) };
     if (verdict.kind === 'split') {
       log.error('the data of members differs, and no majority agrees', fields);
-      return this.#raise(noMember);
+      // A voter that has not answered may still decide the split.
+      if (verdict.isFinal) this.#raise(noMember);
+      return;
     }
     log.error('the data of members differs from the majority', { members: verdict.differing.map(idToHex), ...fields });
     const error = `its hash at revision ${revision} differs from that of a majority`;
@@ -299,7 +296,9 @@ export class HashCheck {
   }
 
   #raise(memberID: MemberId): void {
-    const { member, alarms, log } = this.#parts;
+    const { member, members, alarms, log } = this.#parts;
+    // The alarm stops every member's writes, and the voters do not depend on a learner.
+    if (members.list().some(({ id, isLearner }) => id === memberID && isLearner)) return;
     if (alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === memberID)) return;
     log.warn('raising the CORRUPT alarm', { 'member-id': idToHex(memberID) });
     const request = create(AlarmRequestSchema, { memberID, action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT });

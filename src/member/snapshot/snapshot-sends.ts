@@ -13,8 +13,6 @@ import type { Applier } from '../applying/applier.js';
 import type { World } from '../world.js';
 import type { DatabaseDump } from './database-dump.js';
 
-/** Limit on the snapshots in flight, because each is expensive to read and send. Raft retries the others later. */
-const underWayMax = 2;
 /** Source: etcd `releaseDelayAfterSnapshot`. */
 const keepMs = 30_000;
 
@@ -63,8 +61,7 @@ export class SnapshotSends {
   send(message: Message): void {
     const { world, applier, log, beginDump, report } = this.#parts;
     const { to } = message;
-    const isBusy = this.#underWay.size >= underWayMax || this.#underWay.has(to);
-    const dump = isBusy ? undefined : beginDump();
+    const dump = this.#underWay.has(to) ? undefined : beginDump();
     if (dump === undefined) return report(to, false);
     const metadata = { index: applier.applied, term: applier.appliedTerm, confState: applier.confState };
     const { index } = metadata;

@@ -582,7 +582,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   #endStanding(call: ServerCall): void {
     if (call.ended || call.method?.standing !== true) return;
     const { code, text } = errors.stopped;
-    this.fail(call, code, text);
+    // Go's `KeepAliveOnce` gives up on an error that has one of etcd's exact texts, and otherwise tries another member.
+    this.fail(call, code, call.path === keepAlivePath ? `${text}; try another member` : text);
     call.method.canceled?.(call);
   }
 
@@ -592,5 +593,6 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 }
 
+const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive';
 const noMessage = 'cardinality violation: received no request message from non-client-streaming RPC';
 const manyMessages = 'cardinality violation: received multiple request messages for non-client-streaming RPC';

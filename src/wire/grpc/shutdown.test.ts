@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
-import { chat, head, Record, setUp, unary, watch } from '../../server/fixtures/echo-service.js';
+import { chat, head, keepAlive, Record, setUp, unary, watch } from '../../server/fixtures/echo-service.js';
 import { RawClient } from '../../server/fixtures/raw-client.js';
 import { uint32Bytes } from '../fixtures/raw-frames.js';
 import { errorCode, frameType } from '../http2/protocol.js';
@@ -42,6 +42,16 @@ test('a graceful shutdown does not wait for standing calls', () => {
   deepEqual([standing.status, late.status], [stopped, stopped]);
   deepEqual(methods.watch.events, ['open', 'canceled', 'open', 'canceled']);
   equal(pipe.server.http2.finished, true);
+});
+
+test("a shutdown ends a keep-alive with an error after which Go's client tries another member", () => {
+  const { pipe } = setUp();
+  const renewal = new Record();
+  pipe.client.open(head(keepAlive), renewal);
+  pipe.settle();
+  pipe.server.drain();
+  pipe.settle();
+  deepEqual(renewal.status, [grpcCode.unavailable, 'etcdserver: server stopped; try another member']);
 });
 
 test('a graceful shutdown sends two GOAWAY frames, the second after a timeout if its ping is not answered', () => {

@@ -47,8 +47,9 @@ export function problemsOf(cell, recordings) {
     if (name === 'etcd') return [];
     // What a fault does to a Go member itself is not up to us.
     const withVictim = programs[0] === 'quorate';
-    const isChance = cell.fault.isSilent && programs[1] === 'etcd';
-    const excused = [...harmsOf(cell, etcd), ...(isChance ? ['leases lost'] : [])];
+    const isChance = cell.fault.isSilent === true && programs[1] === 'etcd';
+    // A Go leader drops the proposals that reach it during its hand-over, whichever program has sent them.
+    const excused = [...harmsOf(cell, etcd), ...named({ 'leases lost': isChance, 'requests failed': !withVictim })];
     const worse = harmsOf(cell, recording, withVictim).filter((harm) => !excused.includes(harm));
     const more = excessOf(recording, etcd, withVictim);
     const broken = [...lossesOf(recording), ...(name === 'quorate' ? brokenPromisesOf(cell, recording) : [])];
@@ -186,7 +187,7 @@ export function failuresOf({ events, beganMs, stoppedMs }, members) {
 function isReadinessWrong(events, member) {
   const probes = select(events, 'readyz', [member]);
   if (probes.length === 0) return false;
-  if (probes.every(wasPrompt)) return isDown(events, member);
+  if (probes.every(succeeded)) return isDown(events, member);
   return probes.every(({ error }) => error?.startsWith('status')) && isFlawless(events, member);
 }
 

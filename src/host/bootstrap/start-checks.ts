@@ -42,7 +42,7 @@ export async function refuseIfOthersRun(storage: Storage, dialing: SecureDialing
   if (names.length === 0) return;
   throw new Unservable(
     `--force-new-cluster would remove members that are still running: ${names.join(', ')}`,
-    'start without the flag if a majority of members is running; otherwise, stop the running members first, and never start them on their old data again',
+    'start without the flag if a majority of members is running; otherwise, stop the running members first, and never start them on their old data again; to run a copy beside them, use `quorateutl snapshot save --data-dir` and restore that snapshot',
   );
 }
 

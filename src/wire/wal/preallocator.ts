@@ -46,7 +46,7 @@ export class SegmentPreallocator {
     const size = this.#segmentBytes;
     if (this.#zeroing || this.#closed || offset < size * beginAtPart) return;
     if (this.#disk.isTight?.() === true) return this.#makeRoom();
-    const next = this.#next ?? this.#make();
+    const next = this.#next ?? this.#make('early');
     if (next === undefined) return;
     const length = Math.min(zeroes.length, size - this.#zeroedTo);
     if (length === 0 || this.#zeroedTo >= offset * 2 || this.#meanWriteBytes > shortWriteBytes) return;
@@ -73,7 +73,7 @@ export class SegmentPreallocator {
   }
 
   #give(taker: (file: DiskFile) => void): void {
-    const file = this.#next ?? this.#make();
+    const file = this.#next ?? this.#make('needed');
     this.#next = undefined;
     this.#zeroedTo = 0;
     this.#hasZeroes = false;
@@ -81,17 +81,19 @@ export class SegmentPreallocator {
   }
 
   /** Alternates between two names, because the previous file may not have been renamed yet. */
-  #make(): DiskFile | undefined {
-    const path = `${this.#directory}/${temporaryNames[this.#made++ % 2]}`;
+  #make(when: 'early' | 'needed'): DiskFile | undefined {
+    const path = `${this.#directory}/${temporaryNames[this.#made % 2]}`;
     try {
       // Always creates a new file, because an existing one may contain records.
       this.#disk.removeNow(path);
       this.#next = this.#disk.open(path);
+      this.#made++;
       this.#next.truncateNow(this.#segmentBytes);
       return this.#next;
     } catch (error) {
       if (!(error instanceof DiskFailure)) throw error;
-      this.#failed(error);
+      // A descriptor may be free again by the time the segment is needed.
+      if (when === 'needed' || (error.code !== 'EMFILE' && error.code !== 'ENFILE')) this.#failed(error);
       return undefined;
     }
   }

@@ -21,8 +21,8 @@ import { readinessFindings } from './readiness.js';
 import { heavyClientLines, readUsage } from './usage-text.js';
 
 const timeoutMsMin = 2_000;
-/** How long `/readyz` may wait for the leader before it fails. */
-const readyzMs = 4_000;
+/** How long `/readyz` may wait before it fails: the default request timeout, for the leader and then for a read. */
+const readyzMs = 14_000;
 const betweenLooksMs = 1_000;
 
 export const doctorCommand: Command = {

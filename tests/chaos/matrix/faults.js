@@ -28,6 +28,8 @@ import { Firewall } from './firewall.js';
  * @property {number} [seconds]
  * @property {true} [isPlanned] The other members' clients must not lose a request.
  * @property {true} [isSilent] Requests to the victim hang. A Go follower then loses leases or not, by chance.
+ * @property {true} [stopsLast] The last member is down too, so it is not judged.
+ * @property {number} [electionMs] The longest election timeout of any member, if that is not the default.
  * @property {true} [faultyDevice]
  * @property {true} [faultyLinks]
  * @property {string[]} [memberFlags]
@@ -78,8 +80,20 @@ const faults = {
   'short-pauses': { title: 'paused briefly, again and again', prepare: repeated(paused) },
   'less-memory': { title: 'less memory than the data needs', roles: ['follower'], prepare: outgrown },
   'small-learner': { title: 'less memory than the data needs', roles: ['learner'], seconds: 16, prepare: smallLearner },
-  distant: { title: 'killed, beside a distant member', roles: ['leader'], faultyLinks: true, prepare: besideDistant },
-  'low-disk': { title: 'disk low, while another member restarts', roles: ['follower'], seconds: 16, prepare: lowDisk },
+  distant: {
+    title: 'killed, beside a distant member',
+    roles: ['leader'],
+    faultyLinks: true,
+    electionMs: 2000,
+    prepare: besideDistant,
+  },
+  'low-disk': {
+    title: 'disk low, while another member restarts',
+    roles: ['follower'],
+    seconds: 16,
+    stopsLast: true,
+    prepare: lowDisk,
+  },
 };
 
 /** @type {Record<string, Fault>} */

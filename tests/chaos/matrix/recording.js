@@ -52,9 +52,12 @@ export function clustersOf(role) {
 /**
  * The members whose clients should hardly notice the fault.
  *
- * @param {string} role
+ * @param {import('./faults.js').Cell} cell
  */
-export const othersOf = (role) => (role === 'all' || role === 'learner' ? everyone : everyone.slice(1));
+export function othersOf({ role, fault }) {
+  if (role === 'all' || role === 'learner') return everyone;
+  return everyone.slice(1, fault.stopsLast ? -1 : undefined);
+}
 
 /** @type {(events: Event[], kind: string, members: number[]) => Event[]} */
 export const select = (events, kind, members) =>

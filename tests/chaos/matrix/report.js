@@ -23,7 +23,7 @@ const isSlow = (ms, etcdMs) => ms > resolutionMs && ms > slowRatio * etcdMs;
  * @returns {string[]}
  */
 export function linesOf(cell, recordings) {
-  const others = othersOf(cell.role);
+  const others = othersOf(cell);
   ok(recordings.etcd);
   const etcd = timesOf(recordings.etcd, others);
   return Object.entries(recordings).map(([name, recording]) => {
@@ -55,7 +55,7 @@ export function tableOf(results) {
 function rowOf(cell, recordings) {
   const { etcd, quorate, ...mixed } = recordings;
   ok(etcd && quorate);
-  const others = othersOf(cell.role);
+  const others = othersOf(cell);
   const theirs = timesOf(etcd, others);
   /** @type {(ms?: number, etcdMs?: number) => string} */
   const marked = (ms = 0, etcdMs = 0) => (isSlow(ms, etcdMs) ? `**${seconds(ms)}**` : seconds(ms));
@@ -94,8 +94,8 @@ function failoverText(recording) {
  * @param {Cell} cell
  * @param {Recording} recording
  */
-function leasesLost({ role }, { events }) {
-  const groups = othersOf(role).includes(0) ? [everyone] : [othersOf(role), [0]];
+function leasesLost(cell, { events }) {
+  const groups = othersOf(cell).includes(0) ? [everyone] : [othersOf(cell), [0]];
   return groups.map((members) => select(events, 'leaseLost', members).length).join('+');
 }
 

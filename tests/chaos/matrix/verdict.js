@@ -22,10 +22,10 @@ import {
 /** @import { Cell } from './faults.js' */
 /** @import { Event, Recording } from './recording.js' */
 
-/** A new leader restarts the TTL and adds an election timeout, and the election may take two rounds. */
-const lateLockMs = 2 * lockSeconds * 1000 + 4000;
-/** Two clusters draw their election timeouts apart, and an election may take two rounds. */
-const electionsMs = 3000;
+/** An election may take two rounds, and two clusters draw their timeouts apart. */
+const electionsMs = (/** @type {Cell} */ { fault }) => 3 * (fault.electionMs ?? 1000);
+/** A new leader restarts the TTL and adds an election timeout. */
+const lateLockMs = (/** @type {Cell} */ cell) => 2 * lockSeconds * 1000 + 1000 + electionsMs(cell);
 /** What the user with all endpoints sends in one election timeout. Two elections can differ by that much. */
 const failuresByChance = 30;
 
@@ -51,7 +51,7 @@ export function problemsOf(cell, recordings) {
     // A Go leader drops the proposals that reach it during its hand-over, whichever program has sent them.
     const excused = [...harmsOf(cell, etcd), ...named({ 'leases lost': isChance, 'requests failed': !withVictim })];
     const worse = harmsOf(cell, recording, withVictim).filter((harm) => !excused.includes(harm));
-    const more = excessOf(recording, etcd, withVictim);
+    const more = excessOf(cell, recording, etcd, withVictim);
     const broken = [...lossesOf(recording), ...(name === 'quorate' ? brokenPromisesOf(cell, recording) : [])];
     return [...new Set([...worse, ...more, ...broken])].map((text) => `${name}: ${text}`);
   });
@@ -60,14 +60,15 @@ export function problemsOf(cell, recordings) {
 /**
  * Returns what both clusters may suffer, but this one has suffered more of.
  *
+ * @param {Cell} cell
  * @param {Recording} recording
  * @param {Recording} etcd
  * @param {boolean} withVictim
  */
-function excessOf(recording, etcd, withVictim) {
+function excessOf(cell, recording, etcd, withVictim) {
   const [own, theirs] = [failoverOf(recording), failoverOf(etcd)];
   return named({
-    'expiry late': expiryMs(recording) > expiryMs(etcd) + electionsMs,
+    'expiry late': expiryMs(recording) > expiryMs(etcd) + electionsMs(cell),
     // Once a leader is gone, a second election is a matter of chance.
     'more leader changes': recording.leaderChanges > 2 * etcd.leaderChanges,
     'failover: more requests failed': withVictim && own.failed > theirs.failed + failuresByChance,
@@ -99,13 +100,14 @@ export function failoverOf(recording) {
  * @param {Recording} recording
  * @returns {string[]}
  */
-export function harmsOf({ role, fault }, recording, withVictim = true) {
-  const others = othersOf(role);
+export function harmsOf(cell, recording, withVictim = true) {
+  const { fault } = cell;
+  const others = othersOf(cell);
   return [
     ...harmsOn(recording, others),
     ...(withVictim && !others.includes(0) ? harmsOn(recording, [0]).map((harm) => `victim: ${harm}`) : []),
     ...named({
-      'lock late': lockWaitMs(recording, others) > lateLockMs,
+      'lock late': lockWaitMs(recording, others) > lateLockMs(cell),
       'requests failed': fault.isPlanned === true && failuresOf(recording, others).length > 0,
       'no recovery': !hasRecovered(recording),
     }),

@@ -22,6 +22,7 @@ import { outputOf, run, TestProcess } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
 import { requireRoot } from '../harness/root.js';
 import { defer, tempDir } from '../harness/scope.js';
+import { SmallDisk } from '../harness/small-disk.js';
 import { call } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
@@ -225,6 +226,26 @@ test('optional work fails on a full disk, cleans up, and the member serves on', 
   await member.ready();
   await etcd.maintenance.defragment();
   equal((await etcd.list({ prefix: 'large/' })).pairs.length, 11);
+});
+
+test('tools refuse a disk that is too small for a snapshot before they write to it', async (t) => {
+  const member = await startMember(t);
+  for (let i = 0; i < 12; i++) await member.connect().put(`large/${i}`, Buffer.alloc(900_000, i));
+  const file = join(tempDir(t), 'saved.db');
+  const download = (path) => commandOf('quoratectl', '--endpoints', member.url, 'snapshot', 'save', path);
+  await outputOf(download(file));
+  const disk = await SmallDisk.mount(t, { megabytes: 8 });
+  const target = join(disk.path, 'target');
+  const isRefused = async (command) => {
+    const { code, stderr } = await run(command);
+    match(stderr, /no space left on device. The uncompressed data needs 1\d.* but only 8.* is free/);
+    ok(code !== 0);
+    deepEqual(readdirSync(disk.path), ['foreign']);
+  };
+  await isRefused(download(target));
+  await member.stop();
+  await isRefused(commandOf('quorateutl', 'snapshot', 'save', target, '--data-dir', member.dataDir));
+  await isRefused(commandOf('quorateutl', 'snapshot', 'restore', file, '--data-dir', target));
 });
 
 test('a learner goes on alone with --force-new-cluster, and starts again without it', async (t) => {

@@ -151,7 +151,7 @@ class Rescue {
       return { values, recovered: this.#beyond(values, log) };
     } catch (cause) {
       await values?.close();
-      if (!this.#options.despiteDamage) throw cause;
+      if (!this.#options.despiteDamage || cause instanceof NoRoom) throw cause;
       rmSync(this.#scratch, { recursive: true, force: true });
       return this.#readAround(log, cause);
     }

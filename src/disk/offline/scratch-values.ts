@@ -22,7 +22,7 @@ import { checkCatalog, readCatalog } from '../values/stopped-catalog.js';
 import { openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { valueFileName } from '../values/value-file.js';
 import { importGoState } from './go-state.js';
-import { onFatal } from './tool-failure.js';
+import { onFatal, requireRoom } from './tool-failure.js';
 import type { Progress } from './verify/findings.js';
 
 export interface ValuesPaths {
@@ -65,6 +65,7 @@ async function copyAsTheyAre(
   checkCatalog(folder);
   const names = readCatalog(folder).map(({ number }) => valueFileName(number));
   const growing = names.at(-1);
+  if (growing !== undefined) requireRoom(scratch, statSync(join(folder, growing)).size);
   for (const name of names) {
     if (name === growing) copyFileSync(join(folder, name), join(scratch, name));
     else link(join(folder, name), join(scratch, name));

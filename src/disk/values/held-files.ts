@@ -117,7 +117,8 @@ export class HeldFiles {
 export function freeBytesOf(folder: string, io = nodeIo): number {
   try {
     const stats = io.volumeNow(folder);
-    return stats.bavail * blockBytesOf(stats);
+    // Some virtual file systems report nothing but zeroes.
+    return stats.blocks === 0 ? Number.POSITIVE_INFINITY : stats.bavail * blockBytesOf(stats);
   } catch {
     return Number.POSITIVE_INFINITY;
   }

@@ -4,7 +4,7 @@ import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { faultText } from '../../../base/fault.js';
 import { visibleText } from '../../../base/visible-text.js';
-import { writeFailure } from '../../../disk/offline/tool-failure.js';
+import { requireRoom, writeFailure } from '../../../disk/offline/tool-failure.js';
 import { rename, syncFile, syncFolder } from '../../../disk/platform.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
@@ -60,7 +60,7 @@ async function save(session: Session, path: string, endpoint: string | undefined
     throw new Error(`could not open ${part} (${faultText(cause)})`);
   });
   try {
-    const version = await receive(session, file, endpoint);
+    const version = await receive(session, file, dirname(path), endpoint);
     await syncFile(file.fd);
     await file.close();
     await rename(part, path);
@@ -73,7 +73,12 @@ async function save(session: Session, path: string, endpoint: string | undefined
   }
 }
 
-async function receive(session: Session, file: FileHandle, endpoint: string | undefined): Promise<string> {
+async function receive(
+  session: Session,
+  file: FileHandle,
+  folder: string,
+  endpoint: string | undefined,
+): Promise<string> {
   // There is no default timeout, because downloading a large database can take a long time.
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : 0;
   const digest = createHash('sha256');
@@ -84,6 +89,8 @@ async function receive(session: Session, file: FileHandle, endpoint: string | un
     { timeoutMs, ...(endpoint && { endpoint }) },
   )) {
     const { blob } = response;
+    // A member may share the disk, and a download that cannot succeed would fill it.
+    if (bytes === 0) requireRoom(folder, blob.length + Number(response.remainingBytes));
     // Unlike `write`, `writeFile` does not stop after a partial write.
     await file.writeFile(blob);
     bytes += blob.length;

@@ -12,6 +12,7 @@ import { Cluster } from '../../harness/cluster.js';
 import { Member } from '../../harness/member.js';
 import { requireRoot } from '../../harness/root.js';
 import { defer } from '../../harness/scope.js';
+import { shippedNode } from '../../harness/shipped.js';
 
 const mib = 2 ** 20;
 const value = new Uint8Array(50_000).fill(7);
@@ -21,6 +22,8 @@ const groups = isV1 ? '/sys/fs/cgroup/memory' : '/sys/fs/cgroup';
 
 /** A process inherits the control group of its parent, so this one joins the group for a moment. */
 function startCapped(t, member) {
+  // This may build the bundles, which takes more memory than the group has.
+  shippedNode();
   const [, own] = (isV1 ? /:memory:(.*)/ : /^0::(.*)/m).exec(readFileSync('/proc/self/cgroup', 'utf8'));
   const group = `${groups}${isV1 ? own : ''}/quorate-overload-${process.pid}-${member.name}`;
   mkdirSync(group);

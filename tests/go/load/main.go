@@ -31,6 +31,7 @@ var (
 	total     = flag.Int64("total", 0, "stop after this many operations instead")
 	keys      = flag.Int("keys", 100000, "key space")
 	valueSize = flag.Int("value-bytes", 256, "size of a value in bytes")
+	valuePool = flag.Int("value-pool", 0, "puts take their values from this many more random bytes, so that they do not compress")
 	rangeKeys = flag.Int("range-keys", 1000, "number of keys that a range returns")
 	warmup    = flag.Float64("warmup", 1, "seconds before counting starts")
 	ca        = flag.String("ca", "", "certificate of the authority that signed the server's certificate: connect over TLS")
@@ -138,8 +139,9 @@ func operation() func(c *clientv3.Client, r *rand.Rand, n int64) error {
 	ctx := context.Background()
 	switch *work {
 	case "put":
+		pool := randomValue(*valueSize + *valuePool)
 		return func(c *clientv3.Client, r *rand.Rand, _ int64) error {
-			_, err := c.Put(ctx, key(r.Intn(*keys)), value)
+			_, err := c.Put(ctx, key(r.Intn(*keys)), pool[r.Intn(*valuePool+1):][:*valueSize])
 			return err
 		}
 	case "fill":

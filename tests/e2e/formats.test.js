@@ -1,10 +1,12 @@
 // Proves: a directory of each release opens whole, whether it was stopped or killed, and wherever its migration is
 // killed. Older releases refuse today's format, and today's programs refuse a newer one, without changing a byte.
+// A release of today's format opens what this version has written.
 
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { valuesFolderOf } from '../../dist/disk/member-folders.js';
 import { readCatalog } from '../../dist/disk/values/stopped-catalog.js';
 import { killAtEachStep, serves } from '../harness/kill-points.js';
@@ -12,9 +14,10 @@ import { Member } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf, releases } from '../harness/programs.js';
 import { tempDir } from '../harness/scope.js';
-import { fillState, hashesOf, readState } from '../harness/stored-state.js';
+import { call, fillState, hashesOf, logIn, readState } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
+const sameFormat = ['0b2453f2'];
 const kindsOf = (release) => (release === '1587504' ? {} : { users: true, v2: true });
 
 async function writtenBy(t, release, signal) {
@@ -55,7 +58,42 @@ for (const [release, format] of [
   });
 }
 
-for (const release of releases) {
+for (const release of sameFormat) {
+  for (const signal of ['SIGTERM', 'SIGKILL']) {
+    test(`${release} and this version take turns on a directory, and each leaves it at ${signal}`, async (t) => {
+      const { member } = await writtenBy(t, release, signal);
+      const kinds = kindsOf(release);
+      member.flags.push('--auto-compaction-retention=20s');
+      let state;
+      for (const suffix of [`-${release}`, '', `-${release}`, '']) {
+        match(await outputOf(commandOf(`quorateutl${suffix}`, 'verify', '--data-dir', member.dataDir)), /no damage/);
+        member.program = `quorate${suffix}`;
+        ok(await serves(member), member.process.tail);
+        if (state !== undefined) deepEqual(await readState(member.url, kinds), state);
+        const etcd = member.connect({ auth: { user: 'root', password: 'secret' } });
+        for (const alarm of await etcd.maintenance.alarms()) await etcd.maintenance.disarm(alarm);
+        for (let i = 0; i < 60; i++) await etcd.put(`text/${i % 50}`, `line ${i}\n`.repeat(500));
+        await etcd.compact((await etcd.put('mark', '')).revision, { physical: true });
+        await etcd.maintenance.defragment();
+        await etcd.put('mark', member.program);
+        // The member records a sample for its periodic compaction every 2 s.
+        if (suffix === '') await sleep(3500);
+        const { header } = await call(member.url, 'status', {}, await logIn(member.url));
+        const alarm = { action: 'ACTIVATE', memberID: header.memberId, alarm: 'NOSPACE' };
+        await call(member.url, 'alarm', alarm, await logIn(member.url));
+        state = await readState(member.url, kinds);
+        await etcd.close();
+        await member.stop(signal);
+        const records = [];
+        readCatalog(valuesFolderOf(member.dataDir), (bucket, key) => records.push(`${bucket}/${Buffer.from(key)}`));
+        for (const name of suffix === '' ? ['local/appliedRevision', 'local/compactionSamples'] : [])
+          ok(records.includes(name), `${name} is missing from ${records}`);
+      }
+    });
+  }
+}
+
+for (const release of releases.filter((each) => !sameFormat.includes(each))) {
   for (const signal of ['SIGTERM', 'SIGKILL']) {
     test(`a directory that ${release} has left at ${signal} opens whole, and is then refused by it`, async (t) => {
       const { member, isWhole } = await writtenBy(t, release, signal);
@@ -94,7 +132,9 @@ for (const release of releases) {
     t.diagnostic(`${steps} steps`);
     ok(steps > 8);
   });
+}
 
+for (const release of releases) {
   test(`a start waits for ${release} to leave the directory`, async (t) => {
     const old = await Member.create(t, { program: `quorate-${release}` });
     await old.start().ready();

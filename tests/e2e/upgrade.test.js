@@ -1,5 +1,5 @@
-// Proves: a cluster goes from 9825c776 to this version, back, and forward again, member by member and under writes, with
-// the commands of docs/how-to/upgrades.md. Nothing is lost. `UPGRADE_ROUNDS` sets how often it goes there and back.
+// Proves: a cluster goes from 9825c776 or 0b2453f2 to this version, back, and forward again, member by member and under
+// writes, with the commands of docs/how-to/upgrades.md. Nothing is lost. `UPGRADE_ROUNDS` sets how often it goes there and back.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,6 +15,8 @@ import { call, fillState, logIn, readState } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
 const [older, newer] = ['quorate-9825c776', 'quorate'];
+/** It has this version's data format, so the way back needs no command. */
+const latest = 'quorate-0b2453f2';
 const rounds = Number(process.env.UPGRADE_ROUNDS ?? 2);
 const rates = { puts: 400, gets: 100 };
 /** A member misses this many writes while it is down. */
@@ -70,14 +72,16 @@ async function replaceAll(cluster, workload, program, needsSnapshot) {
   }
 }
 
-for (const [how, flags] of Object.entries({
+const catchUps = Object.entries({
   'the log': ['--snapshot-count=500'],
   snapshots: ['--snapshot-count=50', '--snapshot-catchup-entries=50'],
-})) {
-  test(`a cluster upgrades and rolls back under writes, and members catch up from ${how}`, async (t) => {
-    const cluster = await startCluster(t, { programs: [older, older, older], flags });
+});
+
+for (const [from, how, flags] of [older, latest].flatMap((each) => catchUps.map((catchUp) => [each, ...catchUp]))) {
+  test(`a cluster of ${from} upgrades and rolls back under writes, and members catch up from ${how}`, async (t) => {
+    const cluster = await startCluster(t, { programs: [from, from, from], flags });
     const workload = new Workload(t, cluster, { rates });
-    const passes = [newer, ...Array.from({ length: rounds }, () => [older, newer]).flat()];
+    const passes = [newer, ...Array.from({ length: rounds }, () => [from, newer]).flat()];
     for (const [pass, program] of passes.entries()) {
       // Once in each direction, because each snapshot costs 30 s.
       const needsSnapshot = how === 'snapshots' && pass < 2;

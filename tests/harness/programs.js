@@ -38,7 +38,7 @@ const upstream = {
 const ours = ['quorate', 'quoratectl', 'quorateutl'];
 
 /** The commits that count as released. Their programs have names such as `quorate-9825c776`. */
-export const releases = ['1587504', '9825c776', '2b833e84'];
+export const releases = ['1587504', '9825c776', '2b833e84', '0b2453f2'];
 
 const goOutput = join(root, 'tmp', 'go');
 /** @type {Set<string>} */

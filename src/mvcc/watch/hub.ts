@@ -27,24 +27,15 @@ import type { Int64 } from '../../wire/proto/int64.js';
 import type { ChangeListener, History } from '../changes.js';
 import type { EventBatch } from './event-batch.js';
 import { EventCollector } from './event-collector.js';
+import { EventSender } from './event-sender.js';
 import { HistoryScan, type Subscribers } from './history-scan.js';
 import { type HubLimits, usualLimits } from './hub-limits.js';
 import { laggingStreams } from './lagging-stream.js';
 import { Ranges } from './ranges.js';
 import { RoundChoice, skipQuietHistory } from './round-choice.js';
-import { UnreadResponses } from './unread-responses.js';
-import {
-  variantBit,
-  Watcher,
-  type WatcherGroup,
-  type WatcherList,
-  type WatchSink,
-  WatchStream,
-  wantsPrevKvs,
-} from './watcher.js';
+import { Watcher, type WatcherGroup, type WatcherList, type WatchSink, WatchStream, wantsPrevKvs } from './watcher.js';
 
 const tooLargeReason = "the events of one revision do not fit in the member's memory limit";
-const bytesPerWatcher = 512;
 /** A larger response to synced watchers is shared by them instead of copied. */
 const copiedNewsBytesMax = 1 << 20;
 /** Estimates of the memory that these take in the heap. A stream includes its call. */
@@ -74,7 +65,7 @@ export class WatchHub implements ChangeListener {
   onBehind = (): void => {};
   readonly #history: History;
   readonly #limits: HubLimits;
-  readonly #unread = new UnreadResponses();
+  readonly #sender: EventSender;
   readonly #ranges = new Ranges();
   /** Events of the current transaction. */
   readonly #news: EventCollector;
@@ -90,15 +81,6 @@ export class WatchHub implements ChangeListener {
   servedClient: Usage | undefined;
   /** The history that the round reads. */
   readonly #scan: HistoryScan;
-  /** How far that history is sent: the next group, and the next variant of its watchers. */
-  #group = 0;
-  #variant = 0;
-  /** The number of batches of history so far. */
-  #batches = 0;
-  /** The next watcher of `#sendVariant`. Moves on if that watcher is removed in the meantime. */
-  #upNext: Watcher | undefined;
-  #sentBytes = 0;
-  #sending = false;
   /**
    * Undefined unless a transaction takes several turns. Then it holds the groups that the transaction has changed, and
    * those that got a synced watcher since it began.
@@ -109,11 +91,11 @@ export class WatchHub implements ChangeListener {
   #streams = 0;
   #watchers = 0;
   #groupBytes = 0;
-  #eventsSent = 0;
 
   constructor(history: History, limits: Partial<HubLimits> = {}) {
     this.#history = history;
     this.#limits = { ...usualLimits, ...limits };
+    this.#sender = new EventSender(this.#limits, (watcher, row, live) => this.#postpone(watcher, row, live));
     this.#news = new EventCollector(history, copiedNewsBytesMax);
     this.#scan = new HistoryScan(history, this.#ranges, this.#limits);
     this.#sentRevision = history.revision;
@@ -138,7 +120,7 @@ export class WatchHub implements ChangeListener {
   }
 
   get eventsSent(): number {
-    return this.#eventsSent;
+    return this.#sender.eventsSent;
   }
 
   /** True when `catchUp` has work to do. */
@@ -155,7 +137,7 @@ export class WatchHub implements ChangeListener {
   close(stream: WatchStream): void {
     for (const watcher of stream.watchers.values()) this.#end(watcher);
     stream.watchers.clear();
-    this.#unread.forget(stream);
+    this.#sender.unread.forget(stream);
     this.#streams--;
     if (stream.sink.usage !== undefined) stream.sink.usage.watchBytes -= heapBytes.stream;
   }
@@ -200,7 +182,7 @@ export class WatchHub implements ChangeListener {
   /** Called when the stream accepts data again. The watchers that waited for it catch up. */
   drained(stream: WatchStream): void {
     stream.drains++;
-    this.#unread.forget(stream);
+    this.#sender.unread.forget(stream);
     for (let watcher = stream.parked.first; watcher !== undefined; watcher = stream.parked.first) {
       stream.parked.remove(watcher);
       this.#queue(watcher);
@@ -262,7 +244,7 @@ export class WatchHub implements ChangeListener {
     this.#sentRevision = main;
     if (this.#suspended !== undefined) return this.#leaveBehind(main);
     if (this.#news.count === 0) return;
-    this.#sendNews(this.#news, main);
+    this.#sender.sendNews(this.#news, main);
     this.#news.clear();
   }
 
@@ -271,8 +253,8 @@ export class WatchHub implements ChangeListener {
     const groups = this.#suspended ?? [];
     this.#suspended = undefined;
     for (const { synced } of groups) {
-      for (let watcher = synced.first; watcher !== undefined; watcher = this.#upNext) {
-        this.#upNext = watcher.after;
+      for (let watcher = synced.first, after = watcher; watcher !== undefined; watcher = after) {
+        after = watcher.after;
         if (watcher.next > main) continue;
         synced.remove(watcher);
         watcher.next = main;
@@ -280,7 +262,6 @@ export class WatchHub implements ChangeListener {
         this.#queue(watcher);
       }
     }
-    this.#upNext = undefined;
   }
 
   /**
@@ -288,7 +269,7 @@ export class WatchHub implements ChangeListener {
    * transaction from the new content. They miss nothing, because they had been sent everything up to that transaction.
    */
   restored(): void {
-    check(!this.#sending, 'no snapshot replaces the store while events are sent');
+    check(!this.#sender.isSending, 'no snapshot replaces the store while events are sent');
     for (const group of this.#ranges.all()) {
       for (let watcher = group.synced.first; watcher !== undefined; watcher = group.synced.first) {
         group.synced.remove(watcher);
@@ -313,10 +294,9 @@ export class WatchHub implements ChangeListener {
       scan.step(this.#subscribers());
       if (scan.isInRevision && this.#isTooLarge(scan.events.batch)) return this.#dropLargest();
     }
-    if (!scan.isWhole || !this.#sendSome(scan.events)) return true;
+    if (!scan.isWhole || !this.#sender.sendSome(scan.events, scan.cursor - 1)) return true;
     scan.sent();
-    this.#batches++;
-    this.#group = this.#variant = 0;
+    this.#sender.endBatch();
     this.#settleRound();
     return this.isBehind;
   }
@@ -344,7 +324,7 @@ export class WatchHub implements ChangeListener {
   /** Clients that do not read can keep others only from revisions that are unusually large. */
   #isTooLarge({ heldBytes }: EventBatch): boolean {
     const { responseBytes } = this.#limits;
-    return heldBytes > responseBytes / 4 && heldBytes + this.#unread.bytes / 2 > responseBytes;
+    return heldBytes > responseBytes / 4 && heldBytes + this.#sender.unread.bytes / 2 > responseBytes;
   }
 
   /**
@@ -364,16 +344,11 @@ export class WatchHub implements ChangeListener {
     return this.#abandonRound();
   }
 
-  /** The memory that is left for collected events and unread responses. */
-  get #roomBytes(): number {
-    return Math.min(this.#limits.unreadBytesMax, this.#limits.responseBytes / 4) - this.#unread.bytes;
-  }
-
   #subscribers(): Subscribers {
     const { bytesMax, collectedBytesMax, collectingSlicesMax } = this.#limits;
     const keepsOthersWaiting = this.#roundSlices >= collectingSlicesMax && this.#behind.size > 0;
     // The events are in memory twice: as they were collected, and encoded.
-    const wholeBytes = Math.min(collectedBytesMax, this.#roomBytes / 2);
+    const wholeBytes = Math.min(collectedBytesMax, this.#sender.roomBytes / 2);
     // etcd sends an up-to-date watcher each revision alone, so its client may not accept a large response.
     const eventBytesMax = this.#round[0]?.isResuming === true ? Math.max(bytesMax, wholeBytes) : bytesMax;
     return { eventBytesMax: keepsOthersWaiting ? 0 : eventBytesMax, wantsPrevKvs: this.#round.some(wantsPrevKvs) };
@@ -435,101 +410,6 @@ export class WatchHub implements ChangeListener {
     this.#round = staying;
   }
 
-  /** Sends the events of transaction `main` to synced watchers. */
-  #sendNews({ batch, groups, places, count }: EventCollector, main: number): void {
-    this.#beginSending(batch, main);
-    for (let i = 0; i < count; i++) {
-      const { synced } = groups[i] as WatcherGroup;
-      const variants = variantsOf(synced);
-      for (let variant = 0; variants >>> variant !== 0; variant++)
-        if (((variants >>> variant) & 1) === 1) this.#sendVariant(batch, synced, variant, places[i] as number[], main);
-    }
-    this.#sending = false;
-  }
-
-  /**
-   * Sends history to the watchers that are catching up. Returns false when the slice is over before everything is sent.
-   */
-  #sendSome({ batch, groups, places, count }: EventCollector): boolean {
-    this.#beginSending(batch, this.#scan.cursor - 1);
-    for (; this.#group < count; this.#group++) {
-      const { catching } = groups[this.#group] as WatcherGroup;
-      const here = places[this.#group] as number[];
-      const variants = variantsOf(catching);
-      for (; variants >>> this.#variant !== 0; this.#variant++) {
-        if (((variants >>> this.#variant) & 1) === 0) continue;
-        if (
-          this.#sentBytes > this.#limits.sentBytesMax ||
-          !batch.encodeSome(here, this.#variant, this.#limits.encodedMax) ||
-          !this.#sendVariant(batch, catching, this.#variant, here, 0)
-        ) {
-          this.#sending = false;
-          return false;
-        }
-      }
-      this.#variant = 0;
-    }
-    this.#sending = false;
-    return true;
-  }
-
-  #beginSending(batch: EventBatch, revision: number): void {
-    check(!this.#sending, 'a sink does not cause changes while it is sent events');
-    this.#sending = true;
-    this.#sentBytes = 0;
-    batch.revision = revision;
-  }
-
-  /**
-   * Sends the events at `places` to the watchers of one variant in a list. `live` is the revision of the transaction,
-   * or 0 for history. Returns false if the slice of history is over before all of them have been sent theirs.
-   */
-  #sendVariant(batch: EventBatch, row: WatcherList, variant: number, places: readonly number[], live: number): boolean {
-    const { newsMax, responseBytes } = this.#limits;
-    const wantsPrevious = (variant & variantBit.prevKv) !== 0;
-    const tooMany =
-      live > 0 && (places.length > newsMax || (wantsPrevious && !batch.lookUpWithin(places, responseBytes / 8)));
-    /** Index in `places` from which events are currently encoded, or -1. */
-    let encodedFrom = -1;
-    let from = 0;
-    let any = batch.anyPasses(places, from, variant);
-    for (let watcher = row.first; watcher !== undefined; watcher = this.#upNext) {
-      this.#upNext = watcher.after;
-      if (watcher.variant !== variant || (live > 0 && watcher.next > live)) continue;
-      const first = live > 0 ? 0 : firstWanted(batch, places, watcher.next);
-      if (first !== from) any = batch.anyPasses(places, first, variant);
-      from = first;
-      if (!any) continue;
-      // A large response is not copied for each watcher. Once it is encoded, sending it to all of them is cheap.
-      const isReady = encodedFrom >= 0 && batch.isLasting;
-      const isOver = this.#sentBytes > this.#limits.sentBytesMax && !isReady;
-      if (isOver && live === 0) return false;
-      if (tooMany || isOver || !(live > 0 ? watcher.stream.sink.writable : this.#takesHistory(watcher.stream))) {
-        this.#postpone(watcher, row, live);
-        continue;
-      }
-      if (encodedFrom !== from) batch.encode(places, from, variant);
-      encodedFrom = from;
-      this.#sentBytes += bytesPerWatcher + (isReady ? 0 : batch.end - batch.start);
-      this.#eventsSent += batch.encoded;
-      watcher.quiet = false;
-      if (live === 0) watcher.next = batch.revision + 1;
-      watcher.stream.sink.events(watcher, batch);
-      if (live === 0 || batch.isLasting) this.#unread.sent(watcher.stream, batch);
-    }
-    return true;
-  }
-
-  /**
-   * A stream that one batch has filled still takes the rest of it while there is memory. Otherwise the same history
-   * would be read again for each of its watchers.
-   */
-  #takesHistory(stream: WatchStream): boolean {
-    if (!stream.sink.writable) return stream.batch === this.#batches && this.#roomBytes > 0;
-    stream.batch = this.#batches;
-    return true;
-  }
-
   /** Removes the watcher from the list, so that it reads the events later. */
   #postpone(watcher: Watcher, row: WatcherList, live: number): void {
     row.remove(watcher);
@@ -581,7 +461,7 @@ export class WatchHub implements ChangeListener {
   /** Removes the watcher from wherever it is. */
   #end(watcher: Watcher): void {
     if (watcher.state === 'compacted' || watcher.state === 'ended') return;
-    if (this.#upNext === watcher) this.#upNext = watcher.after;
+    this.#sender.skip(watcher);
     this.#lagging.delete(watcher);
     watcher.list?.remove(watcher);
     this.#behind.delete(watcher);
@@ -593,22 +473,4 @@ export class WatchHub implements ChangeListener {
     this.#groupBytes -= groupBytesOf(group);
     this.#ranges.remove(group);
   }
-}
-
-/** One bit for each variant among the watchers in the list. */
-function variantsOf(row: WatcherList): number {
-  let variants = 0;
-  for (let watcher = row.first; watcher !== undefined; watcher = watcher.after) variants |= 1 << watcher.variant;
-  return variants;
-}
-
-/** Position of the first of `places` whose event is at revision `next` or later. */
-function firstWanted(batch: EventBatch, places: readonly number[], next: number): number {
-  let [low, high] = [0, places.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (batch.mainOf(places[middle] as number) < next) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -19,8 +19,7 @@ export async function openChannel(
     order: 'given',
     ...securityOf(session),
     ...(identity ?? (await session.identity())),
-    // Keep dialing until the command times out, because the cluster may just be restarting.
-    dialTimeoutMs: Math.max(session.durationMs('dial-timeout'), session.durationMs('command-timeout')),
+    dialTimeoutMs: session.connectTimeoutMs,
     // This timeout applies to the login.
     requestTimeoutMs: Math.max(channelDefaults.requestTimeoutMs, session.durationMs('command-timeout')),
     keepaliveTimeMs: session.durationMs('keepalive-time'),

@@ -7,6 +7,7 @@ import { withoutCredentials } from '../../base/redact.js';
 import { visibleJson } from '../../base/visible-text.js';
 import type { CallOptions } from '../../client/caller.js';
 import type { Channel } from '../../client/channel/channel.js';
+import { traitsOf } from '../../client/channel/method-traits.js';
 import { EtcdError } from '../../client/errors.js';
 import { Etcd } from '../../client/etcd.js';
 import { responsesTo } from '../../client/responses.js';
@@ -65,6 +66,11 @@ export class Session {
 
   durationMs(flag: string): number {
     return parseDurationMs(this.text(flag)) ?? 0;
+  }
+
+  /** The time to connect and log in. It is at least `--command-timeout`, because the cluster may just be restarting. */
+  get connectTimeoutMs(): number {
+    return Math.max(this.durationMs('dial-timeout'), this.durationMs('command-timeout'));
   }
 
   /** Whether the flag was set on the command line or in the environment. */
@@ -126,6 +132,11 @@ export class Session {
     return new Etcd(await this.channel());
   }
 
+  /** As in etcdctl, checking the password does not use up `--command-timeout`. */
+  async #logIn(): Promise<void> {
+    await (await this.channel()).logIn(this.connectTimeoutMs);
+  }
+
   /** Makes a unary call with `--command-timeout` as its deadline. */
   async call<Request, Response>(
     method: Method<Request, Response>,
@@ -133,11 +144,15 @@ export class Session {
     options: CallOptions = {},
     defaultBytesMax = requestBytesMax,
   ): Promise<Response> {
-    const caller = await (isAnsweredLocally(method, request as object) ? this.memberCalls() : this.channel());
+    const isLocal = isAnsweredLocally(method, request as object);
+    const caller = await (isLocal ? this.memberCalls() : this.channel());
     checkSize('trying to send', encode(method.request, request), this.number('max-request-bytes') || defaultBytesMax);
     const timeoutMs = this.durationMs('command-timeout');
+    // `MemberCalls` logs in by itself, within `timeoutMs` unless it is given longer.
+    const login = isLocal && this.connectTimeoutMs > timeoutMs && { loginMs: this.connectTimeoutMs };
     try {
-      const response = await caller.call(method, request, { timeoutMs, ...options });
+      if (!isLocal && traitsOf(method.path).needsToken) await this.#logIn();
+      const response = await caller.call(method, request, { timeoutMs, ...login, ...options });
       const maxBytes = this.number('max-recv-bytes');
       if (maxBytes > 0) checkSize('grpc: received', encode(method.response, response as Init<Response>), maxBytes);
       return response;
@@ -159,6 +174,7 @@ export class Session {
     options: CallOptions = {},
   ): AsyncGenerator<Response, void, undefined> {
     const channel = await this.channel();
+    await this.#logIn();
     yield* responsesTo(channel, method, request, { timeoutMs: this.durationMs('command-timeout'), ...options });
   }
 

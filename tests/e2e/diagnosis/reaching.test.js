@@ -26,6 +26,12 @@ test('slow logins', async (t) => {
   const hurried = await asRoot('doctor', '--command-timeout=1s', '--dial-timeout=1s');
   match(hurried.stdout + hurried.stderr, /did not verify your password in time/);
 
+  // As in etcdctl, a login counts against the dial timeout.
+  for (const line of ['get key', 'get key --stream', 'member list --consistency=s']) {
+    const { code, stderr } = await asRoot(...line.split(' '), '--command-timeout=1s', '--dial-timeout=3m');
+    equal(code, 0, `${line}: ${stderr}`);
+  }
+
   // A login at a member that hangs ends long before its limit.
   go.pause();
   const { code, stdout: found } = await asRoot('doctor', '--command-timeout=1h');

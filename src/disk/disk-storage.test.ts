@@ -14,6 +14,7 @@ import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { emptyConfState } from '../raft/memory-storage.js';
+import { RecordingLogger } from '../server/fixtures/recording-logger.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { diskStorage } from './disk-storage.js';
 
@@ -25,9 +26,8 @@ after(() => rmSync(home, { recursive: true }));
 
 const identity = { memberId: 7n as MemberId, clusterId: 9n as ClusterId };
 const confState = { ...emptyConfState, voters: [identity.memberId] };
-const log = silentLogger;
 
-const open = (dir: string) =>
+const open = (dir: string, log = silentLogger) =>
   diskStorage(
     { dir, walDir: '', unsafeNoFsync: true, walsMax: 5, snapshotsMax: 5, log, counters: new DiskCounters() },
     async () => identity,
@@ -96,7 +96,9 @@ test('a start finishes an interrupted replacement, and is refused without the da
   const unheard = receive(dir, 200);
   // Left over from an interrupted attempt.
   mkdirSync(join(dir, 'member', 'snap', 'values.next'));
-  const again = await open(dir);
+  const log = new RecordingLogger();
+  const again = await open(dir, log);
+  deepEqual(log.find('Recovering from snapshot backend'), { 'consistent-index': 0, 'snapshot-index': 100 });
   deepEqual(revisions(again.values), [2, 3, 4]);
   ok(!existsSync(path) && !existsSync(unheard));
   equal(again.takeRecovered().snapshot.index, 100);

@@ -134,9 +134,10 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       compression: 'all',
       ...sizes,
     });
-    if (await values.catchUp(memberLog.startIndex)) {
-      log.info('restored values from a received snapshot', { 'snapshot-index': memberLog.startIndex });
-    }
+    const snapshot = { 'snapshot-index': memberLog.startIndex };
+    if (applied < memberLog.startIndex)
+      log.info('Recovering from snapshot backend', { 'consistent-index': applied, ...snapshot });
+    if (await values.catchUp(memberLog.startIndex)) log.info('restored values from a received snapshot', snapshot);
     // Delete received databases that never reached Raft, or whose snapshot was superseded.
     await new Promise<void>((resolve) => snaps.releaseDatabases(Number.POSITIVE_INFINITY, () => resolve()));
     log.info('opened backend db', { path: values.path, took: millisecondsText(io.nowMs() - beganMs) });

@@ -28,6 +28,14 @@ export function tuneCollector(limitBytes: () => number, cores = availableParalle
 }
 
 /**
+ * Once most objects from one place in the code have survived, V8 allocates all later ones in the old generation. A few
+ * thousand long polls are enough for that, and then the garbage of every short request lasts until a full collection.
+ */
+export function keepNewObjectsYoung(): void {
+  setFlagsFromString('--no-allocation-site-pretenuring');
+}
+
+/**
  * Caps the young generation. V8 grows it to 32 MB or more, and dead request buffers of several times that size are
  * freed only when it fills. Its maximum can be set only on the command line, so we stop its growth instead.
  */

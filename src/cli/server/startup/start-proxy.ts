@@ -21,11 +21,13 @@ import type { RunningMember } from '../launch.js';
 import type { Config } from '../options.js';
 import { urlDiscoveryOf } from '../settings/discovery.js';
 import { tlsOf } from '../settings/tls.js';
+import { keepNewObjectsYoung } from './collector.js';
 
 const stopMsMax = 5000;
 
 export async function startProxy(config: Config, log: Logger): Promise<RunningMember> {
   log.info('v2 API proxy starting');
+  keepNewObjectsYoung();
   const tls = tlsOf(config, log);
   const file = new ClusterFile(config.dataDir);
   const peers = new SecureDialing(tls.peer, log);

@@ -36,6 +36,12 @@ export class Failpoint {
     failpoints.set(name, this);
   }
 
+  /** Whether a sleep is set, and nothing has passed the failpoint since. */
+  get awaitsFirstSleep() {
+    readChanges();
+    return this.terms[0]?.action === 'sleep' && Atomics.load(this.count, 0) === 0;
+  }
+
   /** Passes the failpoint. A sleep blocks the thread. Returns the argument of `return`, if that is the action. */
   hit() {
     const term = this.evaluate();

@@ -8,6 +8,7 @@ import './raft-points.js';
 import './request-points.js';
 import './storage-points.js';
 import { Replica } from '../../../dist/member/replica.js';
+import { RawNode } from '../../../dist/raft/raw-node.js';
 import { startFailpoints } from './failpoint.js';
 import { around } from './wrap.js';
 
@@ -17,5 +18,10 @@ if (process.env.TRIM_LOG_AS_ETCD) {
   // The suite leaves no margin, and our snapshots come some dozens of entries later than etcd's.
   process.argv = process.argv.map((word) => word.replace(/^(--snapshot-catchup-entries)=100$/, '$1=10'));
 }
+// The other members do not campaign in the first term, which is that of the founding entries.
+if (process.env.FIRST_LEADER && !process.argv.includes(`--name=${process.env.FIRST_LEADER}`))
+  around(RawNode.prototype, 'tick', (proceed, _, self) => {
+    if (self.basicStatus().hardState.term > 1) proceed();
+  });
 await startFailpoints(process.env);
 await import('../../../dist/cli/fixtures/program-of-modules.js');

@@ -25,6 +25,12 @@ around(WalWriter.prototype, 'append', (proceed, [batch]) => {
   if (batch.snapshot !== undefined) beforeSnapshotRecord.hit();
   beforeSave.delay(proceed);
 });
+// etcd passes this point with each heartbeat, although it writes nothing then. Its tests rely on that to stall a write
+// of an idle leader.
+around(Replica.prototype, 'tick', (proceed, _, self) => {
+  if (self.isLeader && beforeSave.awaitsFirstSleep) self.node.propose([new Uint8Array()]);
+  proceed();
+});
 around(WalWriter.prototype, 'close', (proceed) => {
   beforeSave.release();
   proceed();

@@ -5,7 +5,31 @@
 export const leftOut = ['TestEtcdPeerLocalAddr', 'TestCtlV3MemberAddAsLearnerWithOneMemberDown'];
 
 /** These fail by waiting for long, so they get a short time limit. */
-export const hanging = ['TestAuthority', 'TestV2DeprecationNotYet', 'TestSnapDBReceiveCrashWindow'];
+export const hanging = ['TestAuthority', 'TestV2DeprecationNotYet'];
+
+/**
+ * These need a member to fall behind while its peer port is blocked. That happens only to a leader, also in etcd: a
+ * follower goes on receiving through the connections that it has dialed. So the blocked member must win the first election.
+ *
+ * @type {Record<string, number>}
+ */
+export const firstLeaders = {
+  TestRecoverSnapshotBackend: 0,
+  TestSnapDBDirSyncErrorRecovery: 2,
+  TestSnapDBReceiveCrashWindow: 2,
+};
+
+/** These judge a time that depends on free cores, so no other test runs beside them. */
+export const alone = [
+  'TestCtlV3Lock',
+  'TestRecoverSnapshotBackend',
+  'TestCtlV3AuthFromKeyPerm',
+  'TestCtlV3AuthCertCNWithWithConcurrentOperation',
+  'TestEtcdHealthyWithTinySnapshotCatchupEntries',
+  'TestWatchDelayForEvent',
+  'TestWatchDelayForManualProgressNotification',
+  'TestWatchDelayForPeriodicProgressNotification',
+];
 
 /**
  * @typedef {object} Difference
@@ -42,11 +66,6 @@ export const differences = [
     ],
   },
   { documented: 'a batch of a compaction is slow', tests: ['TestReproduce19406'] },
-  {
-    documented: 'the disk of an idle leader stalls',
-    tests: ['TestLeaseRevoke_IgnoreOldLeader', 'TestLeaseRevoke_ClientSwitchToOtherMember'],
-  },
-  { documented: 'a member receives a snapshot', tests: ['TestSnapDBReceiveCrashWindow'] },
   { documented: '`--snapshot-count` entries have been applied', tests: ['TestV2DeprecationSnapshotMatches'] },
   {
     documented: 'a defragmentation runs',
@@ -65,10 +84,6 @@ export const differences = [
   { documented: 'The options of etcd 3.4 to 3.6', tests: ['TestV2DeprecationNotYet'] },
   { documented: '`GODEBUG` has no effect', tests: ['TestAuthority'] },
   { documented: 'Members lack `go_*`', tests: ['TestNoMetricsMissing'] },
-  {
-    documented: '`/readyz` or `/health` on a partitioned member',
-    tests: ['TestHTTPLivezReadyzHandler/network_partitioned'],
-  },
   {
     documented: 'the disk of a sole voter stalls',
     tests: ['TestHTTPHealthHandler/raft_loop_deadlock', 'TestHTTPLivezReadyzHandler/raft_loop_deadlock'],

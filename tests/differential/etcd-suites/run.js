@@ -20,7 +20,7 @@ import { compileEtcdSuite, etcdRootFolder, execLine } from '../../harness/etcd-t
 import { outputOf, run } from '../../harness/processes.js';
 import { commandOf, goProgram, root } from '../../harness/programs.js';
 import { requireRoot } from '../../harness/root.js';
-import { differences, hanging, leftOut } from './expected.js';
+import { alone, differences, firstLeaders, hanging, leftOut } from './expected.js';
 import { outcomeOf, surprisesOf } from './verdict.js';
 
 /** @import { Outcome } from './verdict.js' */
@@ -54,8 +54,9 @@ const manual = readFileSync(join(root, 'docs', 'reference', 'compatibility.md'),
 for (const { documented } of differences)
   if (!manual.includes(documented)) problems.push(`compatibility.md has no line with: ${documented}`);
 const counts = { passed: 0, failed: 0, skipped: 0 };
-const queue = [...tests];
-await Promise.all(Array.from({ length: jobs }, runQueue));
+const shared = tests.filter((test) => !alone.includes(test));
+await Promise.all(Array.from({ length: jobs }, () => runQueue(shared)));
+await runQueue(tests.filter((test) => alone.includes(test)));
 console.log(
   `\nof ${tests.length} tests, ${counts.passed} pass, ${counts.failed} fail, and etcd skips ${counts.skipped}`,
 );
@@ -74,12 +75,17 @@ function installPrograms() {
     return;
   }
   const withFailpoints = `[ -z "$GOFAIL_HTTP$GOFAIL_FAILPOINTS" ] || TRIM_LOG_AS_ETCD=1 ${execLine(commandOf('quorate-failpoints'))}`;
-  script('etcd', withFailpoints, execLine(commandOf('quorate')));
+  // The suites do not pass their environment on, so the script finds the test in the member's name.
+  const withFirstLeader = Object.entries(firstLeaders).map(
+    ([test, index]) => `case "$*" in *--name=${test}-test-*) export FIRST_LEADER=${test}-test-${index};; esac`,
+  );
+  script('etcd', ...withFirstLeader, withFailpoints, execLine(commandOf('quorate')));
   script('etcdctl', execLine(commandOf('quoratectl')));
   script('etcdutl', execLine(commandOf('quorateutl')));
 }
 
-async function runQueue() {
+/** @param {string[]} queue */
+async function runQueue(queue) {
   for (let test = queue.shift(); test !== undefined; test = queue.shift()) {
     const [resultFile, logFile] = [join(results, `${test}.json`), join(results, `${test}.log`)];
     if (!options.resume || !existsSync(resultFile))

@@ -1,10 +1,11 @@
 // Proves: the codec's output is that of release 0.3.0, byte for byte. A repair makes a damaged block again and proves it
 // by its old checksum, so any other output would fail on existing files. Never record these vectors again.
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { concatBytes, noBytes, utf8 } from '../base/bytes.js';
-import { Compressor } from './lz.js';
+import { finish } from '../base/work.js';
+import { Compressor, Decompressor, viewed } from './lz.js';
 
 const digest = (input: string | Uint8Array) => createHash('sha256').update(input).digest();
 const times = (count: number, part: (n: number) => Uint8Array) =>
@@ -24,7 +25,7 @@ const inputs = [
   times(2000, (n) => utf8('abcdefgh'.slice(n % 5, 3 + (n % 6)))),
 ];
 
-function vectorsOf(compressorOf: () => Compressor): string[] {
+function vectorsOf(compressorOf: () => Pick<Compressor, 'compress'>): string[] {
   return inputs.map((input) => {
     const output = compressorOf().compress(input);
     return `${output.length} ${digest(output).toString('hex').slice(0, 16)}`;
@@ -71,6 +72,24 @@ for (const [name, dictionary, vectors] of [
       vectorsOf(() => used),
       vectors,
     );
+  });
+
+  test(`slices of any size do not change the output ${name}, and unpack it again`, () => {
+    const compressor = new Compressor(dictionary);
+    for (const sliceBytes of [1, 7, 1000, 65_536]) {
+      const compress = (input: Uint8Array) => {
+        const packed = finish(compressor.compressInSlices(input, sliceBytes));
+        const output = viewed(new Uint8Array(input.length));
+        const target = { output, start: 0, end: input.length, dictionary: viewed(dictionary) };
+        ok(finish(new Decompressor().open(viewed(packed), 0, packed.length).fillInSlices(target, sliceBytes)));
+        deepEqual(output.bytes, new Uint8Array(input));
+        return packed;
+      };
+      deepEqual(
+        vectorsOf(() => ({ compress })),
+        vectors,
+      );
+    }
   });
 }
 

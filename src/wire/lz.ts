@@ -9,8 +9,10 @@
  * output into the dictionary, and no match spans both. The data ends as soon as the output is full.
  *
  * Rule: the output depends only on the dictionary and the input, so a repair can make a block again, byte for byte.
+ * Slices do not change it, because they end only between two steps of the search.
  */
 import type { Bytes } from '../base/bytes.js';
+import type { Work } from '../base/work.js';
 
 const matchMin = 4;
 const literalsMask = 15;
@@ -58,6 +60,10 @@ export class Compressor {
   #base = 1;
   #output = viewed(new Uint8Array(0));
   #at = 0;
+  /** Where the search continues, where the last match ends, and the distance of that match. */
+  #searched = 0;
+  #written = 0;
+  #distance = 0;
 
   constructor(dictionary: Bytes) {
     this.#start = this.#place(dictionary);
@@ -83,25 +89,44 @@ export class Compressor {
 
   /** The result is valid until the next call. */
   compress(input: Bytes): Bytes {
-    const end = this.#place(input);
+    const end = this.#begin(input);
+    this.#writeMatches(end, input.length);
+    return this.#finish(end);
+  }
+
+  /** Like `compress`, with a pause after each `sliceBytes` of the input. Nothing else may use the compressor meanwhile. */
+  *compressInSlices(input: Bytes, sliceBytes: number): Work<Bytes> {
+    const end = this.#begin(input);
+    for (this.#writeMatches(end, sliceBytes); this.#searched + hashedBytes <= end; this.#writeMatches(end, sliceBytes))
+      yield;
+    return this.#finish(end);
+  }
+
+  #begin(input: Bytes): number {
     if (this.#base > 2 ** 29) {
       this.#inInput.fill(0);
       this.#base = 1;
     }
-    this.#at = 0;
-    const rest = this.#writeMatches(this.#start, end);
-    if (rest < end) this.#writeLiterals(rest, end, 0);
-    this.#base += input.length;
+    this.#at = this.#distance = 0;
+    this.#searched = this.#written = this.#start;
+    return this.#place(input);
+  }
+
+  #finish(end: number): Bytes {
+    if (this.#written < end) this.#writeLiterals(this.#written, end, 0);
+    this.#base += end - this.#start;
     return this.#output.bytes.subarray(0, this.#at);
   }
 
-  /** Returns where the last match ends. */
-  #writeMatches(start: number, end: number): number {
+  /** Writes the matches that begin within the next `sliceBytes`. */
+  #writeMatches(end: number, sliceBytes: number): void {
     const { bytes, view } = this.#window;
+    const start = this.#start;
     const offset = this.#base - start;
-    let written = start;
-    let distance = 0;
-    for (let at = start; at + hashedBytes <= end; ) {
+    let written = this.#written;
+    let distance = this.#distance;
+    let at = this.#searched;
+    for (const last = Math.min(end - hashedBytes, at + sliceBytes - 1); at <= last; ) {
       const hash = hashAt(view, at);
       const own = (this.#inInput[hash >>> (32 - inputHashBits)] as number) - offset;
       const preset = this.#inDictionary[hash >>> (32 - dictionaryHashBits)] as number;
@@ -136,7 +161,9 @@ export class Compressor {
       distance = at - from;
       written = at = next;
     }
-    return written;
+    this.#searched = at;
+    this.#written = written;
+    this.#distance = distance;
   }
 
   #lengthOf(from: number, at: number, end: number): number {
@@ -188,33 +215,61 @@ function copy(source: Viewed, from: number, target: Viewed, to: number, length: 
   }
 }
 
+/** The range of the output to fill, and the dictionary that the input was compressed with. */
+export interface Unpacking {
+  readonly output: Viewed;
+  readonly start: number;
+  readonly end: number;
+  readonly dictionary: Viewed;
+}
+
+const invalid = -1;
+
 export class Decompressor {
   #input = viewed(new Uint8Array(0));
   #at = 0;
   #end = 0;
+  /** The distance of the last match. */
+  #distance = 0;
 
   open(input: Viewed, start: number, end: number): this {
     this.#input = input;
     this.#at = start;
     this.#end = end;
+    this.#distance = 0;
     return this;
   }
 
   /** Fills `output[start, end)`. Returns false if the input is invalid. */
   fill(output: Viewed, start: number, end: number, dictionary: Viewed): boolean {
+    return this.#fillFrom(start, end, { output, start, end, dictionary }) === end;
+  }
+
+  /** Like `fill`, with a pause after each `sliceBytes` of the output. */
+  *fillInSlices(target: Unpacking, sliceBytes: number): Work<boolean> {
+    for (let to = target.start; ; yield) {
+      to = this.#fillFrom(to, Math.min(to + sliceBytes, target.end), target);
+      if (to === invalid || to === target.end) return to === target.end;
+    }
+  }
+
+  /** Unpacks the sequences that begin in `[from, until)`. Returns where the last one ends, or `invalid`. */
+  #fillFrom(from: number, until: number, { output, start, end, dictionary }: Unpacking): number {
     const input = this.#input;
-    for (let to = start, distance = 0; to < end; ) {
+    let distance = this.#distance;
+    let to = from;
+    while (to < until) {
       const token = input.bytes[this.#at++] ?? 0;
       let literals = token >>> 4;
       if (literals === literalsMask) {
         literals += this.#varint();
         const pairs = input.bytes[this.#at++] ?? 0;
-        if (2 * pairs > literals || to + literals > end) return false;
+        if (2 * pairs > literals || to + literals > end) return invalid;
         literals -= 2 * pairs;
         for (let i = 0; i < pairs; i++, to += 2)
           output.view.setUint16(to, hexPairs[input.bytes[this.#at++] ?? 0] as number);
       }
-      if (this.#at + literals > this.#end || to + literals > end) return false;
+      if (this.#at + literals > this.#end || to + literals > end) return invalid;
       copy(input, this.#at, output, to, literals);
       this.#at += literals;
       to += literals;
@@ -222,13 +277,14 @@ export class Decompressor {
       const length = matchMin + (token & lengthMask) + ((token & lengthMask) === lengthMask ? this.#varint() : 0);
       if ((token & sameDistance) === 0) distance = this.#varint();
       const before = start - (to - distance);
-      if (this.#at > this.#end || distance === 0 || to + length > end) return false;
+      if (this.#at > this.#end || distance === 0 || to + length > end) return invalid;
       if (before <= 0) repeat(output, to - distance, to, to + length);
-      else if (before > dictionary.bytes.length || length > before) return false;
+      else if (before > dictionary.bytes.length || length > before) return invalid;
       else copy(dictionary, dictionary.bytes.length - before, output, to, length);
       to += length;
     }
-    return true;
+    this.#distance = distance;
+    return to;
   }
 
   #varint(): number {

@@ -17,6 +17,7 @@
 
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import type { Work } from '../../base/work.js';
 import { Compressor, Decompressor, type Viewed, viewed } from '../../wire/lz.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { checksum } from '../checksum.js';
@@ -77,19 +78,34 @@ function compressEachRow(rows: Bytes, compressor: Compressor): Bytes {
   packedRows.reset();
   for (let row = 0, end = 0; row < rows.length; row = end) {
     end = row + rowHeaderBytes + view.getUint32(row + 12, true);
-    const data = compressor.compress(rows.subarray(row + rowHeaderBytes, end));
-    packedRows.raw(rows, row, row + rowHeaderBytes);
-    for (let shift = 0; shift < 32; shift += 8) packedRows.byte((data.length >>> shift) & 0xff);
-    packedRows.raw(data, 0, data.length);
+    addPackedRow(rows, row, compressor.compress(rows.subarray(row + rowHeaderBytes, end)));
   }
   return packedRows.bytes.subarray(0, packedRows.at);
+}
+
+function addPackedRow(rows: Bytes, row: number, data: Bytes): void {
+  packedRows.raw(rows, row, row + rowHeaderBytes);
+  for (let shift = 0; shift < 32; shift += 8) packedRows.byte((data.length >>> shift) & 0xff);
+  packedRows.raw(data, 0, data.length);
 }
 
 /** Returns a finished block as a compressed file stores it, valid until the next call. A repair may have it padded to `lengthMin`. */
 export function packBlock(plain: Bytes, compressor: Compressor, lengthMin = 0): Bytes {
   const rows = plain.subarray(blockHeaderBytes);
   const data = plain.length > blockBytesMax ? compressEachRow(rows, compressor) : compressor.compress(rows);
-  const packed = pack(data, rows.length, lengthMin);
+  return packIfSmaller(plain, data, lengthMin);
+}
+
+/** Like `packBlock`, for a block above `blockBytesMax` with a single row. */
+export function* packBlockInSlices(plain: Bytes, compressor: Compressor, sliceBytes: number): Work<Bytes> {
+  const data = yield* compressor.compressInSlices(plain.subarray(blockHeaderBytes + rowHeaderBytes), sliceBytes);
+  packedRows.reset();
+  addPackedRow(plain, blockHeaderBytes, data);
+  return packIfSmaller(plain, packedRows.bytes.subarray(0, packedRows.at), 0);
+}
+
+function packIfSmaller(plain: Bytes, data: Bytes, lengthMin: number): Bytes {
+  const packed = pack(data, plain.length - blockHeaderBytes, lengthMin);
   return packed.length < plain.length || packed.length === lengthMin ? packed : plain;
 }
 
@@ -280,6 +296,18 @@ export class Block {
     }
     this.#rewind();
     return true;
+  }
+
+  /** Unpacks the current row's value ahead of `value`. If it is invalid, that is left for `value` to report. */
+  *unpackInSlices(sliceBytes: number): Work<void> {
+    const start = this.#packed?.starts[this.position] ?? 0;
+    if (this.#packed === undefined || start === 0 || this.bytes !== this.#unpacked.bytes) return;
+    const { stored, dictionary, starts } = this.#packed;
+    const from = this.row + rowHeaderBytes;
+    const target = { output: this.#unpacked, start: from, end: from + this.valueLength, dictionary };
+    // Others use the shared decompressor between the slices.
+    const own = new Decompressor().open(stored, start, start + stored.view.getUint32(start - 4, true));
+    if (yield* own.fillInSlices(target, sliceBytes)) starts[this.position] = 0;
   }
 
   /** Unpacks the current row's value if necessary. Returns false if it is invalid. */

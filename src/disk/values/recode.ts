@@ -3,10 +3,20 @@
  * The dictionary is an even sample of the rows. It only reads, and usually runs in a thread: see `recoder.ts`.
  */
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
+import type { Work } from '../../base/work.js';
 import { Compressor, type Viewed, viewed } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import { type Io, type OpenFile, withFileNow } from '../io.js';
-import { Block, BlockWriter, blockHeaderBytes, dictionaryIn, encodeDictionary, packBlock } from './block.js';
+import {
+  Block,
+  BlockWriter,
+  blockBytesMax,
+  blockHeaderBytes,
+  dictionaryIn,
+  encodeDictionary,
+  packBlock,
+  packBlockInSlices,
+} from './block.js';
 import { BlockIndex, hasBit } from './block-index.js';
 
 const dictionaryBytesMax = 64 << 10;
@@ -30,7 +40,7 @@ export interface RecodeTask {
   readonly liveBytes: number;
   /** With `required`, incompressible rows produce no output. */
   readonly compression: 'none' | 'optional' | 'required';
-  /** The number of row bytes to scan per piece. */
+  /** The number of row bytes to scan per piece, and to unpack or compress between two pauses. */
   readonly pieceBytes: number;
 }
 
@@ -43,19 +53,31 @@ export interface Piece {
   readonly plainBytes: number;
 }
 
-export function* recode(
-  io: Io,
-  { sources, liveBytes, compression, pieceBytes }: RecodeTask,
-): Generator<Piece, undefined> {
+/** Yields the pieces only, for a thread that has nothing else to do. */
+export function* recode(io: Io, task: RecodeTask): Generator<Piece, undefined> {
+  for (const piece of recodeInSlices(io, task)) if (piece !== undefined) yield piece;
+}
+
+/** Also yields undefined, wherever a long step can pause without having a piece. */
+export function* recodeInSlices(io: Io, task: RecodeTask): Generator<Piece | undefined, undefined, undefined> {
+  const { sources, liveBytes, compression, pieceBytes } = task;
   const readers = sources.map((source) => new SourceReader(io, source));
-  const dictionary =
-    compression === 'none' || liveBytes < io.scaled(compressedBytesMin) ? undefined : dictionaryFor(readers, liveBytes);
-  if (dictionary === undefined && compression === 'required') return;
-  const output = new Output(io, dictionary);
+  const isTried = compression !== 'none' && liveBytes >= io.scaled(compressedBytesMin);
+  const packing = isTried ? yield* packingFor(readers, task) : undefined;
+  if (packing === undefined && compression === 'required') return;
+  const output = new Output(io, packing);
+  if (packing !== undefined) yield;
+  // A value of this size has a block to itself, and is compressed by itself.
+  const largeBytes = Math.max(pieceBytes, blockBytesMax);
   let seenBytes = 0;
   for (const reader of readers) {
     for (const number of reader.liveBlocks) {
-      seenBytes += reader.eachRow(number, io.scaled(readBytes), output.add);
+      const block = reader.open(number, io.scaled(readBytes));
+      for (; reader.findLiveRow(); block.next()) {
+        if (block.valueLength <= largeBytes) output.add(block);
+        else yield* output.addInSlices(block, pieceBytes);
+      }
+      seenBytes += block.end - block.start;
       if (seenBytes < pieceBytes) continue;
       seenBytes = 0;
       yield output.take();
@@ -65,27 +87,58 @@ export function* recode(
   yield output.take();
 }
 
-function dictionaryFor(readers: readonly SourceReader[], liveBytes: number): Bytes | undefined {
-  const blocks = readers.flatMap((reader) => reader.liveBlocks.map((number) => ({ reader, number })));
-  let step = 0;
-  const sample = (wantedBytes: number) => {
-    const samples: Bytes[] = [];
-    for (let left = wantedBytes; left > 0 && blocks.length > 0; ) {
-      // Sample at multiples of the golden ratio, which are evenly spread for any number of samples.
-      const { reader, number } = blocks[Math.floor(((++step * 0.618_034) % 1) * blocks.length)] as (typeof blocks)[0];
-      const rows: Bytes[] = [];
-      reader.eachRow(number, 0, (block) => rows.push(block.rowBytes()));
-      const bytes = concatBytes(rows).slice(0, Math.min(left, sampleBytesMax));
-      samples.push(bytes);
-      left -= bytes.length;
-    }
-    return samples;
-  };
-  const size = Math.min(dictionaryBytesMax, liveBytes >>> 5);
-  const dictionary = concatBytes(sample(size));
+interface Packing {
+  readonly dictionary: Bytes;
+  readonly compressor: Compressor;
+}
+
+/** Returns undefined unless a second sample shrinks enough with the first one as its dictionary. */
+function* packingFor(readers: readonly SourceReader[], task: RecodeTask): Work<Packing | undefined> {
+  const sampler = new Sampler(readers, task.pieceBytes);
+  const size = Math.min(dictionaryBytesMax, task.liveBytes >>> 5);
+  const parts: Bytes[] = [];
+  yield* sampler.take(size, (bytes) => parts.push(bytes));
+  const dictionary = concatBytes(parts);
   const compressor = new Compressor(dictionary);
-  const keptBytes = sample(2 * size).reduce((sum, bytes) => sum + compressor.compress(bytes).length, 0);
-  return dictionary.length > 0 && keptBytes <= keptShareMax * 2 * size ? dictionary : undefined;
+  let keptBytes = 0;
+  yield* sampler.take(2 * size, (bytes) => {
+    keptBytes += compressor.compress(bytes).length;
+  });
+  return dictionary.length > 0 && keptBytes <= keptShareMax * 2 * size ? { dictionary, compressor } : undefined;
+}
+
+class Sampler {
+  readonly #blocks: readonly { readonly reader: SourceReader; readonly number: number }[];
+  #step = 0;
+
+  constructor(
+    readers: readonly SourceReader[],
+    private readonly sliceBytes: number,
+  ) {
+    this.#blocks = readers.flatMap((reader) => reader.liveBlocks.map((number) => ({ reader, number })));
+  }
+
+  *take(wantedBytes: number, visit: (sample: Bytes) => void): Work<void> {
+    let seenBytes = 0;
+    for (let left = wantedBytes; left > 0; ) {
+      // Sample at multiples of the golden ratio, which are evenly spread for any number of samples.
+      const chosen = this.#blocks[Math.floor(((++this.#step * 0.618_034) % 1) * this.#blocks.length)];
+      if (chosen === undefined) return;
+      const block = chosen.reader.open(chosen.number, 0);
+      const rows: Bytes[] = [];
+      for (; chosen.reader.findLiveRow(); block.next()) {
+        yield* block.unpackInSlices(this.sliceBytes);
+        rows.push(block.rowBytes().subarray(0, sampleBytesMax));
+      }
+      const bytes = concatBytes(rows).slice(0, Math.min(left, sampleBytesMax));
+      visit(bytes);
+      left -= bytes.length;
+      seenBytes += block.end - block.start;
+      if (seenBytes < this.sliceBytes) continue;
+      seenBytes = 0;
+      yield;
+    }
+  }
 }
 
 class SourceReader {
@@ -98,6 +151,7 @@ class SourceReader {
   #window = viewed(noBytes);
   #from = 0;
   #to = 0;
+  #rowsBefore = 0;
 
   constructor(
     private readonly io: Io,
@@ -114,17 +168,26 @@ class SourceReader {
     }
   }
 
-  /** Visits a block's rows, and returns its size. */
-  eachRow(number: number, aheadBytes: number, visit: (block: Block) => void): number {
-    const [index, block, { path, length, leftOut }] = [this.#index, this.#block, this.#source];
+  /** The result is valid until the next call. */
+  open(number: number, aheadBytes: number): Block {
+    const [index, block, { path, length }] = [this.#index, this.#block, this.#source];
     if (index.dictionaryBytes > 0) this.#dictionary ??= dictionaryIn(this.#read(0, index.dictionaryBytes));
     const offset = index.offsetOf(number);
     const end = number + 1 < index.count ? index.offsetOf(number + 1) : length;
     if (offset < this.#from || end > this.#to) this.#read(offset, Math.max(end - offset, aheadBytes));
-    if (end > this.#to || !block.openStored(this.#window, offset - this.#from, end - this.#from, this.#dictionary))
-      throw damagedBytes(path, offset, end);
-    for (; block.hasRow; block.next()) if (!hasBit(leftOut, index.rowsBefore(number) + block.position)) visit(block);
-    return block.end - block.start;
+    const damage = () => damagedBytes(path, offset, end);
+    const from = this.#from;
+    if (end > this.#to || !block.openStored(this.#window, offset - from, end - from, this.#dictionary, damage))
+      throw damage();
+    this.#rowsBefore = index.rowsBefore(number);
+    return block;
+  }
+
+  /** Advances the open block past the rows that are left out. Returns false at its end. */
+  findLiveRow(): boolean {
+    const block = this.#block;
+    while (block.hasRow && hasBit(this.#source.leftOut, this.#rowsBefore + block.position)) block.next();
+    return block.hasRow;
   }
 
   /** The file is not kept open, because the thread may be ended at any time. */
@@ -136,6 +199,8 @@ class SourceReader {
     return this.#window.bytes.subarray(0, length);
   }
 }
+
+const mismatch = () => new Error('a compressed block does not match its original');
 
 class Output {
   readonly #compressor: Compressor | undefined;
@@ -151,49 +216,81 @@ class Output {
   #rows = 0;
   #plainBytes = 0;
 
-  constructor(io: Io, dictionary: Bytes | undefined) {
-    this.#compressor = dictionary && new Compressor(dictionary);
-    this.#writer = new BlockWriter(16 << 10, dictionary !== undefined, io);
-    this.#bytes = dictionary ? encodeDictionary(dictionary) : noBytes;
+  constructor(io: Io, packing: Packing | undefined) {
+    this.#compressor = packing?.compressor;
+    this.#writer = new BlockWriter(16 << 10, packing !== undefined, io);
+    this.#bytes = packing ? encodeDictionary(packing.dictionary) : noBytes;
     this.#dictionary = dictionaryIn(this.#bytes);
     this.#length = this.#end = this.#bytes.length;
   }
 
-  readonly add = (block: Block): void => {
+  add(block: Block): void {
     if (!this.#writer.fits(block.valueLength)) {
       this.finishBlock();
       this.#writer.begin(block.valueLength);
     }
     this.#writer.add(block.main, block.sub, block.isTombstone, block.value());
-  };
+  }
+
+  /** Adds a row that shares its block with no other, and finishes that block. */
+  *addInSlices(block: Block, sliceBytes: number): Work<void> {
+    yield* block.unpackInSlices(sliceBytes);
+    this.add(block);
+    const plain = this.#takeBlock();
+    if (this.#compressor === undefined) return void this.#store(plain);
+    yield;
+    const packed = yield* packBlockInSlices(plain, this.#compressor, sliceBytes);
+    const stored = this.#store(packed);
+    if (packed === plain) return;
+    yield;
+    this.#openReadBack(stored);
+    yield* this.#readBack.unpackInSlices(sliceBytes);
+    this.#verify(plain);
+  }
 
   finishBlock(): void {
+    if (this.#writer.isEmpty) return;
+    const plain = this.#takeBlock();
+    const packed = this.#compressor ? packBlock(plain, this.#compressor) : plain;
+    const stored = this.#store(packed);
+    if (packed === plain) return;
+    this.#openReadBack(stored);
+    this.#verify(plain);
+  }
+
+  /** The result is valid until the next row is added. */
+  #takeBlock(): Bytes {
     const writer = this.#writer;
-    if (writer.isEmpty) return;
     const plain = writer.slab.subarray(writer.start, writer.end);
     this.#index.add(writer.firstMain, writer.firstSub, this.#length, this.#rows, writer.isDense);
     this.#rows += writer.rows;
     this.#plainBytes += plain.length;
     writer.finish();
     [writer.start, writer.end] = [0, blockHeaderBytes];
-    const stored = this.#compressor ? packBlock(plain, this.#compressor) : plain;
-    if (stored !== plain) this.#verify(stored, plain);
-    if (this.#end + stored.length > this.#bytes.length)
-      this.#bytes = concatBytes([this.#bytes, new Uint8Array(Math.max(this.#end, stored.length))]);
-    this.#bytes.set(stored, this.#end);
-    this.#end += stored.length;
-    this.#length += stored.length;
+    return plain;
+  }
+
+  /** Appends a block to the piece, and returns it in its place there. */
+  #store(block: Bytes): Bytes {
+    if (this.#end + block.length > this.#bytes.length)
+      this.#bytes = concatBytes([this.#bytes, new Uint8Array(Math.max(this.#end, block.length))]);
+    this.#bytes.set(block, this.#end);
+    this.#end += block.length;
+    this.#length += block.length;
+    return this.#bytes.subarray(this.#end - block.length, this.#end);
+  }
+
+  #openReadBack(stored: Bytes): void {
+    if (!this.#readBack.openStored(viewed(stored), 0, stored.length, this.#dictionary, mismatch)) throw mismatch();
   }
 
   /** Checks that a block decompresses correctly, because the original is about to be deleted. */
-  #verify(stored: Bytes, plain: Bytes): void {
+  #verify(plain: Bytes): void {
     const block = this.#readBack;
-    const isRead = block.openStored(viewed(stored), 0, stored.length, this.#dictionary);
-    if (
-      !isRead ||
-      Buffer.compare(block.bytes.subarray(blockHeaderBytes, block.end), plain.subarray(blockHeaderBytes)) !== 0
-    )
-      throw new Error('a compressed block does not match its original');
+    // Large values are unpacked when they are read.
+    for (; block.hasRow; block.next()) block.value();
+    if (Buffer.compare(block.bytes.subarray(blockHeaderBytes, block.end), plain.subarray(blockHeaderBytes)) !== 0)
+      throw mismatch();
   }
 
   take(): Piece {

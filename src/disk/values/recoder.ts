@@ -1,8 +1,10 @@
 /** Runs `recode` in a thread, which ends soon after its last task. Small tasks run on the calling thread, in slices. */
 import type { Io, RecodeWorker } from '../io.js';
-import { type Piece, type RecodeTask, recode } from './recode.js';
+import { type Piece, type RecodeTask, recodeInSlices } from './recode.js';
 
 const inlineBytesMax = 512 << 10;
+/** The calling thread copies this much per turn, also of a single value. */
+export const sliceBytes = 64 << 10;
 const idleMsMax = 2000;
 
 export class Recoder {
@@ -19,9 +21,9 @@ export class Recoder {
   async *run(task: Omit<RecodeTask, 'pieceBytes'>, isUrgent: boolean): AsyncGenerator<Piece> {
     const { io } = this;
     if (task.liveBytes <= io.scaled(inlineBytesMax) || !this.mayUseThread) {
-      for (const piece of recode(io, { ...task, pieceBytes: io.scaled(64 << 10) })) {
+      for (const piece of recodeInSlices(io, { ...task, pieceBytes: io.scaled(sliceBytes) })) {
         await io.nextTurn();
-        yield piece;
+        if (piece !== undefined) yield piece;
       }
       return;
     }

@@ -164,6 +164,7 @@ export class Replica implements MemberApi {
       appliedWithoutRoom: () => this.#listener?.appliedWithoutRoom(),
       membersChanged: () => this.#listener?.membersChanged(),
       applied: () => parts.committer.applied(),
+      longEntryApplied: () => parts.committer.longEntryApplied(),
       refused: (cause) => {
         this.stop();
         parts.departure.refuse(cause);

@@ -32,6 +32,8 @@ export interface CommittedEntriesParts {
   readonly membersChanged: () => void;
   /** All entries of one of raft's messages are applied, and raft has been told. */
   readonly applied: () => void;
+  /** An entry that took several slices is complete, and the next one has not begun. */
+  readonly longEntryApplied: () => void;
   /** The entries contain something that this server version must not serve. */
   readonly refused: (cause: Unservable) => void;
 }
@@ -48,10 +50,14 @@ export class CommittedEntries {
 
   constructor(parts: CommittedEntriesParts) {
     this.#parts = parts;
-    const { applier, node, applied } = parts;
+    const { applier, node, applied, longEntryApplied } = parts;
     this.#queue = new ApplyQueue({
       apply: (entry) => this.#apply(entry),
-      resume: (entry) => this.#settle(entry, applier.resume()),
+      resume: (entry) => {
+        const isComplete = this.#settle(entry, applier.resume());
+        if (isComplete) longEntryApplied();
+        return isComplete;
+      },
       applied: (message) => {
         for (const response of message.responses) node.step(response);
         applied();

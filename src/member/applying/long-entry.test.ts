@@ -10,11 +10,11 @@ import { Writer } from '../../wire/proto/writer.js';
 
 const keyCount = 300;
 
-/** A request that deletes all keys from `k` up to `l`. */
-function deletion(): Bytes {
+/** A request that deletes all keys from `key` up to `end`. */
+function deletion(key = 'k', end = 'l'): Bytes {
   const request = new Writer();
-  request.bytesField(0x0a, utf8('k'), 0, 1);
-  request.bytesField(0x12, utf8('l'), 0, 1);
+  request.bytesField(0x0a, utf8(key), 0, key.length);
+  request.bytesField(0x12, utf8(end), 0, end.length);
   return request.copy();
 }
 
@@ -40,4 +40,17 @@ test('the cluster keeps working during a large deletion', () => {
   deepEqual([deleted, later, read], [['deleteRange'], ['put'], ['']]);
   deepEqual([leader.replica.isLeader, leader.replica.term], [true, term]);
   for (const { parts } of few.members) deepEqual([parts.store.revision, parts.store.index.liveKeys], [keyCount + 3, 1]);
+});
+
+test('the values are committed although every turn ends inside an entry', () => {
+  const few = new MemoryCluster(1, { sliceCost: 40 });
+  const leader = few.untilLed();
+  const folders = ['a', 'b', 'c', 'd', 'e', 'f'];
+  for (const folder of folders) for (let i = 0; i < keyCount; i++) leader.put(`${folder}/${i}`);
+  few.until(() => leader.parts.store.index.liveKeys === keyCount * folders.length, 'all puts');
+  const { applied } = leader.replica;
+  for (const folder of folders) leader.propose(requestField.deleteRange, deletion(`${folder}/`, `${folder}0`));
+  few.until(() => leader.replica.applied === applied + folders.length - 1, 'all deletions but the last');
+  const lag = leader.replica.applied - leader.parts.committer.durable;
+  ok(lag <= 2, `${lag} entries are not durable`);
 });

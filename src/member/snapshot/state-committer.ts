@@ -105,6 +105,8 @@ export class StateCommitter {
    * effect.
    */
   #paused = false;
+  /** True if the last attempt to commit found an entry partly applied. */
+  #waitsForEntry = false;
   #commitAtMs = 0;
   #recorded: number;
   #recordedChanges: number;
@@ -211,6 +213,11 @@ export class StateCommitter {
     this.commit();
   }
 
+  /** Called when an entry of several slices is complete. Under a load of those, no tick falls between two entries. */
+  longEntryApplied(): void {
+    if (this.#waitsForEntry) this.commit();
+  }
+
   /** A record has changed although no entry was applied, so the next commit must not be skipped. */
   recordChanged(): void {
     this.#recordedChanges = -1;
@@ -218,7 +225,8 @@ export class StateCommitter {
 
   /** Starts to commit the applied state, unless a commit is in progress or nothing has changed. */
   commit(done: () => void = () => {}): void {
-    if (this.#committing || this.#paused || this.#state.isPartlyApplied) return;
+    this.#waitsForEntry = this.#state.isPartlyApplied;
+    if (this.#committing || this.#paused || this.#waitsForEntry) return;
     if (this.#state.changes === this.#recordedChanges) return done();
     const beganMs = this.#world.nowMs();
     this.committingSinceMs = beganMs;

@@ -16,6 +16,8 @@ interface Event {
 export const promisesSettled = (): Promise<void> =>
   new Promise((resolve) => queueMicrotask(() => process.nextTick(resolve)));
 
+const inNextTick = (resolve: () => void): void => process.nextTick(resolve);
+
 export class Schedule {
   nowMs = 0;
   readonly #heap: Event[] = [];
@@ -42,7 +44,9 @@ export class Schedule {
    */
   async run(ms: number, holds: () => boolean = () => false): Promise<boolean> {
     const untilMs = this.nowMs + ms;
-    for (await promisesSettled(); !holds(); await promisesSettled()) if (!this.step(untilMs)) return holds();
+    await promisesSettled();
+    // From here on this is a microtask, so a tick alone comes after all others.
+    for (; !holds(); await new Promise<void>(inNextTick)) if (!this.step(untilMs)) return holds();
     return true;
   }
 

@@ -10,6 +10,7 @@
  */
 import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
 import type { Fact, NaiveRange } from '../../server/fixtures/naive-store.js';
+import { errors } from '../../wire/errors.js';
 import type { SimHost } from '../machine/host.js';
 import { inWhole, Model, rangeLine } from './model.js';
 
@@ -41,6 +42,9 @@ export abstract class Checker {
   readonly hashes = new Map<string, number>();
   /** The number of leases that the member has expired. */
   expired = 0;
+  /** Whether a disk has been filled, and the cluster has not recovered from that yet. */
+  mayLackSpace = false;
+  refusedForSpace = 0;
   protected readonly nowMs: () => number;
   protected readonly indexOf = new Map<number, number>();
   readonly #refused = new Map<number, string>();
@@ -91,6 +95,10 @@ export abstract class Checker {
   /** Checks a write that was answered with `line`. */
   answered(number: number, line: string): void {
     const index = this.indexOf.get(number);
+    if (line.endsWith(errors.noSpace.text)) {
+      rule(this.mayLackSpace, () => `request ${number} is refused for space, although every disk has room`);
+      this.refusedForSpace++;
+    }
     if (index === undefined && line.startsWith('refused')) {
       this.#refused.set(number, line);
       return;

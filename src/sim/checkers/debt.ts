@@ -1,11 +1,13 @@
 /** Checks that the background work of a store ends: without load, its files shrink to their floor. */
+import type { Manifest } from '../../disk/values/manifest.js';
 import { defaultFileBytes, StoredValues } from '../../disk/values/stored-values.js';
 import type { SimHost } from '../machine/host.js';
 import { valuesFolder } from '../machine/stored-files.js';
 import type { SimWorld } from '../machine/world.js';
 
 /** Describes the work that the store still owes, or returns undefined if there is none. */
-export function debtOf({ values, io }: SimHost, { disk }: SimWorld): string | undefined {
+export function debtOf(host: SimHost, { disk }: SimWorld): string | undefined {
+  const { values } = host;
   if (!(values instanceof StoredValues)) return undefined;
   const { files, manifest } = values;
   if (files === undefined || manifest === undefined) return 'the store is being replaced';
@@ -14,8 +16,16 @@ export function debtOf({ values, io }: SimHost, { disk }: SimWorld): string | un
   if (sparse !== undefined) return `most of ${sparse.path} is dead`;
   const plain = full.slice(0, -1).find((file) => !file.isCompressed && !file.isRecoded);
   if (plain !== undefined) return `${plain.path} waits for compression`;
-  const catalogBytes = values.sizeBytes() - files.bytes;
-  if (manifest.length > 2 * catalogBytes + io.scaled(defaultFileBytes)) return 'most of the catalog is outdated';
+  if (outdatedCatalogOf(host) !== undefined) return 'most of the catalog is outdated';
   const stored = disk.peekNames(valuesFolder).filter((name) => name.endsWith('.values')).length;
   return stored > values.openFiles ? `${stored - values.openFiles} value files are not in use` : undefined;
+}
+
+/** Returns the catalog's file if most of it is outdated. */
+export function outdatedCatalogOf({ values, io }: SimHost): Manifest | undefined {
+  if (!(values instanceof StoredValues)) return undefined;
+  const { files, manifest } = values;
+  if (files === undefined || manifest === undefined) return undefined;
+  const catalogBytes = values.sizeBytes() - files.bytes;
+  return manifest.length > 2 * catalogBytes + io.scaled(defaultFileBytes) ? manifest : undefined;
 }

@@ -10,6 +10,7 @@ import { text } from '../../base/bytes.js';
 import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
 import { InternalRaftRequestSchema } from '../../gen/etcdserverpb/raft_internal_pb.js';
 import type {
+  AlarmRequest,
   CompactionRequest,
   Compare,
   DeleteRangeRequest,
@@ -19,6 +20,7 @@ import type {
   RequestOp,
   TxnRequest,
 } from '../../gen/etcdserverpb/rpc_pb.js';
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KeyValue } from '../../gen/mvccpb/kv_pb.js';
 import { keyText } from '../../server/fixtures/key-text.js';
 import { type Fact, NaiveStore } from '../../server/fixtures/naive-store.js';
@@ -52,6 +54,9 @@ export class Model {
   readonly leases = new Map<bigint, number>();
   /** Leases that were granted and have ended. */
   readonly ended = new Set<bigint>();
+  /** The members with a NOSPACE alarm, and how often one was raised. */
+  readonly full = new Set<bigint>();
+  alarms = 0;
   /** The index of the last applied entry. */
   applied = 0;
   /** The outcome of each request, by index. */
@@ -60,7 +65,7 @@ export class Model {
   apply(entry: Entry): void {
     const request = decodeRequest(entry);
     this.outcomes[entry.index] = request === undefined ? '' : this.#do(request);
-    this.v2.apply(entry, request, this.leases);
+    this.v2.apply(entry, request, this.leases, this.full.size > 0);
     this.applied = entry.index;
   }
 
@@ -72,12 +77,24 @@ export class Model {
   }
 
   #do(request: InternalRaftRequest): string {
+    if (this.full.size > 0 && addsData(request)) return refusal('noSpace');
+    if (request.alarm !== undefined) return this.#alarm(request.alarm);
     if (request.put !== undefined) return this.#put(request.put);
     if (request.deleteRange !== undefined) return this.#delete(request.deleteRange);
     if (request.txn !== undefined) return this.#txn(request.txn);
     if (request.compaction !== undefined) return this.#compact(request.compaction);
     if (request.leaseGrant !== undefined) return this.#grant(request.leaseGrant);
     if (request.leaseRevoke !== undefined) return this.#revoke(request.leaseRevoke.ID);
+    return '';
+  }
+
+  #alarm({ action, alarm, memberID }: AlarmRequest): string {
+    if (alarm !== AlarmType.NOSPACE) return '';
+    if (action === AlarmAction.DEACTIVATE) this.full.delete(memberID);
+    else if (action === AlarmAction.ACTIVATE) {
+      this.full.add(memberID);
+      this.alarms++;
+    }
     return '';
   }
 
@@ -168,7 +185,13 @@ export class Model {
   }
 }
 
-type Refusal = 'leaseNotFound' | 'leaseExists' | 'compacted' | 'futureRevision';
+type Refusal = 'leaseNotFound' | 'leaseExists' | 'compacted' | 'futureRevision' | 'noSpace';
+
+/** A transaction counts if either branch has a put. */
+function addsData({ put, txn, leaseGrant }: InternalRaftRequest): boolean {
+  const ops = txn === undefined ? [] : [...txn.success, ...txn.failure];
+  return (put ?? leaseGrant) !== undefined || ops.some(({ request }) => request.case === 'requestPut');
+}
 
 function refusal(name: Refusal): string {
   return `refused: ${errors[name].text}`;

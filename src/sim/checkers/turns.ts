@@ -1,25 +1,64 @@
 /**
- * Checks that a turn is bounded in the time that it can spend waiting for the disk. It counts the blocking calls that the
- * storage of a serving member makes at one instant.
+ * Checks that a turn is bounded. It counts what the main thread of a serving member does at one instant: its blocking
+ * calls to the disk, and the bytes that it reads, unpacks and compresses.
  */
+import { sliceCost, valueCost } from '../../base/work.js';
+import { blockBytesMax } from '../../disk/values/block.js';
+import { sliceBytes } from '../../disk/values/recoder.js';
+import { valueBytesMax } from '../clients/random-client.js';
 import type { SimCall } from '../machine/disk.js';
 import { rule } from './checker.js';
+import type { CodecWork } from './codec-work.js';
 
-/** Replacing the store by a snapshot takes three syncs, and creating its catalog two more. */
-const limits = { syncs: 6, changes: 256, readBytes: 2 << 20 };
+export type TurnWork = Record<'syncs' | 'changes' | 'readBytes' | CodecWork, number>;
+
+const noTurnWork = (): TurnWork => ({ syncs: 0, changes: 0, readBytes: 0, unpackedBytes: 0, compressedBytes: 0 });
+
+/** A turn applies two slices of entries, and runs one of read-only transactions and four of background tasks. */
+const slicesPerTurn = 7;
+/** The cheapest read is that of a range in key order, which pays half. */
+const valuesPerSlice = sliceCost / (valueCost(0) / 2);
+
+/** The limits shrink with the engine's sizes, because a run has too little data to reach those of production. */
+export function turnLimits(scaled: (bytes: number) => number): TurnWork {
+  // A block for each value, and the large value that exhausts the budget of the slice.
+  const readBytes = slicesPerTurn * (valuesPerSlice * scaled(blockBytesMax) + valueBytesMax);
+  return {
+    // Replacing the store by a snapshot takes three syncs, and creating its catalog two more.
+    syncs: 6,
+    changes: 256,
+    readBytes,
+    unpackedBytes: readBytes,
+    // A slice of a copy, the block that was left over from the one before, and a block that is too small to slice.
+    compressedBytes: 3 * scaled(sliceBytes) + 2 * blockBytesMax,
+  };
+}
 
 export class TurnMeter {
   /** Opening and repairing the files may take any time. */
   isServing: () => boolean = () => false;
   #atMs = 0;
-  #used = { syncs: 0, changes: 0, readBytes: 0 };
+  #used = noTurnWork();
+
+  constructor(readonly limits: Readonly<TurnWork>) {}
 
   blocked({ kind, path, bytes = 0 }: SimCall, nowMs: number): void {
+    if (kind === 'read') this.add('readBytes', bytes, nowMs, path);
+    else if (kind !== 'open' && kind !== 'list')
+      this.add(kind.startsWith('sync') ? 'syncs' : 'changes', 1, nowMs, path);
+  }
+
+  add(name: keyof TurnWork, amount: number, nowMs: number, what = 'the codec'): void {
     if (!this.isServing()) return;
-    if (nowMs !== this.#atMs) this.#used = { syncs: 0, changes: 0, readBytes: 0 };
+    if (nowMs !== this.#atMs) this.#used = noTurnWork();
     this.#atMs = nowMs;
-    const name = kind === 'read' ? 'readBytes' : kind.startsWith('sync') ? 'syncs' : 'changes';
-    if (kind !== 'open' && kind !== 'list') this.#used[name] += kind === 'read' ? bytes : 1;
-    rule(this.#used[name] <= limits[name], () => `a turn blocks on ${this.#used[name]} ${name}, the last for ${path}`);
+    this.#used[name] += amount;
+    const used = this.#used[name];
+    rule(used <= this.limits[name], () => `a turn blocks on ${used} ${name}, the last for ${what}`);
+  }
+
+  /** A copy has waited for the next turn. Without peers, several of those pass at one instant. */
+  resumed(): void {
+    this.#used.compressedBytes = this.#used.unpackedBytes = 0;
   }
 }

@@ -27,9 +27,11 @@ export class Clients {
   readonly #random: Random;
   readonly #checker: Checker;
   readonly #exchange: Exchange;
+  readonly #kv: KvClient;
   readonly #watches: Watches;
   readonly #anybody: RandomClient;
   readonly #ordinary: OrdinaryClient | undefined;
+  #compactsNext = 0;
 
   constructor(random: Random, checker: Checker, nowMs: () => number, { ordinary, ...opened }: ClientsOptions) {
     this.#random = random;
@@ -45,6 +47,7 @@ export class Clients {
     this.#watches = new Watches(exchange, random);
     const keys = ['a', 'b', 'c', 'd', 'e', 'f'].map(utf8);
     const kv = new KvClient(exchange, checker);
+    this.#kv = kv;
     const leases = new LeaseClient(exchange, checker, nowMs);
     const parts = { random, exchange, checker, kv, leases, watches: this.#watches, keys, wipes: !ordinary };
     this.#anybody = new RandomClient(parts);
@@ -90,6 +93,12 @@ export class Clients {
   act(): void {
     for (let times = this.#random.below(3); times > 0; times--) this.#anybody.act();
     this.#ordinary?.act();
+  }
+
+  /** Compacts to the revision of the previous call, as Kubernetes does. */
+  compact(): void {
+    if (this.#compactsNext > 0) this.#kv.compact(this.#compactsNext, false);
+    this.#compactsNext = this.#checker.seenRevision;
   }
 
   /** Handles the output of `host` after its turn, and submits its answers to the checker. */

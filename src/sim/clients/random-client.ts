@@ -17,6 +17,8 @@ import type { LeaseClient } from './lease-client.js';
 import { WatchClient } from './watch-client.js';
 import type { Watches } from './watches.js';
 
+/** Values above 4 KiB are compressed by themselves, and in slices. */
+export const valueBytesMax = 16_000;
 const watchesMax = 4;
 const allBehind = Uint8Array.of(0);
 
@@ -66,8 +68,15 @@ export class RandomClient {
   #put(): void {
     const { random, exchange, kv, keys } = this.#parts;
     const prevKv = random.oneIn(3);
-    const value = utf8(`v${exchange.number + 1}${'.'.repeat(random.oneIn(4) ? random.below(3000) : 0)}`);
+    const padding = random.oneIn(30) ? this.#words() : '.'.repeat(random.oneIn(4) ? random.below(3000) : 0);
+    const value = utf8(`v${exchange.number + 1}${padding}`);
     kv.put({ key: random.pick(keys), value, lease: this.#lease(), prevKv });
+  }
+
+  /** A long text that takes the codec many steps. */
+  #words(): string {
+    const { random } = this.#parts;
+    return Array.from({ length: random.below(valueBytesMax / 20) }, () => `${random.below(30)}`.repeat(10)).join('');
   }
 
   #delete(): void {
@@ -116,9 +125,11 @@ export class RandomClient {
     watches.add(new WatchClient(checker, { key: keyText(key), end: endOf(rangeEnd) }, start));
   }
 
+  /** Draws a revision. Some of them are compacted. */
   #revision(): number {
     const { random, checker } = this.#parts;
-    return 1 + random.below(checker.seenRevision);
+    const oldest = random.oneIn(3) ? 1 : Math.min(checker.seenRevision, Math.max(1, checker.model.store.compacted));
+    return oldest + random.below(checker.seenRevision - oldest + 1);
   }
 
   /** Draws a single key, or a key and all keys after it. */

@@ -5,7 +5,7 @@
  * They exist only in the simulation, as patches on the parts of a process. Production code does not know about them.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { type LeaseId, noMember } from '../../base/ids.js';
+import { type LeaseId, type MemberId, noMember } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
 import { LeaseRevokeRequestSchema, WatchResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { requestField } from '../../member/member-api.js';
@@ -126,6 +126,28 @@ const plants = {
       append.call(values, main, sub, tombstone, kept);
     };
   },
+  /** A compaction makes no progress while there are writes. */
+  compactionStarves({ assembled: { store, member }, io }) {
+    const { step } = store.compactor;
+    let last = { applied: 0, atMs: 0 };
+    store.compactor.step = (nowMs) => {
+      if (member.applied !== last.applied) last = { applied: member.applied, atMs: io.nowMs() };
+      if (io.nowMs() - last.atMs > 1000) step.call(store.compactor, nowMs);
+      else store.compactor.nextStepAtMs = nowMs + 100;
+    };
+  },
+  /** The log is never released. */
+  logKept({ storage }) {
+    storage.release = () => {};
+  },
+  /** A copy on the main thread does not wait for the next turn between its slices. */
+  copyNotSliced({ io }) {
+    io.nextTurn = () => Promise.resolve();
+  },
+  /** A NOSPACE alarm does not end when the disks have room again. */
+  alarmStays({ assembled: { alarms } }) {
+    alarms.endingWithRoom[Symbol.iterator] = () => new Set<MemberId>().values();
+  },
   /** Members end the nodes of the v2 store by their own clocks, and not by the time in the entry. */
   v2EndsByOwnClock({ assembled: { v2, wallMs } }) {
     const { expire } = v2;
@@ -185,19 +207,24 @@ export const clusterViolations = {
   watchLosesEvents: [eventsDiffer],
   progressTooEarly: [/^a watch is told of revision/],
   bitFlipped: [changesDiffer],
+  compactionStarves: [/under load: (the number of revisions in the index|the data in use)/],
+  logKept: [/under load: the number of log segments/],
+  copyNotSliced: [/^a turn blocks on \d+ compressedBytes/],
+  alarmStays: [/^timed out waiting for: the end of all refusals for space/],
   // Members that end nodes at different entries give different indexes to the writes that follow.
   v2EndsByOwnClock: [
     /^a v2 write (got|was refused at) index/,
     /^two v2 writes got index/,
     /^v2 (event|state) \d+/,
     /^a v2 listing is from index/,
-    // Such a member also refuses writes to a node that should still exist.
-    /^\w+ \S+ at v2 index \d+: found 100\b/,
+    // Such a member also refuses writes to a node that should still exist, or should be gone.
+    /^\w+ \S+ at v2 index \d+: found 10[05]\b/,
   ],
   v2LosesEvents: [/^index of the first v2 event since/],
   proposalDoubled: [/^request \d+ is in the log twice/],
   snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/],
-  reportedBeforeDurable: [entryLost, voteLost],
+  // A start notices the loss by itself if the values have the entry.
+  reportedBeforeDurable: [entryLost, voteLost, /^a start finds damage: \S+ the end of the log is missing/],
   hardStateForgotten: [voteLost, /^the values are never ahead of the log/],
   voteForgotten: [voteLost],
   lastEntryForgotten: [entryLost],

@@ -29,6 +29,7 @@ type Kind =
   | 'allPowerFails'
   | 'syncError'
   | 'fullDisk'
+  | 'allDisksFull'
   | 'slowDisk'
   | 'wallJump'
   | 'moveLeader';
@@ -47,6 +48,7 @@ const kinds: readonly Kind[] = [
   'powerFailsSoon',
   'syncError',
   'fullDisk',
+  'allDisksFull',
   'slowDisk',
   'wallJump',
   'moveLeader',
@@ -116,6 +118,8 @@ export class FaultInjector {
         return this.#failOnce(victim);
       case 'fullDisk':
         return this.#fill(victim);
+      case 'allDisksFull':
+        return this.#fillAll();
       case 'slowDisk':
         return this.#slow(victim);
       case 'wallJump':
@@ -225,9 +229,22 @@ export class FaultInjector {
   /** Another program takes nearly all free space for a while. */
   #fill({ world: { disk, options } }: Machine): void {
     const random = this.#random;
+    this.#cluster.checker.mayLackSpace = true;
     disk.capacityBytes = disk.usedBytes + random.pick([0, 1, 4]) * random.below(options.fileBytes);
     this.#cluster.schedule.after(200 + random.below(6000), () => {
       disk.capacityBytes = Number.POSITIVE_INFINITY;
+    });
+  }
+
+  /** The disks keep a little room, so that the members can still commit an alarm. */
+  #fillAll(): void {
+    const { machines, checker, schedule } = this.#cluster;
+    const disks = machines.map(({ world }) => world.disk);
+    const leftBytes = this.#random.below(this.#random.pick([2000, 20_000]));
+    checker.mayLackSpace = true;
+    for (const disk of disks) disk.capacityBytes = disk.usedBytes + leftBytes;
+    schedule.after(500 + this.#random.below(4000), () => {
+      for (const disk of disks) disk.capacityBytes = Number.POSITIVE_INFINITY;
     });
   }
 

@@ -37,6 +37,8 @@ const names = Object.keys(signs) as (keyof PathCounts)[];
 export const noPathCounts = () => Object.fromEntries(names.map((name) => [name, 0])) as PathCounts;
 
 export function countPath(counts: PathCounts, call: SimCall, isBlocking: boolean): void {
+  // Most calls are these, and no path is recognized by them.
+  if (call.kind === 'open' || (call.kind === 'read' && isBlocking)) return;
   for (const name of names) if (signs[name](call, isBlocking)) counts[name]++;
 }
 

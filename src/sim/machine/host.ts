@@ -33,10 +33,10 @@ import { promisesSettled } from '../schedule.js';
 import type { SimIo } from './io.js';
 import { answerPeer, type PeerProcess, type PostedSnapshot } from './peer-process.js';
 import { snapFolder } from './repairs.js';
-import { openStorage, takeSnapshot, watchChanges } from './storage.js';
+import { openStorage, takeSnapshot, watchChanges, watchViews } from './storage.js';
 import type { LogObserver, SimWorld } from './world.js';
 
-const indexOptions = { chunkPagesLog2: 6, chunkRecordsLog2: 10 };
+const indexOptions = { chunkPagesLog2: 2, chunkRecordsLog2: 7 };
 /** The time of day at which a simulation begins. */
 export const startedWallMs = 1_700_000_000_000;
 /** A process that has not started or settled after this many turns never will. */
@@ -59,6 +59,10 @@ export class SimHost implements PeerProcess {
   readonly storage: Storage;
   /** What the log held when the process started. */
   readonly recovered: RecoveredLog;
+  /** Whether a view of the values has been open since the last call. */
+  readonly hasHadView: () => boolean;
+  /** The last two snapshots that this process has saved, and the last index up to which it has released its log. */
+  readonly logMarks = { previous: 0, snapshot: 0, released: 0 };
   readonly #world: SimWorld;
   readonly #directory: RepairDirectory | undefined;
   readonly #startedMs: number;
@@ -87,6 +91,7 @@ export class SimHost implements PeerProcess {
     this.recovered = { ...recovered, entries: [...recovered.entries] };
     witness.recovered(recovered, directory?.abstains);
     counts.starts++;
+    this.hasHadView = watchViews(storage.values);
     if (witness.changed !== undefined)
       watchChanges(storage.values, (digest) => witness.changed?.((this.#alive?.member.applied ?? -1) + 1, digest));
     storage.onPersisted(io.guard((batches) => this.server.persisted(batches)));
@@ -116,7 +121,7 @@ export class SimHost implements PeerProcess {
   }
 
   #portOf(witness: LogObserver): World {
-    const [world, { io, storage }] = [this.#world, this];
+    const [world, { io, storage, logMarks }] = [this.#world, this];
     const within = (done: () => void) => io.guard(() => this.assembled.boundary.run(done));
     const files = storage.logFiles?.(() => {});
     return {
@@ -129,9 +134,16 @@ export class SimHost implements PeerProcess {
       },
       saveSnapshot: (snapshot, done, failed) => {
         world.counts.snapshots++;
-        storage.saveSnapshot(snapshot, within(done), failed && io.guard(failed));
+        const saved = () => {
+          Object.assign(logMarks, { previous: logMarks.snapshot, snapshot: snapshot.metadata.index });
+          done();
+        };
+        storage.saveSnapshot(snapshot, within(saved), failed && io.guard(failed));
       },
-      release: (index) => storage.release(index),
+      release: (index) => {
+        logMarks.released = index;
+        storage.release(index);
+      },
       sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
       loadIndex: () => {
         const saved = storage.loadIndex();
@@ -346,7 +358,8 @@ async function driven<T>(world: SimWorld, io: SimIo, work: Promise<T>): Promise<
     await settled(world, io);
     if (isSettled) return work;
     rule(turns < turnsMax, () => 'timed out waiting for: the storage');
-    if (world.disk.turn()) continue;
+    // Short timers run as calls of the disk, so work that waits for the clock can keep it busy.
+    if (world.disk.turn() && turns % 100 !== 99) continue;
     world.nowMs += 10;
     io.runTimers();
   }

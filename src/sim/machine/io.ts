@@ -11,6 +11,7 @@ import type { Io, OpenFile, OpenMode, PathStats, RecodeWorker, VolumeStats } fro
 import { type Piece, recode } from '../../disk/values/recode.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { Violation } from '../checkers/checker.js';
+import { type CodecMeter, type CodecWork, chargePromises, charging, unmetered } from '../checkers/codec-work.js';
 import { type SimCall, SimCrash, type SimDisk } from './disk.js';
 import { SimDirectory, SimInode } from './inodes.js';
 
@@ -26,6 +27,9 @@ export interface SimIoParts {
   scaled(bytes: number): number;
   /** Called for each call that reaches the disk. */
   called(call: SimCall, isBlocking: boolean): void;
+  /** Called for the work of the codec on the main thread, and when that has waited for the next turn. */
+  worked?(work: CodecWork, bytes: number): void;
+  resumed?(): void;
   /** Whether a call gets an I/O error, whatever the disk says. */
   fails?(call: SimCall): boolean;
   /** Called when there may be something new for the driver to do. */
@@ -40,12 +44,15 @@ const volumeBytes = 1 << 26;
 export class SimIo implements Io {
   /** How many calls have failed because of an injected fault. */
   failures = 0;
+  /** When a call has last failed, or has found the disk short of space. */
+  failedAtMs = Number.NEGATIVE_INFINITY;
   /** The time that blocking writes have taken. The log places its writes by it. */
   blockedMs = 0;
   readonly #parts: SimIoParts;
   readonly #disk: SimDisk;
   readonly #life: number;
   readonly #timers = new Set<{ readonly atMs: number; readonly call: () => void }>();
+  #nextTimerMs = Number.POSITIVE_INFINITY;
   /** The calls of the worker do not block the main thread. */
   #isInWorker = false;
   #ending: { readonly cause: unknown } | undefined;
@@ -71,6 +78,15 @@ export class SimIo implements Io {
     this.#parts.stirred();
   };
 
+  /** Like `#count`, it keeps a violation from the engine, which would catch it. */
+  readonly meter: CodecMeter = (work, bytes) => {
+    try {
+      if (!this.hasEnded) this.#parts.worked?.(work, bytes);
+    } catch (cause) {
+      this.end(cause);
+    }
+  };
+
   /** Wraps a callback that leads out of the engine, so that the driver sees its effects and its exceptions. */
   guard<Args extends unknown[]>(call: (...args: Args) => void): (...args: Args) => void {
     return (...args) => {
@@ -86,7 +102,10 @@ export class SimIo implements Io {
 
   runTimers(): void {
     const nowMs = this.nowMs();
+    if (nowMs < this.#nextTimerMs) return;
+    chargePromises(this.meter);
     for (const timer of [...this.#timers]) if (timer.atMs <= nowMs && this.#timers.delete(timer)) timer.call();
+    this.#nextTimerMs = Math.min(...[...this.#timers].map(({ atMs }) => atMs));
   }
 
   /** Makes a blocking call. Returns false if it must have no effect. */
@@ -128,8 +147,7 @@ export class SimIo implements Io {
       this.#parts.called(call, isBlocking && !this.#isInWorker);
       const code = this.#disk.count(call)?.code ?? (this.#parts.fails?.(call) ? 'EIO' : undefined);
       if (code === undefined) return undefined;
-      this.failures++;
-      return systemError(code, call);
+      return this.#failure(code, call);
     } catch (cause) {
       this.end(cause);
       return undefined;
@@ -138,15 +156,23 @@ export class SimIo implements Io {
 
   #queue(act: () => void): void {
     if (this.hasEnded) return;
-    this.#disk.enqueue(act);
+    this.#disk.enqueue(() => {
+      chargePromises(this.meter);
+      act();
+    });
     this.#parts.stirred();
   }
 
   /** Throws if the disk has no room for the file to reach this size. */
   allocate(inode: SimInode, end: number, path: string): void {
     if (end - inode.allocatedBytes <= 0 || end - inode.allocatedBytes <= this.#disk.freeBytes) return;
+    throw this.#failure('ENOSPC', { kind: 'write', path });
+  }
+
+  #failure(code: string, call: SimCall): Error {
     this.failures++;
-    throw systemError('ENOSPC', { kind: 'write', path });
+    this.failedAtMs = this.#parts.nowMs();
+    return systemError(code, call);
   }
 
   openNow(path: string, mode: OpenMode): OpenFile {
@@ -245,6 +271,7 @@ export class SimIo implements Io {
 
   volumeNow(): VolumeStats {
     const bavail = Math.min(this.#disk.freeBytes, volumeBytes);
+    if (bavail < volumeBytes) this.failedAtMs = this.#parts.nowMs();
     return { type: 0, bsize: 1, blocks: volumeBytes, bavail, files: 0, ffree: 0 };
   }
 
@@ -267,6 +294,7 @@ export class SimIo implements Io {
   after(ms: number, call: () => void): () => void {
     const timer = { atMs: this.nowMs() + ms, call };
     this.#timers.add(timer);
+    this.#nextTimerMs = Math.min(this.#nextTimerMs, timer.atMs);
     if (ms < timerMsMin) this.#queue(() => this.#timers.delete(timer) && call());
     return () => this.#timers.delete(timer);
   }
@@ -276,7 +304,12 @@ export class SimIo implements Io {
   }
 
   nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#queue(resolve));
+    return new Promise((resolve) =>
+      this.#queue(() => {
+        this.#parts.resumed?.();
+        resolve();
+      }),
+    );
   }
 
   soon(call: () => void): void {
@@ -297,7 +330,7 @@ export class SimIo implements Io {
         await this.promised({ kind: 'work', path: '' }, () => {});
         this.#isInWorker = true;
         try {
-          return pieces?.next().value;
+          return charging(unmetered, () => pieces?.next().value);
         } finally {
           this.#isInWorker = false;
         }

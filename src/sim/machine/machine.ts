@@ -21,6 +21,7 @@ import { memberDefaults } from '../../member/options.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { rule, Violation } from '../checkers/checker.js';
 import type { ClusterChecker } from '../checkers/cluster-checker.js';
+import { charging } from '../checkers/codec-work.js';
 import type { NetworkHost, SimNetwork } from '../network/network.js';
 import type { Schedule } from '../schedule.js';
 import { type CrashMode, SimCrash } from './disk.js';
@@ -64,6 +65,8 @@ export class Machine implements NetworkHost {
   /** The speed of the disk in milliseconds per call. */
   diskMs = 0.3;
   diskStallsToMs = 0;
+  /** The last time at which a fault kept the process from working at full speed. */
+  #disturbedMs = 0;
   readonly #parts: MachineParts;
   #io: SimIo | undefined;
   #supervisor: Supervisor | undefined;
@@ -104,6 +107,18 @@ export class Machine implements NetworkHost {
 
   get isServing(): boolean {
     return this.state === 'serving';
+  }
+
+  /** Since when the process has been awake, on a disk that is fast and has room. */
+  get calmSinceMs(): number {
+    this.#noteDisturbance();
+    return this.#disturbedMs + 1;
+  }
+
+  #noteDisturbance(): void {
+    const { nowMs } = this.#parts.schedule;
+    const isSlow = this.asleep || this.diskMs > 2 || this.diskStallsToMs > nowMs || this.#isLeaving;
+    if (isSlow || Number.isFinite(this.world.disk.capacityBytes)) this.#disturbedMs = nowMs;
   }
 
   describe(): string {
@@ -365,7 +380,7 @@ export class Machine implements NetworkHost {
     this.#isRunning = true;
     try {
       io.throwIfEnded();
-      act();
+      charging(io.meter, act);
       while (!io.hasEnded && world.disk.runSoon());
       io.throwIfEnded();
     } catch (error) {
@@ -445,6 +460,7 @@ export class Machine implements NetworkHost {
     this.#parts.schedule.after(ms, () => {
       if (this.#supervisor !== supervisor) return;
       this.#tickAfter(periodMs, periodMs, supervisor);
+      this.#noteDisturbance();
       if (this.asleep) this.#tickDue = true;
       else this.#tick();
     });

@@ -7,7 +7,7 @@ import { DamagedFile } from '../../disk/damage.js';
 import { diskStorage } from '../../disk/disk-storage.js';
 import type { DatabaseIntake, Storage } from '../../disk/storage.js';
 import { buckets } from '../../mvcc/buckets.js';
-import type { ValueStore } from '../../mvcc/value-store.js';
+import type { ValueStore, ValuesView } from '../../mvcc/value-store.js';
 import { Violation } from '../checkers/checker.js';
 import { plantBeforeOpening, plantInStorage } from '../faults/storage-faults.js';
 import type { SimIo } from './io.js';
@@ -29,8 +29,6 @@ export async function openStorage(world: SimWorld, io: SimIo): Promise<Storage> 
     },
   );
   const { values } = storage;
-  // The checker's model has no NOSPACE alarm. So the member is not told of a full disk, and its writes wait for space.
-  Object.assign(values, { space: undefined });
   const { commit } = values;
   values.commit = (done) => commit.call(values, io.guard(done));
   plantInStorage(world, io, storage);
@@ -65,6 +63,29 @@ export function watchChanges(values: ValueStore, changed: (digest: number) => vo
   values.deleteRecord = (bucket, key) => {
     deleteRecord.call(values, bucket, key);
     if (!unshared.has(bucket)) changed(crc32c(key) + 1);
+  };
+}
+
+/** Returns a function that tells whether a view of the values has been open since its last call. */
+export function watchViews(values: ValueStore): () => boolean {
+  const { view } = values;
+  const open = new Set<ValuesView>();
+  let wasOpen = false;
+  values.view = (lost) => {
+    const opened = view.call(values, lost);
+    const { close } = opened;
+    opened.close = () => {
+      open.delete(opened);
+      close.call(opened);
+    };
+    open.add(opened);
+    wasOpen = true;
+    return opened;
+  };
+  return () => {
+    const result = wasOpen;
+    wasOpen = open.size > 0;
+    return result;
   };
 }
 

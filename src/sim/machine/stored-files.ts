@@ -10,6 +10,7 @@ import { readCatalog } from '../../disk/values/stopped-catalog.js';
 import { valueFileName } from '../../disk/values/value-file.js';
 import { appliedKey, buckets } from '../../mvcc/buckets.js';
 import { viewed } from '../../wire/lz.js';
+import { charging, unmetered } from '../checkers/codec-work.js';
 import { SimDisk } from './disk.js';
 import { SimIo } from './io.js';
 
@@ -41,6 +42,10 @@ export class StoredFiles {
 
   /** The committed state, or undefined if the catalog is missing or damaged. */
   read(): StoredState | undefined {
+    return charging(unmetered, () => this.#read());
+  }
+
+  #read(): StoredState | undefined {
     // A second disk with the same files, so that these reads neither count nor fail.
     const random = new Random(1);
     const disk = new SimDisk(random);

@@ -11,7 +11,8 @@ import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { MemberOptions } from '../../member/options.js';
 import type { WalBatch } from '../../member/world.js';
 import { segmentBytes as fullSegmentBytes } from '../../wire/wal/format.js';
-import { TurnMeter } from '../checkers/turns.js';
+import { chargePromises } from '../checkers/codec-work.js';
+import { TurnMeter, turnLimits } from '../checkers/turns.js';
 import type { Fault } from '../faults/faults.js';
 import { type CrashMode, SimDisk } from './disk.js';
 import { countPath, noPathCounts } from './engine-paths.js';
@@ -67,7 +68,7 @@ export class SimWorld {
   readonly disk: SimDisk;
   readonly files: StoredFiles;
   readonly counts = new Counts();
-  readonly turns = new TurnMeter();
+  readonly turns: TurnMeter;
   readonly paths = noPathCounts();
   nowMs = 0;
   /** How far the machine's clock advances while the simulated time advances by 1. */
@@ -93,6 +94,7 @@ export class SimWorld {
     readonly site = soloSite,
   ) {
     this.disk = new SimDisk(random.fork());
+    this.turns = new TurnMeter(turnLimits((bytes) => scaledSize(options, bytes)));
     this.files = new StoredFiles(this.disk);
     this.disk.makeDirectoryNow(dataDir);
     this.disk.syncDirectoryNow('/');
@@ -107,7 +109,7 @@ export class SimWorld {
       if (!sizes.has(bytes)) sizes.set(bytes, scaledSize(options, bytes));
       return sizes.get(bytes) ?? bytes;
     };
-    return new SimIo({
+    const io = new SimIo({
       disk,
       random: this.random.fork(),
       nowMs: () => this.nowMs * this.clockRate,
@@ -117,8 +119,12 @@ export class SimWorld {
         countPath(paths, call, isBlocking);
         if (isBlocking) this.turns.blocked(call, this.nowMs);
       },
+      worked: (work, bytes) => this.turns.add(work, bytes, this.nowMs),
+      resumed: () => this.turns.resumed(),
       fails: (call) => call.kind === 'read' && call.path.startsWith(`${valuesFolder}/`) && this.#failsRead(),
     });
+    chargePromises(io.meter);
+    return io;
   }
 
   #failsRead(): boolean {

@@ -38,6 +38,11 @@ export interface ClusterTotals extends PathCounts {
   moved: number;
   messages: number;
   received: number;
+  /** NOSPACE alarms, and the writes that were refused for space. */
+  alarms: number;
+  refusedForSpace: number;
+  /** How often the debt of a member was checked under load. */
+  debtChecks: number;
   /** Changes of the v2 store, those of them that were expiries, and events that users who waited were told of. */
   v2Changes: number;
   v2Expired: number;
@@ -57,6 +62,9 @@ export function noClusterTotals(): ClusterTotals {
     indexesKept: 0,
     messages: 0,
     received: 0,
+    alarms: 0,
+    refusedForSpace: 0,
+    debtChecks: 0,
     v2Changes: 0,
     v2Expired: 0,
     v2Events: 0,
@@ -156,6 +164,9 @@ function add(cluster: SimCluster, totals: ClusterTotals): void {
   totals.moved += cluster.operator.counts.moved;
   totals.messages += network.messages;
   totals.received += checker.received;
+  totals.alarms += checker.model.alarms;
+  totals.refusedForSpace += checker.refusedForSpace;
+  totals.debtChecks += cluster.debt.checks;
   totals.v2Changes += checker.model.v2.changes;
   totals.v2Expired += checker.model.v2.expired;
   totals.v2Events += cluster.v2?.events ?? 0;

@@ -17,6 +17,7 @@ import { confChangeType, type Entry } from '../../wire/raftpb/types.js';
 import { rule, same } from '../checkers/checker.js';
 import { ClusterChecker, clockRateMax } from '../checkers/cluster-checker.js';
 import { debtOf } from '../checkers/debt.js';
+import { DebtUnderLoad, sampleMs } from '../checkers/debt-under-load.js';
 import { Inspection } from '../checkers/inspection.js';
 import { Administrator, storeText } from '../clients/administrator.js';
 import { ClientWire, DirectCall, type Metadata, type RunInProcess, type SimCall } from '../clients/calls.js';
@@ -50,6 +51,7 @@ export class SimCluster {
   readonly random: Random;
   readonly network: SimNetwork;
   readonly checker: ClusterChecker;
+  readonly debt: DebtUnderLoad;
   readonly clients: Clients;
   readonly machines: Machine[] = [];
   readonly counts = { starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0 };
@@ -59,6 +61,8 @@ export class SimCluster {
   readonly v2: V2Users | undefined;
   /** Set when no more faults are injected. */
   healing = false;
+  /** Set while clients go on after the faults have ended. */
+  #isProbing = false;
   readonly #fault: ClusterFault;
   readonly #options: WorldOptions;
   readonly #serving = new Set<SimHost>();
@@ -83,6 +87,7 @@ export class SimCluster {
     tamper(fault, this.network);
     const nowMs = () => schedule.nowMs;
     this.checker = new ClusterChecker(nowMs);
+    this.debt = new DebtUnderLoad(this.checker.model.store);
     this.clients = new Clients(random.fork(), this.checker, nowMs, {
       ordinary,
       open: (host, path, metadata) => this.#open(host, path, metadata),
@@ -99,6 +104,10 @@ export class SimCluster {
     new Administrator(this, seed);
     if (usesV2(seed)) this.v2 = new V2Users(this, seed);
     this.#beat();
+    this.#whileLoaded(random.pick([700, 2000, 5000]), () => this.clients.compact());
+    this.#whileLoaded(sampleMs, () => {
+      for (const machine of this.machines) this.debt.look(machine, this.nowMs);
+    });
   }
 
   /** Processes that serve clients. */
@@ -194,7 +203,13 @@ export class SimCluster {
       this.#options.repairs === true ? restWithinMs : leaderWithinMs,
     );
     await this.until(() => this.operator.tidy(), 'a machine for each member');
-    await this.until(() => this.#atRest() && !clients.waiting, 'clients that have been answered, and members at rest');
+    const answered = () =>
+      this.until(() => this.#atRest() && !clients.waiting, 'clients that have been answered, and members at rest');
+    await answered();
+    await this.until(() => !this.#lacksSpace(), 'the end of all refusals for space');
+    await answered();
+    await this.#probe();
+    await answered();
     await this.until(() => clients.watches.every((watch) => watch.caughtUp), 'watches that have seen all');
     await this.until(() => this.v2?.atRest !== false, 'users of the v2 store that know of all events');
     const settle = () => this.until(() => this.#atRest(), 'members at rest');
@@ -218,6 +233,23 @@ export class SimCluster {
     await this.v2?.endAll((holds, what) => this.until(holds, what));
     await settle();
     this.#compare();
+  }
+
+  #lacksSpace(): boolean {
+    return (
+      this.checker.model.full.size > 0 ||
+      this.serving.some(({ assembled }) => assembled.counters.server.refusesGrowth > 0)
+    );
+  }
+
+  /** Checks that writes succeed again. They go on until the debt has been checked under load, if the faults prevented that. */
+  async #probe(): Promise<void> {
+    const { checker, debt } = this;
+    const { revision } = checker;
+    checker.mayLackSpace = false;
+    this.#isProbing = true;
+    await this.until(() => checker.revision > revision && debt.checks > 0, 'writes after the end of the faults');
+    this.#isProbing = false;
   }
 
   /** Describes each member in one line, for debugging a failure. */
@@ -340,10 +372,20 @@ export class SimCluster {
   /** Lets clients send requests at random intervals. */
   #beat(): void {
     this.schedule.after(this.random.below(120), () => {
-      if (this.healing) return;
-      this.clients.act();
-      if (this.random.oneIn(100)) this.#breakWire();
+      if (this.#isLoaded) this.clients.act();
+      if (!this.healing && this.random.oneIn(100)) this.#breakWire();
       this.#beat();
+    });
+  }
+
+  get #isLoaded(): boolean {
+    return !this.healing || this.#isProbing;
+  }
+
+  #whileLoaded(everyMs: number, act: () => void): void {
+    this.schedule.after(everyMs, () => {
+      if (this.#isLoaded) act();
+      this.#whileLoaded(everyMs, act);
     });
   }
 }

@@ -5,7 +5,8 @@
  *     crashEverywhere(seed)       one small workload, repeated with a power failure at every call of its disk
  */
 import { Random } from '../../base/random.js';
-import { rule } from '../checkers/checker.js';
+import { DamagedFile } from '../../disk/damage.js';
+import { rule, Violation } from '../checkers/checker.js';
 import { debtOf } from '../checkers/debt.js';
 import { Inspection } from '../checkers/inspection.js';
 import { SoloChecker } from '../checkers/solo-checker.js';
@@ -172,7 +173,16 @@ class Run {
   }
 }
 
+/** Nothing damages the disk of a single member, so any damage that it finds is a lost write. */
 export async function simulate(seed: number, totals: Totals, fault: Fault = 'none'): Promise<void> {
+  try {
+    await simulateLives(seed, totals, fault);
+  } catch (cause) {
+    throw cause instanceof DamagedFile ? new Violation(`a read finds damage: ${cause.message}`, { cause }) : cause;
+  }
+}
+
+async function simulateLives(seed: number, totals: Totals, fault: Fault): Promise<void> {
   const run = new Run(seed, fault);
   const { random } = run;
   const long = random.oneIn(4);

@@ -61,15 +61,16 @@ export class V2Model {
     return undefined;
   }
 
-  apply(entry: Entry, request: InternalRaftRequest | undefined, leases: Leases): void {
+  apply(entry: Entry, request: InternalRaftRequest | undefined, leases: Leases, isFull: boolean): void {
     if (entry.type !== entryType.normal) this.#changeMembers(entry);
     const published = request?.clusterMemberAttrSet;
     if (published !== undefined)
       this.#members.setAttributes(published.memberID as MemberId, published.memberAttributes?.name ?? '', []);
     // Generated code for etcd 3.7 does not know the field.
     const field = request?.$unknown?.find(({ no }) => no === requestField.v2);
-    if (field !== undefined && this.#isKept(leases))
-      this.#apply(fromBinary(RequestSchema, new BinaryReader(field.data).bytes()));
+    if (field === undefined || !this.#isKept(leases)) return;
+    const write = fromBinary(RequestSchema, new BinaryReader(field.data).bytes());
+    if (!isFull || (write.Method !== 'PUT' && write.Method !== 'POST')) this.#apply(write);
   }
 
   #changeMembers(entry: Entry): void {

@@ -1,0 +1,60 @@
+/**
+ * Charges the work of the codec to the simulated process that does it. The codec has no counters, so its methods are
+ * wrapped here, which costs production nothing.
+ */
+import type { Work } from '../../base/work.js';
+import { Compressor, Decompressor } from '../../wire/lz.js';
+
+export type CodecWork = 'compressedBytes' | 'unpackedBytes';
+export type CodecMeter = (work: CodecWork, bytes: number) => void;
+
+export const unmetered: CodecMeter = () => {};
+
+/** The process on the call stack, and the one whose promises are settling. */
+let calling: CodecMeter | undefined;
+let settling = unmetered;
+
+/** Charges all that `act` does before it returns. */
+export function charging<T>(meter: CodecMeter, act: () => T): T {
+  const before = calling;
+  calling = meter;
+  try {
+    return act();
+  } finally {
+    calling = before;
+  }
+}
+
+/** Charges the promises that settle after the current event. */
+export function chargePromises(meter: CodecMeter): void {
+  settling = meter;
+}
+
+const charge: CodecMeter = (work, bytes) => (calling ?? settling)(work, bytes);
+
+function* charged<T>(slices: Work<T>, work: CodecWork, sliceBytes: number): Work<T> {
+  for (; ; yield) {
+    charge(work, sliceBytes);
+    const step = slices.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+const { compress, compressInSlices } = Compressor.prototype;
+Compressor.prototype.compress = function (input) {
+  charge('compressedBytes', input.length);
+  return compress.call(this, input);
+};
+Compressor.prototype.compressInSlices = function (input, sliceBytes) {
+  return charged(compressInSlices.call(this, input, sliceBytes), 'compressedBytes', Math.min(sliceBytes, input.length));
+};
+
+const { fill, fillInSlices } = Decompressor.prototype;
+Decompressor.prototype.fill = function (output, start, end, dictionary) {
+  charge('unpackedBytes', end - start);
+  return fill.call(this, output, start, end, dictionary);
+};
+Decompressor.prototype.fillInSlices = function (target, sliceBytes) {
+  const bytes = Math.min(sliceBytes, target.end - target.start);
+  return charged(fillInSlices.call(this, target, sliceBytes), 'unpackedBytes', bytes);
+};

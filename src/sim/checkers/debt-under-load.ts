@@ -1,0 +1,156 @@
+/**
+ * Checks that debt is bounded while clients write and compact. Background work may lag by `lagMs`, so the bounds follow
+ * from the model's rows that a compaction of that age keeps:
+ *
+ *     data in use   those rows
+ *     index         a record for each of them, and pages that are a quarter full
+ *     value files   twice those rows, and the files that are being filled or copied
+ *     catalog       twice its content, unless a view keeps it from being rewritten
+ *     log           `--max-wals` segments, or those after the last snapshot but one and the entries kept for followers
+ *
+ * None of them depends on how long the load has lasted. They hold for every member that has run undisturbed for `lagMs`.
+ */
+import { blockHeaderBytes, rowHeaderBytes } from '../../disk/values/block.js';
+import type { Manifest } from '../../disk/values/manifest.js';
+import { StoredValues } from '../../disk/values/stored-values.js';
+import { milestoneEvery } from '../../mvcc/index/older-revisions.js';
+import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
+import { pageBytes } from '../../mvcc/index/pages.js';
+import type { Fact, NaiveStore } from '../../server/fixtures/naive-store.js';
+import { parseSegmentName } from '../../wire/wal/format.js';
+import { valueBytesMax } from '../clients/random-client.js';
+import type { SimHost } from '../machine/host.js';
+import type { Machine } from '../machine/machine.js';
+import { logFolder } from '../machine/repairs.js';
+import { valuesFolder } from '../machine/stored-files.js';
+import { rule } from './checker.js';
+import { outdatedCatalogOf } from './debt.js';
+
+export const sampleMs = 1000;
+const lagMs = 3000;
+/** Copies pause for this long after one has failed. */
+const copyPauseMs = 36_000;
+/** The fields of a stored `KeyValue` other than its key and value. */
+const fieldBytes = 32;
+const indexEntryBytes = 48;
+
+interface Sample {
+  readonly atMs: number;
+  readonly compacted: number;
+  readonly applied: number;
+  /** The log after this entry was still needed. */
+  readonly neededAfter: number;
+  /** The catalog's file, if most of it was outdated. */
+  readonly outdated: Manifest | undefined;
+}
+
+interface Rows {
+  count: number;
+  bytes: number;
+  keyBytes: number;
+}
+
+export class DebtUnderLoad {
+  /** How often the bounds were checked on a member that had applied entries meanwhile. */
+  checks = 0;
+  readonly #samples = new WeakMap<SimHost, Sample[]>();
+  readonly #leaders = new WeakSet<SimHost>();
+  /** For each compacted revision, the rows up to it that stay, and where the later ones begin in the history. */
+  readonly #kept = new Map<number, Rows & { readonly laterAt: number }>();
+
+  constructor(private readonly model: NaiveStore) {}
+
+  /** Must be called every `sampleMs`. */
+  look(machine: Machine, nowMs: number): void {
+    const { host, world } = machine;
+    if (host === undefined) return;
+    const { member, store, restoring, committer } = host.assembled;
+    if (member.isLeader) this.#leaders.add(host);
+    const isCalm = host.ready && !restoring.active && !world.isDamaged;
+    const sinceMs = isCalm ? machine.calmSinceMs : Number.POSITIVE_INFINITY;
+    const samples = (this.#samples.get(host) ?? []).filter(({ atMs }) => atMs >= sinceMs);
+    const then = samples.findLast(({ atMs }) => atMs <= nowMs - lagMs);
+    const now = { atMs: nowMs, compacted: store.compactedRevision, applied: member.applied };
+    const outdated = host.hasHadView() || hasFailed(machine) ? undefined : outdatedCatalogOf(host);
+    if (isCalm) samples.push({ ...now, neededAfter: this.#neededAfter(host, world.options.catchUpEntries), outdated });
+    this.#samples.set(host, samples.slice(-lagMs / sampleMs - 1));
+    if (then === undefined) return;
+    if (member.applied > then.applied) this.checks++;
+    const within = (what: string, found: number, bound: number) =>
+      rule(found <= bound, () => `debt of ${machine.describe()} under load: ${what} is ${found}, above ${bound}`);
+    // The rows of a partly applied entry are unknown until some member has finished it.
+    if (!store.isChanging || this.model.revision > member.revision) {
+      const rows = this.#rowsKept(then.compacted, member.revision + 1);
+      checkIndex(host, rows, within);
+      checkValues(machine, rows, within);
+    }
+    const isStillOutdated = outdated !== undefined && samples.every((each) => each.outdated === outdated);
+    rule(!isStillOutdated, () => `debt of ${machine.describe()} under load: most of the catalog is outdated`);
+    const { snapshotCount, walsMax } = world.options;
+    within('the number of old entries without a snapshot', then.applied - committer.snapshotIndex, snapshotCount);
+    const firsts = world.disk.peekNames(logFolder).flatMap((name) => parseSegmentName(name)?.firstIndex ?? []);
+    // The log keeps the segment before the one that it needs.
+    const needed = firsts.filter((index) => index >= then.neededAfter).length + 2;
+    within('the number of log segments', firsts.length, Math.max(walsMax + 1, needed));
+  }
+
+  /** A leader keeps whatever its followers still need. */
+  #neededAfter(host: SimHost, catchUpEntries: number): number {
+    const { previous, snapshot, released } = host.logMarks;
+    return this.#leaders.has(host) ? released : Math.min(previous, snapshot - catchUpEntries);
+  }
+
+  #rowsKept(compacted: number, revision: number): Rows {
+    const { history } = this.model;
+    const { laterAt, ...rows } = this.#kept.get(compacted) ?? this.#keptUpTo(compacted);
+    for (const fact of history.slice(laterAt)) if (fact.main <= revision) add(rows, fact);
+    return rows;
+  }
+
+  #keptUpTo(compacted: number) {
+    const older = this.model.history.filter(({ main }) => main < compacted);
+    const kept = { count: 0, bytes: 0, keyBytes: 0, laterAt: older.length };
+    for (const fact of new Map(older.map((each) => [each.key, each])).values())
+      if (fact.value !== undefined) add(kept, fact);
+    this.#kept.set(compacted, kept);
+    return kept;
+  }
+}
+
+function add(rows: Rows, { key, value = '' }: Fact): void {
+  rows.count++;
+  rows.keyBytes += key.length;
+  rows.bytes += blockHeaderBytes + rowHeaderBytes + fieldBytes + key.length + value.length;
+}
+
+type Within = (what: string, found: number, bound: number) => void;
+
+function checkIndex({ assembled: { store } }: SimHost, rows: Rows, within: Within): void {
+  const { index } = store;
+  if (!(index instanceof PagedKeyIndex)) return;
+  const records = Math.ceil(rows.count * (1 + 1 / milestoneEvery)) + 1;
+  within('the number of revisions in the index', index.history.used + index.liveKeys, records);
+  const pages = Math.ceil((4 * (rows.keyBytes + rows.count * indexEntryBytes)) / pageBytes) + 2;
+  within('the number of index pages', index.tree.pool.usedPages, pages);
+}
+
+const hasFailed = ({ host, world }: Machine): boolean => world.nowMs - (host?.io.failedAtMs ?? 0) < copyPauseMs;
+
+function checkValues(machine: Machine, rows: Rows, within: Within): void {
+  const { host, world } = machine;
+  const values = host?.values;
+  if (!(values instanceof StoredValues) || values.files === undefined) return;
+  const { all } = values.files;
+  const catalogBytes = values.sizeInUseBytes() - sum(all.map((file) => file.plainBytes - file.droppedBytes));
+  // The header of a block counts until its file is copied.
+  const headerBytes = blockHeaderBytes * sum(all.map(({ droppedRows }) => droppedRows));
+  within('the data in use', values.sizeInUseBytes() - catalogBytes, rows.bytes + headerBytes);
+  if (hasFailed(machine)) return;
+  const fileBytesMax = world.options.fileBytes + valueBytesMax;
+  const plainBytes = sum(all.map((file) => file.plainBytes));
+  within('the size of the value files', plainBytes, 2 * (rows.bytes + headerBytes) + 2 * fileBytesMax);
+  const names = world.disk.peekNames(valuesFolder).filter((name) => name.endsWith('.values'));
+  within('the number of value files that are not in use', names.length - values.openFiles, 8 + all.length);
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);

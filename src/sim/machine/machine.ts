@@ -11,6 +11,7 @@
 import { check, isBug } from '../../base/check.js';
 import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
+import { Unservable } from '../../base/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
 import { codeOf } from '../../disk/platform.js';
 import { damageIn } from '../../disk/repair-directory.js';
@@ -229,7 +230,11 @@ export class Machine implements NetworkHost {
   }
 
   #exit(ending: Ending): void {
-    if (ending.why === 'failed') return this.#failed(ending.cause);
+    if (ending.why === 'failed') {
+      // Without its log and its identity file, a member cannot repair itself, and refuses to start.
+      const isHelpless = this.world.hasLostLog && this.#supervisor?.directory?.knowsPeers === false;
+      return isHelpless && ending.cause instanceof Unservable ? this.lose() : this.#failed(ending.cause);
+    }
     if (ending.why === 'removed') return this.#end('removed', () => this.world.kill());
     rule(ending.why !== 'diverged' || this.world.mayDiverge, () => 'a member finds a conflict where there is none');
     // The operator has to replace a member that does not know its peers.

@@ -203,8 +203,12 @@ export class SimCluster {
       this.#options.repairs === true ? restWithinMs : leaderWithinMs,
     );
     await this.until(() => this.operator.tidy(), 'a machine for each member');
+    // A damaged member may be lost only now, and others cannot halt for their repair until it is removed.
     const answered = () =>
-      this.until(() => this.#atRest() && !clients.waiting, 'clients that have been answered, and members at rest');
+      this.until(
+        () => this.operator.tidy() && this.#atRest() && !clients.waiting,
+        'clients that have been answered, and members at rest',
+      );
     await answered();
     await this.until(() => !this.#lacksSpace(), 'the end of all refusals for space');
     await answered();

@@ -34,6 +34,7 @@ export class Session {
   #given: ReadonlySet<string>;
   #channel: Promise<Channel> | undefined;
   #identity: Promise<Identity> | undefined;
+  #etcd: Etcd | undefined;
   #memberCalls: Promise<MemberCalls> | undefined;
   #isConfigured = false;
 
@@ -129,7 +130,9 @@ export class Session {
 
   /** Returns the high-level client, for watches, leases, locks and elections. */
   async etcd(): Promise<Etcd> {
-    return new Etcd(await this.channel());
+    const channel = await this.channel();
+    this.#etcd ??= new Etcd(channel);
+    return this.#etcd;
   }
 
   /** As in etcdctl, checking the password does not use up `--command-timeout`. */
@@ -191,6 +194,8 @@ export class Session {
   }
 
   async close(): Promise<void> {
+    // An interrupted wait is still leaving its queue. Otherwise its key would block the others until its lease expires.
+    await this.#etcd?.close();
     const channel = await this.#channel?.catch(() => undefined);
     channel?.close();
     closeInput();

@@ -206,6 +206,19 @@ test('the server ends a call at its deadline even if the client does not', () =>
   equal(methods.chat.calls[1]?.ended, false);
 });
 
+test('a deadline in the middle of a response resets the stream', () => {
+  const { server, methods } = setUp();
+  const client = new RawClient(server).greet();
+  const wait = concatBytes([Uint8Array.of(0, 0, 0, 0, 4), utf8('wait')]);
+  client.send(client.openCall(1, unary, [{ name: 'grpc-timeout', value: '100m' }]));
+  client.send(rawFrame(frameType.data, flag.endStream, 1, wait));
+  methods.unary.calls[0]?.beginMessage(1 << 20);
+  client.pass(100);
+  deepEqual(client.resets(1), [errorCode.cancel]);
+  deepEqual(statusOf(client, 1), ['200', undefined, undefined]);
+  deepEqual(methods.unary.events, ['open', 'wait', 'canceled']);
+});
+
 test('a canceled call is reported to its method once', () => {
   const { pipe, methods } = setUp();
   const record = new Record();

@@ -554,7 +554,11 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   #passDeadlines(nowMs: number): void {
     for (const call of this.#deadlines.late(this.http2.all(), nowMs)) {
       if (call.ended) continue;
-      this.fail(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
+      // Part of a large response is out. Clients report trailers in the middle of a message as "unexpected EOF".
+      if (call.method?.kind === 'unary' && call.headersSent) {
+        this.#ended(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
+        this.http2.reset(call, errorCode.cancel);
+      } else this.fail(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
       call.method?.canceled?.(call);
     }
   }

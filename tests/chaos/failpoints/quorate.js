@@ -16,7 +16,7 @@ import { around } from './wrap.js';
 if (process.env.TRIM_LOG_AS_ETCD) {
   around(Replica.prototype, 'neededAfter', () => Number.POSITIVE_INFINITY);
   // The suite leaves no margin, and our snapshots come some dozens of entries later than etcd's.
-  process.argv = process.argv.map((word) => word.replace(/^(--snapshot-catchup-entries)=100$/, '$1=10'));
+  process.argv = process.argv.map((word) => word.replace(/^(--snapshot-catchup-entries)=(?:50|100)$/, '$1=10'));
 }
 // The other members do not campaign in the first term, which is that of the founding entries.
 if (process.env.FIRST_LEADER && !process.argv.includes(`--name=${process.env.FIRST_LEADER}`))

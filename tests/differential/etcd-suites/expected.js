@@ -32,6 +32,12 @@ export const alone = [
 ];
 
 /**
+ * These test the members with hundreds of commands under a time limit. `quoratectl` starts too slowly for that on two
+ * cores, so they get Go's `etcdctl`. As expected failures, they would fail the suite on a faster machine.
+ */
+export const withEtcdctl = ['TestCtlV3AuthCertCNWithWithConcurrentOperation', 'TestEtcdHealthyWithTinySnapshotCatchupEntries'];
+
+/**
  * @typedef {object} Difference
  * @property {string} documented Words from the line of `docs/reference/compatibility.md` that describes it.
  * @property {string[]} tests Each must fail. A name also covers the subtests below it.

@@ -20,7 +20,7 @@ import { compileEtcdSuite, etcdRootFolder, execLine } from '../../harness/etcd-t
 import { outputOf, run } from '../../harness/processes.js';
 import { commandOf, goProgram, root } from '../../harness/programs.js';
 import { requireRoot } from '../../harness/root.js';
-import { alone, differences, firstLeaders, hanging, leftOut } from './expected.js';
+import { alone, differences, firstLeaders, hanging, leftOut, withEtcdctl } from './expected.js';
 import { outcomeOf, surprisesOf } from './verdict.js';
 
 /** @import { Outcome } from './verdict.js' */
@@ -75,12 +75,12 @@ function installPrograms() {
     return;
   }
   const withFailpoints = `[ -z "$GOFAIL_HTTP$GOFAIL_FAILPOINTS" ] || TRIM_LOG_AS_ETCD=1 ${execLine(commandOf('quorate-failpoints'))}`;
-  // The suites do not pass their environment on, so the script finds the test in the member's name.
   const withFirstLeader = Object.entries(firstLeaders).map(
-    ([test, index]) => `case "$*" in *--name=${test}-test-*) export FIRST_LEADER=${test}-test-${index};; esac`,
+    ([test, index]) => `[ "$EXPECT_TEST" != ${test} ] || export FIRST_LEADER=${test}-test-${index}`,
   );
   script('etcd', ...withFirstLeader, withFailpoints, execLine(commandOf('quorate')));
-  script('etcdctl', execLine(commandOf('quoratectl')));
+  const toEtcdctl = `case "$EXPECT_TEST" in ${withEtcdctl.join('|')}) ${execLine(commandOf('etcdctl'))};; esac`;
+  script('etcdctl', toEtcdctl, execLine(commandOf('quoratectl')));
   script('etcdutl', execLine(commandOf('quorateutl')));
 }
 
@@ -119,8 +119,8 @@ async function runTest(test, logFile) {
   const args = [`-bin-dir=${bin}`, '-test.v', `-test.run=^${test}$`, `-test.timeout=${testTimeoutSeconds}s`];
   await run(['unshare', ...namespaces, 'sh', '-c', 'ip link set lo up && "$@"; exit', 'sh', program, ...args], {
     cwd: join(scratch, 'tests', suite),
-    // With EXPECT_DEBUG, the suite also prints what the programs print.
-    env: { TMPDIR: scratch, EXPECT_DEBUG: 'true' },
+    // With EXPECT_DEBUG, the suite also prints what the programs print. It passes variables with that prefix on to them.
+    env: { TMPDIR: scratch, EXPECT_DEBUG: 'true', EXPECT_TEST: test },
     logFile,
     timeoutMs: (testTimeoutSeconds + 60) * 1000,
   }).catch(() => {});

@@ -35,7 +35,10 @@ export const alone = [
  * These test the members with hundreds of commands under a time limit. `quoratectl` starts too slowly for that on two
  * cores, so they get Go's `etcdctl`. As expected failures, they would fail the suite on a faster machine.
  */
-export const withEtcdctl = ['TestCtlV3AuthCertCNWithWithConcurrentOperation', 'TestEtcdHealthyWithTinySnapshotCatchupEntries'];
+export const withEtcdctl = [
+  'TestCtlV3AuthCertCNWithWithConcurrentOperation',
+  'TestEtcdHealthyWithTinySnapshotCatchupEntries',
+];
 
 /**
  * @typedef {object} Difference

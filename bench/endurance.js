@@ -21,7 +21,7 @@ import { scenarios } from './report/scenarios.js';
 
 /**
  * @typedef {{ load: object, compactEveryMs?: number }} Workload Without `compactEveryMs`, the generator compacts.
- * @typedef {{ seconds: number, disk: number, log: number, memory: number, inUse: number }} Sample The sizes are in MiB.
+ * @typedef {{ seconds: number, revision: number, disk: number, log: number, memory: number, inUse: number }} Sample The sizes are in MiB.
  * @typedef {{ program: string, outcome: string, samples: Sample[] }} Run
  */
 
@@ -33,6 +33,7 @@ const workloads = {
   kubernetes: { load: { ...scenarios.find(({ id }) => id === '3-kubernetes')?.load, interval: '5m' } },
 };
 const sizes = /** @type {const} */ (['disk', 'log', 'memory', 'inUse']);
+const headings = ['disk', 'log', 'memory', 'in use', 'writes/s'];
 const rows = 12;
 /** The generator is stopped after an hour. */
 const minutesMax = 55;
@@ -59,6 +60,9 @@ const chosen = options.loads.split(',').map((name) => {
 const mibIn = async (path) =>
   Number.parseInt(await outputOf(['sh', '-c', 'du -sk "$0" 2>/dev/null; :', path]), 10) / 1024;
 
+/** @type {(member: Member) => Promise<number>} */
+const revisionOf = async (member) => (await member.metric('etcd_debugging_mvcc_current_revision', 60_000)) ?? 0;
+
 /**
  * @param {Member} member
  * @param {number} beganMs
@@ -70,6 +74,7 @@ async function sampleOf(member, beganMs) {
   if (inUseBytes === undefined || pid === undefined) throw new Error(`${member.program} does not answer`);
   return {
     seconds: (performance.now() - beganMs) / 1000,
+    revision: await revisionOf(member),
     disk: await mibIn(member.dataDir),
     log: await mibIn(join(member.dataDir, 'member', 'wal')),
     memory: residentMiB(String(pid)),
@@ -102,7 +107,7 @@ async function measure(program, { load, compactEveryMs }) {
     };
     let [compacted, failures] = [0, 0];
     const compact = async () => {
-      const revision = (await member.metric('etcd_debugging_mvcc_current_revision', 60_000)) ?? 0;
+      const revision = await revisionOf(member);
       if (revision <= compacted) return;
       await client.compact(revision).catch(() => failures++);
       compacted = revision;
@@ -124,7 +129,8 @@ async function measure(program, { load, compactEveryMs }) {
 }
 
 /**
- * The peaks of a part of the run, because each size rises and falls between two compactions.
+ * The peaks of a part of the run, because each size rises and falls between two compactions. The rate of writes
+ * comes last, because the sizes follow it.
  *
  * @param {readonly Sample[]} samples
  * @param {number} from A share of the run, as is `to`.
@@ -132,7 +138,10 @@ async function measure(program, { load, compactEveryMs }) {
  */
 function peaks(samples, from, to) {
   const inside = samples.filter((sample) => from * seconds < sample.seconds && sample.seconds <= to * seconds);
-  return sizes.map((size) => (inside.length > 0 ? Math.max(...inside.map((each) => each[size])).toFixed(0) : '-'));
+  const [first, last] = [inside[0], inside.at(-1)];
+  if (first === undefined || last === undefined || first === last) return headings.map(() => '-');
+  const rate = (last.revision - first.revision) / (last.seconds - first.seconds);
+  return [...sizes.map((size) => Math.max(...inside.map((each) => each[size]))), rate].map((cell) => cell.toFixed(0));
 }
 
 /** @type {(label: string, cells: readonly string[]) => void} */
@@ -152,7 +161,7 @@ function report(name, runs) {
   console.log(`\n${name}: peaks in MiB of ${programs.join(', then ')}. The disk includes the log.`);
   print(
     '',
-    runs.flatMap(() => ['disk', 'log', 'memory', 'in use']),
+    runs.flatMap(() => headings),
   );
   for (let row = 1; row <= rows; row++)
     printPart(`until ${Math.round((row * seconds) / rows)} s`, (row - 1) / rows, row / rows);

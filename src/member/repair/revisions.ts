@@ -39,7 +39,8 @@ export interface Revisions {
   readonly compacted: number;
 }
 
-export const endOfRevisions: Position = { main: Number.MAX_SAFE_INTEGER, sub: 0 };
+/** Peers read longer numbers in JSON as text, and would take the range for empty. */
+export const endOfRevisions: Position = { main: 10 ** 15 - 1, sub: 0 };
 export const compareRevisions = (a: Position, b: Position): number => a.main - b.main || a.sub - b.sub;
 export const successorOf = ({ main, sub }: Position): Position => ({ main, sub: sub + 1 });
 

@@ -1,0 +1,18 @@
+// Proves: a peer understands the range of the last block, which has no end.
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import { text } from '../../base/bytes.js';
+import type { ClusterId, MemberId } from '../../base/ids.js';
+import { parseJson } from '../../base/json.js';
+import { endOfRevisions, rangeIn, revisionsFrom } from './revisions.js';
+
+test('a range without an end reaches a peer unchanged', () => {
+  const range = { from: { main: 3, sub: 1 }, to: endOfRevisions };
+  const received: unknown[] = [];
+  const ask = revisionsFrom(
+    { ask: (_, { body }) => void received.push(rangeIn(parseJson(text(body)))) },
+    1n as ClusterId,
+  );
+  ask(2n as MemberId, range, () => {});
+  deepEqual(received, [range]);
+});

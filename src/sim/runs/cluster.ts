@@ -210,7 +210,9 @@ export class SimCluster {
         'clients that have been answered, and members at rest',
       );
     await answered();
-    await this.until(() => !this.#lacksSpace(), 'the end of all refusals for space');
+    // Members measure their free space once a second, and then tell each other.
+    const measuredMs = checker.mayLackSpace ? this.nowMs + 2000 : 0;
+    await this.until(() => this.nowMs >= measuredMs && !this.#lacksSpace(), 'the end of all refusals for space');
     await answered();
     await this.#probe();
     await answered();

@@ -1,6 +1,6 @@
 // Proves: where members do something by themselves that etcd does not, users gain from it. See `beside.js`.
 import { randomBytes } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createConnection, createServer } from 'node:net';
 import { Random } from '../../../dist/base/random.js';
 import { connect, persistently } from '../../../dist/client/index.js';
@@ -46,13 +46,17 @@ beside(
   'a write that was forwarded to a leader that hangs',
   { quorate: 'done', etcd: 'timed out' },
   async (t, program) => {
-    const cluster = await startThree(t, program);
+    // The write must leave after the leader has stopped, and before the follower gives it up.
+    const cluster = await startThree(t, program, ['--election-timeout=3000']);
     const leader = await cluster.leader();
     const client = await plainClient(
       t,
       cluster.members.find((member) => member !== leader),
     );
     leader.pause();
+    const tasks = `/proc/${leader.process.pid}/task`;
+    const isStopped = (task) => readFileSync(`${tasks}/${task}/stat`, 'utf8').includes(') T ');
+    await waitFor('the leader to stop', () => readdirSync(tasks).every(isStopped));
     return client.call(KV.method.put, { key: Buffer.from('key') }).then(
       () => 'done',
       ({ message }) => /timed out/.exec(message)?.[0] ?? message,

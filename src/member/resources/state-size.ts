@@ -38,6 +38,9 @@ export function stateFits(values: ValueStore, bytesMax: number): boolean {
   return fits();
 }
 
+/** Recent values are not on the disk yet. In a small database, that would pass for compression. */
+const unwrittenBytes = 8 << 20;
+
 /**
  * Estimates the size of `values` at which the state takes `stateBytesMax` or the disk is low, if further data is like
  * the present data.
@@ -45,7 +48,7 @@ export function stateFits(values: ValueStore, bytesMax: number): boolean {
 export function sizeAtRefusal(values: ValueStore, stateBytes: number, stateBytesMax: number): number {
   const sizeBytes = Math.max(1, values.sizeBytes());
   const perMemoryByte = Math.max(sizeBytes / Math.max(1, stateBytes), 1 / memoryPerStoredByte);
-  const perDiskByte = Math.max(1, sizeBytes / Math.max(1, values.diskBytes ?? sizeBytes));
+  const perDiskByte = Math.max(1, (sizeBytes + unwrittenBytes) / ((values.diskBytes ?? sizeBytes) + unwrittenBytes));
   const byMemory = Math.max(0, stateBytesMax - stateBytes) * perMemoryByte;
   const byDisk = (values.space?.growthBytes ?? Number.POSITIVE_INFINITY) * perDiskByte;
   return Math.min(Math.floor(sizeBytes + Math.min(byMemory, byDisk)), Number.MAX_SAFE_INTEGER);

@@ -23,7 +23,8 @@ export interface LiveCluster {
 
 export type History = readonly Chain[];
 
-export const severalClusters = 'this location contains backups of several clusters: choose one with --chain';
+export const severalClusters =
+  'this location contains backups of several clusters: choose one with --chain and a part of its name that the others lack';
 
 /** Returns the eligible histories, or an error message. It returns several only if they do not overlap in time. */
 export function eligibleHistories(all: readonly Chain[], { chain: part, cluster }: ClusterChoice): History[] | string {

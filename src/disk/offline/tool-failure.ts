@@ -33,7 +33,7 @@ export class NoRoom extends Error {
 export function requireRoom(folder: string, bytes: number): void {
   const free = freeBytesOf(folder);
   if (free >= bytes) return;
-  const sizes = `${printBytes(Math.ceil(bytes))}, but only ${printBytes(free)} is free`;
+  const sizes = `${printBytes(Math.ceil(bytes))}, but only ${printBytes(free)} is free besides what this command has already written`;
   throw new NoRoom(`no space left on device. The uncompressed data needs ${sizes}`);
 }
 

@@ -60,7 +60,7 @@ function summary(kind: keyof typeof summaries, values: Values, detail?: string):
 const quotaUsage = ({ member, sizeBytes, quotaBytes }: Detailed<'nearlyFull' | 'filling'>): string =>
   `The database of ${member.name} is using ${printBytes(sizeBytes)} of ${printBytes(quotaBytes)}.`;
 
-const partlyRestored = 'This happens when only some members are restored from a backup.';
+const partlyRestored = 'This happens when only some members are restored from a backup, or started with a new token.';
 const fasterDisk = 'Check what else is using the disk, or move the data to a faster one.';
 
 function linesOf(found: Detailed): Lines {

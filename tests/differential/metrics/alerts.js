@@ -29,6 +29,7 @@ ok(readFileSync(dashboardFile, 'utf8') === dashboardText, 'to update the dashboa
 const constant = new Set([
   'process_max_fds',
   'etcd_server_quota_backend_bytes',
+  'quorate_quota_unlimited',
   'quorate_heap_limit_bytes',
   'quorate_state_memory_budget_bytes',
   'etcd_debugging_mvcc_slow_watcher_total',

@@ -27,7 +27,7 @@ import { outcomeOf, surprisesOf } from './verdict.js';
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
-  options: { resume: { type: 'boolean' }, jobs: { type: 'string', default: '3' }, etcd: { type: 'boolean' } },
+  options: { resume: { type: 'boolean' }, jobs: { type: 'string', default: '2' }, etcd: { type: 'boolean' } },
 });
 const [suite = '', ...patterns] = positionals;
 const jobs = Number(options.jobs);

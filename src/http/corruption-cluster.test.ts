@@ -45,7 +45,7 @@ function checkerOf(few: MemoryCluster, peer: TestMember): CorruptionChecker {
   const { memberId, clusterId, requestTimeoutMs } = member;
   const asks = { memberId, clusterId, members, peers: peersOf(few), log: silentLogger, requestTimeoutMs };
   const compactionHashes = () => store.hashes.all;
-  return new CorruptionChecker({ ...asks, front: member, hashing: hashingOf(peer), compactionHashes });
+  return new CorruptionChecker({ ...asks, member, hashing: hashingOf(peer), compactionHashes });
 }
 
 const alarmsOf = ({ parts }: TestMember) =>

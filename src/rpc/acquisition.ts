@@ -183,7 +183,7 @@ export class Acquisition {
       if (refusal === undefined) step.done(store.revision);
       else step.failed(refusal);
     };
-    answers.front.readIndex({ confirmed, failed: (error) => step.failed(error) });
+    answers.member.readIndex({ confirmed, failed: (error) => step.failed(error) });
   }
 
   readUnder(prefix: Bytes, step: Step<number>): void {
@@ -239,10 +239,10 @@ export class Acquisition {
   }
 
   #propose(field: RequestField, bytes: Bytes, step: Step<Outcome>): void {
-    const { front, guard } = this.parts.answers;
+    const { member, guard } = this.parts.answers;
     const caller = guard.present(this.#caller);
     if (typeof caller === 'string') return step.failed(caller);
-    front.propose(field, bytes, 0, bytes.length, {
+    member.propose(field, bytes, 0, bytes.length, {
       caller,
       span: this.#call.span,
       mayRepeat: () => !this.#call.ended,

@@ -27,7 +27,7 @@ import { Writer } from '../wire/proto/writer.js';
 const keptBytesMax = 1 << 20;
 
 export class Answers {
-  readonly front: MemberApi;
+  readonly member: MemberApi;
   readonly guard: Guard;
   readonly internalLeases: InternalLeases;
   readonly header: ResponseHeader;
@@ -35,16 +35,16 @@ export class Answers {
   #writer = new Writer(4096);
 
   constructor(
-    front: MemberApi,
+    member: MemberApi,
     guard: Guard = openGuard,
     internalLeases = noInternalLeases,
     localLogins?: LocalLogins,
   ) {
-    this.front = front;
+    this.member = member;
     this.guard = guard;
     this.#localLogins = localLogins;
     this.internalLeases = internalLeases;
-    this.header = new ResponseHeader(front.clusterId, front.memberId);
+    this.header = new ResponseHeader(member.clusterId, member.memberId);
   }
 
   /** Returns the emptied buffer, and sets the header to `revision` and the current term. */
@@ -52,7 +52,7 @@ export class Answers {
     if (this.#writer.bytes.length > keptBytesMax) this.#writer = new Writer(4096);
     this.#writer.reset();
     this.header.revision = revision;
-    this.header.term = this.front.term;
+    this.header.term = this.member.term;
     return this.#writer;
   }
 
@@ -65,7 +65,7 @@ export class Answers {
 
   /** Refuses a call that requires a leader if there is none. Returns true if it was refused. */
   refusedWithoutLeader(call: Call): boolean {
-    if (this.front.leader === noMember && this.front.expectsLeader !== true && call.metadata('hasleader') === 'true') {
+    if (this.member.leader === noMember && this.member.expectsLeader !== true && call.metadata('hasleader') === 'true') {
       refuse(call, 'noLeader');
       return true;
     }

@@ -219,14 +219,14 @@ class AuthService {
    * from filling the log and from having passwords hashed.
    */
   #whenRoot<Response extends DescMessage>(reply: Reply<Response>, then: (caller: Caller) => void): void {
-    const { guard, front } = this.#answers;
+    const { guard, member } = this.#answers;
     const authorize = () => {
       const caller = reply.admitted('root');
       if (caller !== undefined) then(caller);
     };
     // The role may have been granted by an entry that this member has yet to apply.
     if (guard.isOpen) authorize();
-    else front.readIndex(whenConfirmed(reply, authorize));
+    else member.readIndex(whenConfirmed(reply, authorize));
   }
 
   #readMethod<Request extends DescMessage, Response extends DescMessage>(
@@ -243,7 +243,7 @@ class AuthService {
         if (refused === undefined) answer(message, reply);
         else reply.refuse(refused);
       };
-      this.#answers.front.readIndex(whenConfirmed(reply, read));
+      this.#answers.member.readIndex(whenConfirmed(reply, read));
     });
   }
 
@@ -252,7 +252,7 @@ class AuthService {
     const grows = growingFields.has(field) || (field === requestField.userChangePassword && bytes.length > 1024);
     if (grows && this.#resources?.refusesGrowth(bytes.length) === true) return reply.refuse('noSpace');
     const answer = whenApplied(reply, ({ revision }) => this.#answers.headerOnly(reply.call, revision));
-    this.#answers.front.propose(field, bytes, 0, bytes.length, answer);
+    this.#answers.member.propose(field, bytes, 0, bytes.length, answer);
   }
 
   #header() {

@@ -36,7 +36,7 @@ export function clusterMethods({ answers, members, changes }: ClusterParts): [st
   const path = (name: string) => `/etcdserverpb.Cluster/${name}`;
   const list = generatedMethod(answers, MemberListRequestSchema, MemberListResponseSchema, (request, reply) => {
     const answer = () => reply.answer({ header: header(), members: members.list().map(listed) });
-    if (request.linearizable) answers.front.readIndex(whenConfirmed(reply, answer));
+    if (request.linearizable) answers.member.readIndex(whenConfirmed(reply, answer));
     else answer();
   });
   const add = unguardedMethod(answers, MemberAddRequestSchema, MemberAddResponseSchema, (request, reply) => {

@@ -74,12 +74,12 @@ export function unguardedMethod<Request extends DescMessage, Response extends De
 }
 
 /** A header for the generated codecs. `revision` 0 leaves the field out, as in responses of the cluster service. */
-export function generatedHeader({ front }: Answers, revision = front.revision) {
+export function generatedHeader({ member }: Answers, revision = member.revision) {
   return {
-    clusterId: front.clusterId,
-    memberId: front.memberId,
+    clusterId: member.clusterId,
+    memberId: member.memberId,
     revision: BigInt(revision),
-    raftTerm: BigInt(front.term),
+    raftTerm: BigInt(member.term),
   };
 }
 

@@ -201,9 +201,9 @@ class TxnMethod extends WriteMethod {
     if (error !== undefined) return refuse(call, error);
     if (!this.#isOnlyRead(end - start)) return this.propose(call, bytes, start, end, false);
     if (call.span !== undefined) beginRequest(call.span, this.field, bytes, start, end);
-    const { front } = this.answers;
+    const { member } = this.answers;
     const beganMs = call.receivedMs;
-    const isNow = isSerializable(this.#request) || front.readsNow;
+    const isNow = isSerializable(this.#request) || member.readsNow;
     if (isNow && this.#isForbidden(call, this.#request)) return;
     const outcome = isNow ? this.#reads.runNow(this.#request) : undefined;
     if (outcome !== undefined && !isLarge(outcome)) return this.#answer(call, outcome, beganMs);
@@ -214,7 +214,7 @@ class TxnMethod extends WriteMethod {
     request.decode(kept, 0, kept.length);
     if (outcome !== undefined) return this.#answerLasting(call, request, outcome, beganMs);
     if (isNow) return this.#answerLater(call, request, beganMs);
-    front.readIndex(
+    member.readIndex(
       new PendingRead(call, () => {
         if (this.#isForbidden(call, request)) return;
         const found = this.#reads.runNow(request);
@@ -271,7 +271,7 @@ class TxnMethod extends WriteMethod {
   #answer(call: Call, outcome: Outcome, beganMs: number, permission?: CallPermission): void {
     new WriteReply(this.parts, call, false).applied(outcome, permission);
     this.#seconds ??= this.#counters.requestSeconds.of('ReadonlyTxn true');
-    const tookMs = this.answers.front.nowMs() - beganMs;
+    const tookMs = this.answers.member.nowMs() - beganMs;
     this.#seconds.observe(tookMs / 1000);
     this.#counters.recentReads.observe(tookMs);
   }

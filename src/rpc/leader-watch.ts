@@ -15,15 +15,15 @@ const missedChecksMax = 3;
 const sweepEvery = 1024;
 
 export class LeaderWatch {
-  readonly #front: Pick<MemberApi, 'leader' | 'expectsLeader'>;
+  readonly #member: Pick<MemberApi, 'leader' | 'expectsLeader'>;
   readonly #electionMs: number;
   #streams = new Map<Call, Method>();
   #sweepAt = sweepEvery;
   #checkAtMs = 0;
   #missedChecks = 0;
 
-  constructor(front: Pick<MemberApi, 'leader' | 'expectsLeader'>, electionMs: number) {
-    this.#front = front;
+  constructor(member: Pick<MemberApi, 'leader' | 'expectsLeader'>, electionMs: number) {
+    this.#member = member;
     this.#electionMs = electionMs;
   }
 
@@ -34,7 +34,7 @@ export class LeaderWatch {
   /** Registers a new stream; returns false if it was refused. */
   admit(call: Call, method: Method): boolean {
     if (call.metadata('hasleader') !== 'true') return true;
-    if (this.#front.leader === noMember && this.#front.expectsLeader !== true) {
+    if (this.#member.leader === noMember && this.#member.expectsLeader !== true) {
       refuse(call, 'noLeader');
       return false;
     }
@@ -51,7 +51,7 @@ export class LeaderWatch {
   tick(nowMs: number): void {
     if (nowMs < this.#checkAtMs) return;
     this.#checkAtMs = nowMs + this.#electionMs;
-    this.#missedChecks = this.#front.leader === noMember ? this.#missedChecks + 1 : 0;
+    this.#missedChecks = this.#member.leader === noMember ? this.#missedChecks + 1 : 0;
     if (this.#missedChecks < missedChecksMax) return;
     const streams = this.#streams;
     this.#streams = new Map();

@@ -79,7 +79,7 @@ class KeepAliveStream {
   #begin(renewal: Renewal): void {
     const { answers, lessor } = this.parts;
     this.#isUnauthorized = false;
-    renewal.revision = answers.front.revision;
+    renewal.revision = answers.member.revision;
     lessor.renew(answers.internalLeases.visible(renewal.id), renewal);
   }
 

@@ -73,7 +73,7 @@ function grantMethod(parts: LeaseParts): Method {
       const header = generatedHeader(answers, outcome.revision);
       if (outcome.kind === 'leaseGrant') reply.answer({ header, ID: outcome.id, TTL: BigInt(outcome.ttlSeconds) });
     });
-    answers.front.propose(requestField.leaseGrant, bytes, 0, bytes.length, answer);
+    answers.member.propose(requestField.leaseGrant, bytes, 0, bytes.length, answer);
   });
 }
 
@@ -88,7 +88,7 @@ function revokeMethod({ answers }: LeaseParts): Method {
     const answer = whenApplied(reply, (outcome) =>
       reply.answer({ header: generatedHeader(answers, outcome.revision) }),
     );
-    answers.front.propose(requestField.leaseRevoke, bytes, 0, bytes.length, answer);
+    answers.member.propose(requestField.leaseRevoke, bytes, 0, bytes.length, answer);
   });
 }
 
@@ -110,7 +110,7 @@ function timeToLiveMethod(parts: LeaseParts): Method {
           answered(found) {
             // Permissions may have changed while the leader was asked.
             if (request.keys && !guard.isOpen && guard.revision !== revision) return reply.refuse('authOldRevision');
-            const writer = answers.begin(answers.front.revision);
+            const writer = answers.begin(answers.member.revision);
             answers.header.write(writer);
             const isLarge = found.keys.length > partBytes;
             writeLeaseTimeToLive(writer, id, isLarge ? { ...found, keys: noBytes } : found);
@@ -156,7 +156,7 @@ function leasesMethod({ answers, store, deadlines, taskQueue }: LeaseParts): Met
       list,
       (listed) => {
         if (typeof listed === 'string') return reply.refuse(listed);
-        const writer = answers.begin(answers.front.revision);
+        const writer = answers.begin(answers.member.revision);
         answers.header.write(writer);
         writer.raw(listed.bytes, 0, listed.at);
         reply.call.reply(writer.bytes, 0, writer.at);

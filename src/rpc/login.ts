@@ -41,7 +41,7 @@ export function loginMethods(parts: LoginParts): [string, Method][] {
     unguardedMethod(answers, AuthenticateRequestSchema, AuthenticateResponseSchema, ({ name, password }, reply) => {
       const login = new Login(parts, reply, { name, password, isLocal });
       if (isLocal) login.checkPassword();
-      else answers.front.readIndex(whenConfirmed(reply, () => login.checkPassword()));
+      else answers.member.readIndex(whenConfirmed(reply, () => login.checkPassword()));
     });
   return [
     ['/etcdserverpb.Auth/Authenticate', method(false)],
@@ -103,7 +103,7 @@ class Login {
     const login = create(InternalAuthenticateRequestSchema, { name: this.#name, simpleToken: tokens.secret() });
     const bytes = toBinary(InternalAuthenticateRequestSchema, login);
     const answer = whenApplied(this.#reply, (outcome) => this.#applied(outcome, checkedHash));
-    answers.front.propose(requestField.authenticate, bytes, 0, bytes.length, answer);
+    answers.member.propose(requestField.authenticate, bytes, 0, bytes.length, answer);
   }
 
   #applied(outcome: Outcome, checkedHash: string | undefined): void {

@@ -61,7 +61,7 @@ export function maintenanceMethods(
   maintenance: StoreMaintenance,
   listener: DefragListener,
 ): [string, Method][] {
-  const { front } = answers;
+  const { member } = answers;
   const path = (name: string) => `/etcdserverpb.Maintenance/${name}`;
   return [
     [
@@ -70,7 +70,7 @@ export function maintenanceMethods(
         if (reply.admitted(request.action === AlarmAction.GET ? 'user' : undefined) === undefined) return;
         if (AlarmAction[request.action] === undefined) return reply.refuse('unknownAlarmAction');
         const bytes = toBinary(AlarmRequestSchema, request);
-        front.propose(
+        member.propose(
           requestField.alarm,
           bytes,
           0,
@@ -129,7 +129,7 @@ function reportedQuota(request: StatusRequest, maintenance: StoreMaintenance): n
 }
 
 function status(request: StatusRequest, answers: Answers, maintenance: StoreMaintenance) {
-  const { front } = answers;
+  const { member } = answers;
   return {
     header: generatedHeader(answers),
     version: apiVersion,
@@ -138,21 +138,21 @@ function status(request: StatusRequest, answers: Answers, maintenance: StoreMain
     dbSize: BigInt(maintenance.sizeBytes()),
     dbSizeInUse: BigInt(Math.floor(maintenance.sizeInUseBytes())),
     dbSizeQuota: BigInt(reportedQuota(request, maintenance)),
-    leader: front.leader,
+    leader: member.leader,
     raftIndex: BigInt(maintenance.raftIndex),
     raftAppliedIndex: BigInt(maintenance.appliedIndex),
-    raftTerm: BigInt(front.term),
-    errors: faults(front, maintenance.alarms),
+    raftTerm: BigInt(member.term),
+    errors: faults(member, maintenance.alarms),
     downgradeInfo: maintenance.downgrade,
   };
 }
 
 /** Errors in etcd's format: `memberID:<decimal> alarm:NOSPACE `. An id of 0 is left out. */
-function faults(front: MemberApi, alarms: AlarmStore): string[] {
-  const missing = front.leader === noMember ? [errors.noLeader.text] : [];
+function faults(member: MemberApi, alarms: AlarmStore): string[] {
+  const missing = member.leader === noMember ? [errors.noLeader.text] : [];
   const raised = alarms.list(AlarmType.NONE).map(({ memberId, alarm }) => {
-    const member = memberId === noMember ? '' : `memberID:${memberId} `;
-    return `${member}alarm:${AlarmType[alarm] ?? alarm}`;
+    const prefix = memberId === noMember ? '' : `memberID:${memberId} `;
+    return `${prefix}alarm:${AlarmType[alarm] ?? alarm}`;
   });
   return [...missing, ...raised];
 }

@@ -60,8 +60,8 @@ export class RangeStreamMethod implements Method {
     call.span?.child('range_streaming', rangeStreamAttributes(request));
     const stream = new RangeStream(call, request, this.#parts);
     call.state = stream;
-    if (request.serializable || answers.front.readsNow) taskQueue.wake(stream);
-    else answers.front.readIndex(stream);
+    if (request.serializable || answers.member.readsNow) taskQueue.wake(stream);
+    else answers.member.readIndex(stream);
   }
 
   drained(call: Call): void {
@@ -219,7 +219,7 @@ class RangeStream implements BackgroundTask, ReadWaiter {
   #writeHeader(): void {
     const { answers } = this.#parts;
     answers.header.revision = this.#headerRevision;
-    answers.header.term = answers.front.term;
+    answers.header.term = answers.member.term;
     answers.header.write(this.#chunk);
   }
 

@@ -35,7 +35,7 @@ export class RangeMethod implements Method {
   readonly kind = 'unary';
   readonly #parts: RangeParts;
   readonly #answers: Answers;
-  readonly #front: MemberApi;
+  readonly #member: MemberApi;
   readonly #store: Store;
   readonly #request = new RangeRequest();
   readonly #requestSeconds: Histogram;
@@ -47,7 +47,7 @@ export class RangeMethod implements Method {
     this.#requestSeconds = parts.counters.requestSeconds.of('Range true');
     this.#rangeSeconds = parts.counters.rangeSeconds.of('true');
     this.#answers = parts.answers;
-    this.#front = parts.answers.front;
+    this.#member = parts.answers.member;
     this.#store = parts.store;
     this.#cursor = new RangeCursor(parts.store);
   }
@@ -61,7 +61,7 @@ export class RangeMethod implements Method {
     if (error !== undefined) return refuse(call, error);
     if (call.span !== undefined) beginRequest(call.span, requestField.range, bytes, start, end);
     const beganMs = call.receivedMs;
-    if (request.serializable || this.#front.readsNow) return this.#answerTimed(call, request, beganMs);
+    if (request.serializable || this.#member.readsNow) return this.#answerTimed(call, request, beganMs);
     const kept = bytes.slice(start, end);
     call.state = kept;
     const read = () => {
@@ -70,7 +70,7 @@ export class RangeMethod implements Method {
     };
     // All reads of a round are confirmed at once, and a list may take a millisecond.
     const shares = isPlainGet(request) ? undefined : this.#parts.shares;
-    this.#front.readIndex(new PendingRead(call, shares === undefined ? read : () => shares.continueRead(call, read)));
+    this.#member.readIndex(new PendingRead(call, shares === undefined ? read : () => shares.continueRead(call, read)));
   }
 
   drained(call: Call): void {
@@ -92,7 +92,7 @@ export class RangeMethod implements Method {
     }
     this.#store.counters.ranges++;
     const error = this.#answer(call, request);
-    const tookMs = this.#front.nowMs() - beganMs;
+    const tookMs = this.#member.nowMs() - beganMs;
     const seconds = tookMs / 1000;
     if (error !== undefined) {
       const { counters } = this.#parts;

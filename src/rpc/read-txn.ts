@@ -47,7 +47,7 @@ export class ReadTxns {
   runNow(request: TxnRequest): Outcome | undefined {
     const { kv, answers } = this.#parts;
     const { budget } = kv;
-    const { turns } = answers.front;
+    const { turns } = answers.member;
     if (turns !== this.#turns) this.#left = sliceCost;
     this.#turns = turns;
     const mayCost = Math.max(smallCost, this.#left);

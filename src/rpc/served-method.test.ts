@@ -74,15 +74,15 @@ class Reader {
 }
 
 function served(kind: Method['kind'] = 'bidi') {
-  const front = { leader: one };
-  const leaders = new LeaderWatch(front, 1000);
+  const raft = { leader: one };
+  const leaders = new LeaderWatch(raft, 1000);
   const store = new Store();
   const seen = new Seen(kind);
   const waiting = new Waiting();
   const guard = new Logins();
   const member = new Reader();
   return {
-    front,
+    raft,
     leaders,
     store,
     seen,
@@ -112,18 +112,18 @@ function served(kind: Method['kind'] = 'bidi') {
 }
 
 test('only streams that require a leader end, after three checks in a row without one', () => {
-  const { front, leaders, seen, method } = served();
+  const { raft, leaders, seen, method } = served();
   const careful = new RecordingCall(method, '/w', { hasleader: 'true' });
   const careless = new RecordingCall(method, '/w');
   const gone = new RecordingCall(method, '/w', { hasleader: 'true' });
   gone.cancel();
   equal(leaders.streams, 1);
   leaders.tick(0);
-  front.leader = noMember;
+  raft.leader = noMember;
   for (const nowMs of [500, 1000, 1900, 2000]) leaders.tick(nowMs);
-  front.leader = one;
+  raft.leader = one;
   leaders.tick(3000);
-  front.leader = noMember;
+  raft.leader = noMember;
   for (const nowMs of [4000, 5000]) leaders.tick(nowMs);
   equal(careful.status, undefined);
   leaders.tick(6000);
@@ -134,8 +134,8 @@ test('only streams that require a leader end, after three checks in a row withou
 });
 
 test('a stream that requires a leader is refused if there is none', () => {
-  const { front, seen, method } = served();
-  front.leader = noMember;
+  const { raft, seen, method } = served();
+  raft.leader = noMember;
   deepEqual(new RecordingCall(method, '/w', { hasleader: 'true' }).status, noLeader);
   equal(new RecordingCall(method, '/w').status, undefined);
   deepEqual(seen.told, ['open']);

@@ -21,29 +21,29 @@ import { Writer } from '../wire/proto/writer.js';
 export const invalidWatchId = -1;
 
 export class WatchAnswers {
-  readonly #front: MemberApi;
+  readonly #member: MemberApi;
   readonly #counters: ServerCounters;
   readonly #header: ResponseHeader;
   readonly #head = new Writer(128);
   /** Responses of at least this size are split for watchers that asked for fragments. */
   readonly #fragmentBytes: number;
 
-  constructor(front: MemberApi, fragmentBytes: number, counters = new ServerCounters()) {
-    this.#front = front;
+  constructor(member: MemberApi, fragmentBytes: number, counters = new ServerCounters()) {
+    this.#member = member;
     this.#counters = counters;
-    this.#header = new ResponseHeader(front.clusterId, front.memberId);
+    this.#header = new ResponseHeader(member.clusterId, member.memberId);
     this.#fragmentBytes = fragmentBytes;
   }
 
   /** Sends a response without events: created, canceled or progress. */
   control(call: Call, revision: number, watchId: Int64, flags: WatchFlags): void {
-    const beganMs = this.#front.nowMs();
+    const beganMs = this.#member.nowMs();
     const head = this.#begin(revision);
     writeWatchControl(head, this.#header, watchId, flags);
     call.send(head.bytes, 0, head.at);
     const { watchControlSeconds, watchProgressSeconds } = this.#counters;
     const seconds = flags.created || flags.canceled ? watchControlSeconds : watchProgressSeconds;
-    seconds.observe((this.#front.nowMs() - beganMs) / 1000);
+    seconds.observe((this.#member.nowMs() - beganMs) / 1000);
   }
 
   events(call: Call, watcher: Watcher, batch: EventBatch): void {
@@ -90,7 +90,7 @@ export class WatchAnswers {
 
   #begin(revision: number): Writer {
     this.#header.revision = revision;
-    this.#header.term = this.#front.term;
+    this.#header.term = this.#member.term;
     this.#head.reset();
     return this.#head;
   }

@@ -29,7 +29,7 @@ class Server {
   constructor(maxRequestBytes = 1_572_864) {
     this.history.listener = this.hub;
     const { history } = this;
-    const front: Partial<MemberApi> = {
+    const member: Partial<MemberApi> = {
       clusterId: 0xc1n as ClusterId,
       memberId: 0xa2n as MemberId,
       term: 7,
@@ -40,7 +40,7 @@ class Server {
     };
     const parts = { hub: this.hub, random: (below: number) => below - 1 };
     const options = { maxRequestBytes, progressNotifyMs: 1000 };
-    this.method = new WatchMethod({ ...parts, answers: new Answers(front as MemberApi, this.guard) }, options);
+    this.method = new WatchMethod({ ...parts, answers: new Answers(member as MemberApi, this.guard) }, options);
   }
 
   put(key: string, value: string): void {

@@ -125,7 +125,7 @@ class ClientWatch implements WatchSink {
 export class WatchMethod implements Method {
   readonly kind = 'bidi';
   readonly standing = true;
-  readonly #front: MemberApi;
+  readonly #member: MemberApi;
   readonly #hub: WatchHub;
   readonly #parts: WatchParts;
   readonly #watcherBytes: () => number;
@@ -135,12 +135,12 @@ export class WatchMethod implements Method {
   readonly #request = new WatchRequest();
 
   constructor(parts: WatchParts, options: WatchOptions) {
-    this.#front = parts.answers.front;
+    this.#member = parts.answers.member;
     this.#hub = parts.hub;
     this.#parts = parts;
     this.#watcherBytes = options.watcherBytes ?? (() => Number.POSITIVE_INFINITY);
     this.#progressNotifyMs = Math.max(options.progressNotifyMs, progressNotifyMinMs);
-    this.#answers = new WatchAnswers(this.#front, options.maxRequestBytes + overheadBytes, parts.counters);
+    this.#answers = new WatchAnswers(this.#member, options.maxRequestBytes + overheadBytes, parts.counters);
   }
 
   open(call: Call): void {
@@ -150,7 +150,7 @@ export class WatchMethod implements Method {
       this.#answers,
       this.#hub,
       this.#parts.answers.guard,
-      this.#nextProgressMs(this.#front.nowMs()),
+      this.#nextProgressMs(this.#member.nowMs()),
     );
     call.state = client;
     this.#clients.add(client);
@@ -175,12 +175,12 @@ export class WatchMethod implements Method {
         if (this.#hub.cancel(client.stream, union.watchId)) {
           client.spans.get(union.watchId)?.end();
           client.spans.delete(union.watchId);
-          this.#answers.control(call, this.#front.revision, union.watchId, { canceled: true });
+          this.#answers.control(call, this.#member.revision, union.watchId, { canceled: true });
         }
         break;
       case 'progress':
         if (this.#hub.areAllCurrent(client.stream)) {
-          this.#answers.control(call, this.#front.revision, invalidWatchId, {});
+          this.#answers.control(call, this.#member.revision, invalidWatchId, {});
         }
         break;
       case 'none':
@@ -221,7 +221,7 @@ export class WatchMethod implements Method {
       for (const watcher of client.stream.watchers.values()) {
         if (!watcher.progressNotify) continue;
         const isDue = watcher.quiet && this.#hub.isCurrent(watcher) && client.call.writable;
-        if (isDue) this.#answers.control(client.call, this.#front.revision, watcher.id, {});
+        if (isDue) this.#answers.control(client.call, this.#member.revision, watcher.id, {});
         watcher.quiet = true;
       }
     }
@@ -263,7 +263,7 @@ export class WatchMethod implements Method {
       const { id } = watched.watcher;
       const { span } = client.call;
       if (span !== undefined) client.spans.set(id, span.child('watch', watchAttributes(key, request)));
-      this.#answers.control(client.call, this.#front.revision, id, { created: true });
+      this.#answers.control(client.call, this.#member.revision, id, { created: true });
     } else {
       this.#refuse(client, errors[watched.error].text);
     }
@@ -284,7 +284,7 @@ export class WatchMethod implements Method {
 
   #refuse(client: ClientWatch, cancelReason: string): void {
     const flags = { created: true, canceled: true, cancelReason };
-    this.#answers.control(client.call, this.#front.revision, invalidWatchId, flags);
+    this.#answers.control(client.call, this.#member.revision, invalidWatchId, flags);
   }
 }
 

@@ -106,13 +106,13 @@ export abstract class WriteMethod implements Method {
   readonly kind = 'unary';
   protected readonly parts: WriteParts;
   protected readonly answers: Answers;
-  readonly #front: MemberApi;
+  readonly #member: MemberApi;
   protected abstract readonly field: RequestField;
 
   constructor(parts: WriteParts) {
     this.parts = parts;
     this.answers = parts.answers;
-    this.#front = parts.answers.front;
+    this.#member = parts.answers.member;
   }
 
   protected abstract decode(bytes: Bytes, start: number, end: number): DecodeFailure;
@@ -162,7 +162,7 @@ export abstract class WriteMethod implements Method {
     if (this.answers.callerOf(call) === undefined) return;
     const { alarms } = this.parts;
     const decide = () => (alarms?.noSpace ? refuse(call, 'noSpace') : this.message(call, bytes, 0, bytes.length));
-    this.#front.readIndex(new PendingRead(call, decide));
+    this.#member.readIndex(new PendingRead(call, decide));
   }
 
   drained(call: Call): void {
@@ -181,6 +181,6 @@ export abstract class WriteMethod implements Method {
   protected propose(call: Call, bytes: Bytes, start: number, end: number, physical: boolean): void {
     const caller = this.answers.callerOf(call);
     if (caller === undefined) return;
-    this.#front.propose(this.field, bytes, start, end, new WriteReply(this.parts, call, physical, caller));
+    this.#member.propose(this.field, bytes, start, end, new WriteReply(this.parts, call, physical, caller));
   }
 }

@@ -170,7 +170,7 @@ function corruptionChecker({ member, members, peers, log, store }: Assembled, ha
   const { memberId, clusterId, requestTimeoutMs } = member;
   const compactionHashes = () => store.hashes.all;
   const asks = { memberId, clusterId, members, peers, log, requestTimeoutMs };
-  return new CorruptionChecker({ ...asks, front: member, hashing, compactionHashes });
+  return new CorruptionChecker({ ...asks, member, hashing, compactionHashes });
 }
 
 export function lessorOf(
@@ -179,7 +179,7 @@ export function lessorOf(
 ): Lessor {
   const { requestTimeoutMs } = member;
   const leadsHere = () => deadlines.leading;
-  const leader = new PeerLessor({ front: member, peers, taskQueue, requestTimeoutMs, leadsHere });
+  const leader = new PeerLessor({ member, peers, taskQueue, requestTimeoutMs, leadsHere });
   const lessor = new Lessor({
     taskQueue,
     store: leases,

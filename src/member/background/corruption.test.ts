@@ -51,7 +51,7 @@ class Cluster {
       requestTimeoutMs: 7000,
       hashing: { hashKv: (_revision, done) => done(this.#next()) },
       compactionHashes: () => this.hashes,
-      front: {
+      member: {
         readIndex: (waiter) => waiter.confirmed(),
         propose: (_field, bytes) => this.alarms.push(fromBinary(AlarmRequestSchema, bytes).memberID),
       },

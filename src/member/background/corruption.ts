@@ -29,7 +29,7 @@ import type { HashKvAnswer, KvHashing } from './kv-hashing.js';
 import { askPeerHashes, type PeerHashAnswer, type PeerHashParts } from './peer-hashes.js';
 
 export interface CorruptionParts extends PeerHashParts {
-  readonly front: Pick<MemberApi, 'readIndex' | 'propose'>;
+  readonly member: Pick<MemberApi, 'readIndex' | 'propose'>;
   readonly hashing: KvHashing;
   /** The hashes that finished compactions have left. */
   compactionHashes(): readonly KvHash[];
@@ -109,11 +109,11 @@ export class CorruptionChecker {
    * completed.
    */
   checkNow(done: (fault: string | undefined) => void): void {
-    const { hashing, front } = this.#parts;
+    const { hashing, member } = this.#parts;
     hashing.hashKv(0, (first) => {
       if (!first.ok) return done(errors[first.error].text);
       askPeerHashes(this.#parts, first.revision, (peers) => {
-        front.readIndex({
+        member.readIndex({
           confirmed: () =>
             hashing.hashKv(0, (second) => {
               if (!second.ok) return done(errors[second.error].text);
@@ -292,7 +292,7 @@ export class CorruptionChecker {
   #raise(memberID: MemberId): void {
     const request = { memberID, action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT };
     const bytes = toBinary(AlarmRequestSchema, create(AlarmRequestSchema, request));
-    this.#parts.front.propose(requestField.alarm, bytes, 0, bytes.length, {
+    this.#parts.member.propose(requestField.alarm, bytes, 0, bytes.length, {
       applied() {},
       failed: (error) => this.#parts.log.warn('failed to raise the CORRUPT alarm', { error: errors[error].text }),
     });

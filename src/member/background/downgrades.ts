@@ -21,13 +21,13 @@ import { type Ended, proposeOwn } from './own-requests.js';
 import { askVersions, type VersionParts } from './server-versions.js';
 
 export class Downgrades {
-  readonly #front: MemberApi;
+  readonly #member: MemberApi;
   readonly #members: MembershipStore;
   readonly #parts: VersionParts;
 
   constructor(parts: VersionParts) {
     this.#parts = parts;
-    this.#front = parts.member;
+    this.#member = parts.member;
     this.#members = parts.members;
   }
 
@@ -68,7 +68,7 @@ export class Downgrades {
         if (decision.kind !== 'set') return ended(undefined);
         const request = create(ClusterVersionSetRequestSchema, { ver: decision.version });
         proposeOwn(
-          this.#front,
+          this.#member,
           requestField.clusterVersionSet,
           toBinary(ClusterVersionSetRequestSchema, request),
           ended,
@@ -88,12 +88,12 @@ export class Downgrades {
 
   /** Waits until this member has caught up with the leader, because its state may be stale. */
   #confirmed(ended: Ended, act: () => void): void {
-    this.#front.readIndex({ confirmed: act, failed: (error: ErrorName) => ended(error) });
+    this.#member.readIndex({ confirmed: act, failed: (error: ErrorName) => ended(error) });
   }
 
   #set(request: { readonly enabled: boolean; readonly ver?: string }, ended: Ended): void {
     const bytes = toBinary(DowngradeInfoSetRequestSchema, create(DowngradeInfoSetRequestSchema, request));
-    proposeOwn(this.#front, requestField.downgradeInfoSet, bytes, ended);
+    proposeOwn(this.#member, requestField.downgradeInfoSet, bytes, ended);
   }
 }
 

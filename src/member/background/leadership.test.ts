@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { ReadWaiter } from '../member-api.js';
 import { Leadership } from './leadership.js';
 
-class Front {
+class FakeMember {
   clockMs = 0;
   isLeader = true;
   isHandingOver = false;
@@ -31,60 +31,60 @@ class Front {
 }
 
 test('a confirmation is valid from the moment of the question', () => {
-  const front = new Front();
-  equal(front.leadership.isSure, false);
-  front.ask('a');
-  front.clockMs = 500;
-  front.ask('b');
-  front.rounds.shift()?.confirmed();
-  front.clockMs = 799;
-  front.ask('c');
-  equal(front.rounds.length, 1);
-  front.clockMs = 800;
-  equal(front.leadership.isSure, false);
-  front.rounds.shift()?.confirmed();
-  front.clockMs = 1299;
-  equal(front.leadership.isSure, true);
-  front.clockMs = 1300;
-  front.ask('d');
-  front.rounds.shift()?.failed('timeout');
-  deepEqual(front.told, ['a yes', 'c yes', 'b yes', 'd notPrimaryLessor']);
+  const member = new FakeMember();
+  equal(member.leadership.isSure, false);
+  member.ask('a');
+  member.clockMs = 500;
+  member.ask('b');
+  member.rounds.shift()?.confirmed();
+  member.clockMs = 799;
+  member.ask('c');
+  equal(member.rounds.length, 1);
+  member.clockMs = 800;
+  equal(member.leadership.isSure, false);
+  member.rounds.shift()?.confirmed();
+  member.clockMs = 1299;
+  equal(member.leadership.isSure, true);
+  member.clockMs = 1300;
+  member.ask('d');
+  member.rounds.shift()?.failed('timeout');
+  deepEqual(member.told, ['a yes', 'c yes', 'b yes', 'd notPrimaryLessor']);
 });
 
 test('a deposed leader is not confirmed, and a late answer to an old question does not count for long', () => {
-  const front = new Front();
-  front.ask('a');
-  front.clockMs = 5000;
-  front.rounds.shift()?.confirmed();
-  equal(front.leadership.isSure, false);
-  front.ask('b');
-  front.isLeader = false;
-  front.rounds.shift()?.confirmed();
-  deepEqual(front.told, ['a yes', 'b notPrimaryLessor']);
+  const member = new FakeMember();
+  member.ask('a');
+  member.clockMs = 5000;
+  member.rounds.shift()?.confirmed();
+  equal(member.leadership.isSure, false);
+  member.ask('b');
+  member.isLeader = false;
+  member.rounds.shift()?.confirmed();
+  deepEqual(member.told, ['a yes', 'b notPrimaryLessor']);
 });
 
 test('once a transfer has begun, the leader asks every time until the next term', () => {
-  const front = new Front();
-  front.ask('a');
-  front.rounds.shift()?.confirmed();
-  equal(front.leadership.isSure, true);
-  front.isHandingOver = true;
-  equal(front.leadership.isSure, false);
-  front.leadership.tick();
-  front.isHandingOver = false;
-  front.ask('b');
-  front.rounds.shift()?.confirmed();
-  equal(front.leadership.isSure, false);
-  front.term = 6;
-  front.ask('c');
-  deepEqual(front.told, ['a yes', 'b yes', 'c yes']);
-  front.clockMs = 900;
-  equal(front.leadership.isSure, false);
+  const member = new FakeMember();
+  member.ask('a');
+  member.rounds.shift()?.confirmed();
+  equal(member.leadership.isSure, true);
+  member.isHandingOver = true;
+  equal(member.leadership.isSure, false);
+  member.leadership.tick();
+  member.isHandingOver = false;
+  member.ask('b');
+  member.rounds.shift()?.confirmed();
+  equal(member.leadership.isSure, false);
+  member.term = 6;
+  member.ask('c');
+  deepEqual(member.told, ['a yes', 'b yes', 'c yes']);
+  member.clockMs = 900;
+  equal(member.leadership.isSure, false);
 });
 
 test('a member that knows that it does not lead asks nobody', () => {
-  const front = new Front();
-  front.isLeader = false;
-  front.ask('a');
-  deepEqual([front.told, front.rounds], [['a notPrimaryLessor'], []]);
+  const member = new FakeMember();
+  member.isLeader = false;
+  member.ask('a');
+  deepEqual([member.told, member.rounds], [['a notPrimaryLessor'], []]);
 });

@@ -15,7 +15,7 @@
  */
 import type { MemberApi, ReadWaiter } from '../member-api.js';
 
-export interface LeadershipFront extends Pick<MemberApi, 'isLeader' | 'nowMs' | 'readIndex' | 'term'> {
+export interface LeadershipMember extends Pick<MemberApi, 'isLeader' | 'nowMs' | 'readIndex' | 'term'> {
   readonly isHandingOver: boolean;
 }
 
@@ -28,7 +28,7 @@ export interface LeadershipTimes {
 }
 
 export class Leadership {
-  readonly #front: LeadershipFront;
+  readonly #member: LeadershipMember;
   readonly #holdsMs: number;
   /** When the newest successful question was asked. */
   #provenMs = Number.NEGATIVE_INFINITY;
@@ -37,37 +37,37 @@ export class Leadership {
   #handingOverTerm = 0;
   readonly #waiting = new Set<{ readonly waiter: ReadWaiter }>();
 
-  constructor(front: LeadershipFront, { heartbeatMs, electionMs }: LeadershipTimes) {
-    this.#front = front;
+  constructor(member: LeadershipMember, { heartbeatMs, electionMs }: LeadershipTimes) {
+    this.#member = member;
     this.#holdsMs = electionMs - ticksUncertain * heartbeatMs;
   }
 
   /** True if this member, provided that it leads, certainly still does. `whenSure` then confirms at once. */
   get isSure(): boolean {
-    const front = this.#front;
-    if (front.isHandingOver || front.term === this.#handingOverTerm) return false;
-    return front.nowMs() - this.#provenMs < this.#holdsMs;
+    const member = this.#member;
+    if (member.isHandingOver || member.term === this.#handingOverTerm) return false;
+    return member.nowMs() - this.#provenMs < this.#holdsMs;
   }
 
   /** Must be called once per heartbeat interval. A transfer takes longer than that, or it ends the term. */
   tick(): void {
-    if (this.#front.isHandingOver) this.#handingOverTerm = this.#front.term;
+    if (this.#member.isHandingOver) this.#handingOverTerm = this.#member.term;
   }
 
   /** Confirms if this member still led after the call, or if it cannot have been deposed yet. Otherwise, it fails. */
   whenSure(waiter: ReadWaiter): void {
     if (this.isSure) return waiter.confirmed();
-    if (!this.#front.isLeader) return waiter.failed('notPrimaryLessor');
-    const askedMs = this.#front.nowMs();
+    if (!this.#member.isLeader) return waiter.failed('notPrimaryLessor');
+    const askedMs = this.#member.nowMs();
     const question = { waiter };
     this.#waiting.add(question);
     const confirmed = () => {
       if (!this.#waiting.delete(question)) return;
-      if (!this.#front.isLeader) return waiter.failed('notPrimaryLessor');
+      if (!this.#member.isLeader) return waiter.failed('notPrimaryLessor');
       this.#provenMs = Math.max(this.#provenMs, askedMs);
       waiter.confirmed();
     };
-    this.#front.readIndex({
+    this.#member.readIndex({
       // Applying waits for this member's disk, and says nothing about who leads.
       leaderConfirmed: confirmed,
       confirmed,

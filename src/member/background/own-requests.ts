@@ -9,8 +9,8 @@ import type { MemberApi } from '../member-api.js';
 /** Called with the error if the request was refused or failed, and otherwise with undefined. */
 export type Ended = (error: ErrorName | undefined) => void;
 
-export function proposeOwn(front: Pick<MemberApi, 'propose'>, field: RequestField, bytes: Bytes, ended: Ended): void {
-  front.propose(field, bytes, 0, bytes.length, {
+export function proposeOwn(member: Pick<MemberApi, 'propose'>, field: RequestField, bytes: Bytes, ended: Ended): void {
+  member.propose(field, bytes, 0, bytes.length, {
     applied: (outcome: Outcome) => ended(outcome.kind === 'refused' ? outcome.error : undefined),
     failed: ended,
   });

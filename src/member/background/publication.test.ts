@@ -8,7 +8,7 @@ import { silentLogger } from '../../base/logger.js';
 import type { ProposalWaiter } from '../member-api.js';
 import { Publication } from './publication.js';
 
-class Front {
+class FakeMember {
   readonly memberId = 1n as MemberId;
   readonly clusterId = 1n as ClusterId;
   readonly requestTimeoutMs = 7000;
@@ -25,90 +25,90 @@ class Front {
 }
 
 function begin() {
-  const front = new Front();
-  const publication = new Publication({ name: 'a', clientUrls: [] }, front, silentLogger);
+  const member = new FakeMember();
+  const publication = new Publication({ name: 'a', clientUrls: [] }, member, silentLogger);
   const told: string[] = [];
   publication.whenDone(() => told.push('done'));
-  return { front, publication, told };
+  return { member, publication, told };
 }
 
 test('each leader is asked once, and the callback runs once', () => {
-  const { front, publication, told } = begin();
+  const { member, publication, told } = begin();
   publication.tick();
-  equal(front.asked.length, 0);
-  front.leads(2n, 2);
+  equal(member.asked.length, 0);
+  member.leads(2n, 2);
   publication.tick();
   publication.tick();
-  equal(front.asked.length, 1);
-  front.leads(3n, 3);
+  equal(member.asked.length, 1);
+  member.leads(3n, 3);
   publication.tick();
-  equal(front.asked.length, 2);
-  front.asked[0]?.failed('timeout');
+  equal(member.asked.length, 2);
+  member.asked[0]?.failed('timeout');
   publication.tick();
-  equal(front.asked.length, 2, 'the next leader has already been asked');
-  front.asked[1]?.applied({ kind: 'done', revision: 1 });
-  front.leads(2n, 4);
+  equal(member.asked.length, 2, 'the next leader has already been asked');
+  member.asked[1]?.applied({ kind: 'done', revision: 1 });
+  member.leads(2n, 4);
   publication.tick();
-  deepEqual([publication.done, told, front.asked.length], [true, ['done'], 2]);
+  deepEqual([publication.done, told, member.asked.length], [true, ['done'], 2]);
 });
 
 test('a proposal to the previous leader counts if it is applied after all', () => {
-  const { front, publication, told } = begin();
-  front.leads(2n, 2);
+  const { member, publication, told } = begin();
+  member.leads(2n, 2);
   publication.tick();
-  front.leads(3n, 3);
+  member.leads(3n, 3);
   publication.tick();
-  front.asked[0]?.applied({ kind: 'done', revision: 1 });
-  front.asked[1]?.failed('timeout');
+  member.asked[0]?.applied({ kind: 'done', revision: 1 });
+  member.asked[1]?.failed('timeout');
   deepEqual([publication.done, told], [true, ['done']]);
 });
 
 test('a leader that failed to publish the member is asked again', () => {
-  const { front, publication, told } = begin();
-  front.leads(2n, 2);
+  const { member, publication, told } = begin();
+  member.leads(2n, 2);
   publication.tick();
-  front.asked[0]?.failed('timeout');
+  member.asked[0]?.failed('timeout');
   publication.tick();
-  equal(front.asked.length, 2);
+  equal(member.asked.length, 2);
   deepEqual(told, []);
 });
 
 test('after a snapshot, the current leader is asked again, but not while the snapshot is installed', () => {
-  const { front, publication, told } = begin();
-  front.leads(2n, 2);
+  const { member, publication, told } = begin();
+  member.leads(2n, 2);
   publication.tick();
   publication.began();
-  front.leads(3n, 3);
+  member.leads(3n, 3);
   publication.tick();
-  equal(front.asked.length, 1);
+  equal(member.asked.length, 1);
   publication.ended();
-  equal(front.asked.length, 2);
+  equal(member.asked.length, 2);
   publication.tick();
   publication.began();
-  front.leads(noMember, 3);
+  member.leads(noMember, 3);
   publication.ended();
-  equal(front.asked.length, 2, 'there is no leader');
-  front.leads(3n, 3);
+  equal(member.asked.length, 2, 'there is no leader');
+  member.leads(3n, 3);
   publication.tick();
   publication.tick();
-  equal(front.asked.length, 3);
-  for (const lost of [0, 1]) front.asked[lost]?.failed('timeout');
+  equal(member.asked.length, 3);
+  for (const lost of [0, 1]) member.asked[lost]?.failed('timeout');
   publication.tick();
-  equal(front.asked.length, 3, 'the last proposal is still pending');
-  front.asked[2]?.applied({ kind: 'done', revision: 1 });
+  equal(member.asked.length, 3, 'the last proposal is still pending');
+  member.asked[2]?.applied({ kind: 'done', revision: 1 });
   publication.began();
   publication.ended();
-  deepEqual([publication.done, told, front.asked.length], [true, ['done'], 3]);
+  deepEqual([publication.done, told, member.asked.length], [true, ['done'], 3]);
 });
 
 test('a proposal from before a snapshot counts if it is applied after it', () => {
-  const { front, publication, told } = begin();
-  front.leads(2n, 2);
+  const { member, publication, told } = begin();
+  member.leads(2n, 2);
   publication.tick();
   publication.began();
   publication.ended();
-  equal(front.asked.length, 2);
-  front.asked[0]?.applied({ kind: 'done', revision: 1 });
-  front.asked[1]?.applied({ kind: 'done', revision: 1 });
+  equal(member.asked.length, 2);
+  member.asked[0]?.applied({ kind: 'done', revision: 1 });
+  member.asked[1]?.applied({ kind: 'done', revision: 1 });
   deepEqual([publication.done, told], [true, ['done']]);
 });

@@ -35,7 +35,7 @@ class Follower {
   constructor() {
     const follower = this;
     this.lessor = new PeerLessor({
-      front: {
+      member: {
         memberId: own,
         get leader() {
           return follower.leader;

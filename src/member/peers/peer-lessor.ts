@@ -41,7 +41,7 @@ const ok = 200;
 const notFound = 404;
 
 export interface PeerLessorParts {
-  readonly front: Pick<MemberApi, 'leader' | 'memberId' | 'nowMs'>;
+  readonly member: Pick<MemberApi, 'leader' | 'memberId' | 'nowMs'>;
   readonly peers: Pick<Peers, 'ask' | 'supports'>;
   readonly taskQueue: TaskQueue;
   readonly requestTimeoutMs: number;
@@ -171,8 +171,8 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
   }
 
   get renewsSingly(): boolean {
-    const { front, peers } = this.#parts;
-    return front.leader !== front.memberId && !peers.supports(front.leader, 'lease-batches');
+    const { member, peers } = this.#parts;
+    return member.leader !== member.memberId && !peers.supports(member.leader, 'lease-batches');
   }
 
   renew(id: LeaseId, waiter: RenewWaiter): void {
@@ -185,7 +185,7 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
 
   /** Called once per heartbeat interval. A former leader may hang, so its answers are not awaited. */
   tick(): void {
-    const { leader } = this.#parts.front;
+    const { leader } = this.#parts.member;
     const obsolete = [...this.#asking, ...this.#batches].filter(({ to }) => to !== leader);
     if (obsolete.length === 0 || leader === noMember) return;
     for (const attempt of obsolete) if (!this.#asking.delete(attempt)) this.#batches.delete(attempt);
@@ -207,13 +207,13 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
   }
 
   #untilMs(): number {
-    return this.#parts.front.nowMs() + this.#parts.requestTimeoutMs;
+    return this.#parts.member.nowMs() + this.#parts.requestTimeoutMs;
   }
 
   #ask(question: LeaderRequest): void {
-    const { front, peers, leadsHere } = this.#parts;
-    const { leader, memberId } = front;
-    const leftMs = question.untilMs - front.nowMs();
+    const { member, peers, leadsHere } = this.#parts;
+    const { leader, memberId } = member;
+    const leftMs = question.untilMs - member.nowMs();
     if (leftMs <= 0) return question.failed(leader === noMember ? 'noLeader' : 'timeout');
     if (leader === memberId && this.#own !== undefined && leadsHere()) return question.askHere(this.#own);
     if (leader === noMember || leader === memberId) return this.#askLater(question);
@@ -271,10 +271,10 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
     { path, body }: Pick<LeaderRequest, 'path' | 'body'>,
     answered: (answer: PeerAnswer | undefined) => void,
   ): void {
-    const { front, peers } = this.#parts;
-    const leftMs = questions.reduce((latest, { untilMs }) => Math.max(latest, untilMs), 0) - front.nowMs();
+    const { member, peers } = this.#parts;
+    const leftMs = questions.reduce((latest, { untilMs }) => Math.max(latest, untilMs), 0) - member.nowMs();
     const timeoutMs = Math.max(1, Math.min(leftMs, askMsMax));
-    const attempt = { to: front.leader, questions };
+    const attempt = { to: member.leader, questions };
     inFlight.add(attempt);
     const headers = { 'Content-Type': leaseBodyType };
     peers.ask(attempt.to, { method: 'POST', path, headers, body, timeoutMs }, (answer) => {
@@ -307,8 +307,8 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
   }
 
   #askLater(question: LeaderRequest): void {
-    const { front, taskQueue } = this.#parts;
-    question.askAtMs = Math.min(front.nowMs() + pauseMs, question.untilMs);
+    const { member, taskQueue } = this.#parts;
+    question.askAtMs = Math.min(member.nowMs() + pauseMs, question.untilMs);
     this.#waiting.push(question);
     taskQueue.wake(this);
   }

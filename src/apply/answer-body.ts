@@ -119,7 +119,7 @@ export class AnswerBody {
     const { tail } = this;
     const pieces = this.#pieces;
     if (pieces.length === 0) {
-      const copy = tail.at === 0 ? noBytes : this.#slab.take(tail.at);
+      const copy = tail.at === 0 ? noBytes : this.#slab.allocate(tail.at);
       copy.set(tail.bytes.subarray(0, tail.at));
       this.reset();
       return [copy];

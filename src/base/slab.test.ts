@@ -9,7 +9,7 @@ test('arrays do not overlap', () => {
     const slab = new Slab(256);
     const pieces = Array.from({ length: 40 }, (_, i) => {
       const length = random.below(50);
-      const piece = slab.take(length);
+      const piece = slab.allocate(length);
       equal(piece.length, length);
       equal(
         piece.every((byte) => byte === 0),

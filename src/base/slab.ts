@@ -22,7 +22,7 @@ export class Slab {
    * Returns `length` zero bytes that no other caller gets. Long arrays get their own memory, so that little of a slab
    * is wasted.
    */
-  take(length: number): Bytes {
+  allocate(length: number): Bytes {
     if (length > this.sizeBytes / 8) return new Uint8Array(length);
     if (this.#at + length > this.sizeBytes) {
       this.#bytes = new Uint8Array(this.sizeBytes);
@@ -37,7 +37,7 @@ export class Slab {
   utf8(text: string): Bytes {
     const length = text.length * charBytesMax;
     if (length > this.sizeBytes / 8) return utf8(text);
-    const room = this.take(length);
+    const room = this.allocate(length);
     const written = utf8Into(text, room);
     this.#at -= length - written;
     return room.subarray(0, written);
@@ -46,7 +46,7 @@ export class Slab {
   /** Returns a copy of `bytes[start, end)`. */
   copy(bytes: Bytes, start: number, end: number): Bytes {
     if (end - start > this.sizeBytes / 8) return bytes.slice(start, end);
-    const copy = this.take(end - start);
+    const copy = this.allocate(end - start);
     copy.set(bytes.subarray(start, end));
     return copy;
   }

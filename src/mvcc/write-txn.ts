@@ -114,7 +114,7 @@ export class WriteTxn {
   ): Bytes | undefined {
     const [keys, leased] = [this.#keys, this.#leased];
     const visit: KeyVisitor = (name, state) => {
-      const copy = this.#slab.take(name.length);
+      const copy = this.#slab.allocate(name.length);
       copy.set(name);
       keys.push(copy);
       leased.push(state.lease !== noLease);

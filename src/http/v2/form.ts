@@ -84,7 +84,7 @@ function unescapedText(escaped: string): string {
 
 /** Undefined if `escaped[start, end)` has a semicolon or an invalid escape. */
 function unescaped(escaped: Bytes, start: number, end: number): Bytes | undefined {
-  const bytes = slab.take(end - start);
+  const bytes = slab.allocate(end - start);
   let length = 0;
   let all = 0;
   for (let at = start; at < end; at++) {

@@ -72,7 +72,7 @@ export class ProposalBatch {
     header.idHi = this.#ids.high(id);
     const size = raftRequestSize(field, end - start, header);
     if (size > this.#entryBytesMax) return undefined;
-    const entry = this.#slab.take(size);
+    const entry = this.#slab.allocate(size);
     const writer = this.#writer;
     writer.bytes = entry;
     writer.at = 0;

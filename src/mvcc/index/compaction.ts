@@ -132,7 +132,7 @@ export class Compaction {
     if (!stays) return;
     this.#cut = history.older(record);
     history.setOlder(record, noRecord);
-    if (first !== record) history.give(first);
+    if (first !== record) history.free(first);
   }
 
   #dropCut(dropped: DroppedVisitor): void {
@@ -141,7 +141,7 @@ export class Compaction {
       const record = this.#cut;
       this.#cut = history.older(record);
       if (!history.isMilestone(record)) dropped(history.main(record), history.sub(record), history.isTombstone(record));
-      history.give(record);
+      history.free(record);
       this.#work--;
     }
   }

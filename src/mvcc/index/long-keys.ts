@@ -23,7 +23,7 @@ export class LongKeys {
     let first = noPage;
     // Written from the last part to the first, because each page needs the number of its successor.
     for (let from = Math.floor((length - 1) / partBytes) * partBytes; from >= 0; from -= partBytes) {
-      const page = this.#pool.take();
+      const page = this.#pool.allocate();
       const chunk = this.#pool.chunkOf(page);
       const base = this.#pool.baseOf(page);
       chunk.words[base >>> 2] = first;
@@ -36,7 +36,7 @@ export class LongKeys {
   remove(first: number): void {
     for (let page = first; page !== noPage; ) {
       const next = this.#next(page);
-      this.#pool.give(page);
+      this.#pool.free(page);
       page = next;
     }
   }

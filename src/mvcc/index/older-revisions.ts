@@ -64,7 +64,7 @@ export class OlderRevisions {
   }
 
   addPut(main: number, sub: number, older: number, storedBytes: number, lease: LeaseId): number {
-    const record = this.#take();
+    const record = this.#allocate();
     const words = this.#chunkOf(record);
     const at = this.#at(record);
     words[at] = lowWord(main);
@@ -84,7 +84,7 @@ export class OlderRevisions {
   }
 
   addTombstone(main: number, sub: number, older: number, create: number, version: number): number {
-    const record = this.#take();
+    const record = this.#allocate();
     const words = this.#chunkOf(record);
     const at = this.#at(record);
     words[at] = lowWord(main);
@@ -113,7 +113,7 @@ export class OlderRevisions {
         reach = this.#reach(before) + 1;
       }
     }
-    const milestone = this.#take();
+    const milestone = this.#allocate();
     const words = this.#chunkOf(milestone);
     const at = this.#at(milestone);
     words[at] = before;
@@ -237,7 +237,7 @@ export class OlderRevisions {
     return wide(words[at + 6] as number, (words[at + 5] as number) >>> highBits);
   }
 
-  give(record: number): void {
+  free(record: number): void {
     this.setOlder(record, this.#freeHead);
     this.#freeHead = record;
     this.#freeCount++;
@@ -276,7 +276,7 @@ export class OlderRevisions {
     this.#chunks.push(new Uint32Array((this.#mask + 1) * recordWords));
   }
 
-  #take(): number {
+  #allocate(): number {
     if (this.#freeHead !== noRecord) {
       const record = this.#freeHead;
       this.beforeChange?.(record);

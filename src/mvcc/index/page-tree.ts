@@ -65,9 +65,9 @@ export class PageTree {
     this.#other = window();
     this.#parent = window();
     this.#scratch = window();
-    this.#scratchPage = this.pool.take();
+    this.#scratchPage = this.pool.allocate();
     this.#scratch.create(this.#scratchPage, leafKind, noBytes, 0, noPage);
-    this.root = this.pool.take();
+    this.root = this.pool.allocate();
     this.leaf.create(this.root, leafKind, noBytes, 0, noPage);
   }
 
@@ -260,7 +260,7 @@ export class PageTree {
     this.#lowFence(level, this.#low);
     this.#highFence(level, this.#high);
     whole.copyOf(left);
-    const page = this.pool.take();
+    const page = this.pool.allocate();
     const { kind, next, count } = whole;
     const isLeaf = kind === leafKind;
     const leftPrefix = whole.prefixLengthFor(sharedPrefix(this.#low, separator), 0, at);
@@ -296,7 +296,7 @@ export class PageTree {
     const root = this.#node;
     root.open(this.root);
     const live = liveKeysOf(root);
-    const page = this.pool.take();
+    const page = this.pool.allocate();
     root.create(page, innerKind, noBytes, 0, noPage);
     const entry = root.insert(0, noBytes, 0, 0, root) >>> 2;
     root.chunk.words[entry] = this.root;
@@ -324,7 +324,7 @@ export class PageTree {
     const root = this.#node;
     for (root.open(this.root); this.height > 0 && root.count === 1; root.open(this.root)) {
       const child = root.chunk.words[root.entryAt(0) >>> 2] as number;
-      this.pool.give(this.root);
+      this.pool.free(this.root);
       this.root = child;
       this.height--;
     }
@@ -362,7 +362,7 @@ export class PageTree {
     left.append(right, moved, right.count);
     words[leftEntry + 1] = (words[leftEntry + 1] as number) + (words[rightEntry + 1] as number);
     parent.remove(index + 1);
-    this.pool.give(right.page);
+    this.pool.free(right.page);
     return true;
   }
 }

@@ -65,7 +65,7 @@ export class PagePool {
   }
 
   /** Allocates a page. Its bytes are those of its last use. */
-  take(): number {
+  allocate(): number {
     if (this.#freeHead !== noPage) {
       const page = this.#freeHead;
       this.#freeHead = this.chunkOf(page).words[this.baseOf(page) >>> 2] as number;
@@ -76,7 +76,7 @@ export class PagePool {
     return this.#taken++;
   }
 
-  give(page: number): void {
+  free(page: number): void {
     check(page !== noPage && page < this.#taken, 'only an allocated page is freed');
     this.chunkOf(page).words[this.baseOf(page) >>> 2] = this.#freeHead;
     this.#freeHead = page;

@@ -27,7 +27,7 @@ export class InboxPool {
   usedBytes = 0;
 
   /** Returns at least `length` bytes, which are not zeroed. */
-  take(length: number): Bytes {
+  allocate(length: number): Bytes {
     if (length < pooledBytesMin || length > largeBytes) return new Uint8Array(length);
     const rounded = 1 << (32 - Math.clz32(length - 1));
     const spare = this.#spare.get(rounded)?.pop();
@@ -36,7 +36,7 @@ export class InboxPool {
   }
 
   /** Nobody may refer to the bytes any more. */
-  give(bytes: Bytes): void {
+  free(bytes: Bytes): void {
     const { length } = bytes;
     if (length < pooledBytesMin || length > largeBytes || (length & (length - 1)) !== 0) return;
     if (this.#spareBytes + length > spareBytesMax) return;
@@ -64,7 +64,7 @@ export class Inbox {
       // The first bytes announce the length themselves.
       const whole = this.length === 0 ? wholeLengthOf(bytes, start, end) : this.wholeLength();
       const capacity = Math.max(needed, Math.min(needed * growth, whole));
-      const larger = this.#pool?.take(capacity) ?? new Uint8Array(capacity);
+      const larger = this.#pool?.allocate(capacity) ?? new Uint8Array(capacity);
       larger.set(this.bytes.subarray(0, this.length));
       this.#use(larger);
     }
@@ -83,7 +83,7 @@ export class Inbox {
     const { bytes } = this;
     this.#use(length === this.length ? noBytes : bytes.slice(length, this.length));
     this.length -= length;
-    this.#pool?.give(bytes);
+    this.#pool?.free(bytes);
   }
 
   /** Its bytes are not reused, because a message in them may still be read. */

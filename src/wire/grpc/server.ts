@@ -478,7 +478,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 
   takePart(): Bytes {
-    return this.http2.sender.output.pool.take();
+    return this.http2.sender.output.pool.allocate();
   }
 
   sendPart(call: ServerCall, part: Bytes): void {

@@ -261,7 +261,7 @@ export class Connection<S extends Stream> implements FrameSink {
     const { ends } = this.#headerReader;
     const stream = this.#streams.get(id);
     if (stream !== undefined) return this.#moreHeaders(stream, block, ends);
-    if (!this.isServer || !this.#streams.take(id)) return this.#lateHeaders(id, block, ends);
+    if (!this.isServer || !this.#streams.markUsed(id)) return this.#lateHeaders(id, block, ends);
     this.#open(id, block, ends);
   }
 

@@ -16,11 +16,11 @@ export class ChunkPool {
 
   constructor(readonly freeMax = 64) {}
 
-  take(): Bytes {
+  allocate(): Bytes {
     return this.#free.pop() ?? this.#surplus?.deref()?.pop() ?? new Uint8Array(chunkBytes);
   }
 
-  give(chunk: Bytes): void {
+  free(chunk: Bytes): void {
     if (chunk.length !== chunkBytes) return;
     const list = this.#free.length < this.freeMax ? this.#free : this.#surplus?.deref();
     if (list === undefined) this.#surplus = new WeakRef([chunk]);
@@ -64,9 +64,9 @@ export class Output {
       this.#fullBytes += this.length;
     } else {
       if (this.#full.length === 0) this.onFirst();
-      if (this.bytes.length > 0) this.pool.give(this.bytes);
+      if (this.bytes.length > 0) this.pool.free(this.bytes);
     }
-    this.bytes = room > chunkBytes ? new Uint8Array(room) : this.pool.take();
+    this.bytes = room > chunkBytes ? new Uint8Array(room) : this.pool.allocate();
     this.length = 0;
   }
 
@@ -80,7 +80,7 @@ export class Output {
   take(): Bytes[] {
     const chunks = this.#full;
     if (this.length > 0) chunks.push(this.bytes.subarray(0, this.length));
-    else if (this.bytes.length > 0) this.pool.give(this.bytes);
+    else if (this.bytes.length > 0) this.pool.free(this.bytes);
     for (const chunk of chunks) {
       this.#taken.push(chunk);
       this.#takenBytes += chunk.length;
@@ -95,15 +95,15 @@ export class Output {
   /** All taken chunks have been sent, so their memory can be reused. */
   written(): void {
     if (this.#taken.length === 0) return;
-    for (const chunk of this.#taken) this.pool.give(new Uint8Array(chunk.buffer));
+    for (const chunk of this.#taken) this.pool.free(new Uint8Array(chunk.buffer));
     this.#taken.length = 0;
     this.#takenBytes = 0;
   }
 
   /** Discards everything that has not been taken. */
   clear(): void {
-    for (const chunk of this.#full) this.pool.give(new Uint8Array(chunk.buffer));
-    if (this.bytes.length > 0) this.pool.give(this.bytes);
+    for (const chunk of this.#full) this.pool.free(new Uint8Array(chunk.buffer));
+    if (this.bytes.length > 0) this.pool.free(this.bytes);
     this.#full = [];
     this.#fullBytes = 0;
     this.bytes = noBytes;

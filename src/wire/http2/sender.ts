@@ -109,7 +109,7 @@ export class Sender<S extends Stream> {
   }
 
   #giveBack(chunk: Bytes): void {
-    if (this.#lent.size > 0 && this.#lent.delete(chunk)) this.output.pool.give(chunk);
+    if (this.#lent.size > 0 && this.#lent.delete(chunk)) this.output.pool.free(chunk);
   }
 
   /** Ends this side of the stream after everything queued has been sent. */

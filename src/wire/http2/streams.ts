@@ -37,7 +37,7 @@ export class Streams<S extends Stream> {
   }
 
   /** Marks an id chosen by the peer as used. Returns false when it was used or skipped before. */
-  take(id: number): boolean {
+  markUsed(id: number): boolean {
     if (id <= this.#newestId) return false;
     this.#newestId = id;
     return true;

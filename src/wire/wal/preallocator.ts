@@ -60,7 +60,7 @@ export class SegmentPreallocator {
   take(taker: (file: DiskFile) => void): void {
     check(this.#taker === undefined, 'only one new segment is started at a time');
     if (this.#zeroing) this.#taker = taker;
-    else this.#give(taker);
+    else this.#handOver(taker);
   }
 
   close(): void {
@@ -72,7 +72,7 @@ export class SegmentPreallocator {
     this.#disk.remove(path, () => {});
   }
 
-  #give(taker: (file: DiskFile) => void): void {
+  #handOver(taker: (file: DiskFile) => void): void {
     const file = this.#next ?? this.#make('needed');
     this.#next = undefined;
     this.#zeroedTo = 0;
@@ -105,7 +105,7 @@ export class SegmentPreallocator {
     const fatal = failure?.code === 'ENOSPC' || failure?.code === 'EDQUOT' ? this.#giveUpZeroes() : failure;
     if (fatal !== undefined) this.#failed(fatal);
     else if (this.#closed) this.close();
-    else if (taker !== undefined) this.#give(taker);
+    else if (taker !== undefined) this.#handOver(taker);
   }
 
   #makeRoom(): void {

@@ -31,11 +31,11 @@ const { unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, inte
 const passing = new Set<number>([unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, internal]);
 
 /** Login errors that are permanent, although their status code is `unknown`. */
-const lasting = ['noPasswordUser', 'passwordTooLong'] as const;
+const permanentErrors = ['noPasswordUser', 'passwordTooLong'] as const;
 
 /** Whether the same call may succeed later. */
 export function isTransient(cause: unknown): boolean {
-  if (!(cause instanceof EtcdError) || cause.is(...lasting)) return false;
+  if (!(cause instanceof EtcdError) || cause.is(...permanentErrors)) return false;
   // An oversized message has the same status code as an overloaded server, but retrying cannot help.
   return passing.has(cause.code) && !isTooLarge(cause);
 }

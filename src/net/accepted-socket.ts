@@ -63,11 +63,11 @@ export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[], memor
   const first = chunks[0];
   if (first !== undefined && chunks.length === 1) {
     const taken = writeNow(socket, first);
-    if (taken < first.length) socket.write(memory.lasting(first.subarray(taken)));
+    if (taken < first.length) socket.write(memory.retain(first.subarray(taken)));
     return;
   }
   socket.cork();
-  for (const chunk of chunks) socket.write(memory.lasting(chunk));
+  for (const chunk of chunks) socket.write(memory.retain(chunk));
   socket.uncork();
 }
 

@@ -22,7 +22,7 @@ export class TurnMemory {
   }
 
   /** Returns a copy if the next turn would overwrite these bytes, and the bytes themselves otherwise. */
-  lasting(bytes: Uint8Array): Uint8Array {
+  retain(bytes: Uint8Array): Uint8Array {
     return bytes.buffer === this.#bytes.buffer ? Buffer.from(bytes) : bytes;
   }
 

@@ -101,7 +101,7 @@ export function answerVote(raft: Raft, request: Message): void {
   const granted = mayVote && !raft.abstains && log.isUpToDate(request.index, request.logTerm);
   const what = pre ? 'MsgPreVote' : 'MsgVote';
   const theirs = `${describeAsker(request)} at term ${raft.term}`;
-  logger.info(`${raft.standing} ${granted ? `cast ${what} for` : `rejected ${what} from`} ${theirs}`);
+  logger.info(`${raft.electionText} ${granted ? `cast ${what} for` : `rejected ${what} from`} ${theirs}`);
   const answer = newMessage(pre ? messageType.preVoteResp : messageType.voteResp, request.from);
   answer.reject = !granted;
   // A grant repeats the requested term, because the candidate would otherwise discard it as stale. A rejection carries

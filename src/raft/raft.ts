@@ -100,9 +100,14 @@ export class Raft {
   }
 
   /** Formats this node, the end of its log and its vote, for log lines about elections. */
-  get standing(): string {
+  get electionText(): string {
     const { log } = this;
     return `${this.name} [logterm: ${log.lastTerm()}, index: ${log.lastIndex()}, vote: ${idToHex(this.vote)}]`;
+  }
+
+  /** @deprecated Use `electionText`. */
+  get standing(): string {
+    return this.electionText;
   }
 
   get committedInTerm(): boolean {

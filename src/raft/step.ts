@@ -70,7 +70,7 @@ function enterTerm(raft: Raft, message: Message): boolean {
     // candidate's term.
     const remaining = raft.config.electionTicks - raft.electionElapsed;
     logger.info(
-      `${raft.standing} ignored ${describeMessageType(type)} from ${describeAsker(message)} at term ${raft.term}: lease is not expired (remaining ticks: ${remaining})`,
+      `${raft.electionText} ignored ${describeMessageType(type)} from ${describeAsker(message)} at term ${raft.term}: lease is not expired (remaining ticks: ${remaining})`,
     );
     return false;
   }
@@ -101,7 +101,7 @@ function answerLate(raft: Raft, message: Message): void {
     // If this request were ignored, nodes with a higher term but a shorter log and nodes without pre-vote could wait
     // for each other forever.
     const asker = describeAsker(message);
-    logger.info(`${raft.standing} rejected ${describeMessageType(type)} from ${asker} at term ${raft.term}`);
+    logger.info(`${raft.electionText} rejected ${describeMessageType(type)} from ${asker} at term ${raft.term}`);
     const answer = newMessage(messageType.preVoteResp, from);
     answer.term = raft.term;
     answer.reject = true;

@@ -17,7 +17,7 @@ export abstract class BlockingCall {
 }
 
 export class BlockingMethod<Request extends DescMessage> implements Method {
-  readonly standing = true;
+  readonly isLongLived = true;
 
   constructor(
     readonly kind: 'unary' | 'serverStream',

@@ -73,12 +73,12 @@ export class Health implements DefragListener {
     ];
   }
 
-  get #standing(): Status {
+  get #status(): Status {
     return this.#isServing ? Status.SERVING : Status.NOT_SERVING;
   }
 
   #status(): Bytes {
-    return encode(this.#standing);
+    return encode(this.#status);
   }
 
   /** The list has one entry: the server as a whole. */
@@ -87,7 +87,7 @@ export class Health implements DefragListener {
       kind: 'unary',
       message: (call, bytes, start, end) => {
         if (!decodeGenerated(HealthListRequestSchema, bytes, start, end).ok) return refuseMalformed(call);
-        const statuses = { '': { status: this.#standing } };
+        const statuses = { '': { status: this.#status } };
         call.reply(toBinary(HealthListResponseSchema, create(HealthListResponseSchema, { statuses })));
       },
     };
@@ -109,7 +109,7 @@ export class Health implements DefragListener {
   #watchMethod(): Method {
     return {
       kind: 'serverStream',
-      standing: true,
+      isLongLived: true,
       message: (call, bytes, start, end) => {
         const service = serviceOf(bytes, start, end);
         if (service === undefined) {

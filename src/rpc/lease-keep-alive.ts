@@ -114,7 +114,7 @@ class KeepAliveStream {
 
 export class KeepAliveMethod implements Method {
   readonly kind = 'bidi';
-  readonly standing = true;
+  readonly isLongLived = true;
   readonly #parts: LeaseParts;
   readonly #inFlight = { count: 0 };
   readonly #request = new LeaseKeepAliveRequest();

@@ -21,8 +21,8 @@ function statusWith(quotaBytes: number, alarmType?: number, request = noBytes) {
     sizeBytes: () => 100,
     sizeInUseBytes: () => 50,
   };
-  const standing = { storageVersion: '3.7.0', isLearner: false, downgrade: { enabled: false, targetVersion: '' } };
-  const maintenance = { alarms, quotaBytes, ...sizes, ...standing, defragment() {}, hash() {}, hashKv() {} };
+  const state = { storageVersion: '3.7.0', isLearner: false, downgrade: { enabled: false, targetVersion: '' } };
+  const maintenance = { alarms, quotaBytes, ...sizes, ...state, defragment() {}, hash() {}, hashKv() {} };
   const status = new Map(maintenanceMethods(answers, maintenance, { defragBegan() {}, defragEnded() {} })).get(
     '/etcdserverpb.Maintenance/Status',
   );

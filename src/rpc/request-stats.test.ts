@@ -16,7 +16,7 @@ import { type SlowCall, SlowCalls } from '../wire/grpc/slow-calls.js';
 import { type EncodedRequest, logRequestStats } from './request-stats.js';
 
 const method = { kind: 'unary', message() {} } as const;
-const standing = (field: number, bytes: Uint8Array): EncodedRequest => ({ field, bytes, start: 0, end: bytes.length });
+const encoded = (field: number, bytes: Uint8Array): EncodedRequest => ({ field, bytes, start: 0, end: bytes.length });
 
 function told(
   path: string,
@@ -50,7 +50,7 @@ function told(
 
 test('the fields for each kind of request', () => {
   const put = toBinary(PutRequestSchema, create(PutRequestSchema, { key: utf8('k'), value: utf8('v') }));
-  const entry = standing(requestField.put, put);
+  const entry = encoded(requestField.put, put);
   deepEqual(told('/etcdserverpb.KV/Put', entry, utf8('xx')), [1, 9, 0, 2, 'key:"k" value_size:1']);
   deepEqual(told('/etcdserverpb.KV/Put', undefined, noBytes), [1, 9, 0, 0, ''], 'the call timed out');
   deepEqual(told('/etcdserverpb.Lease/LeaseRevoke', entry, utf8('x')), [-1, -1, -1, -1, '']);
@@ -65,8 +65,8 @@ test('the fields for each kind of request', () => {
   const op = { request: { case: 'requestPut', value: requestPut } } as const;
   const txn = toBinary(TxnRequestSchema, create(TxnRequestSchema, { success: [op, op], failure: [op] }));
   const succeeded = toBinary(TxnResponseSchema, create(TxnResponseSchema, { succeeded: true }));
-  equal(told('/etcdserverpb.KV/Txn', standing(requestField.txn, txn), succeeded)[0], 2);
-  equal(told('/etcdserverpb.KV/Txn', standing(requestField.txn, txn), Uint8Array.of(0x0a, 0))[0], 1);
+  equal(told('/etcdserverpb.KV/Txn', encoded(requestField.txn, txn), succeeded)[0], 2);
+  equal(told('/etcdserverpb.KV/Txn', encoded(requestField.txn, txn), Uint8Array.of(0x0a, 0))[0], 1);
 });
 
 test('the clock is read only for calls that may be slow', () => {

@@ -81,13 +81,13 @@ function countsOf(parts: RequestStatsParts, kind: Kind, slow: SlowCall) {
     const content = requestText(kind.field, kept.request, 0, kept.request.length);
     return { requestCount: 0, responseCount: kept.count, content };
   }
-  const standing = encodedRequestOf(parts, kind.field, slow);
+  const encoded = encodedRequestOf(parts, kind.field, slow);
   const content =
-    standing === undefined ? '' : requestText(standing.field, standing.bytes, standing.start, standing.end);
+    encoded === undefined ? '' : requestText(encoded.field, encoded.bytes, encoded.start, encoded.end);
   const responseCount = kind.countTag === undefined ? 0 : numberAt(answer, kind.countTag);
   if (kind.field === requestField.put) return { requestCount: 1, responseCount, content };
   if (kind.field !== requestField.txn) return { requestCount: 0, responseCount, content };
-  return { requestCount: standing === undefined ? 0 : operationsRun(standing, answer), responseCount, content };
+  return { requestCount: encoded === undefined ? 0 : operationsRun(encoded, answer), responseCount, content };
 }
 
 /** The request of a call that ends now; undefined if nobody has it any more. */

@@ -138,8 +138,8 @@ export class RequestTraces {
 
   #requestOf({ field }: Kind, slow: SlowCall): Bytes {
     if (slow.call.state instanceof LargeRange) return slow.call.state.request;
-    const standing = encodedRequestOf(this.#parts, field, slow);
-    return standing?.bytes.subarray(standing.start, standing.end) ?? noBytes;
+    const encoded = encodedRequestOf(this.#parts, field, slow);
+    return encoded?.bytes.subarray(encoded.start, encoded.end) ?? noBytes;
   }
 
   #stepsOf({ call, tookMs }: SlowCall): readonly Stage[] {

@@ -44,7 +44,7 @@ export interface ServedMethodParts {
 
 export class ServedMethod implements Method {
   readonly kind: Method['kind'];
-  readonly standing: boolean;
+  readonly isLongLived: boolean;
   readonly #method: Method;
   /** Undefined for a method that is never delayed. */
   readonly #lane: Lane | undefined;
@@ -55,7 +55,7 @@ export class ServedMethod implements Method {
   constructor(method: Method, parts: ServedMethodParts, lane?: Lane) {
     this.#lane = lane;
     this.kind = method.kind;
-    this.standing = method.standing === true;
+    this.isLongLived = method.isLongLived === true;
     this.#method = method;
     this.#parts = parts;
   }

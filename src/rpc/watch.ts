@@ -124,7 +124,7 @@ class ClientWatch implements WatchSink {
 
 export class WatchMethod implements Method {
   readonly kind = 'bidi';
-  readonly standing = true;
+  readonly isLongLived = true;
   readonly #member: MemberApi;
   readonly #hub: WatchHub;
   readonly #parts: WatchParts;

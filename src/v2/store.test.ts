@@ -100,25 +100,25 @@ function* none(): Generator<undefined, void, undefined> {}
 test('a store continues from its records', () => {
   forSeeds(60, (random) => {
     const values = new MemoryValues();
-    const lasting = opened();
+    const running = opened();
     let restarted = opened(values);
     let nowMs = 1_800_000_000_000;
     for (let i = 0; i < 150; i++) {
       nowMs += random.below(400);
       const request = draw(random, nowMs);
-      deepEqual(request(restarted), request(lasting));
-      if (random.below(10) === 0) for (const store of [restarted, lasting]) finish(store.expire(nowMs, new Budget()));
+      deepEqual(request(restarted), request(running));
+      if (random.below(10) === 0) for (const store of [restarted, running]) finish(store.expire(nowMs, new Budget()));
       if (random.below(3) === 0) restarted.record();
       if (random.below(20) === 0) {
         restarted.record();
         restarted = loaded(values, 1 + random.below(20));
-        equal(listing(restarted), listing(lasting));
+        equal(listing(restarted), listing(running));
       }
-      const since = 1 + random.below(lasting.index);
-      deepEqual(shown(restarted.past('/a', true, since)), shown(lasting.past('/a', true, since)));
-      equal(restarted.nextExpiryMs, lasting.nextExpiryMs);
+      const since = 1 + random.below(running.index);
+      deepEqual(shown(restarted.past('/a', true, since)), shown(running.past('/a', true, since)));
+      equal(restarted.nextExpiryMs, running.nextExpiryMs);
     }
-    deepEqual(listing(restarted), listing(lasting));
+    deepEqual(listing(restarted), listing(running));
   });
 });
 

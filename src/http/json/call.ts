@@ -104,12 +104,12 @@ export class GatewayCall implements Call {
   }
 
   open(): void {
-    const { lasting, isDraining } = this.#endpoint.state;
+    const { abortable, isDraining } = this.#endpoint.state;
     if (this.deadlineMs <= this.beganMs) return this.abandon(errors.contextDeadlineExceeded);
     this.method.open?.(this);
-    if (this.ended || (this.method.standing !== true && this.deadlineMs === Number.POSITIVE_INFINITY)) return;
-    lasting.add(this);
-    if (isDraining && this.method.standing === true) this.abandon(errors.stopped);
+    if (this.ended || (this.method.isLongLived !== true && this.deadlineMs === Number.POSITIVE_INFINITY)) return;
+    abortable.add(this);
+    if (isDraining && this.method.isLongLived === true) this.abandon(errors.stopped);
   }
 
   /** Delivers a message of the client. */
@@ -185,7 +185,7 @@ export class GatewayCall implements Call {
     for (let next = line.next(), count = 1; next.done !== true; next = line.next(), count++) {
       lineBytes += next.value.out.at;
       next.value.out.reset();
-      if (count < partsMax || next.value.done || this.method.standing !== true || taskQueue === undefined) continue;
+      if (count < partsMax || next.value.done || this.method.isLongLived !== true || taskQueue === undefined) continue;
       this.#backlog.push(() => this.#measureLine(parts, line, lineBytes, measuredPartsMax));
       return taskQueue.wake({ usage: this.usage, step: () => this.#measureOn() });
     }
@@ -218,7 +218,7 @@ export class GatewayCall implements Call {
     for (let next = line.next(); next.done !== true; next = line.next()) {
       this.#exchange.write(next.value.take());
       this.queuedBytes = next.value.done ? 0 : Math.max(0, this.queuedBytes - partBytes);
-      if (this.method.standing === true && !next.value.done && !this.#exchange.writable)
+      if (this.method.isLongLived === true && !next.value.done && !this.#exchange.writable)
         return void this.#backlog.push(() => this.#writeLine(line));
     }
   }
@@ -270,7 +270,7 @@ export class GatewayCall implements Call {
    * calls are short, and the client may still read.
    */
   halfClosed(): void {
-    if (this.method.standing === true) this.abandon(errors.contextCanceled);
+    if (this.method.isLongLived === true) this.abandon(errors.contextCanceled);
   }
 
   /** Ends the call in spite of its client and its method. */
@@ -306,6 +306,6 @@ export class GatewayCall implements Call {
     const { clock } = state.options;
     counters.handled[code] = (counters.handled[code] as number) + 1;
     if (clock !== undefined) counters.handlingSeconds.observe((clock() - this.beganMs) / 1000);
-    state.lasting.delete(this);
+    state.abortable.delete(this);
   }
 }

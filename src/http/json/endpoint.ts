@@ -29,7 +29,7 @@ export interface GatewayOptions {
 export class GatewayState {
   readonly slow: SlowCalls;
   /** Calls that the server may have to end: those with a deadline, and those that last until their client leaves. */
-  readonly lasting = new Set<GatewayCall>();
+  readonly abortable = new Set<GatewayCall>();
   /** Memory of all requests that have not arrived completely. */
   heldBytes = 0;
   isDraining = false;

@@ -64,15 +64,15 @@ export class Gateway {
 
   /** Ends calls whose deadline has passed. Must be called a few times a second. */
   tick(nowMs: number): void {
-    const { lasting, slow } = this.#state;
+    const { abortable, slow } = this.#state;
     slow.seenMs = nowMs;
-    for (const call of lasting) if (call.deadlineMs <= nowMs) call.abandon(errors.contextDeadlineExceeded);
+    for (const call of abortable) if (call.deadlineMs <= nowMs) call.abandon(errors.contextDeadlineExceeded);
   }
 
   /** The server stops. Calls that would last until their clients leave are ended. */
   drain(): void {
     this.#state.isDraining = true;
-    for (const call of this.#state.lasting) if (call.method.standing === true) call.abandon(errors.stopped);
+    for (const call of this.#state.abortable) if (call.method.isLongLived === true) call.abandon(errors.stopped);
   }
 }
 

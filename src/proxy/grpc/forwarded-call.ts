@@ -26,7 +26,7 @@ const timeoutMs = 10_000;
 export interface Route {
   readonly kind: Method['kind'];
   /** True if the call may block indefinitely. */
-  readonly standing: boolean;
+  readonly isLongLived: boolean;
   /** Rewrites requests and responses. */
   readonly mapping: Mapping | undefined;
   readonly receivedBytesMax: number;
@@ -81,7 +81,7 @@ export class ForwardedCall extends RequestCall {
   // From the cluster
 
   override get isAwaited(): boolean {
-    return !this.#route.standing && !this.#isAnswered && this.#answer === undefined;
+    return !this.#route.isLongLived && !this.#isAnswered && this.#answer === undefined;
   }
 
   /** Keeps the first attempt that responds, and cancels the hedged ones. */

@@ -10,26 +10,26 @@ export interface ForwardedMethod {
   readonly path: string;
   readonly desc: DescMethod;
   readonly kind: Method['kind'];
-  readonly standing: boolean;
+  readonly isLongLived: boolean;
 }
 
 export class Forwarding implements Method {
   readonly kind: Method['kind'];
-  readonly standing: boolean;
+  readonly isLongLived: boolean;
   readonly #path: string;
   readonly #upstream: Upstream;
   readonly #route: Route;
 
   constructor(
-    { path, kind, standing }: ForwardedMethod,
+    { path, kind, isLongLived }: ForwardedMethod,
     upstream: Upstream,
     { mapping, settled }: Partial<Pick<Route, 'mapping' | 'settled'>> = {},
   ) {
     this.kind = kind;
-    this.standing = standing;
+    this.isLongLived = isLongLived;
     this.#path = path;
     this.#upstream = upstream;
-    this.#route = { kind, standing, mapping, settled, receivedBytesMax: upstream.receivedBytesMax };
+    this.#route = { kind, isLongLived, mapping, settled, receivedBytesMax: upstream.receivedBytesMax };
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {

@@ -91,7 +91,7 @@ const mappingOf = ({ path, desc }: ForwardedMethod, namespace: Namespace | undef
   namespace === undefined || !withKeys.test(path) ? undefined : new NamespaceMapping(desc, namespace);
 
 /** These methods block until another client acts, so shutdown does not wait for them. */
-const standing: ReadonlySet<string> = new Set(['Lock', 'Campaign', 'Observe']);
+const longLivedMethods: ReadonlySet<string> = new Set(['Lock', 'Campaign', 'Observe']);
 
 const forwardedMethods: readonly ForwardedMethod[] = [KV, Lease, Cluster, Maintenance, Auth, Election, Lock]
   .flatMap(({ typeName, methods }) => methods.map((desc) => ({ path: `/${typeName}/${desc.name}`, desc })))
@@ -99,5 +99,5 @@ const forwardedMethods: readonly ForwardedMethod[] = [KV, Lease, Cluster, Mainte
   .map(({ path, desc }) => ({
     ...{ path, desc },
     kind: desc.methodKind === 'unary' ? 'unary' : 'serverStream',
-    standing: standing.has(desc.name),
+    isLongLived: longLivedMethods.has(desc.name),
   }));

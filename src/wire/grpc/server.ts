@@ -217,7 +217,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (!this.#memory.isExceeded && !this.#waitsForReader) return call;
     const { method } = this.#registry.headOf(block);
     // Keep-alives and watches must get through, whatever else their client does.
-    if (method?.standing === true && !this.#memory.exceeds(2)) return call;
+    if (method?.isLongLived === true && !this.#memory.exceeds(2)) return call;
     if (method !== undefined && this.#requestBytes < this.#limits.heldBytesMax / 2 && this.#waitsForReader) {
       call.paused = true;
       this.#delayed.add(call);
@@ -286,7 +286,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
       this.#deadlines.set(call, this.http2.nowMs + head.timeoutMs);
     }
     if (head.method?.open !== undefined) head.method.open(call);
-    if (this.#draining) this.#endStanding(call);
+    if (this.#draining) this.#endIfLongLived(call);
   }
 
   #refuse(call: ServerCall, contentType: string, refusal: Refusal): void {
@@ -574,17 +574,17 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 
   /**
-   * Starts a graceful shutdown: calls in flight are completed, and standing ones are ended. `http2.finished` tells when
+   * Starts a graceful shutdown: calls in flight are completed, and long-lived ones are ended. `http2.finished` tells when
    * all is done.
    */
   drain(): void {
     this.#draining = true;
     this.http2.drain('graceful_stop');
-    for (const call of [...this.http2.all()]) this.#endStanding(call);
+    for (const call of [...this.http2.all()]) this.#endIfLongLived(call);
   }
 
-  #endStanding(call: ServerCall): void {
-    if (call.ended || call.method?.standing !== true) return;
+  #endIfLongLived(call: ServerCall): void {
+    if (call.ended || call.method?.isLongLived !== true) return;
     const { code, text } = errors.stopped;
     // Go's `KeepAliveOnce` gives up on an error that has one of etcd's exact texts, and otherwise tries another member.
     this.fail(call, code, call.path === keepAlivePath ? `${text}; try another member` : text);

@@ -113,7 +113,7 @@ export interface Method {
    * True when a call lasts until its client or another call acts. A server that shuts down ends such calls instead of
    * waiting for them.
    */
-  readonly standing?: boolean;
+  readonly isLongLived?: boolean;
   /** Called for streaming methods when the headers have arrived. */
   open?(call: Call): void;
   /**

@@ -28,18 +28,18 @@ test('a graceful shutdown serves calls in flight and refuses new ones', () => {
   deepEqual(methods.unary.events, []);
 });
 
-test('a graceful shutdown does not wait for standing calls', () => {
+test('a graceful shutdown does not wait for long-lived calls', () => {
   const { pipe, methods } = setUp();
-  const standing = new Record();
+  const longLived = new Record();
   const late = new Record();
-  pipe.client.open(head(watch), standing);
+  pipe.client.open(head(watch), longLived);
   pipe.settle();
   // The client opens another call before it learns of the shutdown.
   pipe.server.drain();
   pipe.client.open(head(watch), late);
   pipe.settle();
   const stopped = [grpcCode.unavailable, 'etcdserver: server stopped'];
-  deepEqual([standing.status, late.status], [stopped, stopped]);
+  deepEqual([longLived.status, late.status], [stopped, stopped]);
   deepEqual(methods.watch.events, ['open', 'canceled', 'open', 'canceled']);
   equal(pipe.server.http2.finished, true);
 });

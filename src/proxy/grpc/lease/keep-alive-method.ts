@@ -76,7 +76,7 @@ class KeepAliveClient implements Renewer {
 
 export class JoiningKeepAliveMethod implements Method {
   readonly kind = 'bidi';
-  readonly standing = true;
+  readonly isLongLived = true;
   readonly #shared: ByToken<SharedRenewals>;
   readonly #request = new LeaseKeepAliveRequest();
 

@@ -28,7 +28,7 @@ export interface WatchStats {
 
 export class JoiningWatchMethod implements Method {
   readonly kind = 'bidi';
-  readonly standing = true;
+  readonly isLongLived = true;
   readonly #windows: Windows;
   readonly #joined: ByToken<JoinedWatches>;
   readonly #request = new WatchRequest();

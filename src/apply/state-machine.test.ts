@@ -3,7 +3,7 @@
 import { equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
-import { openGuard } from '../auth/guard.js';
+import { allowAllGuard } from '../auth/guard.js';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import { Unservable } from '../base/unservable.js';
 import { AlarmRequest_AlarmAction, AlarmRequestSchema, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
@@ -38,7 +38,7 @@ test('a request that is cut off is a broken rule, also for a put', () => {
 
 for (const alarm of [AlarmType.NONE, AlarmType.NOSPACE, AlarmType.CORRUPT]) {
   test(`etcd 3.5 sets the version without a user, under the alarm ${AlarmType[alarm]}`, () => {
-    const member = new SoloMember(undefined, { ...openGuard, isOpen: false, root: () => 'userEmpty' });
+    const member = new SoloMember(undefined, { ...allowAllGuard, isOpen: false, root: () => 'userEmpty' });
     const action = AlarmRequest_AlarmAction.ACTIVATE;
     const raise = toBinary(AlarmRequestSchema, create(AlarmRequestSchema, { action, memberID: 1n, alarm }));
     member.propose(requestField.alarm, raise, 0, raise.length, waiter);

@@ -42,7 +42,7 @@ export interface Guard {
 }
 
 /** The guard as long as there are no users. */
-export const openGuard: Guard = {
+export const allowAllGuard: Guard = {
   isOpen: true,
   revision: 0,
   identify: (credentials) => callerOf(credentials, '', 0),

@@ -1,7 +1,7 @@
 // Proves: the client port sends the same responses as etcd 3.7.1, which were recorded.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { openGuard } from '../auth/guard.js';
+import { allowAllGuard } from '../auth/guard.js';
 import { noBytes, text } from '../base/bytes.js';
 import { silentLogger } from '../base/logger.js';
 import { type AccessRules, withAccess } from './access.js';
@@ -49,7 +49,7 @@ function portOf(probe: HealthProbe): ClientPort {
     probe,
     health: new HealthCounters(),
     log: silentLogger,
-    guard: openGuard,
+    guard: allowAllGuard,
     versions: () => ({ cluster: '3.7.0', storage: '3.7.0' }),
     gzip: undefined,
     debug: undefined,

@@ -1,7 +1,7 @@
 // Proves: other members get etcd's responses about membership, promotions and downgrades, errors included.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Guard, openGuard } from '../auth/guard.js';
+import { type Guard, allowAllGuard } from '../auth/guard.js';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
@@ -21,7 +21,7 @@ function ask(
   path: string,
   failure?: ErrorName,
   asked: unknown[] = [],
-  guard: Guard = openGuard,
+  guard: Guard = allowAllGuard,
 ): HttpResponse | undefined {
   const serve = router(
     wholeRoutes(

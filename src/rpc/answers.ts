@@ -9,7 +9,7 @@ import { answerBytesMax } from '../apply/outcome.js';
 import { CallPermission } from '../auth/call-permission.js';
 import type { Caller, Identity } from '../auth/caller.js';
 import { type Demand, methodDemands } from '../auth/demands.js';
-import { type Guard, openGuard, type Refusal } from '../auth/guard.js';
+import { type Guard, allowAllGuard, type Refusal } from '../auth/guard.js';
 import type { LocalLogins } from '../auth/local-logins.js';
 import type { Bytes } from '../base/bytes.js';
 import { noMember } from '../base/ids.js';
@@ -36,7 +36,7 @@ export class Answers {
 
   constructor(
     member: MemberApi,
-    guard: Guard = openGuard,
+    guard: Guard = allowAllGuard,
     internalLeases = noInternalLeases,
     localLogins?: LocalLogins,
   ) {

@@ -4,7 +4,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Credentials } from '../auth/caller.js';
-import { openGuard } from '../auth/guard.js';
+import { allowAllGuard } from '../auth/guard.js';
 import { type Bytes, utf8 } from '../base/bytes.js';
 import { type MemberId, noMember } from '../base/ids.js';
 import type { ReadWaiter } from '../member/member-api.js';
@@ -96,7 +96,7 @@ function served(kind: Method['kind'] = 'bidi') {
       },
       leaders,
       waiting,
-      meter: new Meter(openGuard, 0),
+      meter: new Meter(allowAllGuard, 0),
       shares: new FairShares({
         member: { requestTimeoutMs: 7000, nowMs: () => 0 },
         taskQueue: { isContended: false },

@@ -1,7 +1,7 @@
 /** Creates all gRPC services of a member, as a map from paths to methods. */
 
 import { methodDemands } from '../auth/demands.js';
-import { openGuard } from '../auth/guard.js';
+import { allowAllGuard } from '../auth/guard.js';
 import { LocalLogins } from '../auth/local-logins.js';
 import type { Passwords } from '../auth/passwords.js';
 import { check } from '../base/check.js';
@@ -149,7 +149,7 @@ export function memberServices(
     check(demand !== undefined, `${path} has a row in auth/demands.ts`);
     return [
       path,
-      new ServedMethod(method, { ...whole, guard: demand === 'nothing' ? openGuard : guard }, lanes[path]),
+      new ServedMethod(method, { ...whole, guard: demand === 'nothing' ? allowAllGuard : guard }, lanes[path]),
     ] as const;
   });
   return {

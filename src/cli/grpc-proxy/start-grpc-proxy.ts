@@ -1,7 +1,7 @@
 /** Starts the gRPC proxy and runs it until the process is signaled. */
 import { readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
-import { openGuard } from '../../auth/guard.js';
+import { allowAllGuard } from '../../auth/guard.js';
 import { ClientCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
@@ -102,7 +102,7 @@ async function profilePages({ argv, gzip }: ProcessWatch, channel: Channel): Pro
       () => answered(undefined),
       (cause: unknown) => answered(faultText(cause)),
     );
-  return debugRoutes({ profiler, gzip, argv, askCluster, guard: openGuard, beforeStandstill: (ready) => ready() });
+  return debugRoutes({ profiler, gzip, argv, askCluster, guard: allowAllGuard, beforeStandstill: (ready) => ready() });
 }
 
 function listenTlsOf({ listenTls, autoTls, listenAddr }: GrpcProxySettings, log: Logger): TlsSettings | undefined {

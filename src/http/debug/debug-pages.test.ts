@@ -1,7 +1,7 @@
 // Proves: a recording takes as long as the client asks for, and ends when the client leaves.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { openGuard } from '../../auth/guard.js';
+import { allowAllGuard } from '../../auth/guard.js';
 import { Exchange, type Receiver } from '../exchange.js';
 import { debugRoutes } from './debug-pages.js';
 import type { Profiler } from './profiler.js';
@@ -41,7 +41,7 @@ test('how long a recording takes', () => {
     profiler,
     gzip: undefined,
     argv: [],
-    guard: openGuard,
+    guard: allowAllGuard,
     beforeStandstill: (ready) => ready(),
   });
   const ask = (query: string): Receiver => {

@@ -1,7 +1,7 @@
 // Proves: the log level can be read and changed while the member runs, and only by root once users must log in.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Guard, openGuard } from '../../auth/guard.js';
+import { type Guard, allowAllGuard } from '../../auth/guard.js';
 import { noBytes, text, utf8 } from '../../base/bytes.js';
 import type { Logger } from '../../base/logger.js';
 import { LineLogger } from '../../host/logging/logger.js';
@@ -22,22 +22,22 @@ test('the level', () => {
   const lines: string[] = [];
   const log = LineLogger.to([{ write: (line) => void lines.push(line) }], 'info', 'json');
   const raft = log.named('raft');
-  deepEqual(ask(log, openGuard, 'GET'), [200, '{"level":"info"}']);
-  deepEqual(ask(log, openGuard, 'PUT', '{"Level":"DEBUG"}'), [204, '']);
+  deepEqual(ask(log, allowAllGuard, 'GET'), [200, '{"level":"info"}']);
+  deepEqual(ask(log, allowAllGuard, 'PUT', '{"Level":"DEBUG"}'), [204, '']);
   equal(raft.debugEnabled, true);
   const { msg, from, to, by } = JSON.parse(lines[0] ?? '');
   deepEqual([msg, from, to, by], ['changed log level', 'info', 'debug', '127.0.0.1:5']);
-  deepEqual(ask(log, openGuard, 'PUT', '{"Level":"loud"}'), [400, 'Invalid log level loud']);
-  deepEqual(ask(log, openGuard, 'PUT', 'debug'), [400, 'Invalid json body']);
-  deepEqual(ask(log, openGuard, 'PUT', '{"Level":7}'), [400, 'Invalid json body']);
-  equal(ask(log, openGuard, 'DELETE')[0], 405);
+  deepEqual(ask(log, allowAllGuard, 'PUT', '{"Level":"loud"}'), [400, 'Invalid log level loud']);
+  deepEqual(ask(log, allowAllGuard, 'PUT', 'debug'), [400, 'Invalid json body']);
+  deepEqual(ask(log, allowAllGuard, 'PUT', '{"Level":7}'), [400, 'Invalid json body']);
+  equal(ask(log, allowAllGuard, 'DELETE')[0], 405);
   equal(log.level, 'debug');
 });
 
 test('only root may use it', () => {
   const log = LineLogger.to([], 'info', 'json');
-  const stranger: Guard = { ...openGuard, isOpen: false, identify: () => 'userEmpty' };
-  const user: Guard = { ...openGuard, isOpen: false, root: () => 'permissionDenied' };
+  const stranger: Guard = { ...allowAllGuard, isOpen: false, identify: () => 'userEmpty' };
+  const user: Guard = { ...allowAllGuard, isOpen: false, root: () => 'permissionDenied' };
   for (const method of ['GET', 'PUT']) {
     equal(ask(log, stranger, method, '{"Level":"debug"}')[0], 401);
     equal(ask(log, user, method, '{"Level":"debug"}')[0], 403);

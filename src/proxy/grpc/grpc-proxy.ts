@@ -9,7 +9,7 @@
  * Calls are passed on with the token of their client. The JSON gateway works on top, with the same methods.
  */
 import { performance } from 'node:perf_hooks';
-import { openGuard } from '../../auth/guard.js';
+import { allowAllGuard } from '../../auth/guard.js';
 import { Counters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import { Etcd } from '../../client/etcd.js';
@@ -91,7 +91,7 @@ export class GrpcProxy {
         onSlow: (call: SlowCall) => logCall(log, call),
       },
     };
-    this.#gateway = new Gateway(methods, { ...calls, guard: openGuard });
+    this.#gateway = new Gateway(methods, { ...calls, guard: allowAllGuard });
     const pages = pageRoutes({
       cluster: this.#cluster,
       proxy: self,

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { ErrorName } from '../wire/errors.js';
 import { CallPermission } from './call-permission.js';
 import { Caller } from './caller.js';
-import { type Guard, allowAllGuard } from './guard.js';
+import { allowAllGuard, type Guard } from './guard.js';
 
 test('a call loses its permission with the change that takes it, and may get it back', () => {
   const now = { isOpen: false, revision: 1, loginEnded: false };

@@ -1,7 +1,7 @@
 // Proves: other members get etcd's responses about membership, promotions and downgrades, errors included.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Guard, allowAllGuard } from '../auth/guard.js';
+import { allowAllGuard, type Guard } from '../auth/guard.js';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';

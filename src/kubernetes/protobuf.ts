@@ -13,7 +13,7 @@ import { type WireFields, type WireValue, wireFieldsOf } from './wire-fields.js'
 export function decodeProtobuf(envelope: Uint8Array): Fields {
   const outer = wireFieldsOf(envelope);
   const type = wireFieldsOf(bytesIn(outer, 1));
-  const [apiVersion, kind] = [textOf(bytesIn(type, 1)), textOf(bytesIn(type, 2))];
+  const [apiVersion, kind] = [decodeUtf8(bytesIn(type, 1)), decodeUtf8(bytesIn(type, 2))];
   const content = bytesIn(outer, 2);
   const known = kinds.get(`${apiVersion} ${kind}`);
   return { apiVersion, kind, ...(known === undefined ? unknownObject(content) : messageOf(known, content, 0)) };
@@ -78,13 +78,15 @@ function fieldValue({ shape, type }: Field, values: readonly WireValue[], depth:
   if (shape === '[') return values.map((value) => typed(type, value, depth));
   if (shape !== '{') return typed(type, values.at(-1), depth);
   const pairs = values.map((value) => wireFieldsOf(asBytes(value)));
-  return Object.fromEntries(pairs.map((pair) => [textOf(bytesIn(pair, 1)), typed(type, pair.get(2)?.at(-1), depth)]));
+  return Object.fromEntries(
+    pairs.map((pair) => [decodeUtf8(bytesIn(pair, 1)), typed(type, pair.get(2)?.at(-1), depth)]),
+  );
 }
 
 function typed(type: string, value: WireValue | undefined, depth: number): Tree {
   if (type === 'int') return integerOf(asNumber(value));
   if (type === 'bool') return asNumber(value) !== 0n;
-  if (type === 'string') return textOf(asBytes(value));
+  if (type === 'string') return decodeUtf8(asBytes(value));
   if (type === 'bytes') return base64Of(asBytes(value));
   const special = specials[type];
   return special === undefined ? messageOf(type, asBytes(value), depth) : special(wireFieldsOf(asBytes(value)));
@@ -95,12 +97,13 @@ const specials: Readonly<Record<string, (fields: WireFields) => Tree>> = {
   Time: (fields) => timeOf(fields, ''),
   MicroTime: (fields) => timeOf(fields, `.${String(numberIn(fields, 2) / 1000n).padStart(6, '0')}`),
   Duration: (fields) => printDuration(Number(numberIn(fields, 1)) / 1e6),
-  Quantity: (fields) => textOf(bytesIn(fields, 1)),
-  IntOrString: (fields) => (numberIn(fields, 1) === 0n ? integerOf(numberIn(fields, 2)) : textOf(bytesIn(fields, 3))),
-  Strings: (fields) => (fields.get(1) ?? []).map((value) => textOf(asBytes(value))),
+  Quantity: (fields) => decodeUtf8(bytesIn(fields, 1)),
+  IntOrString: (fields) =>
+    numberIn(fields, 1) === 0n ? integerOf(numberIn(fields, 2)) : decodeUtf8(bytesIn(fields, 3)),
+  Strings: (fields) => (fields.get(1) ?? []).map((value) => decodeUtf8(asBytes(value))),
   Json: (fields) => {
     const raw = bytesIn(fields, 1);
-    return (parseJson(textOf(raw)) as Tree | undefined) ?? base64Of(raw);
+    return (parseJson(decodeUtf8(raw)) as Tree | undefined) ?? base64Of(raw);
   },
 };
 
@@ -151,4 +154,4 @@ const bytesIn = (fields: WireFields, number: number): Uint8Array => asBytes(fiel
 const numberIn = (fields: WireFields, number: number): bigint => asNumber(fields.get(number)?.at(-1));
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-const textOf = (bytes: Uint8Array): string => decoder.decode(bytes);
+const decodeUtf8 = (bytes: Uint8Array): string => decoder.decode(bytes);

@@ -9,7 +9,7 @@ import { answerBytesMax } from '../apply/outcome.js';
 import { CallPermission } from '../auth/call-permission.js';
 import type { Caller, Identity } from '../auth/caller.js';
 import { type Demand, methodDemands } from '../auth/demands.js';
-import { type Guard, allowAllGuard, type Refusal } from '../auth/guard.js';
+import { allowAllGuard, type Guard, type Refusal } from '../auth/guard.js';
 import type { LocalLogins } from '../auth/local-logins.js';
 import type { Bytes } from '../base/bytes.js';
 import { noMember } from '../base/ids.js';
@@ -65,7 +65,11 @@ export class Answers {
 
   /** Refuses a call that requires a leader if there is none. Returns true if it was refused. */
   refusedWithoutLeader(call: Call): boolean {
-    if (this.member.leader === noMember && this.member.expectsLeader !== true && call.metadata('hasleader') === 'true') {
+    if (
+      this.member.leader === noMember &&
+      this.member.expectsLeader !== true &&
+      call.metadata('hasleader') === 'true'
+    ) {
       refuse(call, 'noLeader');
       return true;
     }

@@ -55,7 +55,7 @@ export class Health implements DefragListener {
     if (isServing === this.#isServing) return;
     this.#isServing = isServing;
     this.#logStatus(reason);
-    const status = this.#status();
+    const status = this.#encodedStatus();
     for (const call of this.#watchers) call.send(status);
   }
 
@@ -77,7 +77,7 @@ export class Health implements DefragListener {
     return this.#isServing ? Status.SERVING : Status.NOT_SERVING;
   }
 
-  #status(): Bytes {
+  #encodedStatus(): Bytes {
     return encode(this.#status);
   }
 
@@ -98,7 +98,7 @@ export class Health implements DefragListener {
       kind: 'unary',
       message: (call, bytes, start, end) => {
         const service = serviceOf(bytes, start, end);
-        if (service === '') call.reply(this.#status());
+        if (service === '') call.reply(this.#encodedStatus());
         else if (service === undefined) refuseMalformed(call);
         else call.fail(errors.unknownHealthService.code, errors.unknownHealthService.text);
       },
@@ -116,7 +116,7 @@ export class Health implements DefragListener {
           refuseMalformed(call);
         } else if (service === '') {
           this.#watchers.add(call);
-          call.send(this.#status());
+          call.send(this.#encodedStatus());
         } else {
           call.send(encode(Status.SERVICE_UNKNOWN));
         }

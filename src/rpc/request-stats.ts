@@ -82,8 +82,7 @@ function countsOf(parts: RequestStatsParts, kind: Kind, slow: SlowCall) {
     return { requestCount: 0, responseCount: kept.count, content };
   }
   const encoded = encodedRequestOf(parts, kind.field, slow);
-  const content =
-    encoded === undefined ? '' : requestText(encoded.field, encoded.bytes, encoded.start, encoded.end);
+  const content = encoded === undefined ? '' : requestText(encoded.field, encoded.bytes, encoded.start, encoded.end);
   const responseCount = kind.countTag === undefined ? 0 : numberAt(answer, kind.countTag);
   if (kind.field === requestField.put) return { requestCount: 1, responseCount, content };
   if (kind.field !== requestField.txn) return { requestCount: 0, responseCount, content };

@@ -125,7 +125,7 @@ function inHome(env: Environment, name: string): string {
 function readProfile(path: string, sections: readonly string[], isRequired: boolean): Profile {
   const profile = new Map<string, string>();
   let isInside = false;
-  for (const line of textOf(path, isRequired).split(/\r\n?|\n/)) {
+  for (const line of readConfigFile(path, isRequired).split(/\r\n?|\n/)) {
     const section = /^\s*\[([^\]]*)\]/.exec(line)?.[1];
     if (section !== undefined) isInside = sections.includes(section.trim().replace(/\s+/, ' '));
     const [, key, value = ''] = /^\s*(\w+)\s*=(.*)$/.exec(line) ?? [];
@@ -136,7 +136,7 @@ function readProfile(path: string, sections: readonly string[], isRequired: bool
 
 const unquote = (value: string): string => value.replace(/^(["'])([^"']*)\1$/, '$2');
 
-function textOf(path: string, isRequired: boolean): string {
+function readConfigFile(path: string, isRequired: boolean): string {
   let bytes: Uint8Array;
   try {
     bytes = readFileSync(path);

@@ -13,7 +13,7 @@ import { BackupError } from '../errors.js';
 import type { S3Options } from '../options.js';
 import { type AwsConfig, awsConfig, awsCredentials, bucketUrl, type Environment, isRegion } from './aws-config.js';
 import { RoleCredentials } from './role-credentials.js';
-import { textOf } from './xml.js';
+import { elementText } from './xml.js';
 
 export interface S3Request {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
@@ -208,10 +208,10 @@ export class S3Client {
   }
 
   #refusal(request: S3Request, { statusCode = 0, statusMessage = '', headers }: IncomingMessage, xml: string): S3Error {
-    const code = textOf(xml, 'Code');
-    const why = code === '' ? `${statusCode} ${statusMessage}` : `${code}: ${textOf(xml, 'Message')}`;
+    const code = elementText(xml, 'Code');
+    const why = code === '' ? `${statusCode} ${statusMessage}` : `${code}: ${elementText(xml, 'Message')}`;
     const text = `${this.#describe(request)}: ${visibleText(why.slice(0, 300))}`;
-    const offsetMs = Date.parse(textOf(xml, 'ServerTime') || (headers.date ?? '')) - Date.now();
+    const offsetMs = Date.parse(elementText(xml, 'ServerTime') || (headers.date ?? '')) - Date.now();
     // Stores use different error codes for clock skew. Other errors may come from a proxy, whose clock is irrelevant.
     const isSkewed =
       /Signature|RequestExpired|RequestInTheFuture/.test(code) &&
@@ -221,7 +221,7 @@ export class S3Client {
       return new S3Error(text, code, true);
     }
     if (expiredCodes.includes(code) && this.#roles.forget()) return new S3Error(text, code, true);
-    const region = String(headers['x-amz-bucket-region'] ?? textOf(xml, 'Region'));
+    const region = String(headers['x-amz-bucket-region'] ?? elementText(xml, 'Region'));
     if (!isRegion(region) || region === this.#region)
       return new S3Error(
         text,

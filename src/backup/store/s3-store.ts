@@ -3,7 +3,7 @@ import { BackupError, Missing, Unreadable } from '../errors.js';
 import { defaultPartBytes, type S3Options } from '../options.js';
 import { type ListedObject, type ObjectStore, type Pieces, wholeOf } from './object-store.js';
 import { type S3Client, S3Error } from './s3-client.js';
-import { elementsOf, escapeXml, textOf } from './xml.js';
+import { elementsOf, elementText, escapeXml } from './xml.js';
 
 /** S3 allows up to 10,000 parts. All but the last must be at least 5 MiB, and some stores require equal sizes. */
 const partsMax = 9000;
@@ -51,16 +51,16 @@ export class S3Store implements ObjectStore {
       const query = { 'list-type': '2', prefix, ...grouping, ...from };
       const { xml } = await this.#client.call({ method: 'GET', key: '', query, expects: 'ListBucketResult' });
       for (const object of elementsOf(xml, 'Contents')) {
-        const name = textOf(object, 'Key').slice(prefix.length);
+        const name = elementText(object, 'Key').slice(prefix.length);
         // Some tools create an empty object for each folder.
         if (name > after && !name.endsWith('/'))
-          yield { name, isFolder: false, sizeBytes: Number(textOf(object, 'Size')) };
+          yield { name, isFolder: false, sizeBytes: Number(elementText(object, 'Size')) };
       }
       for (const common of elementsOf(xml, 'CommonPrefixes'))
-        yield { name: textOf(common, 'Prefix').slice(prefix.length, -1), isFolder: true, sizeBytes: 0 };
+        yield { name: elementText(common, 'Prefix').slice(prefix.length, -1), isFolder: true, sizeBytes: 0 };
       // A page may be short, or even empty, without being the last.
-      if (textOf(xml, 'IsTruncated') !== 'true') return;
-      const token = textOf(xml, 'NextContinuationToken');
+      if (elementText(xml, 'IsTruncated') !== 'true') return;
+      const token = elementText(xml, 'NextContinuationToken');
       if (token === '' || token === from['continuation-token'])
         throw new BackupError(`${this.name} cannot paginate its listing: the store must support ListObjectsV2`);
       from = { 'continuation-token': token };
@@ -89,7 +89,7 @@ export class S3Store implements ObjectStore {
     const prefix = this.#prefix + path;
     const query = { 'list-type': '2', prefix, delimiter: '/' };
     const { xml } = await this.#client.call({ method: 'GET', key: '', query, expects: 'ListBucketResult' });
-    return elementsOf(xml, 'Contents').some((object) => textOf(object, 'Key') === prefix);
+    return elementsOf(xml, 'Contents').some((object) => elementText(object, 'Key') === prefix);
   }
 
   async put(path: string, pieces: Pieces, sizeBytes: number): Promise<void> {
@@ -115,9 +115,9 @@ export class S3Store implements ObjectStore {
     try {
       const { xml } = await this.#client.call({ method: 'GET', key: '', query: { uploads: '', prefix } });
       for (const upload of elementsOf(xml, 'Upload')) {
-        const key = textOf(upload, 'Key');
-        if (key.startsWith(prefix) && Date.parse(textOf(upload, 'Initiated')) < beforeMs)
-          await this.#abort(key, textOf(upload, 'UploadId'));
+        const key = elementText(upload, 'Key');
+        if (key.startsWith(prefix) && Date.parse(elementText(upload, 'Initiated')) < beforeMs)
+          await this.#abort(key, elementText(upload, 'UploadId'));
       }
     } catch (cause) {
       // This cleanup needs an optional permission.
@@ -138,7 +138,7 @@ export class S3Store implements ObjectStore {
       headers: this.#encryptionHeaders,
       expects: 'UploadId',
     });
-    const uploadId = textOf(begun.xml, 'UploadId');
+    const uploadId = elementText(begun.xml, 'UploadId');
     try {
       const listed: string[] = [];
       for await (const body of parts) {

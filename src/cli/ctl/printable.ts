@@ -24,7 +24,7 @@ export function messageFormats<T>(table: Table<T>, message: T): Pick<Printable, 
   return { json: () => messageJson(table, message), protobuf: () => encode(table, message as Init<T>) };
 }
 
-export function textOf(shown: Printable, format: Format): Text {
+export function formatted(shown: Printable, format: Format): Text {
   switch (format) {
     case 'simple':
       return shown.simple();

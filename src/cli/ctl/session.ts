@@ -20,7 +20,7 @@ import { readVariables, variablesText } from './environment.js';
 import { badArguments, badFeature, errorText, exitCodeOf, isExpected, isUnanswered } from './failure.js';
 import { isAnsweredLocally, MemberCalls } from './member-calls.js';
 import { type Text, textBytes } from './output-text.js';
-import { type Printable, textOf } from './printable.js';
+import { formatted, type Printable } from './printable.js';
 import { closeInput } from './stdin.js';
 
 /** The default request size limit of etcd's clients. Servers accept 1.5 MiB by default. */
@@ -186,7 +186,7 @@ export class Session {
   }
 
   show(shown: Printable): void {
-    this.print(textOf(shown, this.format));
+    this.print(formatted(shown, this.format));
   }
 
   warn(text: string, fields: Readonly<Record<string, string>>): void {

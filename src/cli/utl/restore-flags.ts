@@ -36,10 +36,10 @@ export async function restoreTarget(flags: FlagValues): Promise<Parsed<Omit<Rest
   const log = openLogger({ level: 'info', format: 'console', outputs: ['stderr'] });
   const named = await foundersOf(flags, log);
   if (!named.ok) return named;
-  const dataDir = textOf(flags, 'data-dir') || `${textOf(flags, 'name')}.etcd`;
-  const walDir = textOf(flags, 'wal-dir') || `${dataDir}/member/wal`;
-  const skipHashCheck = textOf(flags, 'skip-hash-check') === 'true';
-  const withoutAuth = textOf(flags, 'without-auth') === 'true';
+  const dataDir = stringFlag(flags, 'data-dir') || `${stringFlag(flags, 'name')}.etcd`;
+  const walDir = stringFlag(flags, 'wal-dir') || `${dataDir}/member/wal`;
+  const skipHashCheck = stringFlag(flags, 'skip-hash-check') === 'true';
+  const withoutAuth = stringFlag(flags, 'without-auth') === 'true';
   return parsed({
     dataDir,
     walDir,
@@ -52,12 +52,12 @@ export async function restoreTarget(flags: FlagValues): Promise<Parsed<Omit<Rest
 }
 
 async function foundersOf(flags: FlagValues, log: Logger): Promise<Parsed<Named>> {
-  const urls = parseMemberUrls(textOf(flags, 'initial-advertise-peer-urls').split(','));
+  const urls = parseMemberUrls(stringFlag(flags, 'initial-advertise-peer-urls').split(','));
   if (!urls.ok) return urls;
   const local = {
-    name: textOf(flags, 'name'),
-    initialCluster: textOf(flags, 'initial-cluster'),
-    token: textOf(flags, 'initial-cluster-token'),
+    name: stringFlag(flags, 'name'),
+    initialCluster: stringFlag(flags, 'initial-cluster'),
+    token: stringFlag(flags, 'initial-cluster-token'),
     advertisePeerUrls: urls.value,
   };
   const initial = local.initialCluster.split(',').map((pair) => pair.slice(pair.indexOf('=') + 1));
@@ -72,4 +72,4 @@ async function foundersOf(flags: FlagValues, log: Logger): Promise<Parsed<Named>
   return found.ok ? found : { ok: false, why: found.why.replace(/^error setting up initial cluster: /, '') };
 }
 
-const textOf = (flags: FlagValues, name: string): string => flags.get(name) ?? '';
+const stringFlag = (flags: FlagValues, name: string): string => flags.get(name) ?? '';

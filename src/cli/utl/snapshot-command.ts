@@ -52,8 +52,8 @@ const restoreCommand: Command = {
     if (file === undefined || args.length > 1) {
       return failed(output, exitCode.badArguments, 'snapshot restore requires exactly one argument');
     }
-    const bumpRevision = Number(textOf(flags, 'bump-revision'));
-    if (bumpRevision > 0 !== (textOf(flags, 'mark-compacted') === 'true')) {
+    const bumpRevision = Number(stringFlag(flags, 'bump-revision'));
+    if (bumpRevision > 0 !== (stringFlag(flags, 'mark-compacted') === 'true')) {
       return failed(output, exitCode.badArguments, '--mark-compacted required if --revision-bump > 0');
     }
     if (!Number.isSafeInteger(bumpRevision))
@@ -81,7 +81,7 @@ async function restore(file: string, flags: FlagValues, bumpRevision: number, ou
   }
 }
 
-const textOf = (flags: FlagValues, name: string): string => flags.get(name) ?? '';
+const stringFlag = (flags: FlagValues, name: string): string => flags.get(name) ?? '';
 
 /** Reports a single fault, because what follows a damaged page cannot be checked. */
 function damageText(cause: unknown): string {

@@ -12,7 +12,7 @@ const rereadMs = 2000;
 /** Returns the text of a file, or an empty string if it cannot be read. */
 type Read = (path: string) => string;
 
-export function memoryLimitBytes(read: Read = textOf, machineBytes = totalmem()): number {
+export function memoryLimitBytes(read: Read = readOrEmpty, machineBytes = totalmem()): number {
   // An unlimited group reports "max" in cgroup v2, and a huge number in v1.
   const limits = limitFiles(read('/proc/self/cgroup')).map((path) => limitIn(read(path)));
   return Math.min(machineBytes, ...limits.filter((bytes) => bytes > 0));
@@ -49,7 +49,7 @@ function lineage(mountPoint: string, group: string): string[] {
   return [mountPoint, ...names.map((_, i) => [mountPoint, ...names.slice(0, i + 1)].join('/'))];
 }
 
-function textOf(path: string): string {
+function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {

@@ -1,7 +1,7 @@
 // Proves: the log level can be read and changed while the member runs, and only by root once users must log in.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Guard, allowAllGuard } from '../../auth/guard.js';
+import { allowAllGuard, type Guard } from '../../auth/guard.js';
 import { noBytes, text, utf8 } from '../../base/bytes.js';
 import type { Logger } from '../../base/logger.js';
 import { LineLogger } from '../../host/logging/logger.js';

@@ -7,8 +7,8 @@ type List = readonly string[] | null;
 
 export function readUser(json: string): UserChange | undefined {
   return reading(json, (members) => ({
-    user: textOf(members.user),
-    password: textOf(members.password) || undefined,
+    user: optionalString(members.user),
+    password: optionalString(members.password) || undefined,
     roles: listOf(members.roles),
     grant: listOf(members.grant),
     revoke: listOf(members.revoke),
@@ -17,7 +17,7 @@ export function readUser(json: string): UserChange | undefined {
 
 export function readRole(json: string): RoleChange | undefined {
   return reading(json, (members) => ({
-    role: textOf(members.role),
+    role: optionalString(members.role),
     permissions: permissionsOf(members.permissions),
     grant: members.grant == null ? undefined : permissionsOf(members.grant),
     revoke: members.revoke == null ? undefined : permissionsOf(members.revoke),
@@ -48,7 +48,7 @@ function permissionsOf(value: unknown): Permissions {
   return { kv: { read: listOf(read), write: listOf(write) } };
 }
 
-function textOf(value: unknown): string {
+function optionalString(value: unknown): string {
   if (value !== null && value !== undefined && typeof value !== 'string') throw new WrongForm();
   return value ?? '';
 }
@@ -56,5 +56,5 @@ function textOf(value: unknown): string {
 function listOf(value: unknown): List {
   if (value === null || value === undefined) return null;
   if (!Array.isArray(value)) throw new WrongForm();
-  return value.map(textOf);
+  return value.map(optionalString);
 }

@@ -16,7 +16,7 @@ import { type Member, memberJson, membersOfJson } from '../../cluster/member.js'
 import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
 import { sectorBytes } from '../../wire/wal/format.js';
 import { decodeLine, encodeLine, readSmallFile } from './checked-line.js';
-import { countOf, fieldOf, textOf } from './status.js';
+import { countOf, fieldOf, stringField } from './status.js';
 
 export interface StoredIdentity {
   readonly memberId: MemberId;
@@ -41,7 +41,7 @@ export function readIdentity(disk: Disk, memberFolder: string): StoredIdentity |
 
 export function decodeIdentity(bytes: Bytes): StoredIdentity | undefined {
   const head = decodeLine(bytes.subarray(0, sectorBytes));
-  const [memberId, clusterId, vote] = ['member', 'cluster', 'vote'].map((name) => idFromHex(textOf(head, name)));
+  const [memberId, clusterId, vote] = ['member', 'cluster', 'vote'].map((name) => idFromHex(stringField(head, name)));
   if (memberId === undefined || clusterId === undefined || vote === undefined) return undefined;
   // With term 0 instead, the member could vote twice.
   if (countOf(head, 'term') !== fieldOf(head, 'term')) return undefined;
@@ -54,7 +54,7 @@ export function decodeIdentity(bytes: Bytes): StoredIdentity | undefined {
     abstains: fieldOf(head, 'abstains') === true,
     isCopy: fieldOf(head, 'isCopy') === true,
     members: membersOfJson(fieldOf(rest, 'members')) ?? [],
-    walDir: textOf(rest, 'walDir'),
+    walDir: stringField(rest, 'walDir'),
   };
 }
 

@@ -6,7 +6,7 @@
 import type { Disk } from '../../wire/wal/disk.js';
 import { decodeLine, encodeLine, readSmallFile } from './checked-line.js';
 import { type Conflict, markIn } from './history.js';
-import { countOf, type Damage, damageOf, fieldOf, textOf } from './status.js';
+import { countOf, type Damage, damageOf, fieldOf, stringField } from './status.js';
 
 const asideStages = ['none', 'begun', 'done'] as const;
 
@@ -56,7 +56,7 @@ const conflictIn = (memberFolder: string): string => `${memberFolder}/conflict`;
 export function readConflict(disk: Disk, memberFolder: string): Conflict | undefined {
   const bytes = readSmallFile(disk, conflictIn(memberFolder));
   const json = bytes && decodeLine(bytes);
-  return json === undefined ? undefined : { error: textOf(json, 'error'), mark: markIn(fieldOf(json, 'mark')) };
+  return json === undefined ? undefined : { error: stringField(json, 'error'), mark: markIn(fieldOf(json, 'mark')) };
 }
 
 /** Without a conflict, the record is removed. */

@@ -51,7 +51,7 @@ export function waitingStatus({ cause, path, error }: Damage, votes: boolean): R
 export const fieldOf = (json: unknown, name: string): unknown =>
   typeof json === 'object' && json !== null ? Reflect.get(json, name) : undefined;
 
-export function textOf(json: unknown, name: string): string {
+export function stringField(json: unknown, name: string): string {
   const value = fieldOf(json, name);
   return typeof value === 'string' ? value : '';
 }
@@ -63,7 +63,7 @@ export function countOf(json: unknown, name: string): number {
 
 export function damageOf(json: unknown): Damage | undefined {
   const cause = repairCauses.find((each) => each === fieldOf(json, 'cause'));
-  return cause && { cause, path: textOf(json, 'path'), error: textOf(json, 'error') };
+  return cause && { cause, path: stringField(json, 'path'), error: stringField(json, 'error') };
 }
 
 /** Reads the repair from a member's answer to `GET /quorate/repair`. Returns undefined if there is none. */
@@ -75,13 +75,13 @@ export function repairOf(answer: unknown): RepairStatus | undefined {
   return {
     ...damage,
     phase,
-    detail: textOf(json, 'detail'),
-    failure: textOf(json, 'failure'),
+    detail: stringField(json, 'detail'),
+    failure: stringField(json, 'failure'),
     freeBytes: countOf(json, 'freeBytes'),
     votes: fieldOf(json, 'votes') === true,
     receivedBytes: countOf(json, 'receivedBytes'),
     beganAtMs: countOf(json, 'beganAtMs'),
     endedAtMs: countOf(json, 'endedAtMs'),
-    setAside: textOf(json, 'setAside'),
+    setAside: stringField(json, 'setAside'),
   };
 }

@@ -25,7 +25,7 @@ const ofOpenSsl: Readonly<Record<string, string>> = {
 };
 
 /** OpenSSL 3.2 has renamed the alerts of `SSLV3` to `SSL/TLS`. */
-const textOf = (code: string): string | undefined =>
+const goTextOfCode = (code: string): string | undefined =>
   ofOpenSsl[code.replace(/^ERR_SSL_SSL.TLS_/, 'ERR_SSL_SSLV3_')] ?? ofContext[code];
 
 const unknownCa = /^(UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|.*SELF_SIGNED_CERT)/;
@@ -42,7 +42,7 @@ export function tlsErrorText(error: TlsError): string {
   const { code = '', reason, message, syscall } = error;
   // Node reports this code also for a client that just disconnected, but then without a system call.
   if (code === 'ECONNRESET') return syscall === undefined ? 'EOF' : faultText(error);
-  return textOf(String(code)) ?? reason ?? message;
+  return goTextOfCode(String(code)) ?? reason ?? message;
 }
 
 /** Formats the error of a connection that this member has opened. */
@@ -50,7 +50,7 @@ export function dialErrorText(error: TlsError): string {
   // The code of an aborted attempt, a `DOMException`, is a number.
   const code = String(error.code);
   if (unknownCa.test(code)) return 'tls: failed to verify certificate: x509: certificate signed by unknown authority';
-  return textOf(code) ?? faultText(error);
+  return goTextOfCode(code) ?? faultText(error);
 }
 
 /** Formats the error for a local certificate that OpenSSL refuses to use. */

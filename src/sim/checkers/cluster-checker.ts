@@ -34,7 +34,7 @@ const thoroughEvery = 4;
 
 /** The text that identifies an entry, and the text that compares its content. */
 const keyOf = ({ term, index }: Pick<Entry, 'term' | 'index'>): string => `${term}/${index}`;
-const textOf = ({ type, data }: Entry): string => `${type} ${data.length} ${crc32c(data)}`;
+const entryText = ({ type, data }: Entry): string => `${type} ${data.length} ${crc32c(data)}`;
 
 /** One member as the checker sees it. */
 export class View implements LogObserver {
@@ -191,7 +191,7 @@ export class ClusterChecker extends Checker {
 
   wrote(id: MemberId, entry: Entry): void {
     const key = keyOf(entry);
-    const text = textOf(entry);
+    const text = entryText(entry);
     const before = this.#written.get(key);
     if (before === undefined) this.#written.set(key, { text, atMs: this.nowMs() });
     else same(`entry ${key} as member ${id.toString(16)} writes it`, text, before.text);
@@ -199,7 +199,7 @@ export class ClusterChecker extends Checker {
 
   hasWritten(id: MemberId, entry: Entry): void {
     const found = this.#written.get(keyOf(entry))?.text;
-    same(`entry ${keyOf(entry)} as member ${id.toString(16)} finds it`, textOf(entry), found ?? 'nothing');
+    same(`entry ${keyOf(entry)} as member ${id.toString(16)} finds it`, entryText(entry), found ?? 'nothing');
   }
 
   /** Called when a member sends a message. */
@@ -253,8 +253,8 @@ export class ClusterChecker extends Checker {
     else
       same(
         `entry ${index} as member ${who} applies it`,
-        `${entry.term} ${textOf(entry)}`,
-        `${known.term} ${textOf(known)}`,
+        `${entry.term} ${entryText(entry)}`,
+        `${known.term} ${entryText(known)}`,
       );
     const digest = view.digests.get(index) ?? 0;
     view.digests.delete(index);

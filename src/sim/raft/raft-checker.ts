@@ -59,7 +59,7 @@ export class Checker {
   founded(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.#committedTerms.push(entry.term);
-      this.#committedTexts.push(textOf(entry));
+      this.#committedTexts.push(entryText(entry));
       this.#committedIn.push(0);
       this.committed = entry.index;
     }
@@ -127,7 +127,7 @@ export class Checker {
       const { index, term } = entry;
       if (index <= this.committed) {
         check(
-          this.#committedTerms[index] === term && this.#committedTexts[index] === textOf(entry),
+          this.#committedTerms[index] === term && this.#committedTexts[index] === entryText(entry),
           `node ${id} commits another entry at ${index} than was committed before`,
         );
         continue;
@@ -137,7 +137,7 @@ export class Checker {
         `node ${id} commits ${index}, but nobody has committed ${this.committed + 1}`,
       );
       this.#committedTerms.push(term);
-      this.#committedTexts.push(textOf(entry));
+      this.#committedTexts.push(entryText(entry));
       this.#committedIn.push(node.raft.term);
       this.committed = index;
       this.counts.commits++;
@@ -160,7 +160,7 @@ export class Checker {
     let previous = entries[0] === undefined ? 0 : storage.term(entries[0].index - 1);
     for (const entry of entries) {
       const key = `${entry.term}/${entry.index}`;
-      const text = `${previous} ${textOf(entry)}`;
+      const text = `${previous} ${entryText(entry)}`;
       const before = this.#written.get(key);
       check(before === undefined || before === text, `entry ${key} is written as "${text}", and was "${before}"`);
       this.#written.set(key, text);
@@ -200,7 +200,7 @@ export class Checker {
     this.counts.applied++;
     check(entry.index <= this.committed, `node ${id} applies ${entry.index}, which is not committed`);
     check(
-      this.#committedTerms[entry.index] === entry.term && this.#committedTexts[entry.index] === textOf(entry),
+      this.#committedTerms[entry.index] === entry.term && this.#committedTexts[entry.index] === entryText(entry),
       `node ${id} applies another entry at ${entry.index} than was committed`,
     );
   }
@@ -226,7 +226,7 @@ export class Checker {
   }
 }
 
-function textOf({ type, data }: Entry): string {
+function entryText({ type, data }: Entry): string {
   return `${type} ${data.length < 40 ? String.fromCharCode(...data) : `${data.length} bytes ${crc32c(data)}`}`;
 }
 

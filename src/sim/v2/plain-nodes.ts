@@ -72,7 +72,7 @@ export function changed(nodes: PlainNodes, index: number, write: PlainWrite, exp
   for (const above of directoriesAbove(path)) if (!after.has(above)) after.set(above, directory);
   after.set(path, node);
   const action = operation === 'set' ? 'set' : 'create';
-  return { nodes: after, event: { text: textOf(action, path, node, before), isRefresh } };
+  return { nodes: after, event: { text: eventText(action, path, node, before), isRefresh } };
 }
 
 function updated(nodes: PlainNodes, index: number, write: PlainWrite, expiresMs: number): Change | ErrorCode {
@@ -84,7 +84,7 @@ function updated(nodes: PlainNodes, index: number, write: PlainWrite, expiresMs:
   // A directory keeps its old index, although the event shows the new one.
   const kept = before.isDirectory ? { ...node, modified: before.modified } : node;
   const action = operation === 'swap' ? 'compareAndSwap' : 'update';
-  return { nodes: new Map(nodes).set(path, kept), event: { text: textOf(action, path, node, before), isRefresh } };
+  return { nodes: new Map(nodes).set(path, kept), event: { text: eventText(action, path, node, before), isRefresh } };
 }
 
 function deleted(nodes: PlainNodes, index: number, write: PlainWrite): Change | ErrorCode {
@@ -106,7 +106,7 @@ export function removed(nodes: PlainNodes, index: number, action: string, path: 
   const before = nodes.get(path) as PlainNode;
   const rest = [...nodes].filter(([other]) => other !== path && !other.startsWith(`${path}/`));
   const node = { ...before, value: '', modified: index, expiresMs: 0 };
-  return { nodes: new Map(rest), event: { text: textOf(action, path, node, before), isRefresh: false } };
+  return { nodes: new Map(rest), event: { text: eventText(action, path, node, before), isRefresh: false } };
 }
 
 /** `/a/b/c` is in `/a/b`, which is in `/a`. */
@@ -129,6 +129,6 @@ export function lineOf(path: string, { isDirectory, value, created, modified, un
   return `${path} ${content} ${created}/${modified}${until === undefined ? '' : ` until ${until}`}`;
 }
 
-function textOf(action: string, path: string, node: PlainNode, before: PlainNode | undefined): string {
+function eventText(action: string, path: string, node: PlainNode, before: PlainNode | undefined): string {
   return `${action} ${nodeText(path, node)}${before === undefined ? '' : ` over ${nodeText(path, before)}`}`;
 }

@@ -20,8 +20,8 @@ interface JsonEvent {
 /** The index and the text of an event. */
 export function eventOf(body: string): { readonly index: number; readonly text: string } {
   const { action, node, prevNode } = JSON.parse(body) as JsonEvent;
-  const before = prevNode === undefined ? '' : ` over ${textOf(prevNode)}`;
-  return { index: node.modifiedIndex ?? 0, text: `${action} ${textOf(node)}${before}` };
+  const before = prevNode === undefined ? '' : ` over ${jsonNodeText(prevNode)}`;
+  return { index: node.modifiedIndex ?? 0, text: `${action} ${jsonNodeText(node)}${before}` };
 }
 
 /** All nodes of a recursive listing of the root, a line for each. */
@@ -29,7 +29,7 @@ export function listingText(body: string): string {
   const lines: string[] = [];
   const collect = (nodes: readonly JsonNode[] = []) => {
     for (const node of nodes) {
-      lines.push(textOf(node));
+      lines.push(jsonNodeText(node));
       collect(node.nodes);
     }
   };
@@ -42,7 +42,14 @@ export function errorOf(body: string): { readonly code: number; readonly index: 
   return { code: errorCode, index, cause: cause ?? '' };
 }
 
-function textOf({ key = '', dir, value = '', expiration, modifiedIndex = 0, createdIndex = 0 }: JsonNode): string {
+function jsonNodeText({
+  key = '',
+  dir,
+  value = '',
+  expiration,
+  modifiedIndex = 0,
+  createdIndex = 0,
+}: JsonNode): string {
   const facts = { isDirectory: dir === true, value, created: createdIndex, modified: modifiedIndex };
   return lineOf(key, { ...facts, until: expiration });
 }

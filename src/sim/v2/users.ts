@@ -168,7 +168,7 @@ export class V2Users {
     const write = { ...plainWrite, path, ...meant };
     this.#ask(host, method, path, query, (response) => {
       if (response.status >= 300) return this.#checkRefusal(response, write, after);
-      const { index, text: found } = eventOf(textOf(response));
+      const { index, text: found } = eventOf(bodyText(response));
       rule(index > after, () => `a v2 write got index ${index}, and ${after} was there before it was made`);
       rule(!this.#acknowledged.has(index), () => `two v2 writes got index ${index}`);
       this.#acknowledged.add(index);
@@ -177,7 +177,7 @@ export class V2Users {
   }
 
   #checkRefusal(response: HttpResponse, write: PlainWrite, after: number): void {
-    const { code, index } = errorOf(textOf(response));
+    const { code, index } = errorOf(bodyText(response));
     if (code === unknownOutcome) return;
     rule(index >= after, () => `a v2 write was refused at index ${index}, and ${after} was there before it was made`);
     const outcome = changed(this.#model.at(index), index + 1, write, 0);
@@ -194,11 +194,11 @@ export class V2Users {
   }
 
   #checkListing(response: HttpResponse, after: number): void {
-    if (response.status >= 300) return same('error of a v2 listing', String(errorOf(textOf(response)).code), '300');
+    if (response.status >= 300) return same('error of a v2 listing', String(errorOf(bodyText(response)).code), '300');
     const index = indexOf(response);
     rule(index >= after, () => `a v2 listing is from index ${index}, and ${after} was known before`);
     rule(index <= this.#model.index, () => `v2 index ${index} is not there yet`);
-    same(`v2 state ${index}`, listingText(textOf(response)), stateText(this.#model.at(index)));
+    same(`v2 state ${index}`, listingText(bodyText(response)), stateText(this.#model.at(index)));
   }
 
   /** Lets every waiter that waits at no member ask one. */
@@ -215,7 +215,7 @@ export class V2Users {
   }
 
   #told(waiter: Waiter, response: HttpResponse): void {
-    const body = textOf(response);
+    const body = bodyText(response);
     const { since } = waiter;
     waiter.host = undefined;
     // A member may refuse at once. Without a pause the user would ask again from within the same call, without end.
@@ -275,5 +275,5 @@ const plainWrite: PlainWrite = {
   isRefresh: false,
 };
 
-const textOf = ({ body }: HttpResponse): string => (typeof body === 'string' ? body : text(body));
+const bodyText = ({ body }: HttpResponse): string => (typeof body === 'string' ? body : text(body));
 const indexOf = ({ headers }: HttpResponse): number => Number(headers?.['X-Etcd-Index']);

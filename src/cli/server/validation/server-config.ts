@@ -43,7 +43,7 @@ const printed = (stdout: string, stderr: string, exitCode: number): Print => ({
   exitCode,
 });
 
-const textOf = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join('');
+const joinLines = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join('');
 
 export function startOf(inputs: Inputs): Start {
   const line = parseCommandLine(inputs.argv.slice(1));
@@ -61,7 +61,7 @@ export function startOf(inputs: Inputs): Start {
 function checked(found: Findings): Print {
   const { problems, notes } = reportOf(found);
   const prefix = found.problems[0]?.report === 'failedToVerify' ? `${failedToVerify}: ` : '';
-  const stderr = prefix + textOf([...problems, ...notes]);
+  const stderr = prefix + joinLines([...problems, ...notes]);
   if (found.settled === undefined || problems.length > 0) return printed('', stderr, 1);
   return printed(configText(found.settled.config, found.settled.origins), stderr, 0);
 }
@@ -76,11 +76,11 @@ function refusal(inputs: Inputs, first: Problem, found: Findings): Start {
     case 'usage':
       return printed(
         '',
-        textOf([why, ...(meant === undefined ? [] : [`did you mean ${meant}?`]), ...others]) + usage,
+        joinLines([why, ...(meant === undefined ? [] : [`did you mean ${meant}?`]), ...others]) + usage,
         2,
       );
     case 'stderr':
-      return printed('', textOf([why, ...others]), first.exitCode);
+      return printed('', joinLines([why, ...others]), first.exitCode);
     case 'fatal':
       return refused({ early: [...early, { ...first.note, fields: { ...first.note.fields, ...more } }] });
     case 'impossible':

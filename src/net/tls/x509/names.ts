@@ -15,7 +15,7 @@ export function readName(reader: DerReader): Name {
   let commonName = '';
   for (const set of reader.enter().all((sets) => sets.enter(tag.set))) {
     for (const attribute of set.all((attributes) => attributes.enter())) {
-      const [type, value] = [attribute.objectId(), textOf(attribute.next())];
+      const [type, value] = [attribute.objectId(), decodeString(attribute.next())];
       if (value === undefined) throw new Error('x509: invalid RDNSequence: invalid attribute value');
       if (type === '2.5.4.3') commonName = value;
     }
@@ -28,7 +28,7 @@ const ascii = /^[^\x80-\xff]*$/;
 /** The characters of NumericString, PrintableString, T61String and IA5String. */
 const alphabets: Readonly<Record<number, RegExp>> = { 18: /^[\d ]*$/, 19: /^[A-Za-z\d &-/:=?]*$/, 20: /^/, 22: ascii };
 
-function textOf({ tag: type, content }: Element): string | undefined {
+function decodeString({ tag: type, content }: Element): string | undefined {
   if (type === utf8String) return isUtf8(content) ? content.toString() : undefined;
   if (type === bmpString) return content.length % 2 === 0 ? wideText(content) : undefined;
   const text = content.toString('latin1');

@@ -25,7 +25,7 @@ const block = /^([^-\n]+)-----(.*?)-----END \1-----/s;
 const header = /^[^\S\n]*[\w-]+:.*$/gm;
 
 export function readPem(file: Uint8Array): PemFile {
-  const [, ...parts] = textOf(file)
+  const [, ...parts] = pemText(file)
     .replace(/\r\n?|(?:\\r)?\\n/g, '\n')
     .split(blockStart);
   const blocks = parts.flatMap((part) => blockIn(part) ?? []);
@@ -41,7 +41,7 @@ function blockIn(part: string): PemBlock | undefined {
   return { label, bytes: Buffer.from(base64, 'base64'), isEncrypted };
 }
 
-function textOf(file: Uint8Array): string {
+function pemText(file: Uint8Array): string {
   // PEM is ASCII, so stripping byte order marks and zero bytes decodes both UTF-8 and UTF-16.
   return Buffer.from(file)
     .toString('latin1')

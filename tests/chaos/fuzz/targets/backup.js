@@ -11,7 +11,7 @@ import { EncryptionKey } from '../../../../dist/backup/format/encryption.js';
 import * as names from '../../../../dist/backup/format/names.js';
 import { awsCredentials } from '../../../../dist/backup/store/aws-config.js';
 import { parseLocation } from '../../../../dist/backup/store/location.js';
-import { elementsOf, escapeXml, textOf } from '../../../../dist/backup/store/xml.js';
+import { elementsOf, elementText, escapeXml } from '../../../../dist/backup/store/xml.js';
 import { LogGap, SegmentRecords } from '../../../../dist/backup/upload/segment-records.js';
 import { concatBytes, equalBytes, plainBytes, text, utf8 } from '../../../../dist/base/bytes.js';
 import { checksum } from '../../../../dist/disk/checksum.js';
@@ -152,9 +152,9 @@ const s3Responses = {
   parse(input) {
     const objects = elementsOf(text(input), 'Contents');
     for (const object of objects) {
-      const name = textOf(object, 'Key');
+      const name = elementText(object, 'Key');
       ok(name.length <= object.length, 'a text is not longer than its XML');
-      equal(textOf(`<Key>${escapeXml(name)}</Key>`, 'Key'), name);
+      equal(elementText(`<Key>${escapeXml(name)}</Key>`, 'Key'), name);
     }
     return objects.length > 0;
   },

@@ -5,9 +5,7 @@ import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { options } from './cli/server/options.js';
 import { memberDefaults, requestTimeoutMsOf } from './member/options.js';
-import { inFlightBytesMax } from './member/proposals/admission.js';
-import { uncommittedBytesMax } from './member/raft-node.js';
-import { memoryBudgetOf } from './member/resources/memory-budget.js';
+import { fullPlan, memoryPlanOf } from './member/resources/memory-plan.js';
 import { http1Limits } from './net/http1/server.js';
 import { errors } from './wire/errors.js';
 import { grpcDefaults } from './wire/grpc/server.js';
@@ -71,13 +69,13 @@ const limits: Readonly<Record<string, number>> = {
   'unread events': constant('src/http/v2/poll', 'unreadMax'),
   'size of those unread': constant('src/http/v2/poll', 'unreadBytesMax'),
   'committed entries': constant('src/member/proposals/admission', 'applyGapMax'),
-  'writes in flight': inFlightBytesMax,
+  'writes in flight': fullPlan.writeBytes,
   'write backlog': requestTimeoutMsOf(memberDefaults.electionMs) / 2,
-  'uncommitted entries': uncommittedBytesMax,
-  'requests queued': constant('src/rpc/served-method', 'waitingBytesMax'),
+  'uncommitted entries': fullPlan.uncommittedBytes,
+  'requests queued': fullPlan.waitingRequestBytes,
   'incomplete requests': grpcDefaults.heldBytesMax,
   'the same, of all': grpcDefaults.heldTotalBytesMax,
-  'incomplete JSON': constant('src/http/json/one-request', 'heldBytesMax'),
+  'incomplete JSON': fullPlan.incompleteJsonBytes,
   'calls canceled': constant('src/wire/http2/flood-guard', 'resetsPerSecond'),
   'HTTP/2 frames': constant('src/wire/http2/flood-guard', 'idleFramesPerSecond'),
   'request header timeout': http.headersTimeoutMs,
@@ -97,7 +95,7 @@ const units: Readonly<Record<string, number>> = { KiB: 2 ** 10, MiB: 2 ** 20, Gi
 const [memorySection = ''] = /^## Memory\n.*?(?=^## )/ms.exec(page) ?? [];
 
 test('each row about memory has the size that the code gives it at 256 MiB', () => {
-  const budget = memoryBudgetOf(256 << 20);
+  const budget = memoryPlanOf({ memoryLimitBytes: 256 << 20 });
   const rows = [...memorySection.matchAll(/^\| (?!what +\||-).*?\|.*?\| (.*?) +\|/gm)];
   const { stateBytes, watcherBytes, selectionBytes, responseBytes, grantedBytes, unappliedLogBytes } = budget;
   const sizes = [

@@ -9,7 +9,7 @@ import { Unservable } from '../base/unservable.js';
 import type { RecoveredLog } from '../member/log/recovered-log.js';
 import { repairConfState } from '../member/membership/trusted-members.js';
 import type { SnapshotSample } from '../member/repair/snapshot-history.js';
-import { memoryBudgetOf } from '../member/resources/memory-budget.js';
+import { memoryPlanOf } from '../member/resources/memory-plan.js';
 import type { WalBatch } from '../member/world.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';
 import type { Store } from '../mvcc/store.js';
@@ -84,7 +84,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const directory = resolve(logFolderOf({ dataDir: dir, walDir: options.walDir }));
   const isNew = !logExists(directory, io);
   if (options.walDir !== '') refuseStaleLog(dir, directory);
-  const budget = memoryBudgetOf(options.memoryLimitBytes);
+  const budget = memoryPlanOf(options);
   if (hasGoDatabase(dir, io)) await convertFromEtcd({ ...options, budget, dataDir: dir, walDir: directory });
   const applied = checkCatalog(folderInUse(valuesFolderOf(dir), io), io);
   if (isNew && applied > 0) throw withoutLog(directory);

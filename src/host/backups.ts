@@ -11,15 +11,21 @@ export interface HostBackup extends BackupOptions {
   readonly walDir: string;
 }
 
+interface BackupHostOptions {
+  readonly backup?: HostBackup | undefined;
+  readonly urls: { readonly dataDir: string };
+  readonly member: { readonly memoryLimitBytes: number };
+  readonly forceNewCluster?: boolean;
+}
+
 /** Rejects if the encryption key cannot be read, or if the backup location is inside the member's own directories. */
-export async function loadBackups(
-  backup: HostBackup | undefined,
-  dataDir: string,
-  isForced: boolean,
-): Promise<CreateBackups | undefined> {
+export async function loadBackups(options: BackupHostOptions): Promise<CreateBackups | undefined> {
+  const { backup, forceNewCluster: isForced = false } = options;
+  const { dataDir } = options.urls;
   if (backup === undefined) return undefined;
   const inside = ownFolderFault(backup.to, { ...backup, dataDir });
   if (inside !== undefined) throw new BackupError(`the backup location is invalid: ${inside}`);
   const { prepareBackups } = await import('../backup/member/service.js');
-  return prepareBackups({ ...backup, dataDir, isForced, memoryLimitBytes: memoryLimitBytes() });
+  const limitBytes = Math.min(options.member.memoryLimitBytes, memoryLimitBytes());
+  return prepareBackups({ ...backup, dataDir, isForced, memoryLimitBytes: limitBytes });
 }

@@ -26,7 +26,7 @@ const hashesOfGo: readonly (readonly [password: string, hash: string])[] = [
 
 function passwordsFor(onResult = () => {}): BcryptPasswords {
   // A small member has two threads on any machine.
-  const passwords = new BcryptPasswords(cost, onResult, 1 / 16);
+  const passwords = new BcryptPasswords(cost, onResult, 1);
   after(() => passwords.close());
   return passwords;
 }

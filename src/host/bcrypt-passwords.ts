@@ -4,12 +4,14 @@
  *
  * Instances of a program usually start together with the same password. One successful check admits them all.
  */
+
 import { createHash } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import type { PasswordCall, Passwords } from '../auth/passwords.js';
 import { hostOfPeer } from '../base/usage.js';
 import { nativeFault } from '../disk/native-packages.js';
+import { fullPlan } from '../member/resources/memory-plan.js';
 import type { PasswordTask } from './password-worker.js';
 
 /** Source: bcrypt in Go. A cost of 10 takes about 50 ms. */
@@ -52,12 +54,11 @@ export class BcryptPasswords implements Passwords {
   readonly #decoy: string;
 
   /** Throws if bcrypt cannot be loaded. Otherwise the worker would crash the member at the first password. */
-  constructor(cost: number, onResult: () => void, bufferScale = 1) {
+  constructor(cost: number, onResult: () => void, threadsMax = fullPlan.passwordThreads) {
     const fault = nativeFault('@node-rs/bcrypt');
     if (fault !== undefined) throw new Error(fault);
     this.#cost = cost;
-    // Each thread uses about 10 MB.
-    this.#threadsMax = Math.max(2, Math.min(16 * bufferScale, availableParallelism() - 1));
+    this.#threadsMax = Math.max(2, Math.min(threadsMax, availableParallelism() - 1));
     this.#decoy = `$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`;
     this.#onResult = onResult;
   }

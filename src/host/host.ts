@@ -18,6 +18,7 @@ import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import { isFromBackup } from '../member/log/recovered-log.js';
 import type { MemberOptions } from '../member/options.js';
 import type { RepairDirectory } from '../member/repair/directory.js';
+import { memoryPlanOf } from '../member/resources/memory-plan.js';
 import type { World } from '../member/world.js';
 import { shareDescriptors } from '../net/connections.js';
 import { http1Limits } from '../net/http1/server.js';
@@ -107,7 +108,7 @@ export interface Host {
 }
 
 export async function startHost(options: HostOptions, log: Logger): Promise<Host> {
-  const createBackups = await loadBackups(options.backup, options.urls.dataDir, options.forceNewCluster === true);
+  const createBackups = await loadBackups(options);
   const turn = new Turn();
   let storage: Storage | undefined;
   const shares = shareDescriptors({
@@ -121,7 +122,11 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   const { reusePort = false, isBackground = false } = options;
   const limits = http1Limits(options.member.maxRequestBytes);
   const ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
-  const passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin(), options.member.bufferScale);
+  const passwords = new BcryptPasswords(
+    options.bcryptCost,
+    () => turn.begin(),
+    memoryPlanOf(options.member).passwordThreads,
+  );
   const watch = new ProcessWatch({
     clientConnections: () => shares.clients.count,
     waitingPasswords: () => passwords.waiting,

@@ -50,7 +50,7 @@ import { bootstrapRaft, raftNode } from './raft-node.js';
 import { Repair } from './repair/repair.js';
 import { Replica } from './replica.js';
 import { ReplicatedState, type ReplicatedStateParts } from './replicated-state.js';
-import type { MemoryBudget } from './resources/memory-budget.js';
+import type { MemoryPlan } from './resources/memory-plan.js';
 import { ResourceMonitor } from './resources/resource-monitor.js';
 import type { DatabaseDump } from './snapshot/database-dump.js';
 import { timedDump } from './snapshot/database-dump.js';
@@ -94,7 +94,7 @@ interface MemberCore {
   readonly repair: Repair;
   readonly boundary: Boundary;
   readonly storage: MemoryStorage;
-  readonly budget: MemoryBudget;
+  readonly budget: MemoryPlan;
 }
 
 /** The background tasks of a member, and the changes to the cluster that clients can request. */
@@ -228,7 +228,8 @@ function coreOf(
   const ids = new RequestIds(options.memberId, world.wallMs());
   const { link } = parts;
   const votes = link?.directory;
-  const member: Replica = new Replica(options, { ...shared, node, storage, restoring, snapshotSends, ids, votes });
+  const config = { ...options, writeBytesMax: budget.writeBytes };
+  const member: Replica = new Replica(config, { ...shared, node, storage, restoring, snapshotSends, ids, votes });
   const repair: Repair = new Repair(options, { ...shared, link, store, alarms, v2, member, restoring, snapshotSends });
 
   roster.introduce(parts.known ?? []);

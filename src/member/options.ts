@@ -1,7 +1,9 @@
 /** The configuration of a member, fixed at its start. */
+
 import type { ClusterId, MemberId } from '../base/ids.js';
 import { sliceCost } from '../base/work.js';
 import type { AutoCompaction } from '../mvcc/auto-compaction.js';
+import { fullCaches } from './resources/memory-plan.js';
 
 export interface MemberOptions {
   readonly memberId: MemberId;
@@ -35,7 +37,7 @@ export interface MemberOptions {
   readonly logBytesMax: number;
   /** The limits for requests in memory are multiplied by this. It is below 1 where memory is short. */
   readonly bufferScale: number;
-  /** The memory of the process, which `resources/memory-budget.ts` divides. `Infinity` for no limit. */
+  /** The memory of the process, which `resources/memory-plan.ts` divides. `Infinity` for no limit. */
   readonly memoryLimitBytes: number;
   /** Applied values are committed in the background at this interval, or after this many entries. */
   readonly commitIntervalMs: number;
@@ -100,7 +102,7 @@ export const memberDefaults = {
   quotaBytes: 2 * 1024 ** 3,
   snapshotCount: 10_000,
   catchUpEntries: 5000,
-  logBytesMax: 16 * 1024 ** 2,
+  logBytesMax: fullCaches.logBytes,
   bufferScale: 1,
   memoryLimitBytes: Number.POSITIVE_INFINITY,
   commitIntervalMs: 100,

@@ -7,19 +7,8 @@ import type { RaftLogger } from '../raft/logger.js';
 import { RawNode } from '../raft/raw-node.js';
 import type { Storage } from '../raft/storage.js';
 import type { MemberOptions } from './options.js';
-import { inFlightBytesMax } from './proposals/admission.js';
+import { memoryPlanOf } from './resources/memory-plan.js';
 import type { World } from './world.js';
-
-/**
- * Limit on the payload bytes in flight to one follower. More would only wait in buffers, because the link is saturated
- * long before.
- */
-const inflightBytesMax = 64 << 20;
-/**
- * Limit on the payload bytes of uncommitted entries. It leaves room for all that five members admit, because raft drops
- * a forwarded proposal beyond it, and its client would wait for a timeout.
- */
-export const uncommittedBytesMax = 5 * inFlightBytesMax;
 
 export interface RaftNodeParts {
   readonly storage: Storage;
@@ -30,6 +19,7 @@ export interface RaftNodeParts {
 }
 
 export function raftNode(options: MemberOptions, { storage, applied, world, log }: RaftNodeParts): RawNode {
+  const plan = memoryPlanOf(options);
   return new RawNode({
     ...defaults,
     id: options.memberId,
@@ -39,8 +29,8 @@ export function raftNode(options: MemberOptions, { storage, applied, world, log 
     applied,
     asyncStorageWrites: true,
     maxMessageBytes: 1 << 20,
-    maxInflightBytes: Math.floor(inflightBytesMax * options.bufferScale),
-    maxUncommittedBytes: Math.floor(uncommittedBytesMax * options.bufferScale),
+    maxInflightBytes: plan.appendBytes,
+    maxUncommittedBytes: plan.uncommittedBytes,
     paceProbes: true,
     checkQuorum: true,
     preVote: options.preVote,

@@ -52,7 +52,7 @@ export interface ReplicaConfig {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly maxRequestBytes: number;
-  readonly bufferScale: number;
+  readonly writeBytesMax: number;
 }
 
 export interface ReplicaParts {
@@ -126,7 +126,7 @@ export class Replica implements MemberApi {
     this.#world = parts.world;
     this.#node = parts.node;
     this.#requestTimeoutMs = requestTimeoutMsOf(config.electionMs);
-    this.#admission = new Admission({ bufferScale: config.bufferScale, requestTimeoutMs: this.#requestTimeoutMs });
+    this.#admission = new Admission({ bytesMax: config.writeBytesMax, requestTimeoutMs: this.#requestTimeoutMs });
     this.#proposals = new Proposals(this.#requestTimeoutMs);
     const { log, counters, ids, node } = parts;
     const nowMs = () => parts.world.nowMs();

@@ -30,8 +30,8 @@ import { storeLease } from '../v2/marker-leases.js';
 import { V2Store } from '../v2/store.js';
 import { loadMembers } from './membership/recorded-members.js';
 import type { MemberOptions } from './options.js';
-import type { MemoryBudget } from './resources/memory-budget.js';
-import { memoryBudgetOf } from './resources/memory-budget.js';
+import type { MemoryPlan } from './resources/memory-plan.js';
+import { memoryPlanOf } from './resources/memory-plan.js';
 
 export interface ReplicatedStateParts {
   readonly values: ValueStore;
@@ -58,13 +58,13 @@ export class ReplicatedState {
   readonly v2: V2Store;
   readonly kv: KvApplier;
   readonly machine: StateMachine;
-  readonly budget: MemoryBudget;
+  readonly budget: MemoryPlan;
   readonly #options: MemberOptions;
   readonly #indexOptions: PagedKeyIndexOptions | undefined;
 
   constructor(options: MemberOptions, parts: ReplicatedStateParts) {
     const { values, log, counters, savedIndex, index, tokens } = parts;
-    const budget = memoryBudgetOf(options.memoryLimitBytes);
+    const budget = memoryPlanOf(options);
     this.budget = budget;
     this.log = log;
     this.auth = new AuthStore(values, tokens);
@@ -110,7 +110,7 @@ export class ReplicatedState {
 }
 
 /** The limit was lowered, or the data came from a larger member. The kernel would kill this one without a word. */
-function refuseTooLarge(index: KeyIndex, { indexBytes, limitBytes }: MemoryBudget): void {
+function refuseTooLarge(index: KeyIndex, { indexBytes, limitBytes }: MemoryPlan): void {
   if (!(index instanceof PagedKeyIndex) || index.usedBytes <= indexBytes) return;
   throw new Unservable(
     `the keys and revisions do not fit in the memory limit of ${printBytes(limitBytes)}`,

@@ -13,7 +13,7 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { FairShares } from './clients/fair-shares.js';
 import { Meter } from './clients/meter.js';
 import { LeaderWatch } from './leader-watch.js';
-import { ServedMethod, Waiting } from './served-method.js';
+import { ServedMethod } from './served-method.js';
 
 const one = 1n as MemberId;
 const noLeader = { code: 14, text: 'etcdserver: no leader' };
@@ -78,7 +78,7 @@ function served(kind: Method['kind'] = 'bidi') {
   const leaders = new LeaderWatch(raft, 1000);
   const store = new Store();
   const seen = new Seen(kind);
-  const waiting = new Waiting();
+  const waiting = { bytes: 0, bytesMax: 64 << 20 };
   const guard = new Logins();
   const member = new Reader();
   return {
@@ -100,7 +100,7 @@ function served(kind: Method['kind'] = 'bidi') {
       shares: new FairShares({
         member: { requestTimeoutMs: 7000, nowMs: () => 0 },
         taskQueue: { isContended: false },
-        bufferScale: 1,
+        writeBytesMax: 128 << 20,
       }),
       guard,
       member,

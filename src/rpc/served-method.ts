@@ -15,27 +15,16 @@ import type { FairShares, Lane } from './clients/fair-shares.js';
 import type { Meter } from './clients/meter.js';
 import type { LeaderWatch } from './leader-watch.js';
 
-/** Limit for the memory of all waiting messages together. Further messages are refused. */
-const waitingBytesMax = 64 << 20;
 /** Estimated memory of a waiting message, in addition to its bytes. */
 const messageBytes = 500;
-
-/** The memory that the waiting messages of all methods take. */
-export class Waiting {
-  bytes = 0;
-  readonly bytesMax: number;
-
-  constructor(scale = 1) {
-    this.bytesMax = waitingBytesMax * scale;
-  }
-}
 
 export interface ServedMethodParts {
   readonly restoring: Pick<Restoring, 'active' | 'whenWhole'>;
   /** Told of exceptions, because a request may find damaged values. */
   readonly boundary: Pick<Boundary, 'isHalted' | 'caught'>;
   readonly leaders: LeaderWatch;
-  readonly waiting: Waiting;
+  /** The memory that the waiting messages of all methods take. Beyond the limit, messages are refused. */
+  readonly waiting: { bytes: number; readonly bytesMax: number };
   readonly meter: Meter;
   readonly shares: FairShares;
   readonly guard: Pick<Guard, 'isOpen' | 'loginEntry'>;

@@ -89,7 +89,7 @@ export class Server {
     this.gateway = new Gateway(methods, {
       ...calls,
       guard: assembled.guard,
-      bufferScale: options.member.bufferScale,
+      incompleteBytesMax: assembled.budget.incompleteJsonBytes,
       taskQueue: this.#taskQueue,
     });
     const gateway = options.endpoints.gateway ? this.gateway.serve : undefined;

@@ -30,7 +30,7 @@ import { leaseMethods } from '../rpc/lease.js';
 import { lockMethods } from '../rpc/lock.js';
 import { loginMethods } from '../rpc/login.js';
 import { maintenanceMethods, type StoreMaintenance } from '../rpc/maintenance.js';
-import { ServedMethod, Waiting } from '../rpc/served-method.js';
+import { ServedMethod } from '../rpc/served-method.js';
 import { snapshotMethods } from '../rpc/snapshot.js';
 import { WatchMethod, watchMethods } from '../rpc/watch.js';
 import { internalLeases } from '../v2/internal-leases.js';
@@ -87,7 +87,7 @@ export function memberServices(
   const shares = new FairShares({
     member,
     taskQueue,
-    bufferScale: assembled.options.bufferScale,
+    writeBytesMax: assembled.budget.writeBytes,
   });
   member.onTick((nowMs) => {
     meter.tick(nowMs);
@@ -139,7 +139,7 @@ export function memberServices(
     restoring,
     boundary,
     leaders,
-    waiting: new Waiting(assembled.options.bufferScale),
+    waiting: { bytes: 0, bytesMax: assembled.budget.waitingRequestBytes },
     member,
     meter,
     shares,

@@ -22,7 +22,7 @@ import { Unservable } from '../../base/unservable.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { loadMembers } from '../../member/membership/recorded-members.js';
 import { replayMembers } from '../../member/membership/trusted-members.js';
-import type { MemoryBudget } from '../../member/resources/memory-budget.js';
+import type { MemoryPlan } from '../../member/resources/memory-plan.js';
 import { unreservedShare } from '../../member/resources/pressure.js';
 import { stateFits } from '../../member/resources/state-size.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
@@ -55,7 +55,7 @@ interface Conversion extends V2Options {
   /** The WAL directory. */
   readonly walDir: string;
   readonly log: Logger;
-  readonly budget: MemoryBudget;
+  readonly budget: MemoryPlan;
 }
 
 /** The folder that keeps etcd's original files, until an operator deletes it. */

@@ -14,6 +14,7 @@ import { check } from '../../base/check.js';
 import { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import { faultText } from '../../base/fault.js';
+import { fullCaches } from '../../member/resources/memory-plan.js';
 import type { RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import type { Io } from '../io.js';
@@ -63,7 +64,6 @@ const crowdedShare = 0.75;
 const slabBytes = 1 << 20;
 export const defaultFileBytes = 64 << 20;
 const fileBytesMin = 256 << 10;
-export const defaultCacheBytes = 32 << 20;
 
 /** The store's open files and the components that use them. `replace` creates a new set. */
 interface Content {
@@ -130,7 +130,7 @@ export class StoredValues implements ValueStore {
       Math.max(fileBytesMin, this.quotaBytes / 16),
     );
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
-    this.#cacheBytes = options.cacheBytes ?? defaultCacheBytes;
+    this.#cacheBytes = options.cacheBytes ?? fullCaches.valueBytes;
     this.#cache = new BlockCache(this.io, this.#cacheBytes);
     this.#onCollectFailed = options.onCollectFailed ?? (() => {});
     this.#freeBytes = () => options.room?.spareBytes() ?? freeBytesOf(folder, io);
@@ -188,7 +188,7 @@ export class StoredValues implements ValueStore {
       room,
       compression: this.#compression,
       // The cache size scales with the memory limit, and reaches this value at 1 GiB.
-      mayUseThread: this.#cacheBytes >= defaultCacheBytes / 2,
+      mayUseThread: this.#cacheBytes >= fullCaches.valueBytes / 2,
       appendedBytes: () => this.appendedBytes,
       holdableBytes: () => crowdedShare * this.quotaBytes - this.sizeBytes(),
       isCrowded: () => this.#isCrowded(),

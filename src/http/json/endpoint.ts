@@ -15,8 +15,8 @@ export interface GatewayOptions {
   readonly counters: ReadonlyMap<string, MethodCounters>;
   readonly traffic: ClientCounters;
   readonly messageBytesMax: number;
-  /** The limit for incomplete requests is multiplied by this. By default 1. */
-  readonly bufferScale?: number;
+  /** Limit for the memory of all incomplete requests. Once it is reached, only short ones are accepted. */
+  readonly incompleteBytesMax?: number;
   readonly slow: SlowCallOptions;
   /** If set, the duration of every call is measured. */
   readonly clock?: () => number;

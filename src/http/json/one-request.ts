@@ -3,7 +3,9 @@
  *
  * As in etcd, only the first JSON value of a body counts, and an empty body is an empty message.
  */
+
 import { type Bytes, concatBytes } from '../../base/bytes.js';
+import { fullPlan } from '../../member/resources/memory-plan.js';
 import type { ApiError } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Exchange, Receiver } from '../exchange.js';
@@ -14,8 +16,6 @@ import { JsonScanner, skipSpaces } from './json-scanner.js';
 import { refuse, tooLarge } from './refusal.js';
 import { RequestJson } from './request-json.js';
 
-/** Limit for the memory of all incomplete requests. Once it is reached, only short ones are accepted. */
-const heldBytesMax = 256 << 20;
 const shortBytes = 65_536;
 /**
  * Many clients read nothing before they have sent the whole body, so the rest of one that is too long is discarded
@@ -64,7 +64,7 @@ export class OneRequest implements Receiver {
     const { bodyBytesMax } = this.#exchange;
     if (this.#heldBytes <= shortBytes) return this.#heldBytes > bodyBytesMax;
     const { heldBytes, options } = this.#endpoint.state;
-    return this.#bodyBytes > bodyBytesMax || heldBytes > heldBytesMax * (options.bufferScale ?? 1);
+    return this.#bodyBytes > bodyBytesMax || heldBytes > (options.incompleteBytesMax ?? fullPlan.incompleteJsonBytes);
   }
 
   whole(bytes: Bytes, start: number, end: number): void {

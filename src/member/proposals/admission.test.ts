@@ -9,7 +9,7 @@ const mib = 2 ** 20;
 
 /** A member that answers `perTick` writes of 1 MiB every 100 ms. */
 class Queue {
-  readonly admission = new Admission({ bufferScale: 1, requestTimeoutMs: 7000 });
+  readonly admission = new Admission({ bytesMax: 128 << 20, requestTimeoutMs: 7000 });
   readonly waiting: InFlight[] = [];
   #nowMs = 0;
 

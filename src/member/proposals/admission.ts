@@ -19,8 +19,6 @@ import type { Usage } from '../../base/usage.js';
 
 /** Source: etcd `maxGapBetweenApplyAndCommitIndex`. */
 const applyGapMax = 5000;
-/** For a member with enough memory. */
-export const inFlightBytesMax = 128 << 20;
 /** The limit is not lowered below this, so an election or a stalled disk causes no refusals under an ordinary load. */
 const backlogBytesMax = 8 << 20;
 /** The memory of a call that waits, apart from its request. */
@@ -81,8 +79,8 @@ export class Admission {
   /** The value store's position when `holdsBack` was last called. */
   #durableIndex = 0;
 
-  constructor(options: { readonly bufferScale: number; readonly requestTimeoutMs: number }) {
-    this.bytesMax = this.#limitBytes = inFlightBytesMax * options.bufferScale;
+  constructor(options: { readonly bytesMax: number; readonly requestTimeoutMs: number }) {
+    this.bytesMax = this.#limitBytes = options.bytesMax;
     this.#waitMsMax = options.requestTimeoutMs / 2;
   }
 

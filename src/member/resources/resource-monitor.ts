@@ -6,7 +6,7 @@
 import type { KvApplier } from '../../apply/kv-applier.js';
 import type { ServerCounters } from '../../base/counters.js';
 import { idToHex } from '../../base/ids.js';
-import { type MemoryBudget, memoryBudgetOf } from './memory-budget.js';
+import { type MemoryPlan, memoryPlanOf } from './memory-plan.js';
 import {
   clusterRoomOf,
   hasQuorum,
@@ -48,7 +48,7 @@ export type ResourceMonitorParts = SizedState &
 
 export class ResourceMonitor {
   /** It changes in place when the memory limit does. */
-  readonly budget: MemoryBudget;
+  readonly budget: MemoryPlan;
   readonly #parts: ResourceMonitorParts;
   readonly #reports: PressureReports;
   readonly #alarm: SpaceAlarm;
@@ -66,7 +66,7 @@ export class ResourceMonitor {
   #atLastTick = { stateBytes: Number.POSITIVE_INFINITY, keys: 0, puts: 0 };
   #logged = { ...this.#levels, refusesGrowth: false };
 
-  constructor(budget: MemoryBudget, parts: ResourceMonitorParts) {
+  constructor(budget: MemoryPlan, parts: ResourceMonitorParts) {
     this.budget = budget;
     this.#parts = parts;
     this.#reports = new PressureReports(parts);
@@ -150,7 +150,7 @@ export class ResourceMonitor {
   #followMemoryLimit(): void {
     const limitBytes = this.#parts.memoryLimitBytes();
     if (limitBytes === this.budget.limitBytes) return;
-    Object.assign(this.budget, memoryBudgetOf(limitBytes));
+    Object.assign(this.budget, memoryPlanOf({ ...this.budget, memoryLimitBytes: limitBytes }));
     this.#parts.log.info('the memory limit has changed', {
       'memory-limit-bytes': limitBytes,
       'state-budget-bytes': this.budget.stateBytes,

@@ -12,7 +12,7 @@ function member() {
   const shares = new FairShares({
     member: { requestTimeoutMs: 7000, nowMs: () => nowMs },
     taskQueue: { isContended: false },
-    bufferScale: 1 / 16,
+    writeBytesMax: 8 << 20,
   });
   const begun: RecordingCall[] = [];
   const send = (usage: Usage, count: number, lane: Lane = 'read', bytes = 10) =>

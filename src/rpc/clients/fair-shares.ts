@@ -8,9 +8,11 @@
  * A request is refused only if the waiting ones fill their memory and its client holds more than its share of that, or
  * if it is a write that has waited for a whole request timeout. Streams, such as keep-alives and watches, never wait.
  */
+
 import type { TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
-import { callBytes, inFlightBytesMax } from '../../member/proposals/admission.js';
+import { callBytes } from '../../member/proposals/admission.js';
+import { fullPlan } from '../../member/resources/memory-plan.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
 import { refuse } from '../answers.js';
@@ -61,7 +63,7 @@ interface Queue {
 export interface FairSharesParts {
   readonly member: { readonly requestTimeoutMs: number; nowMs(): number };
   readonly taskQueue: Pick<TaskQueue, 'isContended'>;
-  readonly bufferScale: number;
+  readonly writeBytesMax: number;
 }
 
 export class FairShares {
@@ -111,13 +113,9 @@ export class FairShares {
 
   #hasWindow({ writeBytes, leaseBytes }: Usage, lane: Lane): boolean {
     // A small member has no memory for a queue beside all those writes.
-    if (!this.#isContended) return lane !== 'write' || writeBytes < inFlightBytesMax;
+    if (!this.#isContended) return lane !== 'write' || writeBytes < fullPlan.writeBytes;
     if (lane === 'read') return true;
-    return (lane === 'write' ? writeBytes : leaseBytes) < Math.min(windowBytes, this.#bytesMax / 4);
-  }
-
-  get #bytesMax(): number {
-    return inFlightBytesMax * this.#parts.bufferScale;
+    return (lane === 'write' ? writeBytes : leaseBytes) < Math.min(windowBytes, this.#parts.writeBytesMax / 4);
   }
 
   /** `pendingBytes` is the size of the request if it is not answered yet, and otherwise 0. */
@@ -143,7 +141,7 @@ export class FairShares {
     if (usage === undefined) return begin();
     const delayed = { call, bytes, sinceMs: call.receivedMs, begin, next: undefined };
     let queue = this.#byClient[lane].get(usage);
-    const bytesMax = Math.max(this.#bytesMax, queuesBytesMin);
+    const bytesMax = Math.max(this.#parts.writeBytesMax, queuesBytesMin);
     const isAboveShare = queue !== undefined && queue.bytes >= bytesMax / this.#rotation.size;
     if (this.#bytes >= (isAboveShare ? bytesMax : 2 * bytesMax)) return refuse(call, 'tooManyRequests');
     if (queue === undefined) {

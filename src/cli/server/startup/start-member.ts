@@ -15,6 +15,7 @@ import { openAuditFile } from '../../../host/logging/audit-file.js';
 import { loadDashboard } from '../../../host/page-files.js';
 import { followedMemoryLimit } from '../../../host/process/memory-limit.js';
 import { memberDefaults, requestDefaults } from '../../../member/options.js';
+import { advisedBytesMin, fullBuffersBytes, memoryPlanOf, sizesFor } from '../../../member/resources/memory-plan.js';
 import { keepaliveDefaults } from '../../../wire/http2/pings.js';
 import { sourceLine } from '../../bundle-lines.js';
 import { type Origins, settingsOf } from '../config-file/config-text.js';
@@ -26,7 +27,6 @@ import { backupOf } from '../settings/backup.js';
 import { discoveryOf } from '../settings/discovery.js';
 import { localAddressOf } from '../settings/local-address.js';
 import { readRotation } from '../settings/log-rotation.js';
-import { logMemorySizes, memorySizes } from '../settings/memory-sizes.js';
 import { logTls, tlsOf } from '../settings/tls.js';
 import { tracingOf } from '../settings/tracing.js';
 import { startFaults } from '../validation/start-fault.js';
@@ -40,8 +40,8 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const limit = config.memoryLimitBytes > 0 ? () => config.memoryLimitBytes : followedMemoryLimit();
   const limitBytes = limit();
   tuneCollector(limit);
-  const sizes = memorySizes(limitBytes, config.maxRequestBytes);
-  logMemorySizes(limitBytes, sizes, log);
+  const { valueCacheBytes, ...sizes } = sizesFor(limitBytes, config.maxRequestBytes);
+  logMemorySizes(limitBytes, config, log);
   const tls = tlsOf(config, log);
   log.info('configuring peer listeners', { 'listen-peer-urls': config.listenPeerUrls });
   logTls('peer', tls.peer, log);
@@ -54,7 +54,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     audit: audit?.write,
     member: {
       ...memberOptions(config),
-      ...sizes.member,
+      ...sizes,
       memoryLimitBytes: config.memoryLimitBytes < 0 ? Number.POSITIVE_INFINITY : limitBytes,
     },
     memoryLimitBytes: config.memoryLimitBytes === 0 ? limit : undefined,
@@ -80,7 +80,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     disk: {
       walDir: config.walDir,
       unsafeNoFsync: config.unsafeNoFsync,
-      cacheBytes: sizes.valueCacheBytes,
+      cacheBytes: valueCacheBytes,
       walsMax: config.maxWals,
       snapshotsMax: config.maxSnapshots,
       reserveBytes: config.diskReserveBytes,
@@ -105,7 +105,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     warningUnaryMs: config.warningUnaryRequestDurationMs,
     grpc: {
       ...grpcLimits(config),
-      ...sizes.grpc,
+      ...memoryPlanOf(sizes).grpc,
       ...(config.metrics === 'extensive' && { clock: () => performance.now() }),
       ...(tracing !== undefined && { tracer: tracing.tracer }),
     },
@@ -132,6 +132,21 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       await tracing?.close();
     },
   };
+}
+
+/** Logs the sizes of buffers and caches if they were reduced. */
+function logMemorySizes(limitBytes: number, config: Config, log: Logger): void {
+  if (limitBytes >= fullBuffersBytes) return;
+  const sizes = sizesFor(limitBytes, config.maxRequestBytes);
+  const limit = { 'memory-limit-bytes': limitBytes };
+  log.info('sized buffers and caches from the memory limit', {
+    ...limit,
+    'grpc-buffer-bytes': memoryPlanOf(sizes).grpc.heldTotalBytesMax,
+    'log-cache-bytes': sizes.logBytesMax,
+    'value-cache-bytes': sizes.valueCacheBytes,
+  });
+  if (limitBytes < advisedBytesMin)
+    log.warn('the memory limit is below 256 MiB, so the member may be killed under load', limit);
 }
 
 function auditFileOf({ auditLogPath: path, logRotationConfigJson, logOutputs }: Config, log: Logger) {

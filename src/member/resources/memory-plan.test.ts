@@ -1,14 +1,15 @@
 // Proves: buffers and caches shrink with the memory limit, never exceed their defaults, and still take a whole request.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { memorySizes } from './memory-sizes.js';
+import { memoryPlanOf, sizesFor } from './memory-plan.js';
 
 const mib = 2 ** 20;
 const requestBytes = 1.5 * mib;
 
 function mebibytes(limitMib: number): number[] {
-  const { grpc, member, valueCacheBytes } = memorySizes(limitMib * mib, requestBytes);
-  return [grpc.heldTotalBytesMax, grpc.heldBytesMax, member.logBytesMax, valueCacheBytes].map((bytes) => bytes / mib);
+  const { bufferScale, logBytesMax, valueCacheBytes } = sizesFor(limitMib * mib, requestBytes);
+  const { grpc } = memoryPlanOf({ bufferScale });
+  return [grpc.heldTotalBytesMax, grpc.heldBytesMax, logBytesMax, valueCacheBytes].map((bytes) => bytes / mib);
 }
 
 test('the sizes follow the limit between 256 MiB and 4 GiB', () => {
@@ -20,8 +21,8 @@ test('the sizes follow the limit between 256 MiB and 4 GiB', () => {
 });
 
 test('a higher --max-request-bytes keeps the buffers large enough', () => {
-  const { grpc, member } = memorySizes(256 * mib, 10 * mib);
+  const { grpc, bufferScale } = memoryPlanOf(sizesFor(256 * mib, 10 * mib));
   ok(grpc.loanBytesMax >= 20 * mib);
-  ok(member.bufferScale < 1);
-  equal(memorySizes(256 * mib, 100 * mib).member.bufferScale, 1);
+  ok(bufferScale < 1);
+  equal(sizesFor(256 * mib, 100 * mib).bufferScale, 1);
 });

@@ -1,0 +1,90 @@
+/**
+ * How a member divides its memory, so that under load it refuses requests before the kernel kills it.
+ *
+ * What clients can make grow gets a share of the memory limit, and follows that limit when it changes. Buffers and
+ * caches have a full size, and `sizesFor` shrinks them once, at the start, where memory is short.
+ */
+import { grpcDefaults } from '../../wire/grpc/server.js';
+
+const mib = 2 ** 20;
+/** Node, the code and the smallest buffers. */
+const baseBytes = 96 * mib;
+/** The lowest recommended memory limit. Node itself uses about half of it. */
+export const advisedBytesMin = 256 * mib;
+/** Buffers reach their full size at this memory limit. They total over 1 GiB, and requests are also copied. */
+export const fullBuffersBytes = 4096 * mib;
+/** Caches reach their full size at this limit. A leader keeps up to 16 times its log cache for a lagging follower. */
+const fullCachesBytes = 2048 * mib;
+/** The full size of the smallest buffer that must hold an entire request. */
+const smallestBufferBytes = 64 * mib;
+
+export const fullCaches = { logBytes: 16 * mib, valueBytes: 32 * mib };
+
+export type MemoryPlan = Readonly<ReturnType<typeof memoryPlanOf>>;
+
+/** Takes the two options of `MemberOptions` that have these names. */
+export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_INFINITY, bufferScale = 1 } = {}) {
+  const buffer = (fullBytes: number) => Math.floor(fullBytes * bufferScale);
+  const writeBytes = 128 * mib;
+  return {
+    limitBytes,
+    bufferScale,
+
+    /** The replicated state, as `state-size.ts` counts it. */
+    stateBytes: Math.floor(Math.max(0.75 * limitBytes - baseBytes, limitBytes / 4)),
+    /** A member with a larger key index could not run at all. */
+    indexBytes: Math.max(limitBytes - baseBytes, limitBytes / 2),
+    /** The permissions of one role, or the roles of one user. Each change copies them several times. */
+    grantedBytes: limitBytes / 64,
+    /** All watchers. What exceeds `ownWatcherBytes` is borrowed from `stateBytes`. */
+    watcherBytes: limitBytes / 4,
+    ownWatcherBytes: limitBytes / 16,
+    /** All sorted and filtered ranges in progress. */
+    selectionBytes: limitBytes / 4,
+    /** One response that has to be built whole, such as the events of one revision. */
+    responseBytes: limitBytes / 8,
+    /** The part of a write's response that is built at once. Further values are read as it is sent. */
+    heldResponseBytes: limitBytes / 4096,
+    /** Values that wait for a commit. */
+    unwrittenBytes: limitBytes / 16,
+    /** Applied entries that a start loads for followers. */
+    appliedLogBytes: Math.min(limitBytes / 64, 32 * mib),
+    /** Entries that etcd may leave for the first start to apply. */
+    unappliedLogBytes: limitBytes / 8,
+
+    /** This member's unanswered writes. */
+    writeBytes: buffer(writeBytes),
+    /** Entries in flight to one follower. More would only wait in buffers, because the link is saturated long before. */
+    appendBytes: buffer(64 * mib),
+    /**
+     * A leader's uncommitted entries. It leaves room for all that five members admit, because raft drops a forwarded
+     * proposal beyond it, and its client would wait for a timeout.
+     */
+    uncommittedBytes: buffer(5 * writeBytes),
+    /** Requests that wait for a restore or a login. */
+    waitingRequestBytes: buffer(64 * mib),
+    /** JSON requests that have not arrived completely. */
+    incompleteJsonBytes: buffer(256 * mib),
+    grpc: {
+      loanBytesMax: buffer(grpcDefaults.loanBytesMax),
+      heldBytesMax: buffer(grpcDefaults.heldBytesMax),
+      heldTotalBytesMax: buffer(grpcDefaults.heldTotalBytesMax),
+    },
+    /** Each thread uses about 10 MB. */
+    passwordThreads: 16 * bufferScale,
+  };
+}
+
+/** The plan of a member that has no memory limit. */
+export const fullPlan: MemoryPlan = memoryPlanOf();
+
+/** The options that fit buffers and caches into `limitBytes`. */
+export function sizesFor(limitBytes: number, maxRequestBytes: number) {
+  const bytes = Math.max(limitBytes, advisedBytesMin);
+  const cache = (fullBytes: number) => Math.floor(fullBytes * Math.min(1, bytes / fullCachesBytes));
+  return {
+    bufferScale: Math.min(1, Math.max(bytes / fullBuffersBytes, (2 * maxRequestBytes) / smallestBufferBytes)),
+    logBytesMax: cache(fullCaches.logBytes),
+    valueCacheBytes: cache(fullCaches.valueBytes),
+  };
+}

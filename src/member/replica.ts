@@ -29,7 +29,6 @@ import type { PermanentStop } from './membership/permanent-stop.js';
 import { requestTimeoutMsOf } from './options.js';
 import type { AppendTimes } from './peers/append-times.js';
 import { PeerMessages } from './peers/peer-messages.js';
-import { Admission } from './proposals/admission.js';
 import { ConfChangeProposals } from './proposals/conf-change-proposals.js';
 import { ProposalBatch } from './proposals/proposal-batch.js';
 import { ProposalForwarding } from './proposals/proposal-forwarding.js';
@@ -37,6 +36,7 @@ import { Proposals } from './proposals/proposals.js';
 import { Proposer } from './proposals/proposer.js';
 import type { RequestIds } from './proposals/request-ids.js';
 import { timeoutCause } from './proposals/timeout-cause.js';
+import { WritesInFlight } from './proposals/writes-in-flight.js';
 import { AppliedWaits } from './reads/applied-waits.js';
 import { ReadIndexing } from './reads/read-indexing.js';
 import type { Restoring } from './snapshot/restoring.js';
@@ -92,7 +92,7 @@ export class Replica implements MemberApi {
   readonly #node: RawNode;
   readonly #reads: ReadIndexing;
   readonly #appliedWaits: AppliedWaits = new AppliedWaits(this);
-  readonly #admission: Admission;
+  readonly #writes: WritesInFlight;
   readonly #proposals: Proposals;
   readonly #confChanges: ConfChangeProposals;
   readonly #requestTimeoutMs: number;
@@ -126,22 +126,22 @@ export class Replica implements MemberApi {
     this.#world = parts.world;
     this.#node = parts.node;
     this.#requestTimeoutMs = requestTimeoutMsOf(config.electionMs);
-    this.#admission = new Admission({ bytesMax: config.writeBytesMax, requestTimeoutMs: this.#requestTimeoutMs });
+    this.#writes = new WritesInFlight({ bytesMax: config.writeBytesMax, requestTimeoutMs: this.#requestTimeoutMs });
     this.#proposals = new Proposals(this.#requestTimeoutMs);
     const { log, counters, ids, node } = parts;
     const nowMs = () => parts.world.nowMs();
     this.#reads = new ReadIndexing({ node, ids, log, counters, nowMs, timeoutMs: this.#requestTimeoutMs });
     this.#leader = new KnownLeader(config.memberId);
     const batch = new ProposalBatch(ids, config.maxRequestBytes);
-    this.#proposer = new Proposer({ member: this, admission: this.#admission, batch, proposals: this.#proposals, ids });
-    this.#backlog = new AppendBacklog(node.raft.log, parts.committer, this.#admission.bytesMax);
+    this.#proposer = new Proposer({ member: this, writes: this.#writes, batch, proposals: this.#proposals, ids });
+    this.#backlog = new AppendBacklog(node.raft.log, parts.committer, this.#writes.bytesMax);
     this.#confChanges = new ConfChangeProposals(parts.ids);
     this.#peerMessages = new PeerMessages({ ...parts, ...config, isInstalling: () => this.#logWriter.isReceiving });
     this.#forwarding = new ProposalForwarding({
       ...parts,
       batch,
       proposals: this.#proposals,
-      heldBytesMax: this.#admission.bytesMax,
+      heldBytesMax: this.#writes.bytesMax,
       heldMsMax: 2 * config.electionMs,
       send: (message) => this.#peerMessages.add(message),
     });
@@ -199,7 +199,7 @@ export class Replica implements MemberApi {
 
   /** Whether new writes are held back until the value store has caught up. */
   get isStoreBehind(): boolean {
-    return this.#admission.isStoreBehind;
+    return this.#writes.isStoreBehind;
   }
 
   get revision(): number {
@@ -376,7 +376,7 @@ export class Replica implements MemberApi {
     // A message of this turn may have deposed this leader, and `#drive` has not handled that yet.
     if (this.#node.raft.role !== 'leader') this.#proposer.dropLeaderOnly();
     if (this.leader !== noMember) {
-      const taken = this.#admission.holdsBack(this.#parts.committer.durable) ? 0 : this.#forwarding.offer();
+      const taken = this.#writes.holdsBack(this.#parts.committer.durable) ? 0 : this.#forwarding.offer();
       if (taken > 0) this.#parts.counters.batchProposals.observe(taken);
       this.#confChanges.offer(this.#node);
       this.#reads.begin();
@@ -390,8 +390,8 @@ export class Replica implements MemberApi {
     this.#node.tick();
     const now = this.#world.nowMs();
     this.#expire(now);
-    this.#admission.tick(now);
-    this.#admission.isStoreBehind = this.#parts.committer.lagsBy(this.#admission.bytesMax);
+    this.#writes.tick(now);
+    this.#writes.isStoreBehind = this.#parts.committer.lagsBy(this.#writes.bytesMax);
     this.#backlog.measure();
     this.#reads.tick(now, this.leader !== noMember);
     this.endTurn();
@@ -435,7 +435,7 @@ export class Replica implements MemberApi {
   get #isOutrun(): boolean {
     if (!this.#backlog.isFull || this.isHandingOver) return false;
     const { committed, unstable } = this.#node.raft.log;
-    return committed >= unstable.offset || (this.#admission.isStoreBehind && committed > this.#parts.committer.durable);
+    return committed >= unstable.offset || (this.#writes.isStoreBehind && committed > this.#parts.committer.durable);
   }
 
   /** Reports that the last message to `id` was probably lost. */

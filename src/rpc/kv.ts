@@ -18,6 +18,7 @@ import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import { Budget, finish } from '../base/work.js';
 import type { LeaseStore } from '../lease/store.js';
+import { copiedBytes, createsKey } from '../member/proposals/growth.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { InternalLeases } from '../v2/internal-leases.js';
 import { markBits } from '../v2/marker-leases.js';
@@ -27,7 +28,6 @@ import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/messa
 import { type RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import type { DecodeFailure } from '../wire/proto/failure.js';
 import { refuse } from './answers.js';
-import { copiedBytes, createsKey } from './growth.js';
 import { PendingRead } from './pending-read.js';
 import { RangeMethod, type RangeParts } from './range.js';
 import { RangeStreamMethod } from './range-stream.js';

@@ -10,7 +10,7 @@ import { SerialMap } from '../../base/serial-map.js';
 import type { Usage } from '../../base/usage.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { ProposalWaiter } from '../member-api.js';
-import type { InFlight } from './admission.js';
+import type { InFlight } from './writes-in-flight.js';
 
 class Pending {
   /** The log entry, in case it has to be proposed again. */

@@ -7,18 +7,18 @@ import { thisMember } from '../../auth/caller.js';
 import type { Bytes } from '../../base/bytes.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { ProposalWaiter, RequestField } from '../member-api.js';
-import type { Admission } from './admission.js';
 import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
 import type { RequestIds } from './request-ids.js';
 import { TracedProposal } from './traced-proposal.js';
+import type { WritesInFlight } from './writes-in-flight.js';
 
 /** No request has this id. */
 const noRequest = -1;
 
 export interface ProposerParts {
   readonly member: { readonly committed: number; readonly applied: number; nowMs(): number };
-  readonly admission: Admission;
+  readonly writes: WritesInFlight;
   readonly batch: ProposalBatch;
   readonly proposals: Proposals;
   readonly ids: RequestIds;
@@ -40,8 +40,8 @@ export class Proposer {
       if (id !== noRequest) traced.sent();
       return id;
     }
-    const { member, admission, batch, proposals, ids } = this.#parts;
-    const inFlight = admission.admit(field, member.committed - member.applied, waiter.caller?.usage);
+    const { member, writes, batch, proposals, ids } = this.#parts;
+    const inFlight = writes.admit(field, member.committed - member.applied, waiter.caller?.usage);
     if (this.#stopped || inFlight === undefined) {
       waiter.failed(this.#stopped ? 'stopped' : 'tooManyRequests');
       return noRequest;

@@ -11,7 +11,7 @@
 
 import type { TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
-import { callBytes } from '../../member/proposals/admission.js';
+import { callBytes } from '../../member/proposals/writes-in-flight.js';
 import { fullPlan } from '../../member/resources/memory-plan.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';

@@ -2,14 +2,14 @@
 import { equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { requestField } from '../../apply/request-field.js';
-import { Admission, type InFlight } from './admission.js';
+import { type InFlight, WritesInFlight } from './writes-in-flight.js';
 
 const { put, leaseGrant, leaseRevoke } = requestField;
 const mib = 2 ** 20;
 
 /** A member that answers `perTick` writes of 1 MiB every 100 ms. */
 class Queue {
-  readonly admission = new Admission({ bytesMax: 128 << 20, requestTimeoutMs: 7000 });
+  readonly writes = new WritesInFlight({ bytesMax: 128 << 20, requestTimeoutMs: 7000 });
   readonly waiting: InFlight[] = [];
   #nowMs = 0;
 
@@ -18,14 +18,14 @@ class Queue {
     let refused = 0;
     for (let tick = 0; tick < ticks; tick++) {
       for (let i = 0; i < offered; i++) {
-        const inFlight = this.admission.admit(put, 0);
+        const inFlight = this.writes.admit(put, 0);
         inFlight?.add(mib);
         if (inFlight === undefined) refused++;
         else this.waiting.push(inFlight);
       }
       for (const inFlight of this.waiting.splice(0, perTick)) inFlight.remove(mib, true);
       this.#nowMs += 100;
-      this.admission.tick(this.#nowMs);
+      this.writes.tick(this.#nowMs);
     }
     return refused;
   }
@@ -47,16 +47,16 @@ test('under ten times its load, a member keeps as much as it answers in half a t
 
 test('neither writes nor a lag in applying keep leases out, but a flood of leases is bounded too', () => {
   const queue = new Queue();
-  equal(queue.admission.admit(put, 5001), undefined);
+  equal(queue.writes.admit(put, 5001), undefined);
   queue.run(1, 300, 0);
-  notEqual(queue.admission.admit(leaseRevoke, 1_000_000), undefined);
-  queue.admission.admit(leaseGrant, 0)?.add(256 * mib);
-  equal(queue.admission.admit(leaseGrant, 0), undefined);
+  notEqual(queue.writes.admit(leaseRevoke, 1_000_000), undefined);
+  queue.writes.admit(leaseGrant, 0)?.add(256 * mib);
+  equal(queue.writes.admit(leaseGrant, 0), undefined);
 });
 
 test('each commit of a lagging store lets the held writes through once', () => {
-  const { admission } = new Queue();
-  equal(admission.holdsBack(10), false);
-  admission.isStoreBehind = true;
-  equal([10, 10, 20, 20, 30].map((durable) => admission.holdsBack(durable)).join(), 'true,true,false,true,false');
+  const { writes } = new Queue();
+  equal(writes.holdsBack(10), false);
+  writes.isStoreBehind = true;
+  equal([10, 10, 20, 20, 30].map((durable) => writes.holdsBack(durable)).join(), 'true,true,false,true,false');
 });

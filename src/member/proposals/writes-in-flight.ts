@@ -66,7 +66,7 @@ export class InFlight {
   }
 }
 
-export class Admission {
+export class WritesInFlight {
   readonly #ordinary = new InFlight('writeBytes');
   readonly #leases = new InFlight('leaseBytes');
   readonly #urgent = new InFlight();

@@ -2,15 +2,15 @@
  * Tells growth from the writes that a client needs in order to shrink. Kubernetes updates a pod before it deletes it, its
  * controllers update their leases to stay active, and it writes a marker before it compacts.
  */
-import { equalBytes, utf8 } from '../base/bytes.js';
-import { type KeyIndex, KeyState } from '../mvcc/key-index.js';
+import { equalBytes, utf8 } from '../../base/bytes.js';
+import { type KeyIndex, KeyState } from '../../mvcc/key-index.js';
 import {
   type Compare,
   compareOperand,
   compareResult,
   compareTarget,
   type RequestOp,
-} from '../wire/messages/txn-request.js';
+} from '../../wire/messages/txn-request.js';
 
 /** It does not exist before the first compaction. */
 const compactionMarker = utf8('compact_rev_key');

@@ -2,7 +2,7 @@
 // during a step.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type BackgroundTask, TaskQueue } from './task-queue.js';
+import { type BackgroundTask, type Slices, type Task, TaskQueue, untilWoken } from './task-queue.js';
 
 test('a task rests as long as it asked', () => {
   const taskQueue = new TaskQueue();
@@ -87,3 +87,48 @@ test('adding a task that rests asks for no turn', () => {
   queue.add(task);
   deepEqual([turns, queue.run(10)], [1, 40]);
 });
+
+test('a generator begins at once, rests as long as it yields, and is told the time', () => {
+  const taskQueue = new TaskQueue(() => 100);
+  const seen: number[] = [];
+  function* slices(): Slices {
+    seen.push(0);
+    seen.push(yield 10);
+    seen.push(yield);
+    seen.push(yield untilWoken);
+  }
+  const task = taskQueue.start(slices());
+  deepEqual(seen, [0]);
+  deepEqual(
+    [105, 110, 111, 500].map((nowMs) => taskQueue.run(nowMs)),
+    [5, 0, untilWoken, untilWoken],
+  );
+  task.wake();
+  taskQueue.run(600);
+  deepEqual(seen, [0, 110, 111, 600]);
+  task.wake();
+  equal(taskQueue.busy, false);
+});
+
+for (const from of ['outside', 'its own slice']) {
+  test(`a task that is canceled from ${from} cleans up once and runs no further slice`, () => {
+    const taskQueue = new TaskQueue();
+    const seen: string[] = [];
+    function* slices(): Slices {
+      try {
+        yield;
+        task.cancel();
+        yield;
+        seen.push('continued');
+      } finally {
+        seen.push('cleaned up');
+      }
+    }
+    const task: Task = taskQueue.start(slices());
+    if (from === 'outside') task.cancel();
+    else taskQueue.run(0);
+    deepEqual(seen, ['cleaned up']);
+    task.wake();
+    equal(taskQueue.busy, false);
+  });
+}

@@ -2,21 +2,68 @@
  * Runs work that is too long for one turn in slices. Each turn runs one slice of a few tasks, so that no task blocks
  * the event loop.
  *
+ * A long task is a generator. It yields between slices, and cleans up in `finally`, which also runs if it is canceled.
+ *
  * The owner of the loop calls `run` once per turn. The result says when to call it again: at once, after some time, or
  * only after a task has been woken.
  *
  * Every other slice is reserved for the member's own tasks. The rest rotate by client, and within a client by task.
  */
 import type { Usage } from './usage.js';
+import { type Budget, sliceCost, type Work, withBudget } from './work.js';
 
 /**
- * One long task. A step takes about 2 ms, because the budget of a whole turn is 10 ms. It returns how many milliseconds
- * the task rests: 0 for no rest, `Infinity` until it is woken.
+ * The slices of a long task. It may yield how many milliseconds it rests, and receives the time when it continues. A
+ * slice takes about 2 ms, because the budget of a whole turn is 10 ms.
  */
+export type Slices<T = void> = Generator<number | undefined, T, number>;
+
+/** The rest that only `Task.wake` ends. */
+export const untilWoken = Number.POSITIVE_INFINITY;
+
+/** What the queue runs. A step returns how many milliseconds the task rests: 0 for no rest, or `untilWoken`. */
 export interface BackgroundTask {
   /** The client that it works for. It must not change. Undefined for the member's own work. */
   readonly usage?: Usage | undefined;
   step(nowMs: number): number;
+}
+
+/** A generator that `TaskQueue.start` has started. Waking or canceling it after its end does nothing. */
+export class Task implements BackgroundTask {
+  readonly #queue: TaskQueue;
+  readonly #slices: Slices;
+  #isRunning = false;
+  #hasEnded = false;
+
+  constructor(
+    queue: TaskQueue,
+    slices: Slices,
+    readonly usage: Usage | undefined,
+  ) {
+    this.#queue = queue;
+    this.#slices = slices;
+  }
+
+  /** Ends its rest. */
+  wake(): void {
+    if (!this.#hasEnded) this.#queue.wake(this);
+  }
+
+  /** Runs its `finally` blocks: now, or at its next `yield` if its own slice has caused this call. */
+  cancel(): void {
+    this.#hasEnded = true;
+    this.#queue.remove(this);
+    if (!this.#isRunning) this.#slices.return();
+  }
+
+  step(nowMs: number): number {
+    this.#isRunning = true;
+    const step = this.#slices.next(nowMs);
+    this.#isRunning = false;
+    if (step.done !== true && !this.#hasEnded) return step.value ?? 0;
+    this.cancel();
+    return untilWoken;
+  }
 }
 
 /** Slices per turn. The limit keeps a turn short however many clients ask for long work. */
@@ -49,11 +96,31 @@ export class TaskQueue {
     this.#onWake = listener;
   }
 
+  /**
+   * Starts a task for a client, or for the member itself. It runs at once up to its first `yield`, so that it is inside
+   * its `try` before it can be canceled.
+   */
+  start(slices: Slices, usage?: Usage): Task {
+    const task = new Task(this, slices, usage);
+    const nowMs = this.#nowMs();
+    const restMs = task.step(nowMs);
+    if (restMs !== untilWoken) this.wake(task, restMs === 0 ? 0 : nowMs + restMs);
+    return task;
+  }
+
+  /** Runs work that a caller waits for. Short work completes at once, longer work runs in one slice per turn. */
+  compute<T>(begin: (budget: Budget) => Work<T>, done: (result: T) => void, usage?: Usage): void {
+    function* slices(): Slices {
+      done(yield* withBudget(sliceCost, begin));
+    }
+    this.start(slices(), usage);
+  }
+
   /** Adds a task, or wakes it if it is resting. */
-  wake(task: BackgroundTask): void {
+  wake(task: BackgroundTask, dueMs = 0): void {
     const { usage } = task;
     if (usage !== undefined && !this.#ofClients.has(usage)) this.#ofClients.set(usage, new Map());
-    this.#tasksOf(usage)?.set(task, 0);
+    this.#tasksOf(usage)?.set(task, dueMs);
     this.#onWake();
   }
 
@@ -125,7 +192,7 @@ export class TaskQueue {
       const isUntouched = tasks.get(task) === stepping;
       stepped.push(isUntouched ? task : undefined);
       if (!isUntouched) return true;
-      if (restMs === Number.POSITIVE_INFINITY) this.remove(task);
+      if (restMs === untilWoken) this.remove(task);
       else tasks.set(task, nowMs + restMs);
       return true;
     }

@@ -6,7 +6,7 @@
  *
  * The budget counts steps and never measures time, so the same work always yields at the same places.
  */
-export type Work<T> = Generator<undefined, T, undefined>;
+export type Work<T> = Generator<undefined, T, unknown>;
 
 /** The cost of steps. 1 is one key read in the index, about a quarter of a microsecond. */
 export const cost = {
@@ -43,4 +43,33 @@ export function finish<T>(work: Work<T>): T {
     const step = work.next();
     if (step.done === true) return step.value;
   }
+}
+
+/** Gives work a budget of its own, and renews it for each slice. */
+export function* withBudget<T>(slice: number, begin: (budget: Budget) => Work<T>): Work<T> {
+  const budget = new Budget(slice);
+  budget.renew();
+  const work: Iterator<undefined, T> = begin(budget);
+  try {
+    for (;;) {
+      const step = work.next();
+      if (step.done === true) return step.value;
+      yield;
+      budget.renew();
+    }
+  } finally {
+    work.return?.();
+  }
+}
+
+/**
+ * Abandons the work and returns undefined if `isLost` holds after a pause. The work must need no cleanup of its own.
+ */
+export function* unlessLost<T>(isLost: () => boolean, work: Work<T>): Work<T | undefined> {
+  do {
+    const step = work.next();
+    if (step.done === true) return step.value;
+    yield;
+  } while (!isLost());
+  return undefined;
 }

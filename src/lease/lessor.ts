@@ -10,7 +10,6 @@
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
-import { inSlices } from '../base/in-slices.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import type { Budget } from '../base/work.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -217,7 +216,7 @@ export class Lessor implements LeaseFollower {
           waiter.answered(noSuchLease);
         } else if (withKeys) {
           const encode = (budget: Budget) => store.encodedKeysOf(slot, budget);
-          inSlices(taskQueue, encode, (keys) => this.#answerTimeToLive(id, slot, keys, waiter));
+          taskQueue.compute(encode, (keys) => this.#answerTimeToLive(id, slot, keys, waiter));
         } else {
           this.#answerTimeToLive(id, slot, noBytes, waiter);
         }

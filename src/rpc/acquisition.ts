@@ -19,7 +19,6 @@ import type { Caller } from '../auth/caller.js';
 import { type Bytes, concatBytes, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { type LeaseId, noLease } from '../base/ids.js';
-import { inSlices } from '../base/in-slices.js';
 import { endOfKey, rangeEndOfPrefix } from '../base/range-ends.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import type { Budget, Work } from '../base/work.js';
@@ -198,7 +197,7 @@ export class Acquisition {
       first = created;
       return true;
     };
-    inSlices(this.parts.taskQueue, (budget) => this.#pick(prefix, isBetter, budget), done);
+    this.parts.taskQueue.compute((budget) => this.#pick(prefix, isBetter, budget), done);
   }
 
   /** Finds the living key under `prefix` that was created last, but not after `createMax`. */
@@ -209,7 +208,7 @@ export class Acquisition {
       last = created;
       return true;
     };
-    inSlices(this.parts.taskQueue, (budget) => this.#pick(prefix, isBetter, budget), done);
+    this.parts.taskQueue.compute((budget) => this.#pick(prefix, isBetter, budget), done);
   }
 
   /**

@@ -3,7 +3,6 @@ import { leaseRefusal } from '../apply/permissions.js';
 import type { Caller } from '../auth/caller.js';
 import type { Refusal } from '../auth/guard.js';
 import type { LeaseId } from '../base/ids.js';
-import { inSlices } from '../base/in-slices.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import type { LeaseStore } from '../lease/store.js';
 import type { Answers } from './answers.js';
@@ -27,8 +26,7 @@ export function checkLease(
   const { guard } = answers;
   const slot = guard.isOpen ? -1 : leases.slotOf(asked.id);
   if (slot < 0) return checked(undefined);
-  inSlices(
-    taskQueue,
+  taskQueue.compute(
     (budget) => leaseRefusal({ guard, caller, leases, budget }, slot, asked.access),
     checked,
     caller.usage,

@@ -5,7 +5,6 @@ import { leaseRefusal } from '../apply/permissions.js';
 import { leaseGrantCost } from '../apply/quota.js';
 import { noBytes } from '../base/bytes.js';
 import { type LeaseId, noLease } from '../base/ids.js';
-import { inSlices } from '../base/in-slices.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import { type Budget, cost, type Work } from '../base/work.js';
 import {
@@ -151,8 +150,7 @@ function leasesMethod({ answers, store, deadlines, taskQueue }: LeaseParts): Met
       }
       return writer;
     }
-    inSlices(
-      taskQueue,
+    taskQueue.compute(
       list,
       (listed) => {
         if (typeof listed === 'string') return reply.refuse(listed);

@@ -1,7 +1,6 @@
 /** `/quorate/du`: keys, live bytes and history by prefix. It reads only the index, in slices, and keeps the largest rows. */
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type Bytes, noBytes, text } from '../../base/bytes.js';
-import { inSlices } from '../../base/in-slices.js';
 import { endOfPrefix } from '../../base/range-ends.js';
 import { visibleText } from '../../base/visible-text.js';
 import type { Work } from '../../base/work.js';
@@ -22,8 +21,7 @@ export const duView: KeyView = (parts, query, answer) => {
   if (!Number.isInteger(depth) || depth < 1 || depth > depthMax)
     return answer({ fault: `depth must be from 1 to ${depthMax}` });
   const rows = new Rows(under, depth, query.limit);
-  inSlices(
-    parts.taskQueue,
+  parts.taskQueue.compute(
     () => measure(parts, under, rows),
     (json) => answer({ json }),
     parts.usage,

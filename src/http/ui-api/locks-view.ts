@@ -7,7 +7,6 @@
  */
 import { text, utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
-import { inSlices } from '../../base/in-slices.js';
 import { endOfPrefix } from '../../base/range-ends.js';
 import { type Budget, cost, type Work } from '../../base/work.js';
 import { KeyState } from '../../mvcc/key-index.js';
@@ -20,8 +19,7 @@ const keysMax = 500;
 const workerKey = /^(.+)\/worker\/(.+)$/s;
 
 export const locksView: KeyView = (parts, { limit }, answer) =>
-  inSlices(
-    parts.taskQueue,
+  parts.taskQueue.compute(
     (budget) => locksOf(parts, limit, budget),
     (json) => answer({ json }),
   );

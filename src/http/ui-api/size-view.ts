@@ -1,6 +1,5 @@
 /** `/quorate/size`: adds up the keys of a folder, however large. It works in slices, and keys may change between them. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { inSlices } from '../../base/in-slices.js';
 import { endOfPrefix } from '../../base/range-ends.js';
 import type { Work } from '../../base/work.js';
 import type { KeyState } from '../../mvcc/key-index.js';
@@ -11,8 +10,7 @@ import type { KeyView, KeyViewParts } from './key-view.js';
 const keysPerSlice = 2000;
 
 export const sizeView: KeyView = (parts, query, answer) =>
-  inSlices(
-    parts.taskQueue,
+  parts.taskQueue.compute(
     () => sizeOf(parts, query.get('under') ?? noBytes),
     (json) => answer({ json }),
     parts.usage,

@@ -4,8 +4,16 @@ import { rmSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import { BackupError } from './errors.js';
 import { readClocks } from './member/clocks.js';
-import type { FromWorker, MemberSource, SourceMethod, ToWorker, WorkerSettings } from './member/source.js';
+import {
+  type FromWorker,
+  idleReport,
+  type MemberSource,
+  type SourceMethod,
+  type ToWorker,
+  type WorkerSettings,
+} from './member/source.js';
 import { openRepository } from './repository.js';
+import { saveRequestPollMs, takeSaveRequest } from './save-request.js';
 import { LogReader } from './upload/log-reader.js';
 import { Operations } from './upload/operations.js';
 import { lowerThreadPriority, Pacer } from './upload/pacer.js';
@@ -61,6 +69,7 @@ const operations = new Operations({
   },
 });
 let timer: NodeJS.Timeout | undefined;
+let report = idleReport;
 
 function step(event: UploaderEvent): void {
   for (const action of uploader.step(event, readClocks())) {
@@ -71,8 +80,17 @@ function step(event: UploaderEvent): void {
       pacer.allow(action.afterMs + Math.min(2 * action.afterMs, 0.75 * settings.schedule.intervalMs, pacedMsMax));
       timer = setTimeout(step, action.afterMs, { kind: 'wake' });
     } else send(action);
+    if (action.kind === 'report') report = action.report;
     if (action.kind === 'finished') repository.close();
   }
+}
+
+async function pollSaveRequests(): Promise<void> {
+  if (stopping.signal.aborted) return;
+  const isBehind = report.isActive && Math.abs(Date.now() - report.timedMs) >= saveRequestPollMs;
+  if (isBehind && (await takeSaveRequest(repository.store, report.chain)) && !stopping.signal.aborted)
+    step({ kind: 'saveWanted' });
+  setTimeout(pollSaveRequests, saveRequestPollMs).unref();
 }
 
 parentPort?.on('message', (message: ToWorker) => {
@@ -88,3 +106,4 @@ parentPort?.on('message', (message: ToWorker) => {
 });
 
 step({ kind: 'wake' });
+void pollSaveRequests();

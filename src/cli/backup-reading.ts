@@ -12,6 +12,7 @@ import { openRepository, type Repository } from '../backup/repository.js';
 import { withRestored } from '../backup/restore/replay.js';
 import { type Choice, choosePoint, NotSavedYet, type RestorePoint } from '../backup/restore/restore-point.js';
 import type { RestoredState } from '../backup/restore/restored-state.js';
+import { requestSave, saveRequestPollMs, takeSaveRequest } from '../backup/save-request.js';
 import { faultText } from '../base/fault.js';
 import { writeFailure } from '../disk/offline/tool-failure.js';
 import type { BackupSource } from './backup-flags.js';
@@ -59,23 +60,32 @@ function makeScratch(parent: string): string {
   }
 }
 
-/** How long to wait for a running cluster to upload its most recent writes. */
-const savingMs = 6000;
+/** How long to wait for a running cluster to save the present. */
+const savingMs = 4 * saveRequestPollMs;
 
 /** Finds the chosen restore point. Also returns all chains at the backup location. */
 export async function findPoint(
   repository: Repository,
   choice: Choice,
 ): Promise<{ point: RestorePoint; chains: Chain[] }> {
-  const { target } = choice;
-  const untilMs = target.kind === 'time' ? Math.min(target.timeMs, Date.now()) + savingMs : 0;
-  for (; ; await sleep(500)) {
-    const chains = await requireChains(repository);
-    try {
-      return { chains, point: await choosePoint(repository, chains, choice) };
-    } catch (cause) {
-      if (!(cause instanceof NotSavedYet) || Date.now() >= untilMs) throw cause;
+  const { store } = repository;
+  const untilMs = performance.now() + savingMs;
+  const asked = new Set<string>();
+  try {
+    for (let askedMs = -Infinity; ; await sleep(500)) {
+      const chains = await requireChains(repository);
+      try {
+        return { chains, point: await choosePoint(repository, chains, choice) };
+      } catch (cause) {
+        if (!(cause instanceof NotSavedYet) || performance.now() >= untilMs) throw cause;
+        // The request is repeated, because the uploader's clock may not have reached the time yet.
+        if (performance.now() - askedMs < saveRequestPollMs) continue;
+        askedMs = performance.now();
+        for (const chain of cause.chains) if (await requestSave(store, chain)) asked.add(chain);
+      }
     }
+  } finally {
+    for (const chain of asked) await takeSaveRequest(store, chain);
   }
 }
 

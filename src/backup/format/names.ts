@@ -5,6 +5,7 @@
  *     20261226T130012.345Z-cdf818194e3a8c32-9f3a/             a chain: when it began, cluster id, random digits
  *       chain.json
  *       verified.json
+ *       save-request                                        only while a restore waits for the uploader
  *       snapshots/0000000000001200-r560-20261226T130012.400Z.db               index, revision, time
  *       changes/0000000000001234-0000000000001201-r594-20261226T130014.345Z-1234.694d9b5a3c01e207-t7.changes
  *               last index, first index, revision, time, anchor, sequence
@@ -60,6 +61,7 @@ export const snapshotsFolder = (chain: string): string => `${chain}/snapshots/`;
 export const changesFolder = (chain: string): string => `${chain}/changes/`;
 export const infoPath = (chain: string): string => `${chain}/chain.json`;
 export const verifiedPath = (chain: string): string => `${chain}/verified.json`;
+export const saveRequestPath = (chain: string): string => `${chain}/save-request`;
 export const checksumPath = (snapshotPath: string): string => `${snapshotPath}.sha256`;
 
 const time = String.raw`(\d{8}T\d{6}\.\d{3}Z)`;

@@ -37,7 +37,15 @@ export interface RestorePoint {
 }
 
 /** The requested time is past the end of the backup. A running cluster may not have uploaded it yet. */
-export class NotSavedYet extends BackupError {}
+export class NotSavedYet extends BackupError {
+  constructor(
+    message: string,
+    /** The chains that a running cluster may still extend. */
+    readonly chains: readonly string[],
+  ) {
+    super(message);
+  }
+}
 
 /** Chooses the restore point from `all`, the location's chains. On failure, the error lists what they can restore. */
 export async function choosePoint(
@@ -46,7 +54,8 @@ export async function choosePoint(
   choice: Choice,
 ): Promise<RestorePoint> {
   const { target } = choice;
-  const refusal = async (why: string, Kind = BackupError) => new Kind(`${why}. ${await overviewOf(repository, all)}`);
+  const explained = async (why: string) => `${why}. ${await overviewOf(repository, all)}`;
+  const refusal = async (why: string) => new BackupError(await explained(why));
   const histories = eligibleHistories(all, choice);
   if (typeof histories === 'string') throw await refusal(histories);
   const chains = histories.flat();
@@ -93,7 +102,17 @@ export async function choosePoint(
   const missing = `the time ${timeText(target.timeMs)} is not in ${where}`;
   if (chains.some(({ tail }) => tail !== undefined && target.timeMs <= tail.end.timeMs))
     throw await refusal(`${missing}: choose another time, or use --revision`);
-  throw await refusal(`${missing}: the backup ends earlier. To restore the latest state, omit --time`, NotSavedYet);
+  throw new NotSavedYet(
+    await explained(
+      `${missing}: the backup ends earlier. ${latestTimeText(chains)}To restore the latest state, omit --time`,
+    ),
+    histories.flatMap((history) => history.at(-1)?.name ?? []),
+  );
+}
+
+function latestTimeText(chains: History): string {
+  const latestMs = Math.max(...chains.flatMap(({ coverage, tail }) => (tail && coverage?.at(-1)?.to.timeMs) ?? []));
+  return latestMs > 0 ? `The latest time that works is --time ${timeText(latestMs)}. ` : '';
 }
 
 /** Whether we have the chain's key. This is assumed if `chain.json` is missing. */

@@ -11,6 +11,7 @@ import {
   infoPath,
   type StoredChanges,
   type StoredFile,
+  saveRequestPath,
   snapshotsFolder,
   subfolderOf,
   verifiedPath,
@@ -155,7 +156,8 @@ export class Removal {
     // Keep the links, so that the next attempt can find the remaining files.
     if (this.#failure !== undefined) return;
     await removeUnfinished(repository, name, 0, Infinity);
-    for (const path of [verifiedPath(name), infoPath(name)]) if (records.includes(path)) await this.#remove(path);
+    for (const path of [saveRequestPath(name), verifiedPath(name), infoPath(name)])
+      if (records.includes(path)) await this.#remove(path);
     for (const folder of [snapshotsFolder(name), changesFolder(name), `${name}/`]) await store.removeFolder(folder);
   }
 

@@ -93,6 +93,8 @@ export type UploaderEvent =
   /** The timer has fired, or the member is about to truncate its log. */
   | { readonly kind: 'wake' }
   | { readonly kind: 'snapshotWanted' }
+  /** A restore is waiting for the backup to cover the present. */
+  | { readonly kind: 'saveWanted' }
   | { readonly kind: 'finish' };
 
 /** Messages for the member's main thread. */

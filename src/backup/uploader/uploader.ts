@@ -77,6 +77,7 @@ export class Uploader {
   #broken: BrokenChain | undefined;
   #failingSinceMs = 0;
   #isFinishing = false;
+  #isSaveWanted = false;
 
   constructor(settings: UploaderSettings) {
     this.#settings = settings;
@@ -112,6 +113,9 @@ export class Uploader {
       }
       case 'snapshotWanted':
         this.#maintenance.hurry();
+        return this.#wake(now);
+      case 'saveWanted':
+        this.#isSaveWanted = true;
         return this.#wake(now);
       case 'finish':
         this.#isFinishing = true;
@@ -291,7 +295,8 @@ export class Uploader {
       return this.#fail(`chain ${session.chain} is broken: ${ending.reason}`, now);
     }
     const isDue = now.monotonicMs - writtenMs >= Math.min((writtenMs - changedMs) / 4, idleRecordMsMax);
-    this.#start({ kind: 'save', evenIfIdle: isDue || this.#isFinishing });
+    this.#start({ kind: 'save', evenIfIdle: isDue || this.#isFinishing || this.#isSaveWanted });
+    this.#isSaveWanted = false;
   }
 
   #saved(role: Active, saved: Extract<UploadResult, { kind: 'saved' }>, now: ClockReading): void {

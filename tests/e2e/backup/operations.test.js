@@ -71,6 +71,29 @@ test('the times of an outage are restored, unless a crash has lost them', async 
   }
 });
 
+test('the present is restored although no upload is due, and refused with the latest time once the member is gone', async (t) => {
+  const place = folderPlace(t);
+  const member = await startMember(t, {
+    flags: [...place.flags, '--backup-interval=1h', '--backup-verify-interval=0'],
+  });
+  const chain = await waitFor('a snapshot', async () => {
+    const [found] = await place.chains().catch(() => []);
+    return found?.snapshots.length > 0 && readdirSync(place.name)[0];
+  });
+  await sleep(3000);
+  await putAndPause(member, 'a');
+  match((await fetchAt(place, 'now')).stdout, /revision 2 /);
+  await putAndPause(member, 'b');
+  match((await ctl(member, 'backup', 'restore', place.name, '--prefix=', '--time=now')).stdout, /2 keys are the same/);
+
+  await member.stop('SIGKILL');
+  const refused = await fetchAt(place, 'now');
+  equal(refused.code, 1);
+  const [, latest] = /The latest time that works is --time (\S+Z)/.exec(refused.stderr);
+  match((await fetchAt(place, latest)).stdout, /revision 3 /);
+  ok(!readdirSync(join(place.name, chain)).includes('save-request'));
+});
+
 test('a member without the key uploads nothing and fails doctor, and a rotation begins one new chain', async (t) => {
   const place = folderPlace(t);
   const keys = ['a', 'b'].map((name) => join(tempDir(t), name));

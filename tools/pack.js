@@ -67,7 +67,8 @@ function conditionsOf(file, module) {
   };
 }
 
-function writeManifest({ name, description, bin, main, types, typesVersions, exports, dependencies }, folder) {
+function writeManifest(wanted, folder) {
+  const { name, description, bin, main, types, typesVersions, exports, dependencies, optionalDependencies } = wanted;
   const { version, license, type, engines } = project;
   const manifest = {
     name,
@@ -84,6 +85,7 @@ function writeManifest({ name, description, bin, main, types, typesVersions, exp
     typesVersions,
     exports,
     dependencies,
+    optionalDependencies,
     // The declarations name types of Node, such as EventEmitter. Programs in JavaScript do not need them.
     peerDependencies: { '@types/node': '>=20' },
     peerDependenciesMeta: { '@types/node': { optional: true } },

@@ -36,6 +36,7 @@ export const quorate = {
   name: 'quorate',
   exports: Object.fromEntries(imports.map((entry) => [entry, entry])),
   dependencies,
+  optionalDependencies: project.optionalDependencies,
   loadedByPath,
   requiredByPath: ['backup/aws-credentials.cjs'],
   folders: { 'dist/bundle': 'bundle', 'dist/ui': 'ui' },

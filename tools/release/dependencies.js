@@ -41,7 +41,7 @@ export function writeDependencies(names, target, folder) {
     for (const needed of Object.keys({ ...entry.dependencies, ...entry.optionalDependencies })) add(needed, place);
   };
   for (const name of names) add(name, '');
-  requireBinaries(found, target);
+  requireBinaries(found, target, installed);
   for (const [place, source] of found) {
     for (const path of filesIn(source).filter((file) => isNeeded(file, target)))
       writeFile(join(folder, place, path), readFileSync(join(source, path)));
@@ -77,15 +77,15 @@ function install(target) {
 /**
  * npm says nothing if it cannot fetch an optional package, and binaries are in such packages.
  *
- * @type {(found: Map<string, string>, target: Target) => void}
+ * @type {(found: Map<string, string>, target: Target, installed: string) => void}
  */
-function requireBinaries(found, { cpu }) {
+function requireBinaries(found, { cpu }, installed) {
   const binary = new RegExp(`-linux-${cpu}(-gnu)?$`);
-  for (const [place, source] of found) {
+  for (const place of ['', ...found.keys()]) {
     const names = Object.keys(locked[place]?.optionalDependencies ?? {}).filter((name) => binary.test(name));
     const missing = names.find((name) => !found.has(placeOf(name, place)));
     if (missing === undefined) continue;
-    rmSync(source.slice(0, -place.length), { recursive: true });
+    rmSync(installed, { recursive: true });
     throw new ReleaseError(`npm did not install ${missing}; it needs npm 10.2 or newer, and a registry that has it`);
   }
 }

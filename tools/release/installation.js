@@ -10,6 +10,7 @@
  */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { root } from '../run.js';
 import { writeCompiledCode } from './compiled-code.js';
 import { bundledComponents, debianComponent, nodeComponent, noticeOf, npmComponent } from './components.js';
 import { writeDependencies } from './dependencies.js';
@@ -50,11 +51,13 @@ export async function writeInstallation(folder, { target, debian, staged }) {
   copy(join(debian.folderOfLibatomic, 'libatomic.so.1'), join(lib, 'libatomic.so.1'));
   if (target !== hostTarget()) writeCompiledCode(lib, target);
 
-  const { dependencies } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
-  const installed = writeDependencies(Object.keys(dependencies), target, lib);
+  const { dependencies, optionalDependencies } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
+  const installed = writeDependencies(Object.keys({ ...dependencies, ...optionalDependencies }), target, lib);
   const built = join(lib, 'dist', 'package');
   const fromNpm = [
     ...bundledComponents(join(built, 'NOTICE')),
+    // The package of Koffi's binary has no licence text.
+    npmComponent('node_modules/koffi', join(root, 'node_modules', 'koffi')),
     ...[...installed].map((entry) => npmComponent(...entry)),
   ];
   // Only programs that import the package need these.

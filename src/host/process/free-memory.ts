@@ -1,6 +1,6 @@
 /** Returns freed memory to the system after a burst. By itself, glibc only returns what lies at the end of its heaps. */
-import { createRequire } from 'node:module';
 import { getHeapStatistics } from 'node:v8';
+import { loadKoffi } from './native-calls.js';
 
 const intervalMs = 5000;
 const freedBytesMin = 8 << 20;
@@ -27,8 +27,7 @@ export function returnFreedMemory(): void {
  */
 function trimHeaps(): boolean {
   try {
-    const koffi: typeof import('koffi') = createRequire(import.meta.url)('koffi');
-    koffi.load(null).func('int malloc_trim(size_t)')(0);
+    loadKoffi().load(null).func('int malloc_trim(size_t)')(0);
     return true;
   } catch {
     return false;

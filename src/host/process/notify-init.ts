@@ -5,11 +5,11 @@
  * calls the C library.
  */
 import { channel } from 'node:diagnostics_channel';
-import { createRequire } from 'node:module';
 import { getSystemErrorName } from 'node:util';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { progressChannel } from '../../disk/progress-channel.js';
+import { loadKoffi } from './native-calls.js';
 import { readyChannel } from './ready-channel.js';
 
 /** systemd's default start timeout. */
@@ -63,7 +63,7 @@ const linux = { afUnix: 1, sockDgram: 2, sockNonblock: 0o4000, sockCloexec: 0o20
 
 function openDatagramSocket(): NonNullable<typeof sendTo> {
   if (process.platform !== 'linux') throw new Error('NOTIFY_SOCKET is supported only on Linux');
-  const koffi: typeof import('koffi') = createRequire(import.meta.url)('koffi');
+  const koffi = loadKoffi();
   // Load symbols from the process itself, which works with any C library.
   const libc = koffi.load(null);
   const sendto = libc.func('long sendto(int, const void *, size_t, int, const void *, unsigned int)');

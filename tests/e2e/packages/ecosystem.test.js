@@ -67,10 +67,7 @@ for (const [name, manager] of Object.entries(managers)) {
 
 /** pnpm fails until it is told what to do with install scripts. These only compile if there is no binary. */
 function denyBuilds(cwd) {
-  writeFileSync(
-    join(cwd, 'pnpm-workspace.yaml'),
-    'allowBuilds:\n  koffi: false\n  lmdb: false\n  msgpackr-extract: false\n',
-  );
+  writeFileSync(join(cwd, 'pnpm-workspace.yaml'), 'allowBuilds:\n  lmdb: false\n  msgpackr-extract: false\n');
 }
 
 /**

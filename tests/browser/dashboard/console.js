@@ -57,7 +57,7 @@ export const commands = {
       const usual = globalThis.setTimeout;
       globalThis.setTimeout = (then, ms) => (ms === 2000 ? 0 : usual(then, ms));
     });
-    await page.getByRole('textbox').fill('del p/ p0');
+    await page.getByRole('textbox', { name: 'quoratectl' }).fill('del p/ p0');
     await page.keyboard.press('Enter');
     await page.getByText('Please interrupt').waitFor();
     await page.keyboard.press('Control+c');

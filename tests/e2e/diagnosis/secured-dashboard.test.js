@@ -53,7 +53,7 @@ test('a user sees and edits its own keys, is offered no maintenance, and can run
   const script = `quoratectl() { ${commandOf('quoratectl').join(' ')} "$@"; }; ${copied}`;
   equal(execFileSync('bash', ['-c', script], { cwd: certificates.dir, encoding: 'utf8' }), 'shop/apples\n13\n');
   await page.goto(`${member.url}/ui/#/console`);
-  await page.getByRole('textbox').fill(copied);
+  await page.getByRole('textbox', { name: 'quoratectl' }).fill(copied);
   await page.keyboard.press('Enter');
   await page.getByRole('log').filter({ hasText: 'shop/apples\n13' }).waitFor();
   for (const [hash, shown] of [

@@ -13,9 +13,10 @@ import { filePaths } from '../net/peers/snapshot-files.js';
 import { storeMaintenance } from '../rpc/store-maintenance.js';
 import { endpointsOf } from '../server/endpoints.js';
 import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
+import { noProcess } from '../server/fixtures/no-process.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
+import { MemberProbe } from '../server/member-probe.js';
 import { memberServices } from '../server/services.js';
-import { noProcess } from '../sim/machine/host.js';
 import { bodiless } from './exchange.js';
 import { ask } from './fixtures/value-exchange.js';
 import { notFound, okEmpty } from './message.js';
@@ -51,7 +52,15 @@ test('every row has a route', () => {
   const gateway = bodiless((_, respond) => respond(okEmpty));
   const recorder = new Recorder(parts, () => 0);
   const slowRequests = new SlowRequests(() => 0);
-  const shared = { services, recorder, slowRequests, gateway, taskQueue, passwords: plainPasswords };
+  const shared = {
+    probe: new MemberProbe(parts),
+    services,
+    recorder,
+    slowRequests,
+    gateway,
+    taskQueue,
+    passwords: plainPasswords,
+  };
   const endpoints = endpointsOf(parts, noProcess, options, shared);
   for (const port of ports) {
     for (const path of Object.keys(routeDemands[port])) {

@@ -259,7 +259,7 @@ function backgroundTasksOf(
   { world, log }: AssemblyParts,
   counters: Counters,
 ): MemberTasks {
-  const { guard, member, store, leases, members, alarms, restoring, departure, v2 } = core;
+  const { guard, member, store, leases, members, alarms, restoring, v2 } = core;
   const deadlines = new Deadlines(leases, () => world.nowMs());
   const checkpointMs = options.leaseCheckpointMs;
   const leaseTasks = new LeaseTasks({ guard, member, log, leases, deadlines, times: options, checkpointMs });
@@ -278,9 +278,7 @@ function backgroundTasksOf(
     deadlines,
     alarms,
     members,
-    reconfiguration,
     transfer,
-    departure,
     leases: leaseTasks,
     v2: new V2Tasks({ guard, member, world, log, leases, members, v2 }, options.servesV2),
   });
@@ -288,10 +286,6 @@ function backgroundTasksOf(
   const memoryLimitBytes = world.memoryLimitBytes ?? (() => options.memoryLimitBytes);
   const resources = new ResourceMonitor(core.budget, { ...watched, memoryLimitBytes });
   const disk = new DiskTask(options.electionMs, { member, values: world.values, resources, log });
-  member.onTick((nowMs) => {
-    resources.tick();
-    disk.tick(nowMs);
-  });
   return {
     resources,
     disk,

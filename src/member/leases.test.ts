@@ -6,11 +6,9 @@ import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../apply/request-field.js';
 import type { LeaseId } from '../base/ids.js';
-import { TaskQueue } from '../base/task-queue.js';
 import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { newMessage } from '../raft/message.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
-import { lessorOf } from '../server/services.js';
 import { messageType } from '../wire/raftpb/types.js';
 
 const lease = 7n as LeaseId;
@@ -113,8 +111,7 @@ test('after a leader hung, it asks a quorum before it expires a lease', () => {
   few.isolate(Number(leader.id));
   leader.isUp = true;
   few.nowMs += 6000;
-  leader.replica.tick();
-  leader.parts.background.tick(few.nowMs);
+  leader.server.tick();
   equal(isSure(leader), false);
   few.pass(500);
   equal(leader.parts.leases.has(lease), true, 'it proposed nothing, because no quorum confirmed that it still leads');
@@ -180,7 +177,7 @@ test('a lease that is too short for checkpoints is renewed without waiting for t
   few.pass(3000);
   grant(leader, short, 5n);
   few.until(() => leader.parts.leaseTasks.hasPendingCheckpoint, 'a checkpoint in flight');
-  const lessor = lessorOf(leader.parts, new TaskQueue());
+  const { lessor } = leader.server.services;
   const renewed: number[] = [];
   for (const id of [lease, short]) lessor.renew(id, { renewed: (ttl) => renewed.push(ttl), failed() {} });
   deepEqual(renewed, [5]);

@@ -103,7 +103,6 @@ export class Replica implements MemberApi {
   readonly #logWriter: LogWriter;
   readonly #peerMessages: PeerMessages;
   #listener: ReplicaListener | undefined;
-  readonly #tickers: ((nowMs: number) => void)[] = [];
   #stopped = false;
   #driving = false;
   /** Requests have arrived since raft was last offered any, perhaps while the turn ended. */
@@ -113,7 +112,7 @@ export class Replica implements MemberApi {
   readonly #entries: CommittedEntries;
 
   /** Keeps the messages of a leader with another history from raft. */
-  historyGuard: { admits(message: Message): boolean } | undefined;
+  historyGuard: { admits(message: Message): boolean; tick(): void } | undefined;
   turns = 0;
   term = 0;
   #committed = 0;
@@ -395,13 +394,6 @@ export class Replica implements MemberApi {
     this.#backlog.measure();
     this.#reads.tick(now, this.leader !== noMember);
     this.endTurn();
-    this.#parts.committer.tick(now);
-    for (const listener of this.#tickers) listener(now);
-  }
-
-  /** Registers a callback that runs once per heartbeat interval. */
-  onTick(listener: (nowMs: number) => void): void {
-    this.#tickers.push(listener);
   }
 
   #expire(nowMs: number): void {

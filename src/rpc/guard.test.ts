@@ -6,7 +6,6 @@ import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary }
 import { type Demand, methodDemands } from '../auth/demands.js';
 import { noBytes, utf8 } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
-import { TaskQueue } from '../base/task-queue.js';
 import { PermissionSchema } from '../gen/authpb/auth_pb.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { HealthCheckRequestSchema, HealthListRequestSchema } from '../gen/grpc/health/v1/health_pb.js';
@@ -14,12 +13,9 @@ import * as election from '../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema, UnlockRequestSchema } from '../gen/v3lockpb/v3lock_pb.js';
 import { requestField } from '../member/member-api.js';
 import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
-import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
-import { memberServices } from '../server/services.js';
 import { errors, statusText } from '../wire/errors.js';
-import { storeMaintenance } from './store-maintenance.js';
 
 const lease = 0x5n;
 const range = { key: utf8('a'), rangeEnd: utf8('c') };
@@ -171,15 +167,12 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
 
 class Server {
   readonly guard = new RecordingGuard();
-  readonly few = new MemoryCluster(1, {}, undefined, this.guard);
-  readonly taskQueue = new TaskQueue();
+  readonly few = new MemoryCluster(1, {}, undefined, { guard: this.guard });
   readonly services;
 
   constructor() {
-    const { parts, replica } = this.few.untilLed();
-    const maintenance = storeMaintenance(parts, this.taskQueue, (done) => done(undefined));
-    const options = { maxTxnOps: 128, progressNotifyMs: 1000, random: () => 0, passwords: plainPasswords };
-    this.services = memberServices(parts, this.taskQueue, maintenance, options).methods;
+    const { parts, replica, server } = this.few.untilLed();
+    this.services = server.services.methods;
     this.guard.isOpen = true;
     const grant = toBinary(pb.LeaseGrantRequestSchema, create(pb.LeaseGrantRequestSchema, { ID: lease, TTL: 60n }));
     replica.propose(requestField.leaseGrant, grant, 0, grant.length, { applied() {}, failed() {} });
@@ -204,10 +197,7 @@ class Server {
     if (method === undefined || request === undefined) throw new Error(`there is no ${path}`);
     const call = new RecordingCall(method, `/${path}`, { token });
     call.write(request.message);
-    for (let turns = 0; turns < 30; turns++) {
-      this.few.turn();
-      this.taskQueue.run(this.few.nowMs);
-    }
+    for (let turns = 0; turns < 30; turns++) this.few.turn();
     if (!call.ended) call.cancel();
     return call;
   }

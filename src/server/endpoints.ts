@@ -24,7 +24,7 @@ import type { Gzip } from '../http/metrics/scrape.js';
 import { peerRoutes } from '../http/peer-port.js';
 import { pressureRoute } from '../http/pressure.js';
 import { repairFamilies, repairPeerRoute, revisionsRoute, withinBoundary } from '../http/repair.js';
-import { bodilessRoutes, portRouter, type Routes, wholeRoutes } from '../http/router.js';
+import { bodilessRoutes, portRouter, wholeRoutes } from '../http/router.js';
 import { type Page, pageRoutes } from '../http/ui-api/page.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
 import { peerViewRoutes, viewRoutes } from '../http/ui-api/routes.js';
@@ -32,12 +32,13 @@ import type { SlowRequests } from '../http/ui-api/slow-requests.js';
 import type { Setting } from '../http/ui-api/views.js';
 import { VitalsReader } from '../http/ui-api/vitals-reader.js';
 import { KeyRequests, keyRequestFamilies, storeFamilies } from '../http/v2/metrics.js';
-import { v2Routes } from '../http/v2/routes.js';
+import { v2Api } from '../http/v2/routes.js';
+import type { Writes } from '../http/v2/writes.js';
 import type { Assembled } from '../member/assembly.js';
 import { hashKvPath } from '../member/background/peer-hashes.js';
 import { internalLeases } from '../v2/internal-leases.js';
 import { readMetrics } from './member-metrics.js';
-import { MemberProbe, sentAwayText } from './member-probe.js';
+import { type MemberProbe, sentAwayText } from './member-probe.js';
 import type { MemberServices } from './services.js';
 
 export interface EndpointOptions {
@@ -79,12 +80,15 @@ export interface Endpoints {
   readonly withoutApis: Serve;
   readonly metrics: Serve;
   readonly peer: Serve;
+  /** Undefined without `--enable-v2`. */
+  readonly v2Writes: Writes | undefined;
 }
 
 /** What the endpoints share with the rest of the server. */
 export interface EndpointParts {
   readonly services: MemberServices;
   readonly recorder: Recorder;
+  readonly probe: MemberProbe;
   readonly slowRequests: SlowRequests;
   readonly gateway: Serve | undefined;
   readonly taskQueue: TaskQueue;
@@ -116,7 +120,7 @@ export function endpointsOf(
   };
   const keyRequests = new KeyRequests();
   const port: ClientPort = {
-    probe: new MemberProbe(assembled),
+    probe: parts.probe,
     health: new HealthCounters(),
     log,
     guard: assembled.guard,
@@ -148,12 +152,14 @@ export function endpointsOf(
   const instruments = { recorder, comparison, slowRequests, settings, taskQueue, vitalsReader, localLogins, meter };
   const views = bodilessRoutes(withinBoundary(assembled.boundary, viewRoutes(assembled, instruments, options.rules)));
   const page = options.page === undefined ? [] : pageRoutes(options.page);
-  const old = assembled.options.servesV2 ? v2RoutesOf(assembled, keyRequests, parts) : [];
+  const v2 = assembled.options.servesV2 ? v2ApiOf(assembled, keyRequests, parts) : undefined;
+  const old = v2?.routes ?? [];
   const client = withAudit(meter, clientPort(port, options.rules, gateway, new Map([...views, ...page, ...old])));
   return {
     client,
     withoutApis: (exchange) => (/^\/v[23]/.test(exchange.head.path) ? sendAway : client)(exchange),
     metrics: metricsPort(port),
+    v2Writes: v2?.writes,
     peer: portRouter(
       'peer',
       wholeRoutes(
@@ -183,11 +189,7 @@ export function endpointsOf(
   };
 }
 
-function v2RoutesOf(
-  assembled: Assembled,
-  requests: KeyRequests,
-  { taskQueue, passwords, services }: EndpointParts,
-): Routes {
+function v2ApiOf(assembled: Assembled, requests: KeyRequests, { taskQueue, passwords, services }: EndpointParts) {
   const { resources: room, reconfiguration, restoring, wallMs } = assembled;
   const isRestoring = () => restoring.active;
   const { usersByCertificate } = assembled.options;
@@ -202,7 +204,7 @@ function v2RoutesOf(
     isRestoring,
     wallMs,
   };
-  return v2Routes({ ...assembled, ...own });
+  return v2Api({ ...assembled, ...own });
 }
 
 function debugParts({ guard, transfer }: Assembled, { argv, gzip }: ProcessView, profiler: Profiler | undefined) {

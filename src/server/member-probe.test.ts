@@ -11,7 +11,7 @@ import { MemberProbe } from './member-probe.js';
 
 function isLearner(isListed: boolean): boolean {
   const members = { member: () => (isListed ? {} : undefined) };
-  const assembled = { member: { memberId: 1n, onTick() {} }, events: { isLearner: false }, members };
+  const assembled = { member: { memberId: 1n }, events: { isLearner: false }, members };
   return new MemberProbe(assembled as unknown as Assembled).isLearner();
 }
 
@@ -49,6 +49,7 @@ test('a slow read makes a member unready only after the request timeout', () => 
   const leader = few.untilLed();
   const follower = few.member(leader.id === 1n ? 2 : 1);
   const probe = new MemberProbe(follower.parts);
+  follower.server.scheduler.add({ run: (nowMs) => probe.tick(nowMs) });
   const results: (string | undefined)[] = [];
   for (const stallMs of [5000, 7500]) {
     few.settle();

@@ -24,7 +24,6 @@ export class MemberProbe implements HealthProbe {
 
   constructor(assembled: Assembled) {
     this.#assembled = assembled;
-    assembled.member.onTick((nowMs) => this.#expire(nowMs));
   }
 
   alarms(): readonly number[] {
@@ -82,7 +81,7 @@ export class MemberProbe implements HealthProbe {
     if (this.#waiting.delete(done)) done(error);
   }
 
-  #expire(nowMs: number): void {
+  tick(nowMs: number): void {
     for (const [done, untilMs] of this.#waiting) {
       if (untilMs > nowMs) return;
       this.#answer(done, errors.timeout.text);

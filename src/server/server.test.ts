@@ -9,8 +9,8 @@ import { emptyLog } from '../member/log/recovered-log.js';
 import { memberDefaults } from '../member/options.js';
 import { noPeers } from '../member/peers/peers.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
-import { noProcess } from '../sim/machine/host.js';
 import { TypedCall } from './fixtures/memory-servers.js';
+import { noProcess } from './fixtures/no-process.js';
 import { plainPasswords } from './fixtures/plain-passwords.js';
 import { Server, type ServerOptions } from './server.js';
 

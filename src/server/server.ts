@@ -10,7 +10,7 @@
  */
 
 import type { Passwords } from '../auth/passwords.js';
-import { type BackgroundTask, TaskQueue } from '../base/task-queue.js';
+import type { BackgroundTask } from '../base/task-queue.js';
 import { plainHandler } from '../http/http2.js';
 import { Gateway } from '../http/json/gateway.js';
 import { countMethods } from '../http/metrics/grpc-metrics.js';
@@ -30,6 +30,9 @@ import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import type { Message } from '../wire/raftpb/types.js';
 import { CompactionTask } from './compaction.js';
 import { type EndpointOptions, type Endpoints, endpointsOf, type ProcessView } from './endpoints.js';
+import { MemberProbe } from './member-probe.js';
+import { periodicTasks } from './periodic-tasks.js';
+import { Scheduler } from './scheduler.js';
 import { type MemberServices, memberServices } from './services.js';
 
 /** etcd accepts messages that are this much larger than `max-request-bytes`. */
@@ -65,7 +68,8 @@ export class Server {
   readonly gateway: Gateway;
   /** The HTTP endpoints of each kind of port. */
   readonly http: Endpoints;
-  readonly #taskQueue: TaskQueue;
+  readonly scheduler: Scheduler;
+  readonly recorder: Recorder;
   readonly #compaction: CompactionTask;
   readonly #catchUp: BackgroundTask;
   readonly #slowRequests: SlowRequests;
@@ -74,9 +78,10 @@ export class Server {
     const assembled = assemble(options.member, parts);
     const { world } = parts;
     this.assembled = assembled;
-    this.#taskQueue = new TaskQueue(() => world.nowMs());
-    const maintenance = storeMaintenance(assembled, this.#taskQueue, (done) => parts.defragment(done));
-    this.services = memberServices(assembled, this.#taskQueue, maintenance, {
+    this.scheduler = new Scheduler(assembled);
+    const taskQueue = this.scheduler.longTasks;
+    const maintenance = storeMaintenance(assembled, taskQueue, (done) => parts.defragment(done));
+    this.services = memberServices(assembled, taskQueue, maintenance, {
       maxTxnOps: options.maxTxnOps,
       progressNotifyMs: options.progressNotifyMs,
       random: (below) => world.random(below),
@@ -90,16 +95,19 @@ export class Server {
       ...calls,
       guard: assembled.guard,
       incompleteBytesMax: assembled.budget.incompleteJsonBytes,
-      taskQueue: this.#taskQueue,
+      taskQueue,
     });
     const gateway = options.endpoints.gateway ? this.gateway.serve : undefined;
     const recorder = new Recorder(assembled, () => world.wallMs());
+    this.recorder = recorder;
+    const probe = new MemberProbe(assembled);
     this.http = endpointsOf(assembled, parts.around, options.endpoints, {
       services: this.services,
       recorder,
+      probe,
       slowRequests: this.#slowRequests,
       gateway,
-      taskQueue: this.#taskQueue,
+      taskQueue,
       passwords: parts.passwords,
     });
     const { httpApart, bodyBytesMax } = options;
@@ -107,7 +115,9 @@ export class Server {
     this.grpc = createGrpcServer(methods, { ...plain, ...calls });
     this.#compaction = new CompactionTask(assembled.store, assembled.counters.mvcc, world);
     this.#catchUp = { step: () => this.#catchUpWatchers() };
-    assembled.hub.onBehind = () => this.#taskQueue.wake(this.#catchUp);
+    assembled.hub.onBehind = () => taskQueue.wake(this.#catchUp);
+    const timed = { gateway: this.gateway, recorder, probe, v2Writes: this.http.v2Writes };
+    for (const task of periodicTasks(assembled, this.services, timed)) this.scheduler.add(task);
   }
 
   #catchUpWatchers(): number {
@@ -129,7 +139,7 @@ export class Server {
 
   /** Calls `listener` when there is work to do earlier than `work` last returned. */
   onWork(listener: () => void): void {
-    this.#taskQueue.onWake(listener);
+    this.scheduler.longTasks.onWake(listener);
   }
 
   /** The next `batches` batches that were given to `World.persist` are durable now. */
@@ -140,18 +150,7 @@ export class Server {
 
   /** Called once per heartbeat interval. */
   tick(): void {
-    this.assembled.boundary.run(() => this.#tick());
-  }
-
-  #tick(): void {
-    const { member, background, tokens } = this.assembled;
-    const nowMs = member.nowMs();
-    member.tick();
-    background.tick(nowMs);
-    tokens.tick(nowMs);
-    this.gateway.tick(nowMs);
-    this.services.watch.tick(nowMs);
-    this.assembled.store.pins.tick(nowMs);
+    this.scheduler.tick();
   }
 
   /** Handles the events of this turn as one batch. Returns true if there is work for `work`. */
@@ -165,10 +164,10 @@ export class Server {
     if (!restoring.active) shares.endTurn();
     member.endTurn();
     resources.endTurn();
-    if (hub.isBehind) this.#taskQueue.wake(this.#catchUp);
-    if (store.compactor.isBehind) this.#taskQueue.wake(this.#compaction);
-    else if (!store.compactor.idle) this.#taskQueue.add(this.#compaction);
-    return this.#taskQueue.busy || shares.hasWork || member.isApplying || restoring.wantsStep;
+    if (hub.isBehind) this.scheduler.longTasks.wake(this.#catchUp);
+    if (store.compactor.isBehind) this.scheduler.longTasks.wake(this.#compaction);
+    else if (!store.compactor.idle) this.scheduler.longTasks.add(this.#compaction);
+    return this.scheduler.longTasks.busy || shares.hasWork || member.isApplying || restoring.wantsStep;
   }
 
   /** The milliseconds until a turn must end even if nothing happens, or `Infinity`. */
@@ -190,8 +189,7 @@ export class Server {
     const { member, restoring } = this.assembled;
     // All writes wait for applying, so it does not queue with the other tasks.
     const isApplying = member.applyMore();
-    const nowMs = member.nowMs();
-    const restMs = Math.min(this.#taskQueue.run(nowMs), this.dueInMs);
+    const restMs = Math.min(this.scheduler.work(), this.dueInMs);
     return isApplying || restoring.wantsStep || (this.services.shares.hasWork && !restoring.active) ? 0 : restMs;
   }
 
@@ -207,6 +205,7 @@ export class Server {
 
   /** Refuses all requests from now on, including those that are waiting. */
   stop(): void {
+    this.scheduler.stop();
     this.services.shares.stop();
     this.assembled.boundary.run(() => this.assembled.member.stop());
     this.assembled.store.values.space?.stopWaiting();

@@ -10,7 +10,7 @@ import type { TaskQueue } from '../base/task-queue.js';
 import { Lessor } from '../lease/lessor.js';
 import type { Assembled } from '../member/assembly.js';
 import { CorruptionChecker } from '../member/background/corruption.js';
-import { corruptionTimers } from '../member/background/corruption-timer.js';
+import { corruptionChecks } from '../member/background/corruption-checks.js';
 import { HashCheck } from '../member/background/hash-check.js';
 import type { KvHashing } from '../member/background/kv-hashing.js';
 import type { ReadWaiter } from '../member/member-api.js';
@@ -51,7 +51,10 @@ export interface MemberServices {
   /** Renews and describes leases, for clients and for other members. */
   readonly lessor: Lessor;
   readonly hashing: KvHashing;
+  readonly peerLessor: PeerLessor;
+  readonly leaders: LeaderWatch;
   readonly corruption: CorruptionChecker;
+  readonly corruptionChecks: ReturnType<typeof corruptionChecks>;
   readonly localLogins: LocalLogins;
   readonly hashCheck: HashCheck;
   readonly meter: Meter;
@@ -80,7 +83,7 @@ export function memberServices(
   const outOfSpace = (cost: number) => resources.outOfSpace(cost);
   const room = resources;
   const nextLeaseId = () => ids.nextLeaseId();
-  const lessor = lessorOf(assembled, taskQueue);
+  const { lessor, peerLessor } = lessorsOf(assembled, taskQueue);
   const acquisition = { answers, store, hub, room, taskQueue, nextLeaseId };
   const health = new Health(log, assembled.options.stopServingOnDefrag);
   const meter = new Meter(guard, member.nowMs(), options.audit && new AuditLog(options.audit));
@@ -88,10 +91,6 @@ export function memberServices(
     member,
     taskQueue,
     writeBytesMax: assembled.budget.writeBytes,
-  });
-  member.onTick((nowMs) => {
-    meter.tick(nowMs);
-    shares.tick(nowMs);
   });
   const services = new Map([
     ...authMethods({ answers, store: auth, passwords, resources }),
@@ -128,13 +127,9 @@ export function memberServices(
     ...health.methods(),
   ]);
   const corruption = corruptionChecker(assembled, maintenance);
-  for (const timer of corruptionTimers(assembled, corruption)) taskQueue.wake(timer);
   const hashCheck = new HashCheck({ ...assembled, hashing: maintenance }, assembled.options.hashCheckMs);
-  member.onTick((nowMs) => hashCheck.tick(nowMs));
   const leaders = new LeaderWatch(member, assembled.options.electionMs);
-  member.onTick((nowMs) => leaders.tick(nowMs));
   const { restoring, boundary } = assembled;
-  restoring.follow({ began: () => taskQueue.pause(), ended: () => taskQueue.resume() });
   const whole = {
     restoring,
     boundary,
@@ -158,7 +153,10 @@ export function memberServices(
     health,
     lessor,
     hashing: maintenance,
+    peerLessor,
+    leaders,
     corruption,
+    corruptionChecks: corruptionChecks(corruption, log, assembled.options),
     hashCheck,
     localLogins,
     meter,
@@ -173,10 +171,7 @@ function corruptionChecker({ member, members, peers, log, store }: Assembled, ha
   return new CorruptionChecker({ ...asks, member, hashing, compactionHashes });
 }
 
-export function lessorOf(
-  { member, leases, deadlines, leaseTasks, peers, options }: Assembled,
-  taskQueue: TaskQueue,
-): Lessor {
+function lessorsOf({ member, leases, deadlines, leaseTasks, peers, options }: Assembled, taskQueue: TaskQueue) {
   const { requestTimeoutMs } = member;
   const leadsHere = () => deadlines.leading;
   const leader = new PeerLessor({ member, peers, taskQueue, requestTimeoutMs, leadsHere });
@@ -195,6 +190,5 @@ export function lessorOf(
     }),
   });
   leader.answerHere(lessor);
-  member.onTick(() => leader.tick());
-  return lessor;
+  return { lessor, peerLessor: leader };
 }

@@ -8,9 +8,7 @@ export class Leaderless {
 
   constructor(server: Server) {
     this.#server = server;
-    server.assembled.member.onTick(() => {
-      if (this.#isWanted) this.#depose();
-    });
+    server.scheduler.add({ run: () => this.#isWanted && this.#depose() });
   }
 
   begin(): void {

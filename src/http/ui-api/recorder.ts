@@ -35,10 +35,9 @@ export class Recorder {
     this.#assembled = assembled;
     this.#wallMs = wallMs;
     this.#takenMs = assembled.member.nowMs();
-    assembled.member.onTick((nowMs) => this.#tick(nowMs));
   }
 
-  #tick(nowMs: number): void {
+  tick(nowMs: number): void {
     const second = Math.floor(this.#wallMs() / 1000);
     if (second === this.seconds.last) return;
     const perSecond = 1000 / Math.max(1, nowMs - this.#takenMs);

@@ -19,7 +19,6 @@ import { ask } from '../fixtures/value-exchange.js';
 import { hashKvHandler } from '../hash-kv-peers.js';
 import type { HttpRequest } from '../message.js';
 import { router, wholeRoutes } from '../router.js';
-import { Recorder } from './recorder.js';
 import { peerViewRoutes, viewRoutes } from './routes.js';
 import { SlowRequests } from './slow-requests.js';
 import type { ClusterEvent, KeyChange, KeyHistory, View } from './views.js';
@@ -33,8 +32,8 @@ function served(count: number) {
   const servers = new MemoryServers(count);
   const localLoginsOf: LocalLogins[] = [];
   const routes = new Map(
-    servers.members.map(({ id, parts }) => {
-      const recorder = new Recorder(parts, () => 1_700_000_000_000 + servers.nowMs);
+    servers.members.map(({ id, parts, server }) => {
+      const { recorder } = server;
       const hashing = kvHashing(parts.store, taskQueue, () => servers.nowMs);
       const comparison = new HashCheck({ ...parts, hashing }, 0);
       const hashes = hashKvHandler({ clusterId: parts.member.clusterId, hashing, log: parts.log });

@@ -9,13 +9,13 @@ import { type StatsParts, statsRoutes } from './stats.js';
 import { UserStore } from './user-store.js';
 import { Writes } from './writes.js';
 
-export function v2Routes(parts: V2Parts & StatsParts): Routes {
+export function v2Api(parts: V2Parts & StatsParts): { readonly routes: Routes; readonly writes: Writes } {
   const writes = new Writes(parts);
   const store = new UserStore(parts, writes);
   const access = new Access({ ...parts, store });
   const keys = keysEndpoint(parts, writes, access);
   const members = membersEndpoint(parts, access);
-  return new Map([
+  const routes = new Map([
     ['/v2/keys', keys],
     ['/v2/keys/', keys],
     ['/v2/members', members],
@@ -24,4 +24,5 @@ export function v2Routes(parts: V2Parts & StatsParts): Routes {
     ['/v2/machines', machinesEndpoint(parts, access)],
     ...bodilessRoutes(statsRoutes(parts)),
   ]);
+  return { routes, writes };
 }

@@ -31,7 +31,6 @@ export class Writes {
 
   constructor(parts: V2Parts) {
     this.#parts = parts;
-    parts.member.onTick((nowMs) => this.#tick(nowMs));
   }
 
   add(write: Write): void {
@@ -40,7 +39,7 @@ export class Writes {
     else this.#waiting.push({ write, untilMs: member.nowMs() + member.requestTimeoutMs });
   }
 
-  #tick(nowMs: number): void {
+  tick(nowMs: number): void {
     if (this.#waiting.length === 0) return;
     const refusal = writeRefusal(this.#parts);
     const waiting = this.#waiting;

@@ -11,7 +11,6 @@ import type { MembershipStore } from '../../cluster/store.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Deadlines } from '../../lease/deadlines.js';
 import type { Store } from '../../mvcc/store.js';
-import type { PermanentStop } from '../membership/permanent-stop.js';
 import type { MemberOptions } from '../options.js';
 import type { Replica, ReplicaListener } from '../replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
@@ -24,7 +23,6 @@ import type { LeaderTransfer } from './leader-transfer.js';
 import type { LeaseTasks } from './lease-tasks.js';
 import { proposeAlarm } from './own-requests.js';
 import { Publication } from './publication.js';
-import type { Reconfiguration } from './reconfiguration.js';
 import { RemovedAlarms } from './removed-alarms.js';
 import { StalledLeader } from './stalled-leader.js';
 import type { V2Tasks } from './v2-tasks.js';
@@ -40,34 +38,34 @@ export interface BackgroundTaskParts {
   readonly leases: LeaseTasks;
   readonly alarms: AlarmStore;
   readonly members: MembershipStore;
-  readonly reconfiguration: Reconfiguration;
   readonly transfer: LeaderTransfer;
-  readonly departure: PermanentStop;
   readonly v2: V2Tasks;
 }
 
 export class BackgroundTasks implements ReplicaListener {
   readonly #options: MemberOptions;
   readonly #parts: BackgroundTaskParts;
-  readonly #autoCompaction: AutoCompactionTask | undefined;
+  readonly autoCompaction: AutoCompactionTask | undefined;
   readonly publication: Publication;
-  readonly #versions: ClusterVersionMonitor;
-  readonly #advance: ElectionAdvance;
-  readonly #stalledLeader: StalledLeader;
-  readonly #removedAlarms: RemovedAlarms;
+  readonly versions: ClusterVersionMonitor;
+  readonly electionAdvance: ElectionAdvance;
+  readonly stalledLeader: StalledLeader;
+  readonly removedAlarms: RemovedAlarms;
+  readonly v2: V2Tasks;
   #alarmAsked = false;
   leaderChanges = 0;
 
   constructor(options: MemberOptions, parts: BackgroundTaskParts) {
     this.#options = options;
     this.#parts = parts;
-    this.#autoCompaction = options.autoCompaction && new AutoCompactionTask(options.autoCompaction, parts);
+    this.autoCompaction = options.autoCompaction && new AutoCompactionTask(options.autoCompaction, parts);
     this.publication = new Publication(options, parts.member, parts.log);
     parts.restoring.follow(this.publication);
-    this.#versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
-    this.#advance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
-    this.#stalledLeader = new StalledLeader(options, parts);
-    this.#removedAlarms = new RemovedAlarms(parts);
+    this.versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
+    this.electionAdvance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
+    this.stalledLeader = new StalledLeader(options, parts);
+    this.v2 = parts.v2;
+    this.removedAlarms = new RemovedAlarms(parts);
   }
 
   leaderChanged(leader: MemberId, isLeader: boolean): void {
@@ -87,27 +85,11 @@ export class BackgroundTasks implements ReplicaListener {
    */
   termOpened(): void {
     this.#parts.deadlines.promote(this.#options.electionMs);
-    this.#versions.termOpened();
+    this.versions.termOpened();
   }
 
   membersChanged(): void {
-    this.#removedAlarms.check();
-  }
-
-  tick(nowMs: number): void {
-    const { member, reconfiguration, transfer, departure, leases, restoring, v2 } = this.#parts;
-    this.#advance.tick(nowMs);
-    this.#stalledLeader.tick(nowMs);
-    reconfiguration.tick(nowMs);
-    transfer.tick(nowMs);
-    departure.tick(nowMs);
-    leases.tick(nowMs);
-    if (!restoring.active) v2.tick(nowMs);
-    if (member.leader === noMember) return;
-    this.publication.tick();
-    this.#versions.tick(nowMs);
-    if (!restoring.active) this.#removedAlarms.check();
-    if (!restoring.active) this.#autoCompaction?.tick(nowMs);
+    this.removedAlarms.check();
   }
 
   /** Raises the NOSPACE alarm for this member's quota. */

@@ -37,7 +37,7 @@ export class ClusterVersionMonitor {
   }
 
   tick(nowMs: number): void {
-    if (!this.#parts.member.isLeader || this.#asking) return;
+    if (this.#asking) return;
     if (nowMs >= this.#nextMs) {
       this.#nextMs = nowMs + monitorEveryMs;
       this.#ask((servers) => this.#decide(servers));

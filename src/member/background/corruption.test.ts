@@ -10,7 +10,7 @@ import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse, type PeerHash } from '../../wire/messages/hash-kv-json.js';
 import type { PeerAnswer } from '../peers/peers.js';
 import { CorruptionChecker } from './corruption.js';
-import { CorruptionTimer } from './corruption-timer.js';
+import { corruptionChecks } from './corruption-checks.js';
 import type { HashKvAnswer } from './kv-hashing.js';
 
 const ids = [1n, 2n, 3n] as MemberId[];
@@ -193,19 +193,14 @@ test('with two members, the corrupt one cannot be named; with one, there is noth
   equal(alone.now(), undefined);
 });
 
-test('checks run at their interval, only on the leader, one at a time', () => {
-  let isLeader = false;
+test('a regular check does not start again before its last run has ended', () => {
   const begun: (() => void)[] = [];
-  const timer = new CorruptionTimer({ intervalMs: 100, isLeader: () => isLeader, check: (done) => begun.push(done) });
-  equal(timer.step(1000), 100);
-  equal(timer.step(1060), 40);
-  equal(timer.step(1100), 100);
-  equal(begun.length, 0);
-  isLeader = true;
-  timer.step(1200);
-  timer.step(1300);
+  const checker = { checkCompactions: (done: () => void) => begun.push(done) } as unknown as CorruptionChecker;
+  const { compacted } = corruptionChecks(checker, silentLogger, { memberId: 1n as MemberId, corruptCheckMs: 0 });
+  compacted();
+  compacted();
   equal(begun.length, 1);
   begun[0]?.();
-  timer.step(1400);
+  compacted();
   equal(begun.length, 2);
 });

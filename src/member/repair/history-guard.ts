@@ -59,7 +59,6 @@ export class HistoryGuard {
 
   constructor(parts: HistoryGuardParts) {
     this.#parts = parts;
-    parts.member.onTick(() => this.#tick());
   }
 
   /** Whether raft may see a well-formed message now. */
@@ -105,7 +104,7 @@ export class HistoryGuard {
     this.#ask(this.#question);
   }
 
-  #tick(): void {
+  tick(): void {
     const isConnected = this.#parts.world.peers.activeSinceMs(this.#leader) !== undefined;
     // It may come back with another disk, and lead the same term again.
     if (this.#wasConnected && !isConnected) this.#term = 0;

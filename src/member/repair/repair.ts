@@ -73,7 +73,6 @@ export class Repair {
         directory,
         hasDiffered: () => this.hasDiffered,
       });
-    if (directory !== undefined) member.onTick(() => this.#tick(directory));
     this.catchUp();
   }
 
@@ -112,7 +111,7 @@ export class Repair {
     const { directory } = this;
     this.#isPublished = true;
     if (directory === undefined) return;
-    this.#recordMembers(directory);
+    this.recordMembers();
     directory.finish();
     this.#parts.member.node.abstains = false;
   }
@@ -190,10 +189,11 @@ export class Repair {
     member.abandon();
   }
 
-  #tick(directory: RepairDirectory): void {
+  tick(): void {
+    const { directory } = this;
+    if (directory === undefined) return;
     const { member } = this.#parts;
     const { electionMs, heartbeatMs } = this.#options;
-    this.#recordMembers(directory);
     if (!member.node.missesAcknowledged) this.#missingTicks = 0;
     else if (member.silentTicks <= 1) this.#missingTicks++;
     if (!directory.abstains && this.#missingTicks >= lostTicks) {
@@ -205,11 +205,12 @@ export class Repair {
     }
   }
 
-  /** While the member catches up, its store may be that of long ago. */
-  #recordMembers(directory: RepairDirectory): void {
-    const { member, members, restoring } = this.#parts;
+  /** While the member catches up, its membership may be stale, and is recorded only if none is known yet. */
+  recordMembers(): void {
+    const { directory } = this;
+    const { member, members } = this.#parts;
     const list = members.list();
-    if (list === this.#recorded || restoring.active || members.member(member.memberId) === undefined) return;
+    if (directory === undefined || list === this.#recorded || members.member(member.memberId) === undefined) return;
     if (!this.#isPublished && directory.identity?.members.length !== 0) return;
     this.#recorded = list;
     directory.recordMembers(list);

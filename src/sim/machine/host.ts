@@ -6,7 +6,6 @@
  * directly.
  */
 
-import { Histogram, HistogramsBy } from '../../base/histogram.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { Storage } from '../../disk/storage.js';
@@ -22,7 +21,7 @@ import type { PeerAnswer, PeerRequest } from '../../member/peers/peers.js';
 import type { RepairDirectory } from '../../member/repair/directory.js';
 import type { World } from '../../member/world.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import type { ProcessView } from '../../server/endpoints.js';
+import { noProcess } from '../../server/fixtures/no-process.js';
 import { plainPasswords } from '../../server/fixtures/plain-passwords.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { Server, type ServerOptions } from '../../server/server.js';
@@ -364,36 +363,6 @@ async function driven<T>(world: SimWorld, io: SimIo, work: Promise<T>): Promise<
     io.runTimers();
   }
 }
-
-/** The process metrics of a simulated server, which has no process of its own. */
-export const noProcess: ProcessView = {
-  argv: [],
-  fdLimit: 0,
-  stats: () => ({
-    cpuSeconds: 0,
-    openFds: 0,
-    maxFds: 0,
-    residentBytes: 0,
-    virtualBytes: 0,
-    virtualBytesMax: 0,
-    startTimeSeconds: 0,
-    receivedBytes: 0,
-    sentBytes: 0,
-    heapUsedBytes: 0,
-    heapTotalBytes: 0,
-    heapLimitBytes: 0,
-    memoryLimitBytes: 0,
-    externalBytes: 0,
-    collectionSeconds: new HistogramsBy([]),
-    loopDelaySeconds: new Histogram([]),
-    loopBusySeconds: 0,
-    clientConnections: 0,
-    waitingPasswords: 0,
-    nodeVersion: '',
-  }),
-  memoryStats: () => ({}),
-  timeAgo: () => '',
-};
 
 function serverOptions(world: SimWorld): ServerOptions {
   return {

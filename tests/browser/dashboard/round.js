@@ -132,7 +132,10 @@ const uses = {
   },
 
   async Console({ operator, page, look }) {
-    await operator.type(page.getByRole('textbox', { name: 'quoratectl' }), 'get --prefix config/mail/\nmember list -w table');
+    await operator.type(
+      page.getByRole('textbox', { name: 'quoratectl' }),
+      'get --prefix config/mail/\nmember list -w table',
+    );
     await page.keyboard.press('Enter');
     await operator.sees('IS LEARNER');
     await look();

@@ -1,0 +1,33 @@
+/** etcd's regular checks of all members. A new run of a check never starts before its last one has ended. */
+import { idToHex, type MemberId } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { CorruptionChecker } from './corruption.js';
+
+export function corruptionChecks(
+  checker: CorruptionChecker,
+  log: Logger,
+  { memberId, corruptCheckMs }: { readonly memberId: MemberId; readonly corruptCheckMs: number },
+) {
+  const fields = { 'local-member-id': idToHex(memberId), interval: `${corruptCheckMs / 1000}s` };
+  if (corruptCheckMs > 0) log.info('enabled corruption checking', fields);
+  return {
+    current: oneAtATime((done) =>
+      checker.checkNow((fault) => {
+        if (fault !== undefined) log.warn('failed to check hash KV', { error: fault });
+        done();
+      }),
+    ),
+    compacted: oneAtATime((done) => checker.checkCompactions(done)),
+  };
+}
+
+function oneAtATime(check: (done: () => void) => void): () => void {
+  let isRunning = false;
+  return () => {
+    if (isRunning) return;
+    isRunning = true;
+    check(() => {
+      isRunning = false;
+    });
+  };
+}

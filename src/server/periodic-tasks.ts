@@ -1,0 +1,113 @@
+/**
+ * Everything that a member does because time passes. The scheduler goes through this table from top to bottom once per
+ * heartbeat interval, which is 100 ms by default. Most tasks only look at a list or a deadline, and find nothing to do.
+ *
+ * So in one second, an idle member sends or answers ten heartbeats, measures its memory and disk ten times, and records
+ * one row for the dashboard. The leader asks the others for their versions every 4 s, and once a minute every member
+ * compares hashes if its data has changed. Nothing is written to the disk.
+ *
+ * A few timers belong to the host, because they need files or sockets, or must outlive a server:
+ *
+ *     each heartbeat       the lifecycle times the steps of a repair        member/lifecycle/supervisor.ts
+ *     twice a second       connections check deadlines and keepalives       net/listener.ts
+ *     twice a second       the key index is saved, if enough has changed    disk/saved-index.ts
+ *     every few seconds    peers are probed, and their streams checked      net/peers/
+ *     --scrub-interval     the scrub reads the files                        disk/scrub/
+ *     with --backup-to     the uploader compares clocks with the peers      backup/member/service.ts
+ *     under systemd        the watchdog is fed                              host/process/notify-init.ts
+ */
+import type { Gateway } from '../http/json/gateway.js';
+import type { Recorder } from '../http/ui-api/recorder.js';
+import type { Writes } from '../http/v2/writes.js';
+import type { Assembled } from '../member/assembly.js';
+import type { MemberProbe } from './member-probe.js';
+import type { PeriodicTask } from './scheduler.js';
+import type { MemberServices } from './services.js';
+
+/** The parts of the HTTP endpoints that keep time. */
+export interface TimedEndpoints {
+  readonly gateway: Gateway;
+  readonly recorder: Recorder;
+  readonly probe: MemberProbe;
+  readonly v2Writes: Writes | undefined;
+}
+
+export function periodicTasks(parts: Assembled, services: MemberServices, http: TimedEndpoints): PeriodicTask[] {
+  const { member, committer, repair, resources, disk, background, store, tokens, options } = parts;
+  const { reconfiguration, transfer, departure, leaseTasks } = parts;
+  return [
+    // Raft sends heartbeats or counts toward an election. Proposals and reads that have waited too long fail.
+    { run: () => member.tick() },
+    // Commits the applied state if it has changed and a commit is due, and takes a snapshot if one is missing.
+    { run: (nowMs) => committer.tick(nowMs) },
+
+    // Asks a new or reconnected leader whether it has this member's history.
+    { run: () => member.historyGuard?.tick() },
+    // Keeps the list of peers in the data directory current, for a repair that has nothing else to go by.
+    { needs: ['store'], run: () => repair.recordMembers() },
+    // Notices that the leader counts on entries that this member's log has lost.
+    { run: () => repair.tick() },
+
+    // Measures memory and disk, tells the peers of a change, and raises or ends NOSPACE.
+    { run: () => resources.tick() },
+    // Sends the clients away while this member waits for disk space, and lets them back afterwards.
+    { run: (nowMs) => disk.tick(nowMs) },
+
+    // Sends unanswered lease renewals to the new leader after a change.
+    { run: () => services.peerLessor.tick() },
+    // Ages the counts of requests by client and by prefix.
+    { run: (nowMs) => services.meter.tick(nowMs) },
+    // Refuses requests that have waited for their client's share for a whole request timeout.
+    { run: (nowMs) => services.shares.tick(nowMs) },
+    // Compares this member's hash with those of the others, every --hash-check-interval.
+    { run: (nowMs) => services.hashCheck.tick(nowMs) },
+    // Ends the streams that require a leader, after three checks in a row without one.
+    { run: (nowMs) => services.leaders.tick(nowMs) },
+
+    // Records a row of metrics for the dashboard in each new second, and notes changes of leader, members and alarms.
+    { run: (nowMs) => http.recorder.tick(nowMs) },
+    // Fails the health checks whose read has timed out.
+    { run: (nowMs) => http.probe.tick(nowMs) },
+    // Proposes or fails the v2 writes that wait for every member to keep the v2 store.
+    { run: (nowMs) => http.v2Writes?.tick(nowMs) },
+
+    // Shortens the first election timeout after a start.
+    { run: (nowMs) => background.electionAdvance.tick(nowMs) },
+    // A leader whose log has stalled hands over to a follower.
+    { run: (nowMs) => background.stalledLeader.tick(nowMs) },
+    // Asks the leader again for the promotions that it has not answered.
+    { run: (nowMs) => reconfiguration.tick(nowMs) },
+    // Ends the transfers of leadership that have succeeded or timed out.
+    { run: (nowMs) => transfer.tick(nowMs) },
+    // Stops this member a second after it has applied its own removal.
+    { run: (nowMs) => departure.tick(nowMs) },
+    // The leader revokes expired leases, and writes checkpoints of the others if that feature is on.
+    { run: (nowMs) => leaseTasks.tick(nowMs) },
+    // Says whether this member keeps the v2 store. The leader expires its keys.
+    { needs: ['store'], run: (nowMs) => background.v2.tick(nowMs) },
+    // Announces this member's name and client URLs, until that has succeeded once.
+    { needs: ['leader'], run: () => background.publication.tick() },
+    // The leader decides the cluster's version, and notices the end of a downgrade.
+    { needs: ['leadership'], run: (nowMs) => background.versions.tick(nowMs) },
+    // Disarms the alarms of removed members.
+    { needs: ['leader', 'store'], run: () => background.removedAlarms.check() },
+    // With --auto-compaction-retention, every member notes revisions, and the leader compacts.
+    { needs: ['leader', 'store'], run: (nowMs) => background.autoCompaction?.tick(nowMs) },
+    // etcd's two checks for corruption, which are off by default. The leader compares the hashes of all members.
+    { everyMs: options.corruptCheckMs, needs: ['leadership', 'store'], run: () => services.corruptionChecks.current() },
+    {
+      everyMs: options.compactHashCheckMs,
+      needs: ['leadership', 'store'],
+      run: () => services.corruptionChecks.compacted(),
+    },
+
+    // Forgets the simple tokens that were not used for --auth-token-ttl.
+    { run: (nowMs) => tokens.tick(nowMs) },
+    // Ends the calls through the JSON gateway whose deadline has passed.
+    { run: (nowMs) => http.gateway.tick(nowMs) },
+    // Sends progress notifications to the quiet watchers that asked for them.
+    { run: (nowMs) => services.watch.tick(nowMs) },
+    // Closes the views of compacted history whose readers have stalled or moved on.
+    { run: (nowMs) => store.pins.tick(nowMs) },
+  ];
+}

@@ -1,0 +1,59 @@
+// Proves: a periodic task runs when it is due and has what it needs, and no task runs after a halt or during a restore.
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { type MemberId, noMember } from '../base/ids.js';
+import { Boundary } from '../member/lifecycle/boundary.js';
+import type { RestoringFollower } from '../member/snapshot/restoring.js';
+import { type PeriodicTask, Scheduler } from './scheduler.js';
+
+function stage(tasks: Record<string, Omit<PeriodicTask, 'run'>>) {
+  let nowMs = 0;
+  const followers: RestoringFollower[] = [];
+  const member = { leader: noMember, isLeader: false, nowMs: () => nowMs };
+  const restoring = { active: false, follow: (follower: RestoringFollower) => followers.push(follower) };
+  const boundary = new Boundary(undefined, () => {});
+  const scheduler = new Scheduler({ member, boundary, restoring });
+  const ran: string[] = [];
+  for (const [name, task] of Object.entries(tasks)) scheduler.add({ ...task, run: () => ran.push(name) });
+  const tick = () => {
+    nowMs += 100;
+    scheduler.tick();
+    return ran.splice(0).join(' ');
+  };
+  return { member, restoring, boundary, scheduler, followers, tick };
+}
+
+test('tasks run in their order, each at its own interval', () => {
+  const { tick } = stage({ slow: { everyMs: 200 }, each: {}, never: { everyMs: 0 } });
+  deepEqual([tick(), tick(), tick(), tick()], ['each', 'slow each', 'each', 'slow each']);
+});
+
+test('a task is held while it lacks any of its needs', () => {
+  const { member, restoring, tick } = stage({ a: { needs: ['leader', 'store'] }, b: { needs: ['leadership'] } });
+  equal(tick(), '');
+  member.leader = 1n as MemberId;
+  equal(tick(), 'a');
+  member.isLeader = restoring.active = true;
+  equal(tick(), 'b');
+});
+
+test('a task that halts the member is the last one to run', () => {
+  const { scheduler, boundary, tick } = stage({ first: {} });
+  let steps = 0;
+  scheduler.add({ run: () => boundary.halt() });
+  scheduler.add({ run: () => steps++ });
+  scheduler.longTasks.wake({ step: () => steps++ });
+  deepEqual([tick(), tick(), scheduler.work(), steps], ['first', '', Number.POSITIVE_INFINITY, 0]);
+});
+
+test('long tasks wait for the end of a restore', () => {
+  const { scheduler, followers } = stage({});
+  let steps = 0;
+  scheduler.longTasks.wake({ step: () => ++steps });
+  followers[0]?.began();
+  scheduler.work();
+  equal(steps, 0);
+  followers[0]?.ended();
+  scheduler.work();
+  equal(steps, 1);
+});

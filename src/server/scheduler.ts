@@ -1,0 +1,82 @@
+/**
+ * Runs all work of a member that no request or message starts. There are two kinds:
+ *
+ *     periodic tasks    short; `tick` runs those that are due, in the order of the table in `periodic-tasks.ts`
+ *     long tasks        `work` runs a slice each of a few of them, in turns by client (`base/task-queue.ts`)
+ *
+ * Every task runs inside the boundary, so none runs after a halt. While a snapshot replaces the state, all long tasks
+ * are held, and so are the periodic ones that need the store. A task does not have to check either of these.
+ */
+import { noMember } from '../base/ids.js';
+import { TaskQueue } from '../base/task-queue.js';
+import type { Boundary } from '../member/lifecycle/boundary.js';
+import type { MemberApi } from '../member/member-api.js';
+import type { Restoring } from '../member/snapshot/restoring.js';
+
+/** A task is held while no leader is known, while this member does not lead, or while the store is being replaced. */
+type Need = 'leader' | 'leadership' | 'store';
+
+export interface PeriodicTask {
+  /** The time before its first run and between two runs. By default it runs at each heartbeat, and with 0 never. */
+  readonly everyMs?: number;
+  readonly needs?: readonly Need[];
+  run(nowMs: number): void;
+}
+
+export interface SchedulerParts {
+  readonly member: Pick<MemberApi, 'leader' | 'isLeader' | 'nowMs'>;
+  readonly boundary: Pick<Boundary, 'run'>;
+  readonly restoring: Pick<Restoring, 'active' | 'follow'>;
+}
+
+export class Scheduler {
+  readonly longTasks: TaskQueue;
+  readonly #parts: SchedulerParts;
+  readonly #periodic: { readonly task: PeriodicTask; dueMs: number }[] = [];
+
+  constructor(parts: SchedulerParts) {
+    this.#parts = parts;
+    this.longTasks = new TaskQueue(() => parts.member.nowMs());
+    parts.restoring.follow({ began: () => this.longTasks.pause(), ended: () => this.longTasks.resume() });
+  }
+
+  add(task: PeriodicTask): void {
+    const { everyMs } = task;
+    if (everyMs !== 0) this.#periodic.push({ task, dueMs: this.#parts.member.nowMs() + (everyMs ?? 0) });
+  }
+
+  /** Called once per heartbeat interval. */
+  tick(): void {
+    const { member, boundary } = this.#parts;
+    const nowMs = member.nowMs();
+    for (const entry of this.#periodic) {
+      if (nowMs < entry.dueMs) continue;
+      const { task } = entry;
+      entry.dueMs = nowMs + (task.everyMs ?? 0);
+      if (task.needs?.every(this.#isMet) !== false) boundary.run(() => task.run(nowMs));
+    }
+  }
+
+  readonly #isMet = (need: Need): boolean => {
+    const { member, restoring } = this.#parts;
+    switch (need) {
+      case 'leader':
+        return member.leader !== noMember;
+      case 'leadership':
+        return member.isLeader;
+      case 'store':
+        return !restoring.active;
+    }
+  };
+
+  /** Runs no more periodic tasks. */
+  stop(): void {
+    this.#periodic.length = 0;
+  }
+
+  /** Runs a few slices of long tasks. Returns the milliseconds until one is due again, or `Infinity`. */
+  work(): number {
+    const { member, boundary } = this.#parts;
+    return boundary.run(() => this.longTasks.run(member.nowMs())) ?? Number.POSITIVE_INFINITY;
+  }
+}

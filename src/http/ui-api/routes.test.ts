@@ -392,6 +392,7 @@ test('compactions and new leaders are events', () => {
   const { servers, get } = served(3);
   const old = Number(servers.untilLed().id);
   servers.pass(1500);
+  for (const { server } of servers.members) server.recorder.events.newest.length = 0; // The founding of the cluster.
   servers.request(1, KV.method.put, { key: utf8('a') });
   servers.request(1, KV.method.compact, { revision: 2n });
   servers.pass(1500);

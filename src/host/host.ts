@@ -340,7 +340,7 @@ class RunningHost implements Run {
     await ports.close();
     if (!boundary.isHalted) await new Promise<void>((resolve) => server.finish(resolve));
     if (!restoring.active && !boundary.isHalted) await storage.saveIndex(store);
-    await storage.close(member.takeUnwrittenHardState());
+    await storage.close(member.loop.logWriter.takeUnwrittenHardState());
     this.#lifecycle.closed();
   }
 }
@@ -410,7 +410,7 @@ function peersOf(options: HostOptions, parts: HostParts, server: () => Server): 
   const member = () => server().assembled.member;
   return transportOf(options, parts, storage.identity, {
     received: (message) => server().received(message),
-    unreachable: (id) => member().unreachable(id),
+    unreachable: (id) => member().loop.unreachable(id),
     removedByPeer: () => server().assembled.departure.removedByPeer(),
     receiveDatabase: (index, transfer) =>
       reportingIntake(storage.receiveDatabase(index, transfer), parts.link.directory),

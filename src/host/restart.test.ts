@@ -61,7 +61,7 @@ class Run {
     };
     const recovered = { ...emptyLog, entries: [...entries], hardState };
     this.parts = assemble(options, { world, log: silentLogger, recovered, founders: () => [own] });
-    this.parts.member.start();
+    this.parts.member.loop.start();
     this.settle();
   }
 
@@ -74,7 +74,7 @@ class Run {
       if (first !== undefined) this.entries.length = first.index - 1;
       this.entries.push(...batch.entries);
       this.hardState = batch.hardState ?? this.hardState;
-      member.persisted();
+      member.loop.persisted();
     }
   }
 

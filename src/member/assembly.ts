@@ -35,7 +35,7 @@ import { LeaseTasks } from './background/lease-tasks.js';
 import { Reconfiguration } from './background/reconfiguration.js';
 import { StorageVersion } from './background/storage-version.js';
 import { V2Tasks } from './background/v2-tasks.js';
-import type { Boundary, LifecycleLink } from './lifecycle/boundary.js';
+import { Boundary, type LifecycleLink } from './lifecycle/boundary.js';
 import { guardedDump } from './lifecycle/guarded-dump.js';
 import { appliedPosition, type RecoveredLog, raftStorage, withoutTornStart } from './log/recovered-log.js';
 import { RetainedLog } from './log/retained-log.js';
@@ -46,6 +46,7 @@ import type { MemberOptions } from './options.js';
 import { PeerSync } from './peers/peer-sync.js';
 import type { Peers } from './peers/peers.js';
 import { RequestIds } from './proposals/request-ids.js';
+import { RaftLoop } from './raft-loop.js';
 import { bootstrapRaft, raftNode } from './raft-node.js';
 import { Repair } from './repair/repair.js';
 import { Replica } from './replica.js';
@@ -60,7 +61,7 @@ import { SnapshotSends } from './snapshot/snapshot-sends.js';
 import { StateCommitter } from './snapshot/state-committer.js';
 import type { World } from './world.js';
 
-/** The parts of a member, for the server around it. */
+/** All parts of a member. Only the files of `server/` see them together, and give each user the few that it needs. */
 export interface Assembled extends MemberCore, MemberTasks {
   /** Begins a dump of the current state. Returns undefined while a snapshot replaces the state or an entry is partly applied. */
   beginDump(): DatabaseDump | undefined;
@@ -173,45 +174,40 @@ function coreOf(
   const applier = new Applier({ machine, members, values, events, log, skipped }, position);
 
   const storage = raftStorage(recovered, position);
-  const retained = new RetainedLog({
-    memory: storage,
-    files: world.logFiles,
-    log,
-    loaded: (): void => node.resumeAppends(),
-  });
+  const retained = new RetainedLog({ memory: storage, files: world.logFiles, log });
   const node = raftNode(options, { storage: retained, applied: position.index, world, log });
+  retained.onLoaded = () => node.resumeAppends();
+  const { link } = parts;
+  const boundary = new Boundary(link);
   /** Undefined while an entry is partly applied: some records then belong to the state before it, and some do not. */
   const dump = (): DatabaseDump | undefined => {
     if (applier.isPartlyApplied) return undefined;
     state.v2.record();
     const begun = beginDump(values, { ...applier.position, revision: store.revision });
-    return guardedDump(timedDump(begun, nowMs, counters.disk.snapshotSeconds), repair.boundary);
+    return guardedDump(timedDump(begun, nowMs, counters.disk.snapshotSeconds), boundary);
   };
-  const snapshotSends = new SnapshotSends({
-    world,
-    applier,
-    log,
-    beginDump: dump,
-    report: (to, arrived) => member.snapshotSent(to, arrived),
-  });
-  const committer: StateCommitter = new StateCommitter(options, {
+  const snapshotSends = new SnapshotSends({ world, applier, log, node, beginDump: dump });
+  const votes = link?.directory;
+  const common = { world, log, applier, members, counters: counters.server };
+  const loop = new RaftLoop({ ...options, ...common, node, storage, snapshotSends, votes });
+  const committer = new StateCommitter(options, {
     world,
     state: applier,
     storage,
     retained,
     snapshotIndex: recovered.snapshot.index,
     isLogIncomplete: parts.recovered.snapshot.index === 0 && recovered.snapshot.index > 0,
-    persistSnapshot: (snapshot, durable) => member.persistSnapshot(snapshot, durable),
+    persistSnapshot: (snapshot, durable) => loop.persistSnapshot(snapshot, durable),
     commitSeconds: counters.disk.commitSeconds,
     log,
     memberId: options.memberId,
     marshalSeconds: counters.disk.snapMarshalSeconds,
-    neededAfter: () => Math.min(member.neededAfter(), snapshotSends.neededAfter()),
+    neededAfter: () => loop.neededAfter(),
     raftApplied: () => node.basicStatus().applied,
   });
   const hub = new WatchHub(store, { responseBytes: state.budget.responseBytes });
   store.listener = new WatchTimes(hub, counters.server, nowMs);
-  const shared = { world, log, committer, applier, members, departure, counters: counters.server };
+  const shared = { ...common, committer };
   const { guard, auth, leases, alarms, kv, v2, budget } = state;
   const restoring = new Restoring({
     ...shared,
@@ -226,11 +222,19 @@ function coreOf(
     loadV2: (max) => state.loadV2(max),
   });
   const ids = new RequestIds(options.memberId, world.wallMs());
-  const { link } = parts;
-  const votes = link?.directory;
   const config = { ...options, writeBytesMax: budget.writeBytes };
-  const member: Replica = new Replica(config, { ...shared, node, storage, restoring, snapshotSends, ids, votes });
-  const repair: Repair = new Repair(options, { ...shared, link, store, alarms, v2, member, restoring, snapshotSends });
+  const member = new Replica(config, { ...shared, loop, restoring, departure, ids });
+  const repair = new Repair(options, {
+    ...shared,
+    link,
+    boundary,
+    store,
+    alarms,
+    v2,
+    member,
+    restoring,
+    snapshotSends,
+  });
 
   roster.introduce(parts.known ?? []);
   // After a repair, the values may be empty, or older than the last membership change.
@@ -248,7 +252,7 @@ function coreOf(
     committer,
     restoring,
     repair,
-    boundary: repair.boundary,
+    boundary,
     dump,
   };
 }

@@ -50,7 +50,7 @@ class Run {
         founders: () => founders.map((id) => ({ id, name: '', peerUrls: [], clientUrls: [], isLearner: false })),
       },
     );
-    this.parts.member.start();
+    this.parts.member.loop.start();
     this.settle();
   }
 
@@ -58,7 +58,7 @@ class Run {
     const { member } = this.parts;
     for (member.endTurn(); this.#unwritten.length > 0; member.endTurn()) {
       this.#written.push(this.#unwritten.shift() as WalBatch);
-      member.persisted();
+      member.loop.persisted();
     }
   }
 

@@ -11,7 +11,7 @@ function stage(tasks: Record<string, Omit<PeriodicTask, 'run'>>) {
   const followers: RestoringFollower[] = [];
   const member = { leader: noMember, isLeader: false, nowMs: () => nowMs };
   const restoring = { active: false, follow: (follower: RestoringFollower) => followers.push(follower) };
-  const boundary = new Boundary(undefined, () => {});
+  const boundary = new Boundary(undefined);
   const scheduler = new Scheduler({ member, boundary, restoring });
   const ran: string[] = [];
   for (const [name, task] of Object.entries(tasks)) scheduler.add({ ...task, run: () => ran.push(name) });

@@ -130,7 +130,7 @@ export class Server {
 
   /** Starts the member, which applies what is left in its log. */
   start(): void {
-    this.assembled.boundary.run(() => this.assembled.member.start());
+    this.assembled.boundary.run(() => this.assembled.member.loop.start());
   }
 
   received(message: Message): void {
@@ -145,7 +145,7 @@ export class Server {
   /** The next `batches` batches that were given to `World.persist` are durable now. */
   persisted(batches: number): void {
     const { boundary, member } = this.assembled;
-    for (let i = 0; i < batches; i++) boundary.run(() => member.persisted());
+    for (let i = 0; i < batches; i++) boundary.run(() => member.loop.persisted());
   }
 
   /** Called once per heartbeat interval. */

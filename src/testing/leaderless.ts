@@ -20,7 +20,7 @@ export class Leaderless {
 
   end(): void {
     this.#isWanted = false;
-    this.#server.assembled.member.campaign();
+    this.#server.assembled.member.loop.campaign();
   }
 
   #depose(): void {

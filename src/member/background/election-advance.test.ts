@@ -11,7 +11,11 @@ const options = { electionMs: 1000, heartbeatMs: 100, initialElectionTickAdvance
 function begin(given: Partial<typeof options> = {}) {
   const advanced: number[] = [];
   const active = new Set<bigint>();
-  const member = { memberId: 1n as MemberId, leader: noMember, advance: (ticks: number) => advanced.push(ticks) };
+  const member = {
+    memberId: 1n as MemberId,
+    leader: noMember,
+    loop: { advance: (ticks: number) => advanced.push(ticks) },
+  };
   const list = () =>
     [1n, 2n, 3n].map((id) => ({ id: id as MemberId, name: '', peerUrls: [], clientUrls: [], isLearner: false }));
   const peers = { activeSinceMs: (id: MemberId) => (active.has(id) ? 0 : undefined) };

@@ -10,13 +10,14 @@ import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberOptions } from '../options.js';
 import type { Peers } from '../peers/peers.js';
+import type { RaftLoop } from '../raft-loop.js';
 import type { Replica } from '../replica.js';
 
 /** A member that has not connected to the others within this time waits for the whole timeout. */
 const waitMs = 5000;
 
 export interface ElectionAdvanceParts {
-  readonly member: Pick<Replica, 'memberId' | 'leader' | 'advance'>;
+  readonly member: Pick<Replica, 'memberId' | 'leader'> & { readonly loop: Pick<RaftLoop, 'advance'> };
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'activeSinceMs'>;
   readonly log: Logger;
@@ -78,7 +79,7 @@ export class ElectionAdvance {
       ...this.#forwarded(forward),
       'active-remote-members': active,
     });
-    member.advance(forward);
+    member.loop.advance(forward);
   }
 
   #forwarded(ticks: number) {

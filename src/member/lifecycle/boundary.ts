@@ -19,16 +19,14 @@ export interface LifecycleLink {
 }
 
 export class Boundary {
-  /** Called when the server halts. Requests that are in flight add their refusals. */
+  /** Called in order when the server halts. The member abandons its work, and requests in flight are refused. */
   readonly listeners = new Set<() => void>();
   #isHalted = false;
   readonly #link: LifecycleLink | undefined;
-  readonly #abandon: () => void;
 
   /** Without `link`, every exception passes. */
-  constructor(link: LifecycleLink | undefined, abandon: () => void) {
+  constructor(link: LifecycleLink | undefined) {
     this.#link = link;
-    this.#abandon = abandon;
   }
 
   get isHalted(): boolean {
@@ -61,7 +59,6 @@ export class Boundary {
   halt(): void {
     if (this.#isHalted) return;
     this.#isHalted = true;
-    this.#abandon();
     for (const listener of this.listeners) listener();
   }
 }

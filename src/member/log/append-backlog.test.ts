@@ -31,7 +31,7 @@ test('a small follower drops what a large leader sends beyond its memory', () =>
 test('reads do not multiply the probes to a follower that answers only heartbeats', () => {
   const { cluster, leader, follower } = withStalledFollower();
   leader.put('key');
-  leader.replica.unreachable(follower.id);
+  leader.replica.loop.unreachable(follower.id);
   let probes = 0;
   cluster.lose = ({ type, to }) => type === messageType.app && to === follower.id && ++probes > 0;
   for (let turn = 0; turn < 100; turn++) {

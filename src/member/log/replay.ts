@@ -78,9 +78,9 @@ export class Replay {
   step(): boolean {
     const { member } = this.#assembled;
     try {
-      if (!this.#isStarted) member.start();
+      if (!this.#isStarted) member.loop.start();
       this.#isStarted = true;
-      for (; this.#written > 0; this.#written--) member.persisted();
+      for (; this.#written > 0; this.#written--) member.loop.persisted();
       member.applyMore();
       return this.#written === 0 && !member.isApplying;
     } catch (cause) {

@@ -33,7 +33,7 @@ test('entries on disk are given up by index, by bytes, and for a snapshot from t
   const data = new Uint8Array(10);
   memory.append([1, 1, 2, 2, 2, 5, 5, 5].map((term, at) => ({ type: 0, term, index: at + 1, data })));
   const files = { checksum: crc32c, segments: () => [], read() {} };
-  const log = new RetainedLog({ memory, files, log: silentLogger, loaded() {} });
+  const log = new RetainedLog({ memory, files, log: silentLogger });
   log.moveToDisk(7);
   log.compact(1, 1000);
   deepEqual(

@@ -39,11 +39,11 @@ export interface RetainedLogParts {
   /** Without them, only the entries in memory are retained. */
   readonly files: LogFiles | undefined;
   readonly log: Logger;
-  /** Called when a read has ended, so raft should ask again. */
-  loaded(): void;
 }
 
 export class RetainedLog implements Storage {
+  /** Called when a read has ended, so raft should ask again. */
+  onLoaded = (): void => {};
   readonly #parts: RetainedLogParts;
   readonly #memory: MemoryStorage;
   /** They cover the entries on disk and the one before, whose index is `#compacted`. */
@@ -156,7 +156,7 @@ export class RetainedLog implements Storage {
         this.#runs = [];
         this.#cursors = [];
       }
-      if (!isWithinRaft) this.#parts.loaded();
+      if (!isWithinRaft) this.onLoaded();
     });
     isWithinRaft = false;
   }

@@ -14,7 +14,7 @@ import type { Store } from '../../mvcc/store.js';
 import { newMessage } from '../../raft/message.js';
 import type { V2Store } from '../../v2/store.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { Boundary, type LifecycleLink } from '../lifecycle/boundary.js';
+import type { Boundary, LifecycleLink } from '../lifecycle/boundary.js';
 import type { MemberOptions } from '../options.js';
 import type { Replica } from '../replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
@@ -35,6 +35,7 @@ const lostTicks = 3;
 
 export interface RepairParts {
   readonly link: LifecycleLink | undefined;
+  readonly boundary: Boundary;
   readonly world: Pick<World, 'send' | 'peers' | 'sampleReceived'>;
   readonly log: Logger;
   readonly member: Replica;
@@ -48,7 +49,7 @@ export interface RepairParts {
 }
 
 export class Repair {
-  readonly boundary: Boundary;
+  readonly #boundary: Boundary;
   readonly directory: RepairDirectory | undefined;
   readonly #parts: RepairParts;
   readonly #options: MemberOptions;
@@ -65,11 +66,11 @@ export class Repair {
     this.#parts = parts;
     this.#options = options;
     this.directory = directory;
-    this.boundary = new Boundary(link, () => this.#abandon());
+    this.#boundary = parts.boundary;
+    parts.boundary.listeners.add(() => this.#abandon());
     if (link !== undefined)
       member.historyGuard = new HistoryGuard({
         ...parts,
-        boundary: this.boundary,
         directory,
         hasDiffered: () => this.hasDiffered,
       });
@@ -119,12 +120,12 @@ export class Repair {
   /** This member's hash is that of a majority. `isConfirmed`: independent witnesses have all of its data. */
   hashMatched(isConfirmed: boolean): void {
     const isReplaced = this.#parts.member.node.raft.log.unstable.snapshot !== undefined;
-    if (isConfirmed && !isReplaced && !this.boundary.isHalted) this.directory?.recordCopy(false);
-    this.boundary.report({ kind: 'hashMatched' });
+    if (isConfirmed && !isReplaced && !this.#boundary.isHalted) this.directory?.recordCopy(false);
+    this.#boundary.report({ kind: 'hashMatched' });
   }
 
   hashDiffers(error: string): void {
-    this.boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
+    this.#boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
   }
 
   /** Asks the other members for their state. One that is not connected is silent. A member in memory asks nobody. */
@@ -143,7 +144,8 @@ export class Repair {
     this.#nextSurveyMs = Number.POSITIVE_INFINITY;
     this.survey((survey) => {
       this.#nextSurveyMs = member.nowMs() + this.#options.electionMs;
-      if (isSpared({ own: member.memberId, members: members.list(), survey })) this.boundary.report({ kind: 'spared' });
+      if (isSpared({ own: member.memberId, members: members.list(), survey }))
+        this.#boundary.report({ kind: 'spared' });
     });
   }
 
@@ -195,10 +197,13 @@ export class Repair {
     const { member } = this.#parts;
     const { electionMs, heartbeatMs } = this.#options;
     if (!member.node.missesAcknowledged) this.#missingTicks = 0;
-    else if (member.silentTicks <= 1) this.#missingTicks++;
+    else if (member.node.silentTicks <= 1) this.#missingTicks++;
     if (!directory.abstains && this.#missingTicks >= lostTicks) {
       const error = 'the leader counts on entries that this member has acknowledged, but the log does not have them';
-      this.boundary.report({ kind: 'entriesLost', damage: { cause: 'log', path: directory.options.logFolder, error } });
+      this.#boundary.report({
+        kind: 'entriesLost',
+        damage: { cause: 'log', path: directory.options.logFolder, error },
+      });
     } else if (this.#missingTicks * heartbeatMs >= electionMs) {
       this.#missingTicks = -this.#missingTicks;
       this.#askToHandOver(directory);

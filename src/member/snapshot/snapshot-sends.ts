@@ -8,6 +8,7 @@
 import { printBytes, printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import type { RawNode } from '../../raft/raw-node.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
 import type { World } from '../world.js';
@@ -22,8 +23,8 @@ export interface SnapshotSendsParts {
   readonly log: Logger;
   /** Begins a dump of the current state. Undefined if that is not possible now. */
   readonly beginDump: () => DatabaseDump | undefined;
-  /** Tells raft whether the snapshot arrived: in a later turn, or at once if it was not even started. */
-  readonly report: (to: MemberId, arrived: boolean) => void;
+  /** It is told whether the snapshot arrived: in a later turn, or at once if it was not even started. */
+  readonly node: Pick<RawNode, 'reportSnapshot'>;
 }
 
 export class SnapshotSends {
@@ -59,10 +60,10 @@ export class SnapshotSends {
 
   /** Sends a current snapshot instead of the one in raft's `message`. */
   send(message: Message): void {
-    const { world, applier, log, beginDump, report } = this.#parts;
+    const { world, applier, log, beginDump, node } = this.#parts;
     const { to } = message;
     const dump = this.#underWay.has(to) ? undefined : beginDump();
-    if (dump === undefined) return report(to, false);
+    if (dump === undefined) return node.reportSnapshot(to, 'failed');
     const metadata = { index: applier.applied, term: applier.appliedTerm, confState: applier.confState };
     const { index } = metadata;
     // Raft continues after the snapshot that it knows of, which is older.
@@ -80,7 +81,7 @@ export class SnapshotSends {
       const took = printDuration(nowMs - beganMs);
       if (arrived) log.info('sent merged snapshot', { ...fields, ...sizeOf(dump), took });
       else log.warn('failed to send merged snapshot', { ...fields, took });
-      report(to, arrived);
+      node.reportSnapshot(to, arrived ? 'finished' : 'failed');
     });
   }
 }

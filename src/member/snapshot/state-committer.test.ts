@@ -58,7 +58,7 @@ function stage(voters: readonly bigint[], neededAfter: number, save: (done: () =
     peers: noPeers,
     values,
   };
-  const retained = new RetainedLog({ memory: storage, files, log: silentLogger, loaded() {} });
+  const retained = new RetainedLog({ memory: storage, files, log: silentLogger });
   const committer = new StateCommitter(limits, {
     world,
     state,

@@ -274,7 +274,7 @@ export class SimHost implements PeerProcess {
     server.stop();
     if (!boundary.isHalted) await new Promise<void>((resolve) => server.finish(resolve));
     if (!restoring.active && !boundary.isHalted) await storage.saveIndex(store);
-    await storage.close(member.takeUnwrittenHardState());
+    await storage.close(member.loop.logWriter.takeUnwrittenHardState());
   }
 
   /** Stops a process that `turn` drives. */
@@ -324,7 +324,7 @@ export class SimHost implements PeerProcess {
   }
 
   unreachable(id: MemberId): void {
-    this.assembled.member.unreachable(id);
+    this.assembled.member.loop.unreachable(id);
   }
 
   /**

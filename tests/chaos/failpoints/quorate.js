@@ -7,14 +7,14 @@
 import './raft-points.js';
 import './request-points.js';
 import './storage-points.js';
-import { Replica } from '../../../dist/member/replica.js';
+import { RaftLoop } from '../../../dist/member/raft-loop.js';
 import { RawNode } from '../../../dist/raft/raw-node.js';
 import { startFailpoints } from './failpoint.js';
 import { around } from './wrap.js';
 
 // etcd's suite counts on a snapshot for a follower that lags by more than the catch-up entries. Ours would get the log.
 if (process.env.TRIM_LOG_AS_ETCD) {
-  around(Replica.prototype, 'neededAfter', () => Number.POSITIVE_INFINITY);
+  around(RaftLoop.prototype, 'neededAfter', () => Number.POSITIVE_INFINITY);
   // The suite leaves no margin, and our snapshots come some dozens of entries later than etcd's.
   process.argv = process.argv.map((word) => word.replace(/^(--snapshot-catchup-entries)=(?:50|100)$/, '$1=10'));
 }

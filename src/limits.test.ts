@@ -68,7 +68,7 @@ const limits: Readonly<Record<string, number>> = {
   'hard limit on those': constant('src/v2/listings', 'keptBytesMax'),
   'unread events': constant('src/http/v2/poll', 'unreadMax'),
   'size of those unread': constant('src/http/v2/poll', 'unreadBytesMax'),
-  'committed entries': constant('src/member/proposals/writes-in-flight', 'applyGapMax'),
+  'committed entries': constant('src/member/proposals/admission', 'applyGapMax'),
   'writes in flight': fullPlan.writeBytes,
   'write backlog': requestTimeoutMsOf(memberDefaults.electionMs) / 2,
   'uncommitted entries': fullPlan.uncommittedBytes,

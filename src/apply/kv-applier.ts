@@ -19,7 +19,7 @@ import { deferred, noResponseLimits } from './deferral.js';
 import { Deletion } from './deletion.js';
 import { answerBytesMax, type Outcome, refused } from './outcome.js';
 import { putIn } from './put.js';
-import { fits, keyOverheadBytes, putCost, txnCost } from './quota.js';
+import { fits, putCost, txnCost } from './quota.js';
 import { TxnApplier } from './txn.js';
 
 export class KvApplier {
@@ -96,13 +96,6 @@ export class KvApplier {
     const error = this.#store.compactor.schedule(request.revision, nowMs);
     if (error !== undefined) return refused(error, this.#store.revision);
     return { kind: 'compaction', revision: this.#store.revision, compacted: request.revision };
-  }
-
-  /** Whether a new request with this cost fits into the quota and on the disk. */
-  admits(cost: number): boolean {
-    if (!this.hasRoom(cost)) return false;
-    // The quota charges a key much more than its headers take.
-    return cost === 0 || this.#store.values.space?.admits(Math.max(cost - keyOverheadBytes, 0) + 32) !== false;
   }
 
   /** Whether a request with this cost fits into the quota. What a compaction has dropped does not count. */

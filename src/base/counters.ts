@@ -46,6 +46,8 @@ export class ServerCounters {
   memoryPressure = 0;
   diskPressure = 0;
   refusesGrowth = 0;
+  /** Requests that had to wait or were refused, by the reasons of `member/proposals/admission.ts`. */
+  readonly admissionVerdicts = new Map<string, number>();
   isCopy = 0;
   diskWaitSeconds = 0;
   /** The auth revision in the stored records; 1 if there has never been a user. */

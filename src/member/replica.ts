@@ -7,6 +7,7 @@
  *
  * Events arrive as calls (`tick`, `endTurn`, `received`). `raft-loop.ts` carries out what raft asks for.
  */
+
 import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import { type ClusterId, type MemberId, noMember } from '../base/ids.js';
@@ -25,6 +26,7 @@ import type { MemberApi, ProposalWaiter, ReadWaiter, RequestField } from './memb
 import type { PermanentStop } from './membership/permanent-stop.js';
 import { requestTimeoutMsOf } from './options.js';
 import type { AppendTimes } from './peers/append-times.js';
+import { Verdicts } from './proposals/admission.js';
 import { ConfChangeProposals } from './proposals/conf-change-proposals.js';
 import { ProposalBatch } from './proposals/proposal-batch.js';
 import { ProposalForwarding } from './proposals/proposal-forwarding.js';
@@ -119,7 +121,14 @@ export class Replica implements MemberApi {
     this.#reads = new ReadIndexing({ node, ids, log, counters, nowMs, timeoutMs: this.#requestTimeoutMs });
     this.#leader = loop.leader;
     const batch = new ProposalBatch(ids, config.maxRequestBytes);
-    this.#proposer = new Proposer({ member: this, writes: this.#writes, batch, proposals: this.#proposals, ids });
+    this.#proposer = new Proposer({
+      member: this,
+      writes: this.#writes,
+      verdicts: new Verdicts(counters, log),
+      batch,
+      proposals: this.#proposals,
+      ids,
+    });
     this.#backlog = new AppendBacklog(node.raft.log, parts.committer, this.#writes.bytesMax);
     this.#confChanges = new ConfChangeProposals(parts.ids);
     this.#forwarding = new ProposalForwarding({

@@ -1,5 +1,6 @@
 // Proves: the oldest key holds a lock or an election, the next one takes over when that key is deleted, a client that
 // gives up leaves no key behind, and refusals use etcd's texts.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
@@ -17,6 +18,7 @@ import {
 import { LockRequestSchema, LockResponseSchema, UnlockRequestSchema } from '../gen/v3lockpb/v3lock_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
+import { testAdmission } from '../server/fixtures/test-admission.js';
 import { electionMethods } from './election.js';
 import { lockMethods } from './lock.js';
 
@@ -27,8 +29,8 @@ class Server {
 
   #parts() {
     const { answers, store, hub } = this.member;
-    const room = { hasRoom: () => true };
-    return { answers, store, hub, room, taskQueue: this.taskQueue, nextLeaseId: () => this.member.nextLeaseId() };
+    const admission = testAdmission(store);
+    return { answers, store, hub, admission, taskQueue: this.taskQueue, nextLeaseId: () => this.member.nextLeaseId() };
   }
 
   lease(id: bigint): bigint {

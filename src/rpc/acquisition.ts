@@ -32,6 +32,7 @@ import {
   type TxnResponse,
   TxnResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
+import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { KeyVisitor } from '../mvcc/key-index.js';
 import type { Store } from '../mvcc/store.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
@@ -40,7 +41,6 @@ import { bareError, type ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
 import { wholeBody } from './deferred-ranges.js';
-import type { SpaceQuota } from './lease.js';
 
 /**
  * TTL of a lease that the server grants itself: the default of `concurrency.NewSession`. Nothing renews such a lease.
@@ -51,7 +51,7 @@ export interface AcquisitionParts {
   readonly answers: Answers;
   readonly store: Store;
   readonly hub: WatchHub;
-  readonly room: SpaceQuota;
+  readonly admission: Admission;
   readonly taskQueue: TaskQueue;
   nextLeaseId(): LeaseId;
 }
@@ -148,8 +148,8 @@ export class Acquisition {
 
   /** `putBytes` is the length of the key and the value that the transaction puts. */
   txn(request: TxnInit, putBytes: number, step: Step<Txn>): void {
-    const { room } = this.parts;
-    if (putBytes > 0 && !room.hasRoom(keyOverheadBytes + putBytes)) return step.failed('noSpace');
+    const reason = this.parts.admission.admit('new', putBytes > 0 ? keyOverheadBytes + putBytes : 0, this.#call.usage);
+    if (reason !== undefined) return step.failed(reasons[reason]);
     this.#propose(requestField.txn, toBinary(TxnRequestSchema, create(TxnRequestSchema, request)), {
       done: (outcome) => {
         if (outcome.kind !== 'txn' && outcome.kind !== 'largeRead') return;

@@ -14,7 +14,7 @@ import type { Passwords } from '../auth/passwords.js';
 import type { AuthStore } from '../auth/store.js';
 import { utf8 } from '../base/bytes.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
-import type { ResourceMonitor } from '../member/resources/resource-monitor.js';
+import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
 import { nameRefusal, permissionGrantRefusal, roleGrantRefusal } from './auth-limits.js';
@@ -27,7 +27,9 @@ export interface AuthParts {
   readonly answers: Answers;
   readonly store: AuthStore;
   readonly passwords: Passwords;
-  readonly resources?: Pick<ResourceMonitor, 'refusesGrowth' | 'budget'>;
+  readonly admission: Admission;
+  /** The limit for the permissions of one role, or the roles of one user. */
+  readonly grantedBytes: number;
 }
 
 const { userAdd, userGrantRole, roleAdd, roleGrantPermission } = requestField;
@@ -36,7 +38,7 @@ const growingFields: ReadonlySet<RequestField> = new Set([userAdd, userGrantRole
 export function authMethods(parts: AuthParts): [string, Method][] {
   const service = new AuthService(parts);
   const change = service.changeMethod.bind(service);
-  const grantedBytes = parts.resources?.budget.grantedBytes;
+  const { grantedBytes } = parts;
   const methods = {
     AuthEnable: change(requestField.authEnable, pb.AuthEnableRequestSchema, pb.AuthEnableResponseSchema),
     AuthDisable: change(requestField.authDisable, pb.AuthDisableRequestSchema, pb.AuthDisableResponseSchema),
@@ -80,10 +82,10 @@ class AuthService {
   readonly #answers: Answers;
   readonly #store: AuthStore;
   readonly #passwords: Passwords;
-  readonly #resources: AuthParts['resources'];
+  readonly #admission: Admission;
 
-  constructor({ answers, store, passwords, resources }: AuthParts) {
-    this.#resources = resources;
+  constructor({ answers, store, passwords, admission }: AuthParts) {
+    this.#admission = admission;
     this.#answers = answers;
     this.#store = store;
     this.#passwords = passwords;
@@ -250,7 +252,8 @@ class AuthService {
   #propose<Response extends DescMessage>(field: RequestField, bytes: Uint8Array, reply: Reply<Response>): void {
     // A client may send a hash of any length.
     const grows = growingFields.has(field) || (field === requestField.userChangePassword && bytes.length > 1024);
-    if (grows && this.#resources?.refusesGrowth(bytes.length) === true) return reply.refuse('noSpace');
+    const reason = this.#admission.admit('auth', grows ? bytes.length : 0, reply.call.usage);
+    if (reason !== undefined) return reply.refuse(reasons[reason]);
     const answer = whenApplied(reply, ({ revision }) => this.#answers.headerOnly(reply.call, revision));
     this.#answers.member.propose(field, bytes, 0, bytes.length, answer);
   }

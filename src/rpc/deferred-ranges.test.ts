@@ -1,5 +1,6 @@
 // Proves: a large read-only transaction reads its values only as its client takes them, and gives the same response as
 // one that is built at once, whatever is written and compacted meanwhile.
+
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
@@ -14,6 +15,7 @@ import { finish } from '../base/work.js';
 import { type RequestOpSchema, TxnRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
+import { testAdmission } from '../server/fixtures/test-admission.js';
 import type { Method } from '../wire/grpc/service.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';
 import { kvMethods } from './kv.js';
@@ -28,7 +30,16 @@ function start() {
   const kv = new KvApplier(store, Number.POSITIVE_INFINITY);
   const taskQueue = new TaskQueue();
   const limits = { maxTxnOps: 128, maxRequestBytes: 1_572_864, alarms: { corrupt: false } };
-  const parts = { answers, store, leases, kv, taskQueue, counters: new ServerCounters(), outOfSpace() {}, ...limits };
+  const parts = {
+    answers,
+    store,
+    leases,
+    kv,
+    taskQueue,
+    counters: new ServerCounters(),
+    admission: testAdmission(store),
+    ...limits,
+  };
   const method = new Map(kvMethods(parts)).get('/etcdserverpb.KV/Txn') as Method;
   for (let i = 0; i < 10; i++) member.put(utf8(`k${i}`), new Uint8Array(heldBytesMax / 8).fill(i));
   const run = () => {

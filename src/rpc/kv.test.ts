@@ -10,6 +10,7 @@ import { TaskQueue } from '../base/task-queue.js';
 import { RangeStreamResponseSchema, TxnResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
+import { testAdmission } from '../server/fixtures/test-admission.js';
 import type { Method } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
 import { kvMethods } from './kv.js';
@@ -31,7 +32,7 @@ function start(maxTxnOps = 128, bytesMax?: number, alarms = { corrupt: false }) 
       maxTxnOps,
       maxRequestBytes: 1_572_864,
       counters,
-      outOfSpace() {},
+      admission: testAdmission(store),
     }),
   );
   const call = (name: string, message: Uint8Array) => {

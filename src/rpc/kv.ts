@@ -18,7 +18,6 @@ import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import { Budget, finish } from '../base/work.js';
 import type { LeaseStore } from '../lease/store.js';
-import { copiedBytes, createsKey } from '../member/proposals/growth.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { InternalLeases } from '../v2/internal-leases.js';
 import { markBits } from '../v2/marker-leases.js';
@@ -64,14 +63,6 @@ function leaseFault(request: RequestOp, internal: InternalLeases): ErrorName | u
   return namesInternalLease(request, internal) ? 'leaseNotFound' : undefined;
 }
 
-/** Values that find no disk space would have to wait in memory. */
-function diskFault(request: RequestOp, { store }: WriteParts): ErrorName | undefined {
-  const bytes = copiedBytes(request, store.index);
-  // The disk counts each byte twice, for the log and for the values, and these are not in the log.
-  const { space } = store.values;
-  return bytes > 0 && space?.admits(bytes / 2) === false ? 'noSpace' : undefined;
-}
-
 function namesInternalLease(op: RequestOp, internal: InternalLeases): boolean {
   if (op.kind === 'put') return op.leaseHi >>> 16 === markBits && internal.has(op.lease);
   if (op.kind !== 'txn') return false;
@@ -96,15 +87,12 @@ class PutMethod extends WriteMethod {
     return putCost(this.#request);
   }
 
-  protected override accepted(call: Call, bytes: Bytes, start: number, end: number): void {
-    const error = diskFault(this.#request, this.parts);
-    if (error === undefined) this.propose(call, bytes, start, end, false);
-    else refuse(call, error);
+  protected override get operation(): RequestOp {
+    return this.#request;
   }
 
-  protected override growthRefusal(caller: Caller): Refusal {
-    if (!createsKey(this.#request, this.parts.store.index)) return undefined;
-    return plainPutRefusal(this.answers.guard, caller, this.#request) ?? 'noSpace';
+  protected override permissionRefusal(caller: Caller): Refusal {
+    return plainPutRefusal(this.answers.guard, caller, this.#request);
   }
 }
 
@@ -191,14 +179,15 @@ class TxnMethod extends WriteMethod {
     return txnCost(this.#request);
   }
 
-  protected override growthRefusal(caller: Caller): Refusal {
-    if (!createsKey(this.#request, this.parts.store.index)) return undefined;
-    return this.#refusal(caller, this.#request) ?? 'noSpace';
+  protected override get operation(): RequestOp {
+    return this.#request;
+  }
+
+  protected override permissionRefusal(caller: Caller): Refusal {
+    return this.#refusal(caller, this.#request);
   }
 
   protected override accepted(call: Call, bytes: Bytes, start: number, end: number): void {
-    const error = diskFault(this.#request, this.parts);
-    if (error !== undefined) return refuse(call, error);
     if (!this.#isOnlyRead(end - start)) return this.propose(call, bytes, start, end, false);
     if (call.span !== undefined) beginRequest(call.span, this.field, bytes, start, end);
     const { member } = this.answers;

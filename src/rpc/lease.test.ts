@@ -1,4 +1,5 @@
 // Proves: the lease service answers like etcd, on the leader and elsewhere. An expired lease is not renewed.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -30,6 +31,7 @@ import { type ReadWaiter, requestField } from '../member/member-api.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
+import { testAdmission } from '../server/fixtures/test-admission.js';
 import type { Method } from '../wire/grpc/service.js';
 import { leaseMethods } from './lease.js';
 
@@ -67,10 +69,18 @@ class Server {
       taskQueue: this.taskQueue,
       forgetCheckpoint,
     });
-    const room = { hasRoom: () => this.room };
+    const admission = testAdmission(this.member.store, () => this.room);
     const nextLeaseId = () => member.nextLeaseId();
     this.methods = new Map(
-      leaseMethods({ answers, store, deadlines, lessor: this.lessor, room, taskQueue: this.taskQueue, nextLeaseId }),
+      leaseMethods({
+        answers,
+        store,
+        deadlines,
+        lessor: this.lessor,
+        admission,
+        taskQueue: this.taskQueue,
+        nextLeaseId,
+      }),
     );
   }
 

@@ -21,6 +21,7 @@ import type { Deadlines } from '../lease/deadlines.js';
 import type { Lessor } from '../lease/lessor.js';
 import type { LeaseStore } from '../lease/store.js';
 import { requestField } from '../member/member-api.js';
+import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import { writeLeaseTimeToLive } from '../wire/messages/lease-time-to-live.js';
@@ -30,18 +31,12 @@ import { generatedHeader, generatedMethod, unguardedMethod, whenApplied } from '
 import { KeepAliveMethod } from './lease-keep-alive.js';
 import { checkLease } from './lease-permission.js';
 
-/** Free space in the value store: see `apply/quota.ts`. */
-export interface SpaceQuota {
-  /** An update may use the reserve: see `member/resources/pressure.ts`. */
-  hasRoom(cost: number, isUpdate?: boolean): boolean;
-}
-
 export interface LeaseParts {
   readonly answers: Answers;
   readonly store: LeaseStore;
   readonly deadlines: Deadlines;
   readonly lessor: Lessor;
-  readonly room: SpaceQuota;
+  readonly admission: Admission;
   readonly taskQueue: TaskQueue;
   nextLeaseId(): LeaseId;
 }
@@ -61,9 +56,10 @@ export function leaseMethods(parts: LeaseParts): [string, Method][] {
 const renewalTtlMax = 30n;
 
 function grantMethod(parts: LeaseParts): Method {
-  const { answers, room } = parts;
+  const { answers, admission } = parts;
   return unguardedMethod(answers, LeaseGrantRequestSchema, LeaseGrantResponseSchema, (request, reply) => {
-    if (!room.hasRoom(leaseGrantCost, request.TTL <= renewalTtlMax)) return reply.refuse('noSpace');
+    const reason = admission.admit(request.TTL <= renewalTtlMax ? 'update' : 'new', leaseGrantCost, reply.call.usage);
+    if (reason !== undefined) return reply.refuse(reasons[reason]);
     if (reply.admitted() === undefined) return;
     if (answers.internalLeases.isReserved(request.ID as LeaseId, request.TTL)) return reply.refuse('leaseExists');
     if (request.ID === noLease) request.ID = parts.nextLeaseId();

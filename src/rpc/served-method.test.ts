@@ -9,6 +9,7 @@ import { type Bytes, utf8 } from '../base/bytes.js';
 import { type MemberId, noMember } from '../base/ids.js';
 import type { ReadWaiter } from '../member/member-api.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
+import { testVerdicts } from '../server/fixtures/test-admission.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { FairShares } from './clients/fair-shares.js';
 import { Meter } from './clients/meter.js';
@@ -96,10 +97,12 @@ function served(kind: Method['kind'] = 'bidi') {
       },
       leaders,
       waiting,
+      verdicts: testVerdicts(),
       meter: new Meter(allowAllGuard, 0),
       shares: new FairShares({
         member: { requestTimeoutMs: 7000, nowMs: () => 0 },
         taskQueue: { isContended: false },
+        verdicts: testVerdicts(),
         writeBytesMax: 128 << 20,
       }),
       guard,

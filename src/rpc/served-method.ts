@@ -8,6 +8,7 @@ import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import type { Boundary } from '../member/lifecycle/boundary.js';
 import type { ReadWaiter } from '../member/member-api.js';
+import type { Verdicts } from '../member/proposals/admission.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { refuse } from './answers.js';
@@ -25,6 +26,7 @@ export interface ServedMethodParts {
   readonly leaders: LeaderWatch;
   /** The memory that the waiting messages of all methods take. Beyond the limit, messages are refused. */
   readonly waiting: { bytes: number; readonly bytesMax: number };
+  readonly verdicts: Verdicts;
   readonly meter: Meter;
   readonly shares: FairShares;
   readonly guard: Pick<Guard, 'isOpen' | 'loginEntry'>;
@@ -59,9 +61,10 @@ export class ServedMethod implements Method {
     if (!restoring.active && (guard.isOpen || !this.#isEarly(call))) {
       return this.#begin(call, bytes, start, end);
     }
-    const { waiting } = this.#parts;
+    const { waiting, verdicts } = this.#parts;
     const held = end - start + messageBytes;
-    if (waiting.bytes + held > waiting.bytesMax) return refuse(call, 'tooManyRequests');
+    if (waiting.bytes + held > waiting.bytesMax) return refuse(call, verdicts.refuse('queueFull', call.usage));
+    verdicts.record(restoring.active ? 'restoring' : 'loginNotApplied', call.usage);
     waiting.bytes += held;
     const kept = bytes.slice(start, end);
     this.#later(call, () => {

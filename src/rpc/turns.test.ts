@@ -1,5 +1,6 @@
 // Proves: no valid request of the key-value service does more than a slice of work in one turn. Work is counted as keys
 // visited, values read and changes made.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
@@ -23,6 +24,7 @@ import {
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
+import { testAdmission } from '../server/fixtures/test-admission.js';
 import { errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import { kvMethods } from './kv.js';
@@ -82,7 +84,7 @@ function start() {
     leases: member.leases,
     taskQueue,
     counters: new ServerCounters(),
-    outOfSpace() {},
+    admission: testAdmission(member.store),
   };
   const kv = new KvApplier(member.store, Number.POSITIVE_INFINITY);
   const limits = { maxTxnOps: opsMax, maxRequestBytes: 1_572_864, alarms: { corrupt: false } };

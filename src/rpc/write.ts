@@ -1,5 +1,5 @@
 /**
- * What the write methods of `etcdserverpb.KV` share: they check the space and the request, propose the client's own
+ * What the write methods of `etcdserverpb.KV` share: they check the request, ask for its admission, propose the client's own
  * bytes, and answer with the outcome of the log entry.
  */
 
@@ -12,11 +12,12 @@ import type { Refusal } from '../auth/guard.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import type { MemberApi, ProposalWaiter } from '../member/member-api.js';
-import type { ResourceMonitor } from '../member/resources/resource-monitor.js';
+import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { writePutResponse } from '../wire/messages/kv-responses.js';
+import type { RequestOp } from '../wire/messages/txn-request.js';
 import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
 import type { Span } from '../wire/traces/span.js';
 import { type Answers, refuse, refuseMalformed, refuseTooLarge } from './answers.js';
@@ -29,10 +30,7 @@ export interface WriteParts {
   readonly store: Store;
   readonly kv: KvApplier;
   readonly taskQueue: TaskQueue;
-  readonly alarms?: { readonly noSpace?: boolean; readonly corrupt: boolean };
-  readonly resources?: Pick<ResourceMonitor, 'refusesGrowth'>;
-  /** Raises NOSPACE if the refusal of a request with this cost calls for it. */
-  readonly outOfSpace: (cost: number) => void;
+  readonly admission: Admission;
 }
 
 /** Waits for a write, and answers the call with its outcome. */
@@ -122,8 +120,13 @@ export abstract class WriteMethod implements Method {
     return 0;
   }
 
-  /** Why the request is refused while only updates are admitted. Only who may write a key learns whether it exists. */
-  protected growthRefusal(_caller: Caller): Refusal {
+  /** The decoded request, if it can add to the store. */
+  protected get operation(): RequestOp | 'update' {
+    return 'update';
+  }
+
+  /** Why the caller may not make the request. */
+  protected permissionRefusal(_caller: Caller): Refusal {
     return undefined;
   }
 
@@ -131,37 +134,29 @@ export abstract class WriteMethod implements Method {
     if (this.answers.refusedWithoutLeader(call)) return;
     const failure = this.decode(bytes, start, end);
     if (failure !== decodeFailure.none) return refuseMalformed(call, failure);
-    // As in etcd, space is checked before the request itself.
-    const cost = this.cost();
-    const { kv, alarms, resources } = this.parts;
-    const isAlarmed = cost > 0 && alarms?.noSpace === true;
-    if (cost > 0 && !isAlarmed && resources?.refusesGrowth(cost) === true && this.#refusedAsGrowth(call)) return;
-    if (!(isAlarmed ? kv.hasRoom(cost) : kv.admits(cost))) {
-      this.parts.outOfSpace(cost);
-      return refuse(call, 'noSpace');
-    }
-    const error = this.validate();
-    if (error !== undefined) return refuse(call, error);
-    if (isAlarmed) this.#underAlarm(call, bytes.slice(start, end));
-    else this.accepted(call, bytes, start, end);
+    const invalid = this.validate();
+    const write = invalid === undefined ? this.operation : 'invalid';
+    const reason = this.parts.admission.admit(write, this.cost(), call.usage);
+    if (reason === 'alarmCheck') return this.#awaitAlarmCheck(call, bytes.slice(start, end));
+    if (reason === 'lowResources') return this.#refuseNewKey(call);
+    const error = reason === undefined ? invalid : reasons[reason];
+    if (error === undefined) this.accepted(call, bytes, start, end);
+    else refuse(call, error);
   }
 
-  #refusedAsGrowth(call: Call): boolean {
+  /** Only who may write a key learns whether it exists. */
+  #refuseNewKey(call: Call): void {
     const caller = this.answers.callerOf(call);
-    if (caller === undefined) return true;
-    const error = this.validate() ?? this.growthRefusal(caller);
-    if (error !== undefined) refuse(call, error);
-    return error !== undefined;
+    if (caller !== undefined) refuse(call, this.permissionRefusal(caller) ?? reasons.lowResources);
   }
 
-  /**
-   * The request would be refused when it is applied, but its entry would take space on the member whose disk is full.
-   * The alarm may have been disarmed through another member, so this one catches up first.
-   */
-  #underAlarm(call: Call, bytes: Bytes): void {
+  #awaitAlarmCheck(call: Call, bytes: Bytes): void {
     if (this.answers.callerOf(call) === undefined) return;
-    const { alarms } = this.parts;
-    const decide = () => (alarms?.noSpace ? refuse(call, 'noSpace') : this.message(call, bytes, 0, bytes.length));
+    const decide = () => {
+      const error = this.parts.admission.afterAlarmCheck(call.usage);
+      if (error === undefined) this.message(call, bytes, 0, bytes.length);
+      else refuse(call, error);
+    };
     this.#member.readIndex(new PendingRead(call, decide));
   }
 

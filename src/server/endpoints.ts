@@ -190,14 +190,14 @@ export function endpointsOf(
 }
 
 function v2ApiOf(assembled: Assembled, requests: KeyRequests, { taskQueue, passwords, services }: EndpointParts) {
-  const { resources: room, reconfiguration, restoring, wallMs } = assembled;
+  const { reconfiguration, restoring, wallMs } = assembled;
   const isRestoring = () => restoring.active;
   const { usersByCertificate } = assembled.options;
   const own = {
     requests,
     meter: services.meter,
     changes: reconfiguration,
-    room,
+    admission: services.admission,
     taskQueue,
     passwords,
     usersByCertificate,

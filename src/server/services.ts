@@ -15,6 +15,7 @@ import { HashCheck } from '../member/background/hash-check.js';
 import type { KvHashing } from '../member/background/kv-hashing.js';
 import type { ReadWaiter } from '../member/member-api.js';
 import { PeerLessor } from '../member/peers/peer-lessor.js';
+import { Admission, Verdicts } from '../member/proposals/admission.js';
 import { Answers } from '../rpc/answers.js';
 import { authMethods } from '../rpc/auth.js';
 import { AuditLog, type AuditSink } from '../rpc/clients/audit-log.js';
@@ -59,6 +60,7 @@ export interface MemberServices {
   readonly hashCheck: HashCheck;
   readonly meter: Meter;
   readonly shares: FairShares;
+  readonly admission: Admission;
 }
 
 /** `taskQueue` runs the long tasks of the services in slices. */
@@ -80,20 +82,21 @@ export function memberServices(
     { answers, hub, counters: counters.server, random },
     { maxRequestBytes, progressNotifyMs, watcherBytes: () => resources.watcherBytes },
   );
-  const outOfSpace = (cost: number) => resources.outOfSpace(cost);
-  const room = resources;
+  const verdicts = new Verdicts(counters.server, log);
+  const admission = new Admission({ store, kv, alarms, resources }, verdicts);
   const nextLeaseId = () => ids.nextLeaseId();
   const { lessor, peerLessor } = lessorsOf(assembled, taskQueue);
-  const acquisition = { answers, store, hub, room, taskQueue, nextLeaseId };
+  const acquisition = { answers, store, hub, admission, taskQueue, nextLeaseId };
   const health = new Health(log, assembled.options.stopServingOnDefrag);
   const meter = new Meter(guard, member.nowMs(), options.audit && new AuditLog(options.audit));
   const shares = new FairShares({
     member,
     taskQueue,
+    verdicts,
     writeBytesMax: assembled.budget.writeBytes,
   });
   const services = new Map([
-    ...authMethods({ answers, store: auth, passwords, resources }),
+    ...authMethods({ answers, store: auth, passwords, admission, grantedBytes: assembled.budget.grantedBytes }),
     ...loginMethods({ answers, store: auth, tokens, localLogins, passwords, log }),
     ...kvMethods({
       answers,
@@ -104,8 +107,7 @@ export function memberServices(
       alarms,
       maxTxnOps,
       maxRequestBytes,
-      outOfSpace,
-      resources,
+      admission,
       shares,
       counters: counters.server,
     }),
@@ -121,7 +123,7 @@ export function memberServices(
       storageVersion: () => maintenance.storageVersion ?? '',
     }),
     ...clusterMaintenanceMethods({ answers, log, transfer, downgrades, clusterVersion: () => members.version }),
-    ...leaseMethods({ answers, store: leases, deadlines, lessor, room, taskQueue, nextLeaseId }),
+    ...leaseMethods({ answers, store: leases, deadlines, lessor, admission, taskQueue, nextLeaseId }),
     ...lockMethods(acquisition),
     ...electionMethods(acquisition),
     ...health.methods(),
@@ -134,6 +136,7 @@ export function memberServices(
     restoring,
     boundary,
     leaders,
+    verdicts,
     waiting: { bytes: 0, bytesMax: assembled.budget.waitingRequestBytes },
     member,
     meter,
@@ -161,6 +164,7 @@ export function memberServices(
     localLogins,
     meter,
     shares,
+    admission,
   };
 }
 

@@ -1,5 +1,7 @@
 /** Metrics of the member that etcd does not have. Those of the process are in `process-metrics.ts`. */
+
 import type { ClientCounters, Counters, DiskCounters, MvccCounters, ServerCounters } from '../../base/counters.js';
+import { reasons } from '../../member/proposals/admission.js';
 import { backupRows } from '../backup-status.js';
 import { areaFamilies, type Rows } from './metric-rows.js';
 import type { Family } from './metrics-text.js';
@@ -77,9 +79,23 @@ const mvccRows: Rows<MvccCounters> = [
   ],
 ];
 
+function verdictsFamily({ admissionVerdicts }: ServerCounters): Family {
+  return {
+    name: 'quorate_admission_verdicts_total',
+    help: 'Requests that had to wait or were refused, by reason.',
+    type: 'counter',
+    samples: () =>
+      Object.entries(reasons).map(([reason, verdict]) => [
+        { reason, verdict: verdict === 'wait' ? verdict : 'refuse' },
+        admissionVerdicts.get(reason) ?? 0,
+      ]),
+  };
+}
+
 export function ownFamilies({ server, client, disk, mvcc, backup }: Counters): readonly Family[] {
   return [
     ...areaFamilies(server, serverRows),
+    verdictsFamily(server),
     ...areaFamilies(client, clientRows),
     ...areaFamilies(disk, diskRows),
     ...areaFamilies(mvcc, mvccRows),

@@ -5,6 +5,7 @@ import type { TaskQueue } from '../../base/task-queue.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { Reconfiguration } from '../../member/background/reconfiguration.js';
+import type { Admission } from '../../member/proposals/admission.js';
 import type { Replica } from '../../member/replica.js';
 import type { Meter } from '../../rpc/clients/meter.js';
 import type { V2Store } from '../../v2/store.js';
@@ -26,8 +27,7 @@ export interface V2Parts {
   readonly requests: KeyRequests;
   /** `--client-cert-auth` */
   readonly usersByCertificate: boolean;
-  /** The space that writes need. */
-  readonly room: { hasRoom(cost: number, isUpdate: boolean): boolean };
+  readonly admission: Admission;
   /** True while a snapshot replaces the state. */
   isRestoring(): boolean;
   wallMs(): number;

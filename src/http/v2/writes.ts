@@ -4,10 +4,12 @@
  * For a moment after a member has started, it may not have said yet that it keeps the store. Writes wait for that
  * instead of failing.
  */
+
 import type { Outcome } from '../../apply/outcome.js';
 import { v2Cost } from '../../apply/v2-requests.js';
 import type { Caller } from '../../auth/caller.js';
 import { type ProposalWaiter, requestField } from '../../member/member-api.js';
+import { reasons } from '../../member/proposals/admission.js';
 import type { Fault } from '../../v2/errors.js';
 import { writeRefusal } from '../../v2/marker-leases.js';
 import type { Answer } from '../../v2/store.js';
@@ -55,9 +57,10 @@ export class Writes {
 
   #propose(write: Write): void {
     const { request } = write;
-    const { member, room, v2 } = this.#parts;
-    if (!room.hasRoom(v2Cost(request), request.method === 'PUT' && v2.has(request.path)))
-      return write.answered(failure('noSpace'));
+    const { member, admission, v2 } = this.#parts;
+    const kind = request.method === 'PUT' && v2.has(request.path) ? 'update' : 'new';
+    const reason = admission.admit(kind, v2Cost(request), write.caller.usage);
+    if (reason !== undefined) return write.answered(failure(reasons[reason]));
     const writer = this.#writer;
     writeV2Request(writer, request);
     // Before this returns, the request is copied.

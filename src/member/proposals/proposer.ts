@@ -2,11 +2,13 @@
  * This member's own writes, from their admission to the end of the turn, when they go to raft as one batch. Their
  * waiters stay in `Proposals` until the entries are applied.
  */
+
 import { beginRequest } from '../../apply/request-span.js';
 import { thisMember } from '../../auth/caller.js';
 import type { Bytes } from '../../base/bytes.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { ProposalWaiter, RequestField } from '../member-api.js';
+import { admitProposal, type Verdicts } from './admission.js';
 import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
 import type { RequestIds } from './request-ids.js';
@@ -19,6 +21,7 @@ const noRequest = -1;
 export interface ProposerParts {
   readonly member: { readonly committed: number; readonly applied: number; nowMs(): number };
   readonly writes: WritesInFlight;
+  readonly verdicts: Verdicts;
   readonly batch: ProposalBatch;
   readonly proposals: Proposals;
   readonly ids: RequestIds;
@@ -40,19 +43,16 @@ export class Proposer {
       if (id !== noRequest) traced.sent();
       return id;
     }
-    const { member, writes, batch, proposals, ids } = this.#parts;
-    const inFlight = writes.admit(field, member.committed - member.applied, waiter.caller?.usage);
-    if (this.#stopped || inFlight === undefined) {
-      waiter.failed(this.#stopped ? 'stopped' : 'tooManyRequests');
-      return noRequest;
-    }
+    const { member, writes, verdicts, batch, proposals, ids } = this.#parts;
+    if (this.#stopped) return fail(waiter, 'stopped');
+    const client = waiter.caller?.usage;
+    const inFlight = admitProposal(writes, field, member.committed - member.applied, client);
+    if (typeof inFlight === 'string') return fail(waiter, verdicts.refuse(inFlight, client));
     const id = ids.next();
     batch.caller = waiter.caller ?? thisMember;
     const entry = batch.add(id, field, bytes, start, end);
-    if (entry === undefined) {
-      waiter.failed('requestTooLarge');
-      return noRequest;
-    }
+    if (entry === undefined) return fail(waiter, verdicts.refuse('tooLarge', client));
+    if (writes.isStoreBehind && inFlight === writes.ordinary) verdicts.record('storeLag', client);
     proposals.wait(id, waiter, member.nowMs(), inFlight, end - start).entry = entry;
     return id;
   }
@@ -79,4 +79,9 @@ export class Proposer {
     this.#stopped = true;
     this.#parts.proposals.failAll('stopped');
   }
+}
+
+function fail(waiter: ProposalWaiter, error: ErrorName): number {
+  waiter.failed(error);
+  return noRequest;
 }

@@ -1,7 +1,9 @@
 // Proves: a burst is taken whole, a lasting overload is cut down to what can be answered in time, and leases get through.
+
 import { equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { requestField } from '../../apply/request-field.js';
+import { type RequestField, requestField } from '../../apply/request-field.js';
+import { admitProposal } from './admission.js';
 import { type InFlight, WritesInFlight } from './writes-in-flight.js';
 
 const { put, leaseGrant, leaseRevoke } = requestField;
@@ -13,12 +15,17 @@ class Queue {
   readonly waiting: InFlight[] = [];
   #nowMs = 0;
 
+  admit(field: RequestField, applyGap: number): InFlight | undefined {
+    const found = admitProposal(this.writes, field, applyGap);
+    return typeof found === 'string' ? undefined : found;
+  }
+
   /** Returns how many writes were refused. */
   run(ticks: number, offered: number, perTick: number): number {
     let refused = 0;
     for (let tick = 0; tick < ticks; tick++) {
       for (let i = 0; i < offered; i++) {
-        const inFlight = this.writes.admit(put, 0);
+        const inFlight = this.admit(put, 0);
         inFlight?.add(mib);
         if (inFlight === undefined) refused++;
         else this.waiting.push(inFlight);
@@ -47,11 +54,11 @@ test('under ten times its load, a member keeps as much as it answers in half a t
 
 test('neither writes nor a lag in applying keep leases out, but a flood of leases is bounded too', () => {
   const queue = new Queue();
-  equal(queue.writes.admit(put, 5001), undefined);
+  equal(queue.admit(put, 5001), undefined);
   queue.run(1, 300, 0);
-  notEqual(queue.writes.admit(leaseRevoke, 1_000_000), undefined);
-  queue.writes.admit(leaseGrant, 0)?.add(256 * mib);
-  equal(queue.writes.admit(leaseGrant, 0), undefined);
+  notEqual(queue.admit(leaseRevoke, 1_000_000), undefined);
+  queue.admit(leaseGrant, 0)?.add(256 * mib);
+  equal(queue.admit(leaseGrant, 0), undefined);
 });
 
 test('each commit of a lagging store lets the held writes through once', () => {

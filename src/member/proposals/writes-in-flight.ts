@@ -1,41 +1,20 @@
 /**
- * Decides whether a member takes another write. An overloaded member refuses at once what it could only let time out,
- * and its memory stays bounded.
+ * Counts this member's unanswered writes, and sets the limit that `admission.ts` holds them to.
  *
- * A write is refused if too many committed entries wait to be applied, or if this member's unanswered writes exceed a
- * number of bytes. Once a backlog has lasted for a while, that number is lowered to what the member gets done in half a
- * request timeout. A burst that is worked off in time is therefore taken whole.
+ * Once a backlog has lasted for a while, the limit is lowered to what the member gets done in half a request timeout. A
+ * burst that is worked off in time is therefore taken whole.
  *
  * While the value store lags by as many bytes, writes are held back until its next commit, and count as unanswered.
  * They must not wait for the lag to end, because other members' writes can keep it up.
- *
- * At a limit, only clients that hold more than a small share are refused. Clients' leases are counted apart, and so are
- * expiry, alarms, compactions and the members' own records, so no other load causes them to be refused.
- * Raft's messages and keep-alives do not pass through here.
  */
 
-import { type RequestField, requestField } from '../../apply/request-field.js';
 import type { Usage } from '../../base/usage.js';
 
-/** Source: etcd `maxGapBetweenApplyAndCommitIndex`. */
-const applyGapMax = 5000;
 /** The limit is not lowered below this, so an election or a stalled disk causes no refusals under an ordinary load. */
 const backlogBytesMax = 8 << 20;
 /** The memory of a call that waits, apart from its request. */
 export const callBytes = 1024;
-/** A client that holds less is admitted up to twice the limit. */
-const smallShareBytes = 64 << 10;
 const measuredMs = 1000;
-
-const urgentFields: ReadonlySet<RequestField> = new Set([
-  requestField.leaseRevoke,
-  requestField.leaseCheckpoint,
-  requestField.alarm,
-  requestField.compaction,
-  requestField.clusterVersionSet,
-  requestField.clusterMemberAttrSet,
-  requestField.downgradeInfoSet,
-]);
 
 /** Counts the bytes of unanswered writes of one kind. */
 export class InFlight {
@@ -67,20 +46,21 @@ export class InFlight {
 }
 
 export class WritesInFlight {
-  readonly #ordinary = new InFlight('writeBytes');
-  readonly #leases = new InFlight('leaseBytes');
-  readonly #urgent = new InFlight();
+  readonly ordinary = new InFlight('writeBytes');
+  readonly leases = new InFlight('leaseBytes');
+  readonly urgent = new InFlight();
   readonly bytesMax: number;
+  /** The present limit for ordinary writes. */
+  limitBytes: number;
   /** Set while the value store lags. */
   isStoreBehind = false;
   readonly #waitMsMax: number;
-  #limitBytes: number;
   #measuredSinceMs = 0;
   /** The value store's position when `holdsBack` was last called. */
   #durableIndex = 0;
 
   constructor(options: { readonly bytesMax: number; readonly requestTimeoutMs: number }) {
-    this.bytesMax = this.#limitBytes = options.bytesMax;
+    this.bytesMax = this.limitBytes = options.bytesMax;
     this.#waitMsMax = options.requestTimeoutMs / 2;
   }
 
@@ -88,33 +68,19 @@ export class WritesInFlight {
   holdsBack(durableIndex: number): boolean {
     const hasCommitted = durableIndex !== this.#durableIndex;
     this.#durableIndex = durableIndex;
-    return this.isStoreBehind && !hasCommitted && this.#urgent.bytes + this.#leases.bytes === 0;
-  }
-
-  /** Returns where the write must be counted, or undefined if it is refused. */
-  admit(field: RequestField, applyGap: number, usage?: Usage): InFlight | undefined {
-    if (field === requestField.leaseGrant || (field === requestField.leaseRevoke && usage !== undefined))
-      return this.#leases.bytes < this.bytesMax ? this.#leases : this.#forSmallShare(this.#leases, usage?.leaseBytes);
-    if (urgentFields.has(field)) return this.#urgent.bytes < this.bytesMax ? this.#urgent : undefined;
-    if (applyGap <= applyGapMax && this.#ordinary.bytes < this.#limitBytes) return this.#ordinary;
-    // A login has no client yet, and bcrypt limits its rate.
-    return this.#forSmallShare(this.#ordinary, field === requestField.authenticate ? 0 : usage?.writeBytes);
-  }
-
-  #forSmallShare(pool: InFlight, heldBytes = smallShareBytes): InFlight | undefined {
-    return heldBytes < smallShareBytes && pool.bytes < 2 * this.bytesMax ? pool : undefined;
+    return this.isStoreBehind && !hasCommitted && this.urgent.bytes + this.leases.bytes === 0;
   }
 
   tick(nowMs: number): void {
     const passedMs = nowMs - this.#measuredSinceMs;
     if (passedMs < measuredMs) return;
-    const writes = this.#ordinary;
+    const writes = this.ordinary;
     const backlogBytes = Math.min(backlogBytesMax, this.bytesMax / 2);
     // Only a member that was never short of work has shown how much it can do.
-    if (writes.lowestBytes < backlogBytes / 2) this.#limitBytes = this.bytesMax;
+    if (writes.lowestBytes < backlogBytes / 2) this.limitBytes = this.bytesMax;
     else {
       const doableBytes = (writes.appliedBytes / passedMs) * this.#waitMsMax;
-      this.#limitBytes = Math.min(this.bytesMax, Math.max(backlogBytes, doableBytes));
+      this.limitBytes = Math.min(this.bytesMax, Math.max(backlogBytes, doableBytes));
     }
     this.#measuredSinceMs = nowMs;
     writes.lowestBytes = writes.bytes;

@@ -3,7 +3,6 @@
  *
  * Rule: only requests that have not been proposed yet are affected. A committed entry is applied whatever it takes.
  */
-import type { KvApplier } from '../../apply/kv-applier.js';
 import type { ServerCounters } from '../../base/counters.js';
 import { idToHex } from '../../base/ids.js';
 import { type MemoryPlan, memoryPlanOf } from './memory-plan.js';
@@ -38,7 +37,6 @@ export type ResourceMonitorParts = SizedState &
   PressureReportParts &
   SpaceAlarmParts & {
     readonly member: { readonly applied: number };
-    readonly kv: Pick<KvApplier, 'admits' | 'hasRoom'>;
     readonly hub: { readonly memoryBytes: number };
     readonly restoring: { readonly active: boolean };
     readonly background: { quotaExceeded(): void };
@@ -102,19 +100,10 @@ export class ResourceMonitor {
     return this.#refusesGrowth;
   }
 
-  /** Whether a request that adds data may be proposed. If not, NOSPACE may follow. */
-  hasRoom(cost: number, isUpdate = false): boolean {
-    if (cost === 0) return true;
-    if (this.refusesGrowth(cost) && !isUpdate) return false;
-    if (this.#parts.kv.admits(cost)) return true;
-    this.outOfSpace(cost);
-    return false;
-  }
-
-  /** A request was refused, because it exceeds the quota or a disk that the quorum needs. */
-  outOfSpace(cost: number): void {
-    const { kv, background, member } = this.#parts;
-    if (!kv.hasRoom(cost)) background.quotaExceeded();
+  /** A request was refused, because it exceeds the quota or a disk that the quorum needs. NOSPACE may follow. */
+  outOfSpace(limit: 'quota' | 'disk'): void {
+    const { background, member } = this.#parts;
+    if (limit === 'quota') background.quotaExceeded();
     else if (this.#refusesGrowth) this.#alarm.raise(member.memberId);
   }
 

@@ -1,9 +1,11 @@
 // Proves: a flood waits, and is then refused, while another client's requests begin at once. A lone client never waits.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { TaskQueue } from '../../base/task-queue.js';
 import { Usage, UsageTable } from '../../base/usage.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
+import { testVerdicts } from '../../server/fixtures/test-admission.js';
 import { FairShares, type Lane } from './fair-shares.js';
 
 /** Each request takes 0.3 ms. */
@@ -12,6 +14,7 @@ function member() {
   const shares = new FairShares({
     member: { requestTimeoutMs: 7000, nowMs: () => nowMs },
     taskQueue: { isContended: false },
+    verdicts: testVerdicts(),
     writeBytesMax: 8 << 20,
   });
   const begun: RecordingCall[] = [];

@@ -11,9 +11,9 @@
 
 import type { TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
+import type { RefusalReason, Verdicts } from '../../member/proposals/admission.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
 import { fullPlan } from '../../member/resources/memory-plan.js';
-import type { ErrorName } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
 import { refuse } from '../answers.js';
 
@@ -64,6 +64,7 @@ export interface FairSharesParts {
   readonly member: { readonly requestTimeoutMs: number; nowMs(): number };
   readonly taskQueue: Pick<TaskQueue, 'isContended'>;
   readonly writeBytesMax: number;
+  readonly verdicts: Verdicts;
 }
 
 export class FairShares {
@@ -143,7 +144,7 @@ export class FairShares {
     let queue = this.#byClient[lane].get(usage);
     const bytesMax = Math.max(this.#parts.writeBytesMax, queuesBytesMin);
     const isAboveShare = queue !== undefined && queue.bytes >= bytesMax / this.#rotation.size;
-    if (this.#bytes >= (isAboveShare ? bytesMax : 2 * bytesMax)) return refuse(call, 'tooManyRequests');
+    if (this.#bytes >= (isAboveShare ? bytesMax : 2 * bytesMax)) return this.#refuse(call, 'queueFull');
     if (queue === undefined) {
       queue = { usage, lane, first: delayed, last: delayed, bytes: 0 };
       this.#byClient[lane].set(usage, queue);
@@ -152,6 +153,7 @@ export class FairShares {
     queue.bytes += bytes + callBytes;
     this.#bytes += bytes + callBytes;
     usage.delayed++;
+    this.#parts.verdicts.record('clientShare', usage);
   }
 
   /** Whether another turn would begin a request. */
@@ -175,7 +177,7 @@ export class FairShares {
       if (!this.#hasWindow(queue.usage, queue.lane)) continue;
       const { call, bytes, begin } = this.#take(queue);
       if (this.#rotation.delete(queue)) this.#rotation.add(queue);
-      if (call.isBackedUp === true && queue.lane !== 'lease') refuse(call, 'tooManyRequests');
+      if (call.isBackedUp === true && queue.lane !== 'lease') this.#refuse(call, 'unreadResponses');
       if (call.ended) continue;
       const beganMs = this.nowMs();
       begin();
@@ -199,19 +201,23 @@ export class FairShares {
 
   tick(nowMs: number): void {
     const beforeMs = nowMs - this.#parts.member.requestTimeoutMs;
-    this.#refuseWhile(({ lane, first }) => lane !== 'read' && first.sinceMs < beforeMs, 'tooManyRequests');
+    this.#refuseWhile(({ lane, first }) => lane !== 'read' && first.sinceMs < beforeMs, 'queueTimeout');
   }
 
   stop(): void {
     this.#refuseWhile(() => true, 'stopped');
   }
 
-  #refuseWhile(isDue: (queue: Queue) => boolean, error: ErrorName): void {
+  #refuseWhile(isDue: (queue: Queue) => boolean, reason: RefusalReason | 'stopped'): void {
     for (const queue of this.#rotation) {
       while (this.#rotation.has(queue) && isDue(queue)) {
         const { call } = this.#take(queue);
-        if (!call.ended) refuse(call, error);
+        if (!call.ended) this.#refuse(call, reason);
       }
     }
+  }
+
+  #refuse(call: Call, reason: RefusalReason | 'stopped'): void {
+    refuse(call, reason === 'stopped' ? reason : this.#parts.verdicts.refuse(reason, call.usage));
   }
 }

@@ -75,6 +75,10 @@ class Cluster extends MemoryServers {
     for (const { activeSince } of this.members) activeSince.set(member.id, this.nowMs);
   }
 
+  verdicts(number: number): Record<string, number> {
+    return Object.fromEntries(this.member(number).parts.counters.server.admissionVerdicts);
+  }
+
   get hasAlarm(): boolean {
     this.wait(300);
     return this.member(1).parts.alarms.noSpace;
@@ -97,6 +101,7 @@ test('while most members are low on memory, all refuse growth, until Kubernetes 
   }
   equal(cluster.hasAlarm, false);
   equal(replica.committed, committed);
+  deepEqual(cluster.verdicts(2), { lowResources: 4 });
   for (const number of all) equal(cluster.put(number, keyOf(number)), '');
   equal(cluster.request(2, KV.method.deleteRange, { key: utf8('pods/'), rangeEnd: utf8('pods0') }).refusal, '');
   const update = { request: { case: 'requestPut', value: { key: utf8(keyOf(1)) } } } as const;
@@ -119,6 +124,8 @@ test('updates that use up the reserve raise NOSPACE, and all members have applie
   for (let n = 0; cluster.put(1, keyOf(0)) === ''; n++) ok(n < 5000, 'nothing was refused');
   ok(cluster.hasAlarm);
   equal(new Set(cluster.members.map(({ replica }) => replica.revision)).size, 1);
+  equal(cluster.put(2, keyOf(0)), noSpace);
+  deepEqual(cluster.verdicts(2), { alarmCheck: 1, alarm: 1 });
 });
 
 for (const [supported, told] of [

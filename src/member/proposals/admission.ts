@@ -1,0 +1,205 @@
+/**
+ * Whether a member accepts a write, lets it wait or refuses it, and why. Each wait and each refusal is counted under its
+ * reason in `quorate_admission_verdicts_total`, and is logged at the level `debug`.
+ *
+ * A write is judged three times, as more becomes known about it: when it arrives, when it is decoded, and when it is
+ * proposed. `reasons` lists all that can stop it, in that order.
+ *
+ * The state of the member plays no part in other refusals: those of a request that is invalid or not permitted, that
+ * was sent to a learner, or that asks for a leader where there is none. A committed entry is always applied, and only
+ * its response can still be an error: see `apply/state-machine.ts`.
+ */
+import { keyOverheadBytes } from '../../apply/quota.js';
+import { type RequestField, requestField } from '../../apply/request-field.js';
+import type { ServerCounters } from '../../base/counters.js';
+import type { Logger } from '../../base/logger.js';
+import type { Usage } from '../../base/usage.js';
+import type { Store } from '../../mvcc/store.js';
+import type { ErrorName } from '../../wire/errors.js';
+import type { RequestOp } from '../../wire/messages/txn-request.js';
+import type { ResourceMonitor } from '../resources/resource-monitor.js';
+import { copiedBytes, createsKey } from './growth.js';
+import type { InFlight, WritesInFlight } from './writes-in-flight.js';
+
+/** Each reason makes a request wait, or refuses it with an error. */
+export const reasons = {
+  // On arrival. These concern reads too. The queues are in `rpc/served-method.ts` and `rpc/clients/fair-shares.ts`.
+  /** A snapshot from the leader is replacing the store. */
+  restoring: 'wait',
+  /** This member has not applied the login that created the caller's token. */
+  loginNotApplied: 'wait',
+  /** The client has used its share of this turn, or has its share of writes in flight. */
+  clientShare: 'wait',
+  /** The requests that wait for one of these reasons fill their memory. */
+  queueFull: 'tooManyRequests',
+  /** The write has waited for its client's share for a whole request timeout. */
+  queueTimeout: 'tooManyRequests',
+  /** Its turn has come, but the client does not read its responses. */
+  unreadResponses: 'tooManyRequests',
+
+  // Once it is decoded: `Admission.admit`.
+  /** NOSPACE is raised. It may have been disarmed through another member, so this one catches up first. */
+  alarmCheck: 'wait',
+  /** NOSPACE is still raised. The entry would be refused when applied, but would take space on a full disk. */
+  alarm: 'noSpace',
+  /** No quorum of voters has memory and disk space to spare, and the write adds something new. */
+  lowResources: 'noSpace',
+  /** The database would exceed `--quota-backend-bytes`. */
+  quota: 'noSpace',
+  /** This member's disk has no room, and the cluster cannot do without the member. */
+  disk: 'noSpace',
+
+  // When it is proposed: `admitProposal`, and then `proposer.ts`.
+  /** Too many committed entries wait to be applied. */
+  applyLag: 'tooManyRequests',
+  /** This member's unanswered writes are at their limit. */
+  writesInFlight: 'tooManyRequests',
+  /** The log entry would exceed `--max-request-bytes`. */
+  tooLarge: 'requestTooLarge',
+  /** The value store lags behind the log, so the write is held back until its next commit. */
+  storeLag: 'wait',
+} as const satisfies Record<string, ErrorName | 'wait'>;
+
+type Reason = keyof typeof reasons;
+export type RefusalReason = { [Name in Reason]: (typeof reasons)[Name] extends 'wait' ? never : Name }[Reason];
+
+/** Counts and logs waits and refusals. */
+export class Verdicts {
+  readonly #counts: Map<string, number>;
+  readonly #log: Logger;
+
+  constructor(counters: ServerCounters, log: Logger) {
+    this.#counts = counters.admissionVerdicts;
+    this.#log = log;
+  }
+
+  record(reason: Reason, client?: Usage): void {
+    this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + 1);
+    if (!this.#log.debugEnabled) return;
+    const message = reasons[reason] === 'wait' ? 'delayed a request' : 'refused a request';
+    this.#log.debug(message, { reason, client: client?.name });
+  }
+
+  /** Records a refusal, and returns the error for the client. */
+  refuse(reason: RefusalReason, client?: Usage): ErrorName {
+    this.record(reason, client);
+    return reasons[reason];
+  }
+}
+
+/**
+ * What a write does, unless it is a valid put or transaction of the KV service. An `update` may use the reserve that
+ * `resources/pressure.ts` keeps. As in etcd, the quota does not limit `auth`, and is checked even for an `invalid` request.
+ */
+export type WriteKind = 'new' | 'update' | 'auth' | 'invalid';
+
+export interface AdmissionParts {
+  readonly store: Pick<Store, 'index' | 'values'>;
+  readonly kv: { hasRoom(cost: number): boolean };
+  readonly alarms: { readonly noSpace: boolean };
+  readonly resources: Pick<ResourceMonitor, 'refusesGrowth' | 'outOfSpace'>;
+}
+
+export class Admission {
+  readonly #parts: AdmissionParts;
+
+  constructor(
+    parts: AdmissionParts,
+    readonly verdicts: Verdicts,
+  ) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Judges a write that may add `cost` bytes: see `apply/quota.ts`. Returns undefined to accept it, and otherwise the
+   * reason. After `alarmCheck`, the caller catches up with the leader and calls `afterAlarmCheck`.
+   */
+  admit(write: WriteKind, cost: number, client?: Usage): RefusalReason | undefined;
+  admit(write: WriteKind | RequestOp, cost: number, client?: Usage): RefusalReason | 'alarmCheck' | undefined;
+  admit(write: WriteKind | RequestOp, cost: number, client?: Usage): RefusalReason | 'alarmCheck' | undefined {
+    const reason = cost === 0 ? undefined : this.#reasonAgainst(write, cost);
+    if (reason !== undefined) this.verdicts.record(reason, client);
+    return reason;
+  }
+
+  /** Returns undefined if the write must be judged again. */
+  afterAlarmCheck(client?: Usage): ErrorName | undefined {
+    return this.#parts.alarms.noSpace ? this.verdicts.refuse('alarm', client) : undefined;
+  }
+
+  #reasonAgainst(write: WriteKind | RequestOp, cost: number): RefusalReason | 'alarmCheck' | undefined {
+    const { store, alarms, resources } = this.#parts;
+    if (write === 'invalid') return this.#checkQuota(cost);
+    if (write === 'auth') return resources.refusesGrowth(cost) ? 'lowResources' : undefined;
+    if (typeof write === 'string') {
+      if (resources.refusesGrowth(cost) && write === 'new') return 'lowResources';
+      return this.#checkQuota(cost) ?? this.#checkDisk(cost);
+    }
+    if (alarms.noSpace) return this.#checkQuota(cost) ?? 'alarmCheck';
+    if (resources.refusesGrowth(cost) && createsKey(write, store.index)) return 'lowResources';
+    return this.#checkQuota(cost) ?? this.#checkDisk(cost) ?? this.#checkCopies(write);
+  }
+
+  #checkQuota(cost: number): 'quota' | undefined {
+    if (this.#parts.kv.hasRoom(cost)) return undefined;
+    this.#parts.resources.outOfSpace('quota');
+    return 'quota';
+  }
+
+  #checkDisk(cost: number): 'disk' | undefined {
+    // The quota charges a key much more than its headers take.
+    if (this.#parts.store.values.space?.admits(Math.max(cost - keyOverheadBytes, 0) + 32) !== false) return undefined;
+    this.#parts.resources.outOfSpace('disk');
+    return 'disk';
+  }
+
+  /** The values that `ignore_value` stores again would have to wait in memory if they found no disk space. */
+  #checkCopies(write: RequestOp): 'disk' | undefined {
+    const { index, values } = this.#parts.store;
+    const bytes = copiedBytes(write, index);
+    // The disk counts each byte twice, for the log and for the values, and these are not in the log.
+    return bytes > 0 && values.space?.admits(bytes / 2) === false ? 'disk' : undefined;
+  }
+}
+
+/** Source: etcd `maxGapBetweenApplyAndCommitIndex`. */
+const applyGapMax = 5000;
+/** A client that holds less is admitted up to twice the limit. */
+const smallShareBytes = 64 << 10;
+
+const urgentFields: ReadonlySet<RequestField> = new Set([
+  requestField.leaseRevoke,
+  requestField.leaseCheckpoint,
+  requestField.alarm,
+  requestField.compaction,
+  requestField.clusterVersionSet,
+  requestField.clusterMemberAttrSet,
+  requestField.downgradeInfoSet,
+]);
+
+/**
+ * Returns where a proposal must be counted, or why it is refused. An overloaded member refuses at once what it could
+ * only let time out, and its memory stays bounded.
+ *
+ * At a limit, only clients that hold more than a small share are refused. Clients' leases are counted apart, and so are
+ * expiry, alarms, compactions and the members' own records, so no other load causes them to be refused.
+ */
+export function admitProposal(
+  writes: WritesInFlight,
+  field: RequestField,
+  applyGap: number,
+  client?: Usage,
+): InFlight | RefusalReason {
+  const { ordinary, leases, urgent, bytesMax } = writes;
+  if (field === requestField.leaseGrant || (field === requestField.leaseRevoke && client !== undefined))
+    return leases.bytes < bytesMax || isSmallShare(leases, bytesMax, client?.leaseBytes) ? leases : 'writesInFlight';
+  if (urgentFields.has(field)) return urgent.bytes < bytesMax ? urgent : 'writesInFlight';
+  if (applyGap <= applyGapMax && ordinary.bytes < writes.limitBytes) return ordinary;
+  // A login has no client yet, and bcrypt limits its rate.
+  if (isSmallShare(ordinary, bytesMax, field === requestField.authenticate ? 0 : client?.writeBytes)) return ordinary;
+  return applyGap > applyGapMax ? 'applyLag' : 'writesInFlight';
+}
+
+function isSmallShare(pool: InFlight, bytesMax: number, heldBytes = smallShareBytes): boolean {
+  return heldBytes < smallShareBytes && pool.bytes < 2 * bytesMax;
+}

@@ -9,7 +9,7 @@ import { tokensOf } from './credentials/auth-token.js';
 import type { EmbeddedMember } from './embed.js';
 import { defaultClientUrls, type EmbedOptions, readOptions } from './embed-options.js';
 import { startHost } from './host.js';
-import { type HostSettings, hostOptionsOf } from './host-options.js';
+import type { HostOptions } from './host-options.js';
 
 /** The placeholder peer URL of a standalone member. Nothing listens on it. */
 const somePeerUrl = 'http://localhost:2380';
@@ -24,7 +24,7 @@ export async function startEmbedded(
   const urls = listenClientUrls.split(',');
   const peerUrls = advertisePeerUrls.split(',');
   let lock: DataDirLock | undefined;
-  const settings: HostSettings = {
+  const settings: HostOptions = {
     member: {
       ...memberDefaults,
       usersByCertificate: options.tls?.requestCert === true,
@@ -61,7 +61,7 @@ export async function startEmbedded(
     isQuotaDefault: options.member?.quotaBytes === undefined,
     endpoints: { rules: { cors: ['*'], hostWhitelist: ['*'] }, extensiveMetrics: false, gateway: true, features: [] },
   };
-  const host = await startHost(hostOptionsOf(settings, log), log).catch((cause: unknown) => {
+  const host = await startHost(settings, log).catch((cause: unknown) => {
     lock?.release();
     throw cause;
   });

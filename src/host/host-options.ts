@@ -1,14 +1,44 @@
-/** Builds the options of a host, for both the program `quorate` and `startMember`. */
-import { Counters } from '../base/counters.js';
-import type { Logger } from '../base/logger.js';
-import { type DiskStorageOptions, diskStorage } from '../disk/disk-storage.js';
-import { repairDirectory } from '../disk/repair-directory.js';
-import { memoryStorage } from '../disk/storage.js';
-import { requestTimeoutMsOf } from '../member/options.js';
-import { type BootstrapOptions, bootstrapCluster } from './bootstrap/bootstrap.js';
-import type { HostOptions } from './host.js';
+/** The options of a host, as the program `quorate` and `startMember` give them. */
+import type { Tokens } from '../auth/tokens.js';
+import type { DiskStorageOptions } from '../disk/disk-storage.js';
+import type { MemberOptions } from '../member/options.js';
+import type { StreamTimeouts } from '../net/peers/peer-setup.js';
+import type { ServerOptions } from '../server/server.js';
+import type { HostBackup } from './backups.js';
+import type { BootstrapOptions } from './bootstrap/bootstrap.js';
+import type { Credentials } from './bootstrap/replacement/admin-client.js';
+import type { MemberUrls } from './logging/lifecycle-log.js';
+import type { MemberTls } from './ports.js';
 
-export interface HostSettings extends Omit<HostOptions, 'counters' | 'bootstrap' | 'openStorage' | 'openRepairs'> {
+export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' | 'bodyBytesMax'> {
+  readonly member: Omit<MemberOptions, 'memberId' | 'clusterId'>;
+  readonly urls: MemberUrls;
+  readonly tls: MemberTls;
+  /** The present memory limit. Without it, `member.memoryLimitBytes` holds throughout. */
+  readonly memoryLimitBytes?: (() => number) | undefined;
+  /** The bcrypt cost, from 4 to 31. Each increment doubles the time of a password check. */
+  readonly bcryptCost: number;
+  /** Default: simple tokens. */
+  readonly tokens?: Tokens | undefined;
+  /** Feature gate SetMemberLocalAddr: the address that connections to other members come from. */
+  readonly localAddress?: string | undefined;
+  readonly peerTimeouts?: StreamTimeouts;
+  readonly snapshotBytesPerSecond?: number | undefined;
+  /** No quota was configured. `member.quotaBytes` holds the default, which a cluster founded without a quota ignores. */
+  readonly isQuotaDefault?: boolean;
+  /** Called with the effective quota each time the server starts. */
+  quotaKnown?(bytes: number): void;
+  /** Other processes may listen on the same ports. */
+  readonly reusePort?: boolean;
+  /** If true, the member does not keep the process alive. */
+  readonly isBackground?: boolean;
+  /** Feature gate InitialCorruptCheck: a restarted member compares its data with the other members before it serves. */
+  readonly initialCorruptCheck?: boolean;
+  /** Continues as a single-member cluster, ignoring the membership in the log. */
+  readonly forceNewCluster?: boolean;
+  readonly backup?: HostBackup | undefined;
+  /** `--replace-lost-member`. With `rejoins`, a member that finds at its start that it was removed joins again too. */
+  readonly replacement?: { readonly credentials: Credentials; readonly rejoins: boolean } | undefined;
   /** Called only if the log contains no membership, or was just restored. */
   cluster(): Pick<BootstrapOptions, 'initialCluster' | 'token' | 'discovery' | 'state'>;
   /** The files in `urls.dataDir`. Undefined for a member in memory. */
@@ -17,40 +47,4 @@ export interface HostSettings extends Omit<HostOptions, 'counters' | 'bootstrap'
   lockDataDir?(): Promise<void>;
   /** Called before the files are opened, both at startup and after each repair. */
   beforeOpen?(): void;
-}
-
-export function hostOptionsOf(settings: HostSettings, log: Logger): HostOptions {
-  const { member, urls, disk, forceNewCluster = false } = settings;
-  const { name, learnersMax, servesV2, quotaBytes, memoryLimitBytes } = member;
-  const { dataDir: dir, advertisePeerUrls } = urls;
-  const requestTimeoutMs = requestTimeoutMsOf(member.electionMs);
-  const counters = new Counters();
-  return {
-    ...settings,
-    counters,
-    initialCluster: () => settings.cluster().initialCluster,
-    bootstrap: (context) =>
-      bootstrapCluster({
-        ...settings.cluster(),
-        name,
-        advertisePeerUrls,
-        learnersMax,
-        requestTimeoutMs,
-        log,
-        ...context,
-      }),
-    async openRepairs() {
-      if (disk === undefined) return undefined;
-      await settings.lockDataDir?.();
-      return repairDirectory({ ...disk, dir, isEnabled: member.autoRepair && !forceNewCluster, log });
-    },
-    async openStorage(identity) {
-      if (disk === undefined) return memoryStorage(await identity());
-      settings.beforeOpen?.();
-      return diskStorage(
-        { ...disk, dir, servesV2, quotaBytes, memoryLimitBytes, forceNewCluster, log, counters: counters.disk },
-        identity,
-      );
-    },
-  };
 }

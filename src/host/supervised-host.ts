@@ -3,95 +3,98 @@
  * the process and its ports stay up.
  */
 import { check } from '../base/check.js';
-import type { DiskCounters } from '../base/counters.js';
-import type { Logger } from '../base/logger.js';
 import { nodeIo } from '../disk/node-io.js';
 import { damageIn } from '../disk/repair-directory.js';
 import { stoppedFiles } from '../disk/scrub/stopped-files.js';
-import type { Identity } from '../disk/storage.js';
 import { bodiless, type Serve } from '../http/exchange.js';
 import { scrapeHandler } from '../http/metrics/scrape.js';
 import { repairFamilies, repairingPort, stoppedPeerPort } from '../http/repair.js';
-import type { Assembled } from '../member/assembly.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import type { Ending } from '../member/lifecycle/lifecycle.js';
-import { type SupervisedMachine, Supervisor } from '../member/lifecycle/supervisor.js';
-import type { MemberOptions } from '../member/options.js';
+import {
+  type Stored,
+  type SupervisedMachine,
+  type SupervisedMember,
+  Supervisor,
+} from '../member/lifecycle/supervisor.js';
 import type { PeerConnection } from '../member/repair/contacts.js';
 import type { RepairDirectory } from '../member/repair/directory.js';
 import type { Damage } from '../member/repair/status.js';
-import type { PeerEvents } from '../net/peers/peer-setup.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import type { Server } from '../server/server.js';
-import type { Host } from './host.js';
-import type { Ports } from './ports.js';
+import type { HostOptions } from './host-options.js';
+import type { HostParts } from './host-parts.js';
 import { failureOf } from './repair/damage-advice.js';
 import { rebuildFileIntake, rebuildIntake } from './repair/repair-intake.js';
+import type { RunningServer } from './running-server.js';
 
-/** One run of a server, from its creation until it stops or halts. */
-export interface Run {
+export interface Host {
+  /** The current server. A repair replaces it. */
   readonly server: Server;
-  serveClients(): void;
-  /** Closes a halted server's files and peer connections. The ports stay open. */
-  release(): Promise<void>;
-  /** Shuts down gracefully and closes the ports. */
-  stop(handsOver: boolean): Promise<void>;
+  /** The configured client URLs, with the ports that the system chose. */
+  readonly clientUrls: readonly string[];
+  /**
+   * Resolves once the member has published itself and is serving, or if it leaves the cluster first. Rejects if its
+   * data must not be served.
+   */
+  readonly ready: Promise<void>;
+  /**
+   * Resolves when the member has stopped because it was removed from its cluster. Rejects with an `Unservable` if its
+   * data must not be served.
+   */
+  readonly left: Promise<void>;
+  stop(): Promise<void>;
 }
 
-export interface SupervisedHostParts {
-  readonly directory: RepairDirectory | undefined;
-  readonly ports: Ports;
-  readonly log: Logger;
-  readonly counters: DiskCounters;
-  readonly member: Pick<MemberOptions, 'heartbeatMs' | 'electionMs' | 'autoRepair'>;
-  readonly isForced: boolean;
-  readonly isBackground: boolean;
-  transport(identity: Identity, events: PeerEvents): PeerTransport;
-  open(link: LifecycleLink): Promise<Run>;
-  /** Closes the resources shared by all runs. `Run.stop` closes them too. */
-  close(): Promise<void>;
+export interface StartSteps {
+  open(link: LifecycleLink): Promise<RunningServer>;
+  /** Moves the member's data to `path`, and reads the directory that is left. */
+  quarantine(): { readonly path: string; readonly directory: RepairDirectory | undefined };
 }
 
-/** Resolves when a server runs or the member has halted. Rejects if it cannot start. */
-export async function superviseHost(parts: SupervisedHostParts): Promise<Host> {
-  const machine = new HostMachine(parts);
-  await machine.begun.promise;
-  return {
-    get server() {
-      return machine.server;
-    },
-    clientUrls: parts.ports.clientUrls,
-    ready: machine.ready.promise,
-    left: machine.left.promise,
-    stop() {
-      machine.supervisor.report({ kind: 'end', ending: { why: 'asked' } });
-      return machine.stopped.promise;
-    },
-  };
-}
-
-class HostMachine implements SupervisedMachine {
-  readonly supervisor: Supervisor;
-  readonly begun = deferred();
-  readonly ready = deferred();
-  readonly left = deferred();
-  readonly stopped = deferred();
-  readonly #parts: SupervisedHostParts;
+export class SupervisedHost implements Host, SupervisedMachine {
+  readonly #supervisor: Supervisor;
+  readonly #begun = deferred();
+  readonly #ready = deferred();
+  readonly #left = deferred();
+  readonly #stopped = deferred();
+  /** Resolves when a server runs or the member has halted. Rejects if it cannot start. */
+  readonly begun = this.#begun.promise;
+  readonly ready = this.#ready.promise;
+  readonly left = this.#left.promise;
+  readonly clientUrls: readonly string[];
+  readonly #autoRepair: boolean;
+  readonly #parts: HostParts;
+  readonly #steps: StartSteps;
   readonly #ticker: NodeJS.Timeout;
   readonly #peerPort: Serve;
-  #run: Run | undefined;
+  readonly #stopping = new AbortController();
+  #run: RunningServer | undefined;
   #peers: PeerTransport | undefined;
   #clients: 'unserved' | 'served' | 'turnedAway' = 'unserved';
 
-  constructor(parts: SupervisedHostParts) {
-    const { directory, log, member } = parts;
+  constructor(options: HostOptions, parts: HostParts, directory: RepairDirectory | undefined, steps: StartSteps) {
+    const { heartbeatMs, electionMs, autoRepair } = options.member;
+    this.clientUrls = parts.ports.clientUrls;
+    this.#autoRepair = autoRepair;
     this.#parts = parts;
-    const stored = directory && { directory, files: stoppedFiles(nodeIo, directory.options, this.#fail) };
-    this.supervisor = new Supervisor({ machine: this, stored, log, electionMs: member.electionMs });
-    this.#peerPort = stoppedPeerPort(this.supervisor);
-    this.#ticker = setInterval(() => this.#attempt(() => this.supervisor.tick()), member.heartbeatMs);
-    if (parts.isBackground) this.#ticker.unref();
-    this.supervisor.start(parts.isForced);
+    this.#steps = steps;
+    const replaces = options.replacement && (options.replacement.rejoins ? 'lostOrRemoved' : 'lost');
+    const stored = this.#storedIn(directory);
+    this.#supervisor = new Supervisor({ machine: this, stored, log: parts.log, electionMs, replaces });
+    this.#peerPort = stoppedPeerPort(this.#supervisor);
+    this.#ticker = setInterval(() => this.#attempt(() => this.#supervisor.tick()), heartbeatMs);
+    if (options.isBackground === true) this.#ticker.unref();
+    this.#supervisor.start(options.forceNewCluster === true);
+  }
+
+  #storedIn(directory: RepairDirectory | undefined): Stored | undefined {
+    return directory && { directory, files: stoppedFiles(nodeIo, directory.options, this.#fail) };
+  }
+
+  stop(): Promise<void> {
+    this.#supervisor.report({ kind: 'end', ending: { why: 'asked' } });
+    return this.#stopped.promise;
   }
 
   get server(): Server {
@@ -99,7 +102,7 @@ class HostMachine implements SupervisedMachine {
     return this.#run.server;
   }
 
-  get assembled(): Assembled | undefined {
+  get member(): SupervisedMember | undefined {
     return this.#run?.server.assembled;
   }
 
@@ -108,23 +111,23 @@ class HostMachine implements SupervisedMachine {
   }
 
   damageOf(cause: unknown): Damage | undefined {
-    const { directory } = this.#parts;
+    const { directory } = this.#supervisor;
     return directory && damageIn(cause, directory);
   }
 
   open(done: (failure?: { readonly cause: unknown }) => void): void {
-    const { ports, directory } = this.#parts;
-    const opened = (run: Run) => {
+    const { ports } = this.#parts;
+    const opened = (run: RunningServer) => {
       this.#run = run;
       // Resume a repair that a crash interrupted.
-      if (directory?.progress.isActive === true) this.standBy();
+      if (this.#supervisor.directory?.progress.isActive === true) this.standBy();
       if (this.#clients === 'unserved') ports.serveMetrics(run.server.http.metrics);
       run.server.start();
-      this.begun.resolve();
+      this.#begun.resolve();
       done();
     };
-    this.#parts
-      .open(this.supervisor)
+    this.#steps
+      .open(this.#supervisor)
       .then(opened, (cause: unknown) => done({ cause }))
       .catch(this.#fail);
   }
@@ -132,29 +135,49 @@ class HostMachine implements SupervisedMachine {
   serveClients(): void {
     this.#clients = 'served';
     this.#run?.serveClients();
-    this.ready.resolve();
+    this.#ready.resolve();
+  }
+
+  /** A member that has replaced itself is a learner. It has applied its publication, so it has caught up. */
+  promote(): void {
+    // Read once, because there is no server during a repair.
+    const { member, members } = this.server.assembled;
+    const current = () => ({ id: member.clusterId, members: members.list() });
+    this.#parts.replacement?.promote(member.memberId, current, this.#stopping.signal).catch(this.#fail);
+  }
+
+  quarantine(wasRemoved: boolean, done: (stored: Stored | undefined) => void): void {
+    this.#attempt(() => {
+      const { path, directory } = this.#steps.quarantine();
+      const text = 'this member was removed from its cluster; its data is quarantined, and it is rejoining';
+      if (wasRemoved) this.#parts.log.warn(text, { path });
+      done(this.#storedIn(directory));
+    });
   }
 
   standBy(): void {
-    const { ports, directory } = this.#parts;
+    const { ports } = this.#parts;
     if (this.#clients === 'turnedAway') return;
     this.#clients = 'turnedAway';
-    const describe = () => this.supervisor.describe();
-    const families = () => repairFamilies({ counts: directory?.progress.counts, status: describe().repair });
+    const describe = () => this.#supervisor.describe();
+    const families = () =>
+      repairFamilies({ counts: this.#supervisor.directory?.progress.counts, status: describe().repair });
     const ownMetrics = bodiless(scrapeHandler(families, undefined));
     const serve = repairingPort(describe, (exchange) => (this.#run?.server.http.metrics ?? ownMetrics)(exchange));
     ports.serveMetrics(serve);
     ports.standBy(serve);
-    this.begun.resolve();
+    this.#begun.resolve();
   }
 
   connect(): PeerConnection {
-    const { directory, counters, ports } = this.#parts;
+    const { directory } = this.#supervisor;
+    const { ports } = this.#parts;
+    const counters = this.#parts.counters.disk;
     check(directory?.identity !== undefined, 'a member with peers has a stored identity');
-    const transport = this.#parts.transport(directory.identity, {
-      received: (message) => this.#attempt(() => this.supervisor.received(message)),
+    const transport = this.#parts.connect(directory.identity, {
+      received: (message) => this.#attempt(() => this.#supervisor.received(message)),
       unreachable() {},
-      removedByPeer: () => this.supervisor.report({ kind: 'end', ending: { why: 'removed' } }),
+      removedByPeer: () => this.#supervisor.report({ kind: 'end', ending: { why: 'removed' } }),
       receiveDatabase: (index, transfer) => rebuildIntake({ io: nodeIo, directory, counters }, index, transfer),
       receiveFiles: () => rebuildFileIntake({ io: nodeIo, directory, counters }),
       isRemoved: () => false,
@@ -181,15 +204,17 @@ class HostMachine implements SupervisedMachine {
       .catch(this.#fail);
   }
 
-  stop(ending: Ending): void {
-    const { directory, member, ports } = this.#parts;
-    const failure = failureOf(ending, { directory, autoRepair: member.autoRepair, hasServer: this.#run !== undefined });
+  end(ending: Ending): void {
+    const { directory } = this.#supervisor;
+    const { ports } = this.#parts;
+    const failure = failureOf(ending, { directory, autoRepair: this.#autoRepair, hasServer: this.#run !== undefined });
+    this.#stopping.abort();
     clearInterval(this.#ticker);
     // If the data must not be served, all sockets are closed before this returns, so that no further call is answered.
     if (failure !== undefined) void ports.close();
     const settle = () => {
       // `left` does not settle when the caller stops the member.
-      for (const each of ending.why === 'asked' ? [] : [this.begun, this.ready, this.left]) {
+      for (const each of ending.why === 'asked' ? [] : [this.#begun, this.#ready, this.#left]) {
         if (failure === undefined) each.resolve();
         else each.reject(failure);
       }
@@ -198,7 +223,7 @@ class HostMachine implements SupervisedMachine {
       .then(() => this.#peers?.stop())
       .then(() => this.#run?.stop(ending.why === 'asked') ?? this.#parts.close())
       .finally(settle)
-      .then(this.stopped.resolve, this.stopped.reject);
+      .then(this.#stopped.resolve, this.#stopped.reject);
   }
 
   /** Runs a repair step. A disk failure stops the member, but must not crash a program that embeds it. */
@@ -210,7 +235,7 @@ class HostMachine implements SupervisedMachine {
     }
   }
 
-  readonly #fail = (cause: unknown): void => this.supervisor.failed(cause);
+  readonly #fail = (cause: unknown): void => this.#supervisor.failed(cause);
 }
 
 function deferred() {

@@ -19,6 +19,7 @@ export class KnownLeader {
   /** When this member last heard of an election that the leader had asked for. */
   transferMs = Number.NEGATIVE_INFINITY;
   #openTerm = 0;
+  #onNone: (() => void) | undefined;
 
   constructor(own: MemberId) {
     this.#own = own;
@@ -29,6 +30,13 @@ export class KnownLeader {
     this.sinceMs = nowMs;
     this.isOwn = id === this.#own;
     if (this.isOwn) this.electedMs = nowMs;
+    if (id === noMember) this.#onNone?.();
+  }
+
+  /** Calls `listener` whenever the leader is lost, and now if there is none. It replaces an earlier listener. */
+  whenNone(listener: () => void): void {
+    this.#onNone = listener;
+    if (this.id === noMember) listener();
   }
 
   /** Called when this member has applied the first entry of the term that it leads. */

@@ -18,6 +18,7 @@ import { Recorder } from '../http/ui-api/recorder.js';
 import { SlowRequests } from '../http/ui-api/slow-requests.js';
 import { type Assembled, type AssemblyParts, assemble } from '../member/assembly.js';
 import type { MemberOptions } from '../member/options.js';
+import type { Store } from '../mvcc/store.js';
 import type { AuditSink } from '../rpc/clients/audit-log.js';
 import { learnerServices } from '../rpc/learner.js';
 import { logRequestStats } from '../rpc/request-stats.js';
@@ -193,14 +194,35 @@ export class Server {
     return isApplying || restoring.wantsStep || (this.services.shares.hasWork && !restoring.active) ? 0 : restMs;
   }
 
+  /** Undefined while a snapshot replaces the store, and after a halt. */
+  get usableStore(): Store | undefined {
+    const { restoring, boundary, store } = this.assembled;
+    return restoring.active || boundary.isHalted ? undefined : store;
+  }
+
   /** Compares this member's history with the other members' before it serves. `fault` is the reason if it must not. */
   compareAtStart(compared: (fault: string | undefined) => void): void {
-    this.services.corruption.checkAtStart(compared);
+    this.#untilHalt(compared, () => this.services.corruption.checkAtStart(compared));
+  }
+
+  /** The first step of a stop: ends the HTTP streams. Calls `leaderless` once no leader is known. */
+  drain(leaderless: () => void): void {
+    this.gateway.drain();
+    this.assembled.v2.watchers.stop();
+    this.assembled.member.loop.leader.whenNone(leaderless);
   }
 
   /** Transfers leadership if this member has it and another one can take it. */
   handOver(done: () => void): void {
-    this.assembled.transfer.beforeStop(done);
+    this.#untilHalt(done, () => this.assembled.transfer.beforeStop(done));
+  }
+
+  /** Begins work that ends with `done`. A halted server finishes nothing, so a halt calls `done` too. */
+  #untilHalt(done: (fault?: undefined) => void, begin: () => void): void {
+    const { boundary } = this.assembled;
+    if (boundary.isHalted) return done();
+    boundary.listeners.add(done);
+    begin();
   }
 
   /** Refuses all requests from now on, including those that are waiting. */
@@ -213,7 +235,8 @@ export class Server {
 
   /** Call this after `stop`. It commits the applied state, so that the next start need not apply entries again. */
   finish(finished: () => void): void {
-    this.assembled.committer.finish(finished);
+    if (this.assembled.boundary.isHalted) finished();
+    else this.assembled.committer.finish(finished);
   }
 
   /** How calls are counted, limited and logged, over gRPC and through the JSON gateway. */

@@ -33,18 +33,14 @@ import { pollPeers } from './peer-poll.js';
 import { answerAsEmpty, type EarlyPorts, stateOf } from './peer-states.js';
 import type { JoinResult, Replacement } from './replacement/replacement.js';
 
-/** What the host contributes to `BootstrapOptions`. */
-export interface BootstrapContext {
+export interface BootstrapOptions extends Local {
   /** Used to dial members with `https` URLs. */
   readonly dialing: SecureDialing;
   readonly ports: EarlyPorts;
   /** The identity in the log, if an earlier start created a log that is still empty. */
   readonly logged: Identity | undefined;
   /** Replaces a member that has lost its data. If unset, such a member is refused. */
-  readonly replacement?: Replacement;
-}
-
-export interface BootstrapOptions extends Local, BootstrapContext {
+  readonly replacement?: Replacement | undefined;
   /** Finds the initial cluster. `initialCluster` is then ignored. */
   readonly discovery?: Discovery | undefined;
   readonly state: 'new' | 'existing';

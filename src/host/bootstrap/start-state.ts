@@ -12,6 +12,7 @@ import { initialMembers } from '../../cluster/initial.js';
 import type { Member as ClusterMember } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Identity, Storage } from '../../disk/storage.js';
+import { LogOfAnother } from '../../member/lifecycle/supervisor.js';
 import { isFromBackup, type RecoveredLog } from '../../member/log/recovered-log.js';
 import { forceSingleMember } from '../../member/membership/force-new.js';
 import { loadMembers } from '../../member/membership/recorded-members.js';
@@ -35,7 +36,9 @@ export interface StartStateParts {
   readonly forceNewCluster: boolean;
   readonly dialing: SecureDialing;
   readonly peerUrls: readonly string[];
-  readonly initialCluster: (() => string) | undefined;
+  /** `--replace-lost-member`, with which a member's ID can change from one start to the next. */
+  readonly isReplacing: boolean;
+  readonly initialCluster: () => string;
   /** Undefined for an in-memory member. */
   readonly directory: RepairDirectory | undefined;
   /** Determines this member's identity and its peers. Called only if the log does not contain them. */
@@ -49,11 +52,11 @@ export async function startStateOf(storage: Storage, parts: StartStateParts): Pr
     if (parts.forceNewCluster)
       parts.log.warn('--force-new-cluster found no data, so the cluster starts empty', { 'data-dir': parts.dataDir });
     const found = await parts.bootstrap();
-    refuseAnothersLog(storage.identity, found, parts.dataDir);
+    refuseAnothersLog(storage.identity, found, parts);
     return { recovered, founders: () => found.founders, known: found.members };
   }
   if (isFromBackup(recovered)) {
-    const named = initialMembers(parts.initialCluster?.() ?? '', '');
+    const named = initialMembers(parts.initialCluster(), '');
     await refuseLoneRestore(storage, parts.dialing, { members: named.ok ? named.value : [], ownUrls: parts.peerUrls });
   }
   const alone = { founders: () => [], known: [] };
@@ -69,9 +72,12 @@ export function isEmpty({ hardState, snapshot }: RecoveredLog): boolean {
 }
 
 /** Rejects an empty log from an earlier start that was created for a member other than the configured one. */
-function refuseAnothersLog({ memberId }: Identity, { members }: Bootstrap, dataDir: string): void {
-  if (members.some(({ id }) => id === memberId)) return;
-  throw new Error(
+function refuseAnothersLog(logged: Identity, { identity, members }: Bootstrap, parts: StartStateParts): void {
+  const { memberId, clusterId } = logged;
+  const { dataDir, isReplacing } = parts;
+  const isSame = memberId === identity.memberId && clusterId === identity.clusterId;
+  if (isReplacing ? isSame : members.some(({ id }) => id === memberId)) return;
+  throw new LogOfAnother(
     `the log in ${dataDir} is empty and was created for member ${idToHex(memberId)}, which is not among the ` +
       'configured initial members: start it as before, or remove the data directory',
   );

@@ -76,3 +76,28 @@ test('a conflict outlasts a restart, until a leader or a person ends it', () => 
   equal(started({ conflict }).after({ kind: 'historyConfirmed' }), 'starting');
   equal(started({ conflict, isForced: true }).finds(), 'starting');
 });
+
+test('data is set aside only if the flags allow it, and only before the process has served', () => {
+  const removed = { kind: 'end', ending: { why: 'removed' } } as const;
+  const ofAnother = { kind: 'logOfAnother', cause: 'another log' } as const;
+  equal(started().after(removed), 'stopping');
+  equal(started().after(ofAnother), 'stopping');
+  equal(started({}, { replaces: 'lost' }).after(removed), 'stopping');
+  equal(started({}, { replaces: 'lost' }).after(ofAnother), 'replacing');
+  equal(started({}, { replaces: 'lostOrRemoved' }).after(removed), 'replacing');
+  equal(started({}, { replaces: 'lostOrRemoved', hasServed: true }).after(removed), 'stopping');
+  equal(started({ damage }, { replaces: 'lostOrRemoved' }).after(removed), 'stopping');
+  equal(started({ conflict }, { replaces: 'lostOrRemoved' }).after(removed), 'stopping');
+});
+
+test('a member that is being replaced starts again, unless it is asked to stop', () => {
+  const removed = { kind: 'end', ending: { why: 'removed' } } as const;
+  for (const [last, state] of [
+    [{ kind: 'quarantined' }, 'starting'],
+    [{ kind: 'end', ending: { why: 'asked' } }, 'stopping'],
+  ] as const) {
+    const { after } = started({}, { replaces: 'lostOrRemoved' });
+    for (const event of [removed, removed, { kind: 'conflict', conflict }] as const) equal(after(event), 'replacing');
+    equal(after(last), state);
+  }
+});

@@ -14,7 +14,13 @@
  *          +--------- rebuilding ------+          any state ---> stopping
  *             rebuilt
  *
- * Invariant: files are changed only in `rebuilding`, and the only way there is through `halted`.
+ * With `--replace-lost-member`, a member whose data belongs to a former member of the cluster sets it aside. Its next
+ * `open` finds no data, and joins under a new ID:
+ *
+ *         starting --- removed, or the empty log of another ID ---> replacing --- quarantined ---> starting
+ *
+ * Invariant: files are changed only in `rebuilding`, which is reached through `halted`, and in `replacing`, which is
+ * reached only before the process has served.
  */
 import type { Conflict } from '../repair/history.js';
 import type { Damage } from '../repair/status.js';
@@ -87,6 +93,7 @@ export type Lifecycle =
   | Rebuilding
   /** Halted until a person decides, because its committed history contradicts a peer's. */
   | { readonly state: 'diverged'; readonly conflict: Conflict }
+  | { readonly state: 'replacing' }
   | { readonly state: 'stopping' };
 
 export type Ending =
@@ -113,6 +120,9 @@ export type LifecycleEvent =
   | { readonly kind: 'rebuilt' | 'disproven' | 'unhelped' }
   | { readonly kind: 'conflict'; readonly conflict: Conflict }
   | { readonly kind: 'historyConfirmed' }
+  /** The server could not be started, because its empty log was created for another member. */
+  | { readonly kind: 'logOfAnother'; readonly cause: unknown }
+  | { readonly kind: 'quarantined' }
   | { readonly kind: 'end'; readonly ending: Ending };
 
 export type Effect =
@@ -135,6 +145,10 @@ export type Effect =
   /** Records the conflict, raises CORRUPT, and keeps comparing histories. */
   | { readonly do: 'alarm'; readonly conflict: Conflict }
   | { readonly do: 'forgetConflict' }
+  /** Sets the log and the values aside. */
+  | { readonly do: 'quarantine'; readonly wasRemoved: boolean }
+  /** Makes this member a voter if it is a learner. */
+  | { readonly do: 'promote' }
   | { readonly do: 'stop'; readonly ending: Ending };
 
 export interface Facts {
@@ -144,6 +158,10 @@ export interface Facts {
   readonly isEnabled: boolean;
   /** Whether the data directory says who this member and its peers are. */
   readonly knowsPeers: boolean;
+  /** `--replace-lost-member`, without or with `--rejoin-after-removal`. */
+  readonly replaces?: 'lost' | 'lostOrRemoved' | undefined;
+  /** Whether this process has ever served clients. */
+  readonly hasServed?: boolean;
 }
 
 export type Transition = readonly [next: Lifecycle, ...effects: Effect[]];
@@ -177,12 +195,16 @@ export function firstTransition({ damage, conflict, isForced }: Recorded, facts:
 }
 
 export function transition(now: Lifecycle, event: LifecycleEvent, facts: Facts): Transition {
-  if (event.kind === 'end' && now.state !== 'stopping') return stopping(event.ending);
-  if (event.kind === 'conflict' && now.state !== 'diverged' && now.state !== 'stopping')
-    return diverging(event.conflict, facts);
+  if (now.state === 'starting' && isReplaced(now, event, facts))
+    return [{ state: 'replacing' }, halt, close, { do: 'quarantine', wasRemoved: event.kind === 'end' }];
+  if (now.state !== 'stopping' && now.state !== 'replacing') {
+    if (event.kind === 'end') return stopping(event.ending);
+    if (event.kind === 'logOfAnother') return stopping({ why: 'failed', cause: event.cause });
+    if (event.kind === 'conflict' && now.state !== 'diverged') return diverging(event.conflict, facts);
+  }
   switch (now.state) {
     case 'starting':
-      return whileRunning(now, event, facts) ?? whileStarting(now, event);
+      return whileRunning(now, event, facts) ?? whileStarting(now, event, facts);
     case 'serving':
       return whileRunning(now, event, facts) ?? whileServing(now, event, facts);
     case 'halted':
@@ -191,9 +213,23 @@ export function transition(now: Lifecycle, event: LifecycleEvent, facts: Facts):
       return whileRebuilding(now, event, facts);
     case 'diverged':
       return event.kind === 'historyConfirmed' ? [{ state: 'starting' }, close, { do: 'forgetConflict' }, open] : [now];
+    case 'replacing':
+      return whileReplacing(now, event);
     case 'stopping':
       return [now];
   }
+}
+
+/** A member that is removed while it serves just stops, because the operator wants it gone. */
+function isReplaced(now: Starting, event: LifecycleEvent, { replaces, hasServed }: Facts): boolean {
+  if (replaces === undefined || hasServed === true || now.isPublished === true) return false;
+  if (event.kind === 'end') return event.ending.why === 'removed' && replaces === 'lostOrRemoved';
+  return event.kind === 'logOfAnother';
+}
+
+function whileReplacing(now: Lifecycle, event: LifecycleEvent): Transition {
+  if (event.kind === 'quarantined') return [{ state: 'starting' }, open];
+  return event.kind === 'end' && event.ending.why !== 'removed' ? stopping(event.ending) : [now];
 }
 
 function diverging(conflict: Conflict, { knowsPeers }: Facts): Transition {
@@ -224,11 +260,12 @@ function whileRunning(now: Starting | Serving, event: LifecycleEvent, facts: Fac
   return [{ state: 'starting', latent: now.latent }, halt, abstain, close, open];
 }
 
-function whileStarting(now: Starting, { kind }: LifecycleEvent): Transition {
+function whileStarting(now: Starting, { kind }: LifecycleEvent, { replaces, hasServed }: Facts): Transition {
   const isPublished = now.isPublished === true || kind === 'published';
   if (now.isSuspect === true && kind !== 'hashMatched') return [{ ...now, isPublished }];
   if (!isPublished) return now.isSuspect === true ? [{ ...now, isSuspect: false }, { do: 'vote' }] : [now];
-  return [{ state: 'serving', latent: now.latent, unproven: now.unproven }, { do: 'serve' }];
+  const promote = replaces !== undefined && hasServed !== true ? [{ do: 'promote' } as const] : [];
+  return [{ state: 'serving', latent: now.latent, unproven: now.unproven }, { do: 'serve' }, ...promote];
 }
 
 function whileServing(now: Serving, { kind }: LifecycleEvent, facts: Facts): Transition {

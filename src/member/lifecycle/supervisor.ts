@@ -5,17 +5,17 @@
 import { check } from '../../base/check.js';
 import type { Logger } from '../../base/logger.js';
 import type { Message } from '../../wire/raftpb/types.js';
-import type { Assembled } from '../assembly.js';
 import { ConflictAlarm } from '../repair/conflict-alarm.js';
 import { Contacts, type PeerConnection } from '../repair/contacts.js';
 import type { RepairDirectory } from '../repair/directory.js';
 import { type Examination, examine, type StoppedFiles } from '../repair/examination.js';
 import type { planRepair } from '../repair/plan.js';
 import { Rebuild } from '../repair/rebuild.js';
+import type { Repair } from '../repair/repair.js';
 import type { RevisionRange, Revisions } from '../repair/revisions.js';
 import { type Damage, type RepairStatus, waitingStatus } from '../repair/status.js';
 import { type RepairReport, stoppedReport } from '../repair/survey.js';
-import type { LifecycleLink } from './boundary.js';
+import type { Boundary, LifecycleLink } from './boundary.js';
 import {
   type Effect,
   type Ending,
@@ -27,9 +27,22 @@ import {
   transition,
 } from './lifecycle.js';
 
+export interface SupervisedMember {
+  readonly boundary: Boundary;
+  readonly repair: Repair;
+}
+
+export interface Stored {
+  readonly directory: RepairDirectory;
+  readonly files: StoppedFiles;
+}
+
+/** An earlier start has created a log for another member than this one now is. The log has no entries. */
+export class LogOfAnother extends Error {}
+
 export interface SupervisedMachine {
   /** The member of the server, from its assembly until `close`. */
-  readonly assembled: Pick<Assembled, 'boundary' | 'repair'> | undefined;
+  readonly member: SupervisedMember | undefined;
   nowMs(): number;
   damageOf(cause: unknown): Damage | undefined;
   /** Opens the files and starts a server. After a failure, nothing is left open. */
@@ -41,13 +54,18 @@ export interface SupervisedMachine {
   connect(): PeerConnection;
   /** Closes the halted server or that connection, if there is one. */
   close(done: () => void): void;
-  stop(ending: Ending): void;
+  /** Sets the log and the values aside. `stored` is the directory without them. */
+  quarantine(wasRemoved: boolean, done: (stored: Stored | undefined) => void): void;
+  /** Asks the cluster to make this member a voter, if it is a learner. */
+  promote(): void;
+  end(ending: Ending): void;
 }
 
 export interface SupervisorParts {
   readonly machine: SupervisedMachine;
   /** Undefined for a member in memory. */
-  readonly stored: { readonly directory: RepairDirectory; readonly files: StoppedFiles } | undefined;
+  readonly stored: Stored | undefined;
+  readonly replaces?: Facts['replaces'];
   readonly log: Logger;
   readonly electionMs: number;
   /** The simulator replaces the decisions, to watch them and to plant mistakes. */
@@ -55,8 +73,9 @@ export interface SupervisorParts {
 }
 
 export class Supervisor implements LifecycleLink {
-  readonly directory: RepairDirectory | undefined;
   readonly #parts: SupervisorParts;
+  #files: Stored | undefined;
+  #hasServed = false;
   #lifecycle: Lifecycle = { state: 'starting' };
   #effects: Effect[] = [];
   #isBusy = false;
@@ -66,7 +85,11 @@ export class Supervisor implements LifecycleLink {
 
   constructor(parts: SupervisorParts) {
     this.#parts = parts;
-    this.directory = parts.stored?.directory;
+    this.#files = parts.stored;
+  }
+
+  get directory(): RepairDirectory | undefined {
+    return this.#files?.directory;
   }
 
   get lifecycle(): Lifecycle {
@@ -85,7 +108,7 @@ export class Supervisor implements LifecycleLink {
 
   /** An effect or a task has thrown, and will not end. */
   failed(cause: unknown): void {
-    this.#parts.machine.assembled?.boundary.halt();
+    this.#parts.machine.member?.boundary.halt();
     this.#isBusy = false;
     this.report({ kind: 'end', ending: { why: 'failed', cause } });
   }
@@ -106,9 +129,9 @@ export class Supervisor implements LifecycleLink {
 
   /** What the member says about itself while it serves no clients. */
   describe(): RepairReport {
-    const { assembled } = this.#parts.machine;
-    const isRunning = assembled !== undefined && !assembled.boundary.isHalted;
-    const report = isRunning ? assembled.repair.describe() : stoppedReport(this.directory?.identity);
+    const { member } = this.#parts.machine;
+    const isRunning = member !== undefined && !member.boundary.isHalted;
+    const report = isRunning ? member.repair.describe() : stoppedReport(this.directory?.identity);
     const now = this.#lifecycle;
     const isProven = now.state === 'rebuilding' && this.#examination?.damage?.isReadError !== true;
     const revision = now.state === 'diverged' ? now.conflict.mark.revision : report.revision;
@@ -139,9 +162,10 @@ export class Supervisor implements LifecycleLink {
   }
 
   #facts(): Facts {
-    const { machine, electionMs } = this.#parts;
+    const { machine, electionMs, replaces } = this.#parts;
     const { options, knowsPeers = false } = this.directory ?? {};
-    return { nowMs: machine.nowMs(), electionMs, isEnabled: options?.isEnabled === true, knowsPeers };
+    const isEnabled = options?.isEnabled === true;
+    return { nowMs: machine.nowMs(), electionMs, isEnabled, knowsPeers, replaces, hasServed: this.#hasServed };
   }
 
   #enter([next, ...effects]: Transition): void {
@@ -155,7 +179,7 @@ export class Supervisor implements LifecycleLink {
       this.#log(before, next);
     }
     // This cannot wait for its turn.
-    if (effects[0]?.do === 'halt') this.#parts.machine.assembled?.boundary.halt();
+    if (effects[0]?.do === 'halt') this.#parts.machine.member?.boundary.halt();
     this.#effects.push(...effects);
     this.#work();
   }
@@ -193,23 +217,32 @@ export class Supervisor implements LifecycleLink {
           this.#examination = examination;
           done({ kind: 'examined', damage: examination.damage });
         });
+      case 'quarantine':
+        return machine.quarantine(effect.wasRemoved, (stored) => {
+          this.#files = stored;
+          done({ kind: 'quarantined' });
+        });
+      case 'promote':
+        machine.promote();
+        break;
       case 'serve':
-        machine.assembled?.repair.finish();
+        this.#hasServed = true;
+        machine.member?.repair.finish();
         machine.serveClients();
         break;
       case 'halt':
-        machine.assembled?.boundary.halt();
-        if (this.#lifecycle.state !== 'stopping') machine.standBy();
+        machine.member?.boundary.halt();
+        if (this.#lifecycle.state !== 'stopping' && this.#lifecycle.state !== 'replacing') machine.standBy();
         break;
       case 'vote':
-        machine.assembled?.repair.catchUp();
+        machine.member?.repair.catchUp();
         break;
       case 'askToBeSpared':
-        machine.assembled?.repair.askToBeSpared();
+        machine.member?.repair.askToBeSpared();
         break;
       case 'abstain':
         this.#stored.directory.abstain(effect.damage);
-        machine.assembled?.repair.catchUp();
+        machine.member?.repair.catchUp();
         machine.standBy();
         break;
       case 'rebuild':
@@ -223,7 +256,7 @@ export class Supervisor implements LifecycleLink {
         this.#stored.directory.forgetConflict();
         break;
       case 'stop':
-        machine.stop(effect.ending);
+        machine.end(effect.ending);
     }
     done();
   }
@@ -235,14 +268,15 @@ export class Supervisor implements LifecycleLink {
     this.directory?.finishReplacement();
     this.#parts.machine.open((failure) => {
       if (failure === undefined) return done();
+      if (failure.cause instanceof LogOfAnother) return done({ kind: 'logOfAnother', cause: failure.cause });
       const damage = this.damageOf(failure.cause);
       done(damage ? { kind: 'openFailed', damage } : { kind: 'end', ending: { why: 'failed', ...failure } });
     });
   }
 
   get #stored() {
-    check(this.#parts.stored !== undefined, 'a member in memory only starts, serves and stops');
-    return this.#parts.stored;
+    check(this.#files !== undefined, 'a member in memory only starts, serves and stops');
+    return this.#files;
   }
 
   #taskParts() {

@@ -145,6 +145,7 @@ export class Operator {
 
   #remove(ID: MemberId): void {
     this.#removalMs = this.#cluster.nowMs;
+    this.#cluster.removals.add(ID);
     this.#ask('Cluster/MemberRemove', MemberRemoveRequestSchema, { ID }, () => this.counts.removed++);
   }
 

@@ -12,7 +12,7 @@ import type { Storage } from '../../disk/storage.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import type { FileIntake } from '../../disk/transfer/incoming-files.js';
 import { reportingFileIntake, reportingIntake } from '../../host/repair/repair-intake.js';
-import { startScrub } from '../../host/repair/scrubbing.js';
+import { closeStorage, watchStorage } from '../../host/server-storage.js';
 import type { Assembled } from '../../member/assembly.js';
 import type { LifecycleLink } from '../../member/lifecycle/boundary.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
@@ -113,7 +113,7 @@ export class SimHost implements PeerProcess {
     if (options.fault === 'abstainerCounted') this.assembled.repair.survey = (done) => done(new Map());
     this.#alive = this.assembled;
     this.#nextTickMs = world.nowMs + world.random.below(memberDefaults.heartbeatMs);
-    this.#startBackground(link);
+    watchStorage(storage, this.server, link, io);
     world.turns.isServing = () => this.ready;
     assembled?.(this);
     this.server.start();
@@ -157,20 +157,6 @@ export class SimHost implements PeerProcess {
         read: (segment, offset, length, done) => files.read(segment, offset, length, io.guard(done)),
       },
     };
-  }
-
-  #startBackground(link: LifecycleLink | undefined): void {
-    const { io, storage, assembled } = this;
-    const { boundary, restoring, store } = assembled;
-    startScrub(storage, assembled, io);
-    storage.keepSavingIndex?.(() => (restoring.active || boundary.isHalted ? undefined : store));
-    storage.onDamage?.({
-      repairs(found) {
-        if (link?.directory?.canRepair && link.lifecycle.state !== 'stopping') io.guard(() => boundary.caught(found))();
-        return boundary.isHalted;
-      },
-      advice: () => '',
-    });
   }
 
   get assembled(): Assembled {
@@ -268,13 +254,9 @@ export class SimHost implements PeerProcess {
   }
 
   /** Stops as the production host does. The caller keeps the disk going. */
-  async stop(): Promise<void> {
-    const { server, storage } = this;
-    const { member, restoring, store, boundary } = this.assembled;
-    server.stop();
-    if (!boundary.isHalted) await new Promise<void>((resolve) => server.finish(resolve));
-    if (!restoring.active && !boundary.isHalted) await storage.saveIndex(store);
-    await storage.close(member.loop.logWriter.takeUnwrittenHardState());
+  stop(): Promise<void> {
+    this.server.stop();
+    return closeStorage(this.storage, this.server);
   }
 
   /** Stops a process that `turn` drives. */

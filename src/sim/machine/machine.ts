@@ -45,6 +45,8 @@ export interface MachineParts {
   /** Called when something has happened in the process, so that its output can be read. */
   readonly looked: (host: SimHost) => void;
   readonly begun: (host: SimHost) => void;
+  /** With it, members run as with `--rejoin-after-removal`. */
+  readonly quarantined?: (id: MemberId) => void;
   /** Called when a process has ended. `host` is undefined if the process failed to start. */
   readonly ended: (machine: Machine, host: SimHost | undefined, how: ExitReason) => void;
 }
@@ -144,7 +146,8 @@ export class Machine implements NetworkHost {
       const files = stoppedFilesOf(io);
       const directory = world.options.repairs ? repairDirectoryOf(world, watchedLog, () => machine.nowMs()) : undefined;
       const parts = { machine, stored: directory && { directory, files }, log: watchedLog, electionMs };
-      this.#supervisor = new Supervisor({ ...parts, decisions: watchedDecisions(world) });
+      const replaces = this.#parts.quarantined && 'lostOrRemoved';
+      this.#supervisor = new Supervisor({ ...parts, replaces, decisions: watchedDecisions(world) });
       this.#halted = new HaltedProcess(world, io, this.#supervisor);
       this.#supervisor.start();
     } catch (error) {
@@ -166,7 +169,7 @@ export class Machine implements NetworkHost {
   #supervised(io: SimIo): SupervisedMachine {
     const host = () => this.host;
     return {
-      get assembled() {
+      get member() {
         return host()?.assembled;
       },
       nowMs: () => this.#parts.schedule.nowMs * this.world.clockRate,
@@ -185,7 +188,14 @@ export class Machine implements NetworkHost {
       close: (done) => {
         this.#pending = () => this.#close(io, done);
       },
-      stop: (ending) => {
+      // Joining under a new ID needs a client, so the machine is retired here.
+      quarantine: () => {
+        rule(this.host === undefined, () => 'the files of a running server are set aside');
+        this.#parts.quarantined?.(this.id);
+        this.#pending = () => this.#exit({ why: 'removed' });
+      },
+      promote() {},
+      end: (ending) => {
         this.#pending = () => this.#exit(ending);
       },
     };

@@ -54,7 +54,9 @@ export class SimCluster {
   readonly debt: DebtUnderLoad;
   readonly clients: Clients;
   readonly machines: Machine[] = [];
-  readonly counts = { starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0 };
+  /** The members whose removal was requested. */
+  readonly removals = new Set<MemberId>();
+  readonly counts = { starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0, quarantined: 0 };
   /** Members that do not repair themselves, and help a damaged peer only as much as a Go etcd does. */
   readonly likeEtcd = new Set<MemberId>();
   readonly operator: Operator;
@@ -156,6 +158,10 @@ export class SimCluster {
         if (this.likeEtcd.has(own.id)) behaveLikeEtcd(host);
       },
       looked: (host) => this.#looked(host),
+      quarantined: (id) => {
+        rule(this.removals.has(id), () => 'the data of a member that nobody has removed is set aside');
+        this.counts.quarantined++;
+      },
       ended: (ended, host, how) => this.#ended(ended, host, how),
     });
     const attached = network.attach(machine);

@@ -10,7 +10,8 @@ import { logFolderOf, restoreMarkerIn } from '../../../disk/member-folders.js';
 import { logExists } from '../../../disk/wal.js';
 import { bcryptCosts } from '../../../host/bcrypt-passwords.js';
 import { tokensOf } from '../../../host/credentials/auth-token.js';
-import { type HostSettings, hostOptionsOf } from '../../../host/host-options.js';
+import { startHost } from '../../../host/host.js';
+import type { HostOptions } from '../../../host/host-options.js';
 import { openAuditFile } from '../../../host/logging/audit-file.js';
 import { loadDashboard } from '../../../host/page-files.js';
 import { followedMemoryLimit } from '../../../host/process/memory-limit.js';
@@ -27,11 +28,11 @@ import { backupOf } from '../settings/backup.js';
 import { discoveryOf } from '../settings/discovery.js';
 import { localAddressOf } from '../settings/local-address.js';
 import { readRotation } from '../settings/log-rotation.js';
+import { replacementOf } from '../settings/replacement.js';
 import { logTls, tlsOf } from '../settings/tls.js';
 import { tracingOf } from '../settings/tracing.js';
 import { startFaults } from '../validation/start-fault.js';
 import { tuneCollector } from './collector.js';
-import { startConfiguredHost } from './replacement.js';
 import { startFields } from './start-fields.js';
 
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
@@ -50,7 +51,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const localAddress = localAddressOf(config, log);
   const tracing = tracingOf(config, log);
   const audit = auditFileOf(config, log);
-  const settings: HostSettings = {
+  const settings: HostOptions = {
     audit: audit?.write,
     member: {
       ...memberOptions(config),
@@ -76,6 +77,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     quotaKnown: (bytes) => logQuota(config.quotaBackendBytes || (Number.isFinite(bytes) ? 0 : -1), log),
     reusePort: config.socketReusePort,
     backup: backupOf(config),
+    replacement: replacementOf(config, tls.client, log),
     initialCorruptCheck: featureEnabled(config.featureGates, 'InitialCorruptCheck'),
     disk: {
       walDir: config.walDir,
@@ -119,7 +121,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       profiler: await profilerOf(config),
     },
   };
-  const host = await startConfiguredHost(config, hostOptionsOf(settings, log), log);
+  const host = await startHost(settings, log);
   const stopped = host.left.finally(() => tracing?.close());
   // Avoid an unhandled rejection: if `ready` rejects too, the caller never awaits `stopped`.
   stopped.catch(() => {});

@@ -1,0 +1,89 @@
+/** What a member keeps for as long as it runs, while repairs and replacements give it one server after the other. */
+import { performance } from 'node:perf_hooks';
+import type { CreateBackups } from '../backup/member/service.js';
+import type { Counters } from '../base/counters.js';
+import type { Logger } from '../base/logger.js';
+import type { Identity, Storage } from '../disk/storage.js';
+import { memoryPlanOf } from '../member/resources/memory-plan.js';
+import { shareDescriptors } from '../net/connections.js';
+import { http1Limits } from '../net/http1/server.js';
+import { type PeerEvents, streamTimeoutMsMin } from '../net/peers/peer-setup.js';
+import { PeerTransport } from '../net/peers/transport.js';
+import { SecureDialing } from '../net/tls/secure-dialing.js';
+import { Turn } from '../net/turn.js';
+import { BcryptPasswords } from './bcrypt-passwords.js';
+import type { Replacement } from './bootstrap/replacement/replacement.js';
+import type { HostOptions } from './host-options.js';
+import { Ports } from './ports.js';
+import { fdLimit, ProcessWatch } from './process/process-stats.js';
+
+type Loaded = Pick<HostParts, 'log' | 'counters' | 'createBackups' | 'replacement'>;
+
+export class HostParts {
+  readonly log: Logger;
+  readonly counters: Counters;
+  readonly createBackups: CreateBackups | undefined;
+  readonly replacement: Replacement | undefined;
+  readonly turn = new Turn();
+  readonly dialing: SecureDialing;
+  readonly ports: Ports;
+  readonly passwords: BcryptPasswords;
+  readonly watch: ProcessWatch;
+  /** The storage that is open now. Its files count against the limit of descriptors. */
+  storage: Storage | undefined;
+  readonly #options: HostOptions;
+  #closing: Promise<void> | undefined;
+
+  constructor(options: HostOptions, { log, counters, createBackups, replacement }: Loaded) {
+    const { member, reusePort = false, isBackground = false } = options;
+    const { turn } = this;
+    this.#options = options;
+    this.log = log;
+    this.counters = counters;
+    this.createBackups = createBackups;
+    this.replacement = replacement;
+    const shares = shareDescriptors({
+      limit: fdLimit(),
+      files: () => this.storage?.openFiles ?? 0,
+      counters: counters.client,
+      log,
+      nowMs: () => performance.now(),
+    });
+    this.dialing = new SecureDialing(options.tls.peer ?? {}, log, options.localAddress);
+    const limits = http1Limits(member.maxRequestBytes);
+    this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
+    this.passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin(), memoryPlanOf(member).passwordThreads);
+    this.watch = new ProcessWatch({
+      clientConnections: () => shares.clients.count,
+      waitingPasswords: () => this.passwords.waiting,
+    });
+  }
+
+  connect({ memberId, clusterId }: Identity, events: PeerEvents): PeerTransport {
+    const { urls, member, peerTimeouts, snapshotBytesPerSecond } = this.#options;
+    return new PeerTransport({
+      memberId,
+      clusterId,
+      peerUrls: urls.advertisePeerUrls,
+      dialTimeoutMs: 1000 + member.electionMs,
+      timeouts: peerTimeouts ?? { readMs: streamTimeoutMsMin, writeMs: streamTimeoutMsMin },
+      snapshotBytesPerSecond,
+      log: this.log,
+      counters: this.counters.peers,
+      dialing: this.dialing,
+      turn: this.turn,
+      events,
+    });
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    this.watch.close();
+    await this.passwords.close();
+    await this.ports.close();
+  }
+}

@@ -1,0 +1,217 @@
+/** One server on this machine, from its creation until it stops or halts. `host.ts` has the order of a start. */
+
+import { randomInt } from 'node:crypto';
+import { performance } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { BackupService } from '../backup/member/service.js';
+import type { Storage } from '../disk/storage.js';
+import type { LifecycleLink } from '../member/lifecycle/boundary.js';
+import type { World } from '../member/world.js';
+import { http1Limits } from '../net/http1/server.js';
+import { inflaters } from '../net/inflate.js';
+import type { PeerEvents } from '../net/peers/peer-setup.js';
+import type { PeerTransport } from '../net/peers/transport.js';
+import { Server } from '../server/server.js';
+import type { StartState } from './bootstrap/start-state.js';
+import { watchCertificates } from './credentials/certificate-watch.js';
+import type { HostOptions } from './host-options.js';
+import type { HostParts } from './host-parts.js';
+import { LifecycleLog } from './logging/lifecycle-log.js';
+import { Loop } from './loop.js';
+import { reportingFileIntake, reportingIntake } from './repair/repair-intake.js';
+import { closeStorage, watchStorage } from './server-storage.js';
+
+/** The grace period for in-flight calls at shutdown. */
+const closeGraceMs = 5000;
+/** The time allowed for sending errors to calls that are still unfinished at shutdown. */
+const lastWordsMs = 200;
+/** The time allowed for the last messages of a halted server, which are written at the end of the turn. */
+const lastMessagesMs = 5;
+
+interface Opened {
+  readonly storage: Storage;
+  readonly startState: StartState;
+  readonly link: LifecycleLink;
+}
+
+export class RunningServer {
+  readonly server: Server;
+  readonly #options: HostOptions;
+  readonly #parts: HostParts;
+  readonly #opened: Opened;
+  readonly #lifecycle: LifecycleLog;
+  readonly #peers: PeerTransport;
+  #loop: Loop | undefined;
+  #backups: BackupService | undefined;
+
+  constructor(options: HostOptions, parts: HostParts, opened: Opened) {
+    const { storage, startState } = opened;
+    this.#options = options;
+    this.#parts = parts;
+    this.#opened = opened;
+    this.#lifecycle = new LifecycleLog(parts.log, options.member.name, options.urls);
+    this.#lifecycle.opened(storage.identity, startState.recovered, options.forceNewCluster === true);
+    this.#peers = parts.connect(storage.identity, this.#peerEvents());
+    try {
+      this.server = this.#createServer();
+    } catch (cause) {
+      this.disconnect();
+      throw cause;
+    }
+    storage.onPersisted((batches) => {
+      this.server.persisted(batches);
+      parts.turn.begin();
+    });
+  }
+
+  /** Starts the timers and the peer port. */
+  begin(): void {
+    const { server } = this;
+    const { turn, ports, createBackups } = this.#parts;
+    const { storage, link } = this.#opened;
+    this.#loop = new Loop(turn, server, this.#options.member.heartbeatMs);
+    if (this.#options.isBackground === true) this.#loop.unref();
+    this.#backups = createBackups?.(server.assembled, turn);
+    if (this.#backups !== undefined) storage.holdLog?.(this.#backups.holdsLog);
+    const { store, members } = server.assembled;
+    this.#lifecycle.restored(storage.identity, store.revision, members.version);
+    ports.servePeers((exchange) => this.#peers.serve(exchange) ?? server.http.peer(exchange));
+    this.#lifecycle.servingPeers(ports.peerAddresses);
+    watchStorage(storage, server, link);
+  }
+
+  serveClients(): void {
+    const { ports } = this.#parts;
+    this.#lifecycle.ready();
+    this.#backups?.start();
+    ports.serveMetrics(this.server.http.metrics);
+    ports.serveClients(this.server);
+    const isApart = ports.clientHttpAddresses.length > 0;
+    this.#lifecycle.servingClients(ports.clientAddresses, isApart ? 'grpc' : 'grpc+http');
+    this.#lifecycle.servingClients(ports.clientHttpAddresses, 'http');
+    this.#followClientAccess();
+  }
+
+  /** Carries out what `disk-task.ts` decides. */
+  #followClientAccess(): void {
+    const { ports } = this.#parts;
+    const { disk } = this.server.assembled;
+    let wasClosed = false;
+    disk.onAccess = () => {
+      if (disk.access === 'closed') ports.standBy(this.server.http.withoutApis);
+      else if (wasClosed) ports.serveClients(this.server);
+      else ports.refuseGrpc(disk.access === 'draining');
+      wasClosed = disk.access === 'closed';
+    };
+    disk.onAccess();
+  }
+
+  /** Shuts down gracefully, and closes the ports. */
+  async stop(handsOver: boolean): Promise<void> {
+    const { server } = this;
+    const { ports } = this.#parts;
+    this.#lifecycle.closing();
+    // Without a leader, most calls in flight would never be answered.
+    const isLeaderless = new Promise<void>((resolve) => server.drain(resolve));
+    await Promise.race([ports.closeToClients(closeGraceMs), isLeaderless]);
+    if (handsOver) await new Promise<void>((resolve) => server.handOver(resolve));
+    server.stop();
+    await Promise.all([ports.closeToClients(lastWordsMs), this.#backups?.stop()]);
+    this.#loop?.stop();
+    this.disconnect();
+    await this.#parts.close();
+    await closeStorage(this.#opened.storage, server);
+    this.#lifecycle.closed();
+  }
+
+  /** Closes a halted server's files and peer connections. The ports stay open. */
+  async release(): Promise<void> {
+    await this.#backups?.stop();
+    this.#loop?.stop();
+    await sleep(lastMessagesMs);
+    this.disconnect();
+    await this.#opened.storage.close(undefined);
+  }
+
+  disconnect(): void {
+    this.#peers.stop();
+  }
+
+  #createServer(): Server {
+    const options = this.#options;
+    const { ports, log, counters, passwords, watch } = this.#parts;
+    const { storage, startState, link } = this.#opened;
+    const { urls, member, tokens } = options;
+    const clientUrls = member.clientUrls.map((url) => ports.clientUrls[urls.listenClientUrls.indexOf(url)] ?? url);
+    return new Server(
+      {
+        ...options,
+        member: { ...member, ...storage.identity, clientUrls },
+        endpoints: {
+          ...options.endpoints,
+          certificates: watchCertificates(options.tls, urls, log),
+          advertisePeerUrls: urls.advertisePeerUrls,
+        },
+        grpc: { inflate: inflaters, ...options.grpc },
+        httpApart: urls.listenClientHttpUrls.length > 0,
+        bodyBytesMax: http1Limits(member.maxRequestBytes).bodyBytesMax,
+      },
+      {
+        ...startState,
+        world: this.#world(),
+        link,
+        log,
+        counters,
+        // Skip the saved index, because the operator may have chosen the plain index to avoid a crash that it causes.
+        savedIndex: member.plainIndex ? undefined : storage.loadIndex(),
+        around: watch,
+        defragment: (done) => storage.defragment(done),
+        tokens,
+        passwords,
+      },
+    );
+  }
+
+  #world(): World {
+    const [{ turn }, { storage }, peers] = [this.#parts, this.#opened, this.#peers];
+    const guard = (done: () => void) => () => this.server.assembled.boundary.run(done);
+    return {
+      nowMs: () => performance.now(),
+      wallMs: () => Date.now(),
+      memoryLimitBytes: this.#options.memoryLimitBytes,
+      random: (below) => randomInt(below),
+      persist: storage.append,
+      logFiles: storage.logFiles?.(() => turn.begin()),
+      saveSnapshot: (snapshot, done, failed) => storage.saveSnapshot(snapshot, guard(done), failed),
+      release: (index) => storage.release(index),
+      send: (to, message) => peers.send(to, message),
+      sendSnapshot: (to, message, dump, done) => peers.sendSnapshot(to, message, dump, done),
+      cancelSnapshot: (to) => peers.cancelSnapshot(to),
+      sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
+      loadIndex: () => storage.loadIndex(),
+      restore(index, done) {
+        storage.restore(index, () => {
+          guard(done)();
+          turn.begin();
+        });
+      },
+      peers,
+      values: storage.values,
+    };
+  }
+
+  /** No event arrives before the server exists. */
+  #peerEvents(): PeerEvents {
+    const { storage, link } = this.#opened;
+    const { directory } = link;
+    return {
+      received: (message) => this.server.received(message),
+      unreachable: (id) => this.server.assembled.member.loop.unreachable(id),
+      removedByPeer: () => this.server.assembled.departure.removedByPeer(),
+      receiveDatabase: (index, transfer) => reportingIntake(storage.receiveDatabase(index, transfer), directory),
+      receiveFiles: () => reportingFileIntake(storage.receiveFiles?.(), directory),
+      exportFiles: () => storage.exportFiles?.((cause) => this.server.assembled.boundary.caught(cause)),
+      isRemoved: (id) => this.server.assembled.members.isRemoved(id),
+    };
+  }
+}

@@ -1,0 +1,62 @@
+/** The work that storage does by itself beside a running server, and its orderly end. The simulator uses this too. */
+import { fileBytesOf, type Io } from '../disk/io.js';
+import { nodeIo } from '../disk/node-io.js';
+import type { FileCheck } from '../disk/scrub/file-check.js';
+import type { Storage } from '../disk/storage.js';
+import type { LifecycleLink } from '../member/lifecycle/boundary.js';
+import type { RepairDirectory } from '../member/repair/directory.js';
+import { decodeIdentity, identityFileIn } from '../member/repair/identity-file.js';
+import type { Server } from '../server/server.js';
+import { adviceFor } from './repair/damage-advice.js';
+
+/** Starts the scrub and the saving of the key index, which run until the storage is closed, and reports damage. */
+export function watchStorage(storage: Storage, server: Server, link: LifecycleLink | undefined, io = nodeIo): void {
+  const { options, boundary } = server.assembled;
+  const { scrubIntervalMs: intervalMs, autoRepair } = options;
+  const directory = link?.directory;
+  if (intervalMs > 0)
+    storage.scrub?.({
+      intervalMs,
+      autoRepair,
+      rebuild(path, error) {
+        boundary.report({ kind: 'scrubbed', damage: { cause: 'values', path, error } });
+        return directory?.canRepair === true;
+      },
+      otherFiles: directory === undefined ? [] : [identityCheck(io, directory)],
+    });
+  storage.keepSavingIndex?.(() => server.usableStore);
+  if (directory === undefined) return;
+  // Background writes have no caller to throw to.
+  storage.onDamage?.({
+    repairs(found) {
+      // A shutdown in progress would wait forever for the failed writes.
+      if (directory.canRepair && link?.lifecycle.state !== 'stopping') boundary.caught(found);
+      return boundary.isHalted;
+    },
+    advice: () => adviceFor(directory, autoRepair),
+  });
+}
+
+/** Call this after `server.stop`. It saves all that the next start would otherwise have to rebuild. */
+export async function closeStorage(storage: Storage, server: Server): Promise<void> {
+  await new Promise<void>((resolve) => server.finish(resolve));
+  const store = server.usableStore;
+  if (store !== undefined) await storage.saveIndex(store);
+  await storage.close(server.assembled.member.loop.logWriter.takeUnwrittenHardState());
+}
+
+function identityCheck(io: Io, directory: RepairDirectory): FileCheck {
+  const path = identityFileIn(directory.options.memberFolder);
+  return {
+    path,
+    isInUse: () => directory.knowsPeers,
+    async run(read) {
+      const identity = decodeIdentity(await read(0, fileBytesOf(io, path)));
+      return identity === undefined || identity.members.length === 0 ? 'it does not match its checksums' : undefined;
+    },
+    repair() {
+      directory.rewriteIdentity();
+      return true;
+    },
+  };
+}

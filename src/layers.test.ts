@@ -97,6 +97,12 @@ test('shipped code imports nothing that is for tests', () => {
   deepEqual(found, []);
 });
 
+test('only the server sees all parts of a member at once', () => {
+  const sees = (file: string) => /\bAssembled\b/.test(readFileSync(join(source, file), 'utf8'));
+  const others = files.filter((file) => !isForTests(file) && layerOf(file) !== 'server' && sees(file));
+  deepEqual(others, ['member/assembly.ts']);
+});
+
 test('clients import nothing of the server', () => {
   const found: string[] = [];
   const reached = new Set(files.filter((file) => layerOf(file) === 'client' && !isForTests(file)));

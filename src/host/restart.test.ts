@@ -15,7 +15,7 @@ import { type Assembled, assemble } from '../member/assembly.js';
 import { emptyLog } from '../member/log/recovered-log.js';
 import { memberDefaults } from '../member/options.js';
 import { noPeers } from '../member/peers/peers.js';
-import { storeMaintenance } from '../rpc/store-maintenance.js';
+import { storeMaintenance } from '../server/store-maintenance.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Entry, HardState } from '../wire/raftpb/types.js';

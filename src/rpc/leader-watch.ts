@@ -16,15 +16,12 @@ const sweepEvery = 1024;
 
 export class LeaderWatch {
   readonly #member: Pick<MemberApi, 'leader' | 'expectsLeader'>;
-  readonly #electionMs: number;
   #streams = new Map<Call, Method>();
   #sweepAt = sweepEvery;
-  #checkAtMs = 0;
   #missedChecks = 0;
 
-  constructor(member: Pick<MemberApi, 'leader' | 'expectsLeader'>, electionMs: number) {
+  constructor(member: Pick<MemberApi, 'leader' | 'expectsLeader'>) {
     this.#member = member;
-    this.#electionMs = electionMs;
   }
 
   get streams(): number {
@@ -48,9 +45,8 @@ export class LeaderWatch {
     this.#streams.delete(call);
   }
 
-  tick(nowMs: number): void {
-    if (nowMs < this.#checkAtMs) return;
-    this.#checkAtMs = nowMs + this.#electionMs;
+  /** Called once per election timeout. */
+  check(): void {
     this.#missedChecks = this.#member.leader === noMember ? this.#missedChecks + 1 : 0;
     if (this.#missedChecks < missedChecksMax) return;
     const streams = this.#streams;

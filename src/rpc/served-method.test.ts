@@ -76,7 +76,7 @@ class Reader {
 
 function served(kind: Method['kind'] = 'bidi') {
   const raft = { leader: one };
-  const leaders = new LeaderWatch(raft, 1000);
+  const leaders = new LeaderWatch(raft);
   const store = new Store();
   const seen = new Seen(kind);
   const waiting = { bytes: 0, bytesMax: 64 << 20 };
@@ -121,15 +121,15 @@ test('only streams that require a leader end, after three checks in a row withou
   const gone = new RecordingCall(method, '/w', { hasleader: 'true' });
   gone.cancel();
   equal(leaders.streams, 1);
-  leaders.tick(0);
+  leaders.check();
   raft.leader = noMember;
-  for (const nowMs of [500, 1000, 1900, 2000]) leaders.tick(nowMs);
+  for (let checks = 0; checks < 2; checks++) leaders.check();
   raft.leader = one;
-  leaders.tick(3000);
+  leaders.check();
   raft.leader = noMember;
-  for (const nowMs of [4000, 5000]) leaders.tick(nowMs);
+  for (let checks = 0; checks < 2; checks++) leaders.check();
   equal(careful.status, undefined);
-  leaders.tick(6000);
+  leaders.check();
   deepEqual(careful.status, noLeader);
   equal(careless.status, undefined);
   deepEqual(seen.told, ['open', 'open', 'open', 'canceled', 'canceled']);

@@ -14,34 +14,38 @@ const someKey = utf8('health');
 const methodNotAllowed = 405;
 export const sentAwayText = 'this member is waiting for disk space';
 
+type ProbedParts = Pick<
+  Assembled,
+  'member' | 'members' | 'events' | 'peers' | 'alarms' | 'store' | 'disk' | 'restoring' | 'boundary'
+>;
 type Done = (error: string | undefined) => void;
 
 export class MemberProbe implements HealthProbe {
-  readonly #assembled: Assembled;
+  readonly #parts: ProbedParts;
   /** Reads that have not been answered, oldest first, with the times at which they fail. */
   readonly #waiting = new Map<Done, number>();
   #reachedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(assembled: Assembled) {
-    this.#assembled = assembled;
+  constructor(parts: ProbedParts) {
+    this.#parts = parts;
   }
 
   alarms(): readonly number[] {
-    return this.#assembled.alarms.list(0).map(({ alarm }) => alarm);
+    return this.#parts.alarms.list(0).map(({ alarm }) => alarm);
   }
 
   hasLeader(): boolean {
-    return this.#assembled.member.leader !== noMember;
+    return this.#parts.member.leader !== noMember;
   }
 
   /** A member that has just joined has no vote either, until it finds itself in the log. */
   isLearner(): boolean {
-    const { events, members, member } = this.#assembled;
+    const { events, members, member } = this.#parts;
     return events.isLearner || members.member(member.memberId) === undefined;
   }
 
   read(consistency: 'serializable' | 'linearizable', done: Done): void {
-    const { member, restoring, store, boundary, disk } = this.#assembled;
+    const { member, restoring, store, boundary, disk } = this.#parts;
     // A member that replaces its state with a snapshot is alive. If it were restarted because of that, it would have to
     // begin again.
     if (consistency === 'serializable') {
@@ -61,7 +65,7 @@ export class MemberProbe implements HealthProbe {
 
   /** Raft's streams stay open when no new connection can be made, for example after a certificate has expired. */
   reachLeader(done: Done): void {
-    const { member, peers } = this.#assembled;
+    const { member, peers } = this.#parts;
     const { leader } = member;
     if (member.isLeader || leader === noMember) return done(undefined);
     // All followers would fail together, so a leader that is merely slow must not count as unreachable.

@@ -62,7 +62,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     // Compares this member's hash with those of the others, every --hash-check-interval.
     { run: (nowMs) => services.hashCheck.tick(nowMs) },
     // Ends the streams that require a leader, after three checks in a row without one.
-    { run: (nowMs) => services.leaders.tick(nowMs) },
+    { everyMs: options.electionMs, run: () => services.leaders.check() },
 
     // Records a row of metrics for the dashboard in each new second, and notes changes of leader, members and alarms.
     { run: (nowMs) => http.recorder.tick(nowMs) },

@@ -24,7 +24,6 @@ import { learnerServices } from '../rpc/learner.js';
 import { logRequestStats } from '../rpc/request-stats.js';
 import { RequestTraces, traceMs } from '../rpc/request-traces.js';
 import { logSlowRange } from '../rpc/slow-ranges.js';
-import { storeMaintenance } from '../rpc/store-maintenance.js';
 import { createGrpcServer, type GrpcServer, type GrpcServerOptions } from '../wire/grpc/server.js';
 import type { Method, Services } from '../wire/grpc/service.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
@@ -35,6 +34,7 @@ import { MemberProbe } from './member-probe.js';
 import { periodicTasks } from './periodic-tasks.js';
 import { Scheduler } from './scheduler.js';
 import { type MemberServices, memberServices } from './services.js';
+import { storeMaintenance } from './store-maintenance.js';
 
 /** etcd accepts messages that are this much larger than `max-request-bytes`. */
 const overheadBytes = 512 * 1024;

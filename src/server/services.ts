@@ -130,7 +130,7 @@ export function memberServices(
   ]);
   const corruption = corruptionChecker(assembled, maintenance);
   const hashCheck = new HashCheck({ ...assembled, hashing: maintenance }, assembled.options.hashCheckMs);
-  const leaders = new LeaderWatch(member, assembled.options.electionMs);
+  const leaders = new LeaderWatch(member);
   const { restoring, boundary } = assembled;
   const whole = {
     restoring,

@@ -3,11 +3,11 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { backupStatusPath } from '../../http/backup-status.js';
-import type { Assembled } from '../../member/assembly.js';
 import { getRequest } from '../../member/peers/peers.js';
 import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
 import { BackupError } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';
+import type { BackedUpMember } from './backed-up-member.js';
 import { readClocks } from './clocks.js';
 import { type ClockVerdict, PeerClocks } from './peer-clocks.js';
 import { basicsIn, statusIn } from './peer-status.js';
@@ -29,7 +29,7 @@ export class LiveSource implements MemberSource {
   /** The peers' status at the last survey. */
   peers: readonly PeerStatus[] = [];
   readonly #clocks = new PeerClocks();
-  readonly #assembled: Assembled;
+  readonly #parts: BackedUpMember;
   readonly #beginTurn: () => void;
   #marked = -1;
   #markedRevision = 0;
@@ -38,14 +38,14 @@ export class LiveSource implements MemberSource {
   #dump: DatabaseDump | undefined;
   #isStopping = false;
 
-  constructor(assembled: Assembled, beginTurn: () => void) {
-    this.#assembled = assembled;
+  constructor(parts: BackedUpMember, beginTurn: () => void) {
+    this.#parts = parts;
     this.#beginTurn = beginTurn;
   }
 
   /** Called at the end of each turn, before its responses are sent. */
   readonly mark = (): void => {
-    const { member, restoring } = this.#assembled;
+    const { member, restoring } = this.#parts;
     if (member.applied === this.#marked || restoring.active) return;
     this.#marked = member.applied;
     this.#markedRevision = member.revision;
@@ -68,13 +68,13 @@ export class LiveSource implements MemberSource {
   }
 
   get #isOnlyVoter(): boolean {
-    const { member, members } = this.#assembled;
+    const { member, members } = this.#parts;
     return members.list().every(({ id, isLearner }) => isLearner || id === member.memberId);
   }
 
   /** The highest index at which a snapshot was requested from any member, once this member has applied it. */
   get wantedIndex(): number {
-    const index = this.#assembled.counters.backup.wantedIndex;
+    const index = this.#parts.counters.backup.wantedIndex;
     return index <= this.#marked ? index : 0;
   }
 
@@ -84,7 +84,7 @@ export class LiveSource implements MemberSource {
     const isConfirmed = await this.#confirm(waitMs);
     this.#requireSound();
     this.mark();
-    const term = this.#assembled.storage.term(this.#marked);
+    const term = this.#parts.storage.term(this.#marked);
     if (typeof term !== 'number') throw new BackupError(receiving);
     const mark = { index: this.#marked, revision: this.#markedRevision, timeMs: this.clock.latestMs };
     if (this.#isOnlyVoter) this.timeline.clockChecked(mark.index, this.clock.isTrusted);
@@ -96,13 +96,13 @@ export class LiveSource implements MemberSource {
   async survey(): Promise<Survey> {
     this.#surveyedMs = performance.now();
     this.peers = (await Promise.all(this.#askAll(() => {}))).filter((status) => status !== undefined);
-    const { backup } = this.#assembled.counters;
+    const { backup } = this.#parts.counters;
     backup.suspectIndex = Math.max(backup.suspectIndex, ...this.peers.map(({ suspectIndex }) => suspectIndex));
     return { peers: this.peers, recordsTimes: this.timeline.isRecording(readClocks()) };
   }
 
   #askAll(heard: () => void): Promise<PeerStatus | undefined>[] {
-    const { members, peers } = this.#assembled;
+    const { members, peers } = this.#parts;
     const askedMs = performance.now();
     const connected = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined);
     this.#clocks.keepOnly(members.list().map(({ id }) => idToHex(id)));
@@ -113,7 +113,7 @@ export class LiveSource implements MemberSource {
   #ask(id: MemberId, askedIds: readonly string[], askedMs: number, heard: () => void): Promise<PeerStatus | undefined> {
     const index = this.#marked;
     return new Promise((resolve) =>
-      this.#assembled.peers.ask(id, getRequest(backupStatusPath, peerTimeoutMs), (answer) => {
+      this.#parts.peers.ask(id, getRequest(backupStatusPath, peerTimeoutMs), (answer) => {
         const { nowMs, wantedIndex, snapshotRequests } = basicsIn(answer);
         if (answer !== undefined && answer.status < 500) {
           this.#clocks.heard(idToHex(id), askedMs, performance.now(), nowMs);
@@ -123,7 +123,7 @@ export class LiveSource implements MemberSource {
             heard();
           }
         }
-        const { backup } = this.#assembled.counters;
+        const { backup } = this.#parts.counters;
         backup.wantedIndex = Math.max(backup.wantedIndex, wantedIndex);
         backup.snapshotRequests = Math.max(backup.snapshotRequests, snapshotRequests);
         resolve(statusIn(id, answer));
@@ -133,7 +133,7 @@ export class LiveSource implements MemberSource {
 
   async demands(): Promise<MaintenanceInputs> {
     return {
-      suspectIndex: this.#assembled.counters.backup.suspectIndex,
+      suspectIndex: this.#parts.counters.backup.suspectIndex,
       wantedIndex: this.wantedIndex,
       clock: this.clock,
     };
@@ -142,7 +142,7 @@ export class LiveSource implements MemberSource {
   async openSnapshot() {
     this.#closeDump();
     const { dump, timeMs } = await this.#betweenEntries(() => {
-      this.#dump = this.#assembled.beginDump();
+      this.#dump = this.#parts.beginDump();
       return { dump: this.#openDump(), timeMs: this.clock.latestMs };
     });
     dump.whenLost(() => this.#closeDump());
@@ -160,11 +160,11 @@ export class LiveSource implements MemberSource {
   }
 
   fingerprint() {
-    const { member, boundary, store } = this.#assembled;
+    const { member, boundary, store } = this.#parts;
     return this.#betweenEntries(async () => {
       const mark = { index: member.applied, revision: member.revision, timeMs: this.clock.latestMs };
       const { resets } = store;
-      const fingerprint = await fingerprintOf(this.#assembled, () => {
+      const fingerprint = await fingerprintOf(this.#parts, () => {
         this.#requireRunning();
         if (store.resets !== resets) throw new BackupError(receiving);
       }).catch((cause: unknown) => {
@@ -194,7 +194,7 @@ export class LiveSource implements MemberSource {
 
   /** Performs a linearizable read. */
   #read(done: (isConfirmed: boolean) => void): void {
-    const { member } = this.#assembled;
+    const { member } = this.#parts;
     if (member.leader === noMember) return done(false);
     const askedMs = performance.now();
     const confirmed = () => {
@@ -210,7 +210,7 @@ export class LiveSource implements MemberSource {
   async #betweenEntries<T>(act: () => T | Promise<T>): Promise<T> {
     for (;;) {
       this.#requireRunning();
-      if (!this.#assembled.member.isApplying) return act();
+      if (!this.#parts.member.isApplying) return act();
       await sleep(1);
     }
   }
@@ -227,7 +227,7 @@ export class LiveSource implements MemberSource {
 
   /** Why the member's data must not be backed up now. */
   get #unsound(): string | undefined {
-    const { alarms, member, boundary, restoring } = this.#assembled;
+    const { alarms, member, boundary, restoring } = this.#parts;
     if (boundary.isHalted) return beingRepaired;
     if (restoring.active) return receiving;
     const isCorrupt = alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === member.memberId);

@@ -10,7 +10,6 @@ import { faultText } from '../../base/fault.js';
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { logFolderOf } from '../../disk/member-folders.js';
-import type { Assembled } from '../../member/assembly.js';
 import { buckets, skippedEntriesKey } from '../../mvcc/buckets.js';
 import type { Turn } from '../../net/turn.js';
 import { workerUrl } from '../entry-points.js';
@@ -18,6 +17,7 @@ import { EncryptionKey } from '../format/encryption.js';
 import { readKeyFile } from '../format/key-file.js';
 import { type BackupOptions, scheduleOf } from '../options.js';
 import type { Access } from '../repository.js';
+import type { BackedUpMember } from './backed-up-member.js';
 import { readClocks } from './clocks.js';
 import { LiveSource } from './live-source.js';
 import { differingFlags } from './peer-status.js';
@@ -45,18 +45,18 @@ export interface MemberBackup extends BackupOptions {
 const finishMs = 3000;
 const restartMs = 10_000;
 
-export type CreateBackups = (assembled: Assembled, turn: Turn) => BackupService;
+export type CreateBackups = (parts: BackedUpMember, turn: Turn) => BackupService;
 
 /** Throws if the key cannot be read. Call this before the member writes anything. */
 export function prepareBackups(options: MemberBackup): CreateBackups {
   const { to, s3 = {}, encryptionKeyFile } = options;
   const access = { place: to, s3, secret: encryptionKeyFile ? readKeyFile(encryptionKeyFile) : undefined };
-  return (assembled, turn) => new BackupService(settingsOf(options, access, assembled), assembled, turn);
+  return (parts, turn) => new BackupService(settingsOf(options, access, parts), parts, turn);
 }
 
 type Settings = Omit<WorkerSettings, 'chain'>;
 
-function settingsOf(backup: MemberBackup, access: Access, { options, store }: Assembled): Settings {
+function settingsOf(backup: MemberBackup, access: Access, { options, store }: BackedUpMember): Settings {
   const { heartbeatMs, electionMs, learnersMax, leaseCheckpointPersist } = options;
   const recorded = store.values.getRecord(buckets.local, skippedEntriesKey);
   return {
@@ -91,9 +91,9 @@ function sharedOf({ schedule, keyId, access: { place, s3 } }: Settings): SharedS
 export class BackupService {
   readonly #shared: SharedSettings;
   readonly #settings: Settings;
-  readonly #assembled: Assembled;
+  readonly #parts: BackedUpMember;
   readonly #source: LiveSource;
-  readonly #counters: Assembled['counters']['backup'];
+  readonly #counters: BackedUpMember['counters']['backup'];
   readonly #log: Logger;
   readonly #turn: Turn;
   #report: Report;
@@ -107,12 +107,12 @@ export class BackupService {
   #isStopping = false;
   #finished = () => {};
 
-  constructor(settings: Settings, assembled: Assembled, turn: Turn) {
+  constructor(settings: Settings, parts: BackedUpMember, turn: Turn) {
     this.#settings = settings;
-    this.#assembled = assembled;
-    this.#source = new LiveSource(assembled, () => turn.begin());
-    this.#log = assembled.log.named('backup');
-    this.#counters = assembled.counters.backup;
+    this.#parts = parts;
+    this.#source = new LiveSource(parts, () => turn.begin());
+    this.#log = parts.log.named('backup');
+    this.#counters = parts.counters.backup;
     this.#shared = sharedOf(settings);
     this.#counters.enabled = 1;
     this.#counters.place = settings.place;
@@ -127,7 +127,7 @@ export class BackupService {
 
   /** Starts the uploader thread. Call this once the member is serving. */
   start(): void {
-    const { member, repair } = this.#assembled;
+    const { member, repair } = this.#parts;
     if (repair.status?.cause === 'hash') this.#counters.suspectIndex = member.applied;
     if (this.#isStopping) return;
     this.#ticks = setInterval(() => this.#tick(), confirmEveryMs).unref();

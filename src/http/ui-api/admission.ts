@@ -3,7 +3,6 @@ import type { Caller } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
 import type { KeyRange } from '../../auth/key-range.js';
 import type { LocalLogins } from '../../auth/local-logins.js';
-import type { Assembled } from '../../member/assembly.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import type { AccessRules } from '../access.js';
 import { errorResponse, type Handler, type HttpRequest, type Respond } from '../message.js';
@@ -11,6 +10,7 @@ import { certifiedName } from '../page-requests.js';
 import { credentialsOf } from '../root-refusal.js';
 import { onlyGet } from '../router.js';
 import { originRefusal } from './origin-check.js';
+import type { ViewedMember } from './viewed-member.js';
 import type { Access, Setting } from './views.js';
 
 interface Admitted {
@@ -28,7 +28,11 @@ type Port = 'peers' | { readonly rules: AccessRules; readonly localLogins: Local
 const peerRules: AccessRules = { cors: [], hostWhitelist: [] };
 
 /** Wraps a handler so that it requires a user when authentication is enabled. */
-export function forUsers({ guard, member, members }: Assembled, port: Port, allow: Allow) {
+export function forUsers(
+  { guard, member, members }: Pick<ViewedMember, 'guard' | 'member' | 'members'>,
+  port: Port,
+  allow: Allow,
+) {
   const { rules = peerRules, localLogins = undefined } = port === 'peers' ? {} : port;
   return (handle: UserHandler, onlyMethod = onlyGet): Handler =>
     onlyMethod((request, respond) => {

@@ -6,8 +6,8 @@
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
-import type { Assembled } from '../../member/assembly.js';
 import { getRequest, type PeerAnswer } from '../../member/peers/peers.js';
+import type { ViewedMember } from './viewed-member.js';
 import type { Member } from './views.js';
 
 /** The timeout for each member. It is short because the dashboard polls once a second. */
@@ -27,7 +27,7 @@ export interface MemberQuery {
 
 /** Queries all members. `own` is the answer of this member. Calls `done` when all have answered or timed out. */
 export function askAll(
-  { member, members, peers }: Pick<Assembled, 'member' | 'members' | 'peers'>,
+  { member, members, peers }: Pick<ViewedMember, 'member' | 'members' | 'peers'>,
   { path, token }: MemberQuery,
   own: string,
   done: (answers: readonly MemberAnswer[]) => void,

@@ -3,9 +3,9 @@
  */
 import type { BackupCounters } from '../../base/backup-counters.js';
 import { jsonText } from '../../base/json.js';
-import type { Assembled } from '../../member/assembly.js';
 import { errors } from '../../wire/errors.js';
 import { errorResponse, jsonResponse, type Respond } from '../message.js';
+import type { ViewedMember } from './viewed-member.js';
 import type { BackupReport } from './views.js';
 
 /** Empty without `--backup-to`. */
@@ -27,7 +27,10 @@ export function backupReports(backup: BackupCounters): readonly BackupReport[] {
 }
 
 /** Requests a snapshot that includes all writes so far. The uploader sees the request at its next poll. */
-export function requestSnapshot({ member, counters: { backup } }: Assembled, respond: Respond): void {
+export function requestSnapshot(
+  { member, counters: { backup } }: Pick<ViewedMember, 'member' | 'counters'>,
+  respond: Respond,
+): void {
   member.readIndex({
     confirmed() {
       backup.wantedIndex = member.applied;

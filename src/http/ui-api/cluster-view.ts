@@ -5,7 +5,6 @@ import { idToHex } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
 import type { TaskQueue } from '../../base/task-queue.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import type { Assembled } from '../../member/assembly.js';
 import type { HashCheck } from '../../member/background/hash-check.js';
 import type { Meter } from '../../rpc/clients/meter.js';
 import { askAll, membersJson } from './all-members.js';
@@ -13,6 +12,7 @@ import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js'
 import type { Recorder } from './recorder.js';
 import { RepairWatch } from './repair-watch.js';
 import type { SlowRequests } from './slow-requests.js';
+import type { ViewedMember } from './viewed-member.js';
 import type { Cluster, Setting } from './views.js';
 import type { VitalsReader } from './vitals-reader.js';
 
@@ -35,22 +35,22 @@ export interface ViewSources {
 const sharedMs = 400;
 
 export class ClusterViews {
-  readonly #assembled: Assembled;
+  readonly #parts: ViewedMember;
   readonly #instruments: ViewSources;
   readonly #repairs: RepairWatch;
   #last: { readonly query: string; readonly json: string; readonly askedMs: number } | undefined;
 
-  constructor(assembled: Assembled, instruments: ViewSources) {
-    this.#assembled = assembled;
+  constructor(parts: ViewedMember, instruments: ViewSources) {
+    this.#parts = parts;
     this.#instruments = instruments;
-    this.#repairs = new RepairWatch(assembled);
+    this.#repairs = new RepairWatch(parts);
   }
 
   /** Calls `done` with the JSON text. */
   get(query: string, done: (json: string) => void): void {
-    const askedMs = this.#assembled.member.nowMs();
+    const askedMs = this.#parts.member.nowMs();
     if (this.#last?.query === query && askedMs - this.#last.askedMs < sharedMs) return done(this.#last.json);
-    clusterView(this.#assembled, { ...this.#instruments, repairs: this.#repairs }, sampleCountsOf(query), (json) => {
+    clusterView(this.#parts, { ...this.#instruments, repairs: this.#repairs }, sampleCountsOf(query), (json) => {
       this.#last = { query, json, askedMs };
       done(json);
     });
@@ -58,16 +58,16 @@ export class ClusterViews {
 }
 
 function clusterView(
-  assembled: Assembled,
+  parts: ViewedMember,
   instruments: ViewSources & { readonly repairs: RepairWatch },
   wanted: SampleCounts,
   done: (json: string) => void,
 ): void {
-  const { member, alarms, guard } = assembled;
+  const { member, alarms, guard } = parts;
   const { comparison, repairs } = instruments;
   comparison.refresh();
   const path = `${memberPath}?seconds=${wanted.seconds}&minutes=${wanted.minutes}&period=${wanted.period}`;
-  askAll(assembled, { path }, jsonText(memberView(assembled, instruments, wanted)), (answers) => {
+  askAll(parts, { path }, jsonText(memberView(parts, instruments, wanted)), (answers) => {
     const about: Omit<Cluster, 'members' | 'access'> = {
       clusterId: idToHex(member.clusterId),
       seenFrom: idToHex(member.memberId),

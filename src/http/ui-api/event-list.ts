@@ -4,7 +4,7 @@
  */
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import type { Assembled } from '../../member/assembly.js';
+import type { ViewedMember } from './viewed-member.js';
 import type { ClusterEvent } from './views.js';
 
 const eventsKept = 200;
@@ -21,8 +21,8 @@ export class EventList {
   readonly newest: ClusterEvent[] = [];
   #facts: ReadonlyMap<string, Fact> | undefined;
 
-  look(assembled: Assembled, second: number): void {
-    const facts = new Map(factsOf(assembled));
+  look(parts: ViewedMember, second: number): void {
+    const facts = new Map(factsOf(parts));
     const before = this.#facts ?? facts;
     this.#facts = facts;
     const add = (kind: ClusterEvent['kind'] | undefined, about: string) => {
@@ -34,7 +34,12 @@ export class EventList {
   }
 }
 
-function* factsOf({ member, members, alarms, store }: Assembled): Iterable<[key: string, fact: Fact]> {
+function* factsOf({
+  member,
+  members,
+  alarms,
+  store,
+}: Pick<ViewedMember, 'member' | 'members' | 'alarms' | 'store'>): Iterable<[key: string, fact: Fact]> {
   const nameOf = (id: MemberId) => members.member(id)?.name || idToHex(id);
   for (const { id, isLearner } of members.list()) {
     yield [`member ${id}`, { about: nameOf(id), begins: 'added', ends: 'removed' }];

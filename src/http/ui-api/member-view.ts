@@ -4,11 +4,11 @@ import { idToHex, noMember } from '../../base/ids.js';
 import { productVersion } from '../../base/version.js';
 import { keptVersion } from '../../cluster/version.js';
 import { repairIn } from '../../diagnosis/repair.js';
-import type { Assembled } from '../../member/assembly.js';
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import type { ViewSources } from './cluster-view.js';
 import { minutesKept, type Recorder, secondsKept } from './recorder.js';
 import type { SampleSeries } from './samples.js';
+import type { ViewedMember } from './viewed-member.js';
 import { type Follower, longPeriods, type Row, type Series, type View } from './views.js';
 
 /** How many samples a request asks for: `?seconds=3&minutes=0`. All of them by default. */
@@ -29,8 +29,8 @@ export function sampleCountsOf(query: string): SampleCounts {
   return { seconds: count('seconds', secondsKept), minutes: count('minutes', minutesKept), period };
 }
 
-export function memberView(assembled: Assembled, { recorder, vitalsReader }: ViewSources, wanted: SampleCounts): View {
-  const { member, store, hub, leases, members, options } = assembled;
+export function memberView(parts: ViewedMember, { recorder, vitalsReader }: ViewSources, wanted: SampleCounts): View {
+  const { member, store, hub, leases, members, options } = parts;
   const { quotaBytes } = options;
   const internal = [storeLease, ...members.list().map(({ id }) => memberMarker(id))];
   const kept = keptVersion(members.version, members.downgrade);
@@ -51,17 +51,17 @@ export function memberView(assembled: Assembled, { recorder, vitalsReader }: Vie
     quotaBytes: Number.isFinite(quotaBytes) ? quotaBytes : null,
     ...(kept !== undefined && { keptVersion: kept }),
     ...(members.downgrade.enabled && { downgradeTo: members.downgrade.targetVersion }),
-    repair: repairIn({ repair: assembled.repair.status }),
+    repair: repairIn({ repair: parts.repair.status }),
     vitals,
     cpuCores: rounded(cpuCores ?? Number.NaN),
-    followers: followersOf(assembled, recorder),
+    followers: followersOf(parts, recorder),
     seconds: seriesJson(recorder.seconds.newest(wanted.seconds)),
     minutes: seriesJson(recorder.minutes.newest(wanted.minutes)),
     ...(long !== undefined && { long: seriesJson(long.samples.newest(secondsKept)) }),
   };
 }
 
-function followersOf({ member }: Assembled, { answers }: Recorder): readonly Follower[] {
+function followersOf({ member }: Pick<ViewedMember, 'member'>, { answers }: Recorder): readonly Follower[] {
   if (!member.isLeader) return [];
   const { progress } = member.node.status();
   return progress

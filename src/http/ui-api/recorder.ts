@@ -6,10 +6,10 @@
 import type { DiskCounters } from '../../base/counters.js';
 import type { MemberId } from '../../base/ids.js';
 import type { TimesTaken } from '../../base/recent-times.js';
-import type { Assembled } from '../../member/assembly.js';
 import { Downsampler } from './downsampler.js';
 import { EventList } from './event-list.js';
 import { Samples } from './samples.js';
+import type { ViewedMember } from './viewed-member.js';
 import { longPeriods, recorded } from './views.js';
 
 export const secondsKept = 600;
@@ -25,16 +25,16 @@ export class Recorder {
   readonly events = new EventList();
   /** Each follower's latest acknowledgement latency. Empty unless this member is the leader. */
   readonly answers = new Map<MemberId, TimesTaken>();
-  readonly #assembled: Assembled;
+  readonly #parts: ViewedMember;
   readonly #wallMs: () => number;
   #takenMs: number;
   #events = 0;
   #failures = 0;
 
-  constructor(assembled: Assembled, wallMs: () => number) {
-    this.#assembled = assembled;
+  constructor(parts: ViewedMember, wallMs: () => number) {
+    this.#parts = parts;
     this.#wallMs = wallMs;
-    this.#takenMs = assembled.member.nowMs();
+    this.#takenMs = parts.member.nowMs();
   }
 
   tick(nowMs: number): void {
@@ -47,12 +47,12 @@ export class Recorder {
     for (const long of this.longer) long.add(second, row);
     const minute = Math.floor(second / 60);
     if (minute !== this.minutes.last) this.minutes.add(minute, row);
-    if (!this.#assembled.restoring.active) this.events.look(this.#assembled, second);
+    if (!this.#parts.restoring.active) this.events.look(this.#parts, second);
     this.#takeAnswers();
   }
 
   #row(nowMs: number, perSecond: number) {
-    const { counters, member, store, hub } = this.#assembled;
+    const { counters, member, store, hub } = this.#parts;
     const writes = counters.server.recentWrites.take();
     const reads = counters.server.recentReads.take();
     const syncs = syncsOf(nowMs, counters.disk);
@@ -83,7 +83,7 @@ export class Recorder {
 
   /** Updates the followers' latencies, keeping the previous values while there are no writes. */
   #takeAnswers(): void {
-    const { member, members } = this.#assembled;
+    const { member, members } = this.#parts;
     if (!member.isLeader) return this.answers.clear();
     for (const { id } of members.list()) {
       const taken = member.appendTimes.of(id)?.take();

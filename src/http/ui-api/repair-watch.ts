@@ -7,21 +7,21 @@ import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
 import { type RepairProgress, repairIn } from '../../diagnosis/repair.js';
-import type { Assembled } from '../../member/assembly.js';
 import { getRequest } from '../../member/peers/peers.js';
 import type { MemberAnswer } from './all-members.js';
+import type { ViewedMember } from './viewed-member.js';
 
 const answerMs = 900;
 /** Older responses are stale, which happens when no dashboard has been polling. */
 const validMs = 3000;
 
 export class RepairWatch {
-  readonly #assembled: Pick<Assembled, 'member' | 'members' | 'peers'>;
+  readonly #parts: Pick<ViewedMember, 'member' | 'members' | 'peers'>;
   /** The latest repair progress, by hex member ID. */
   readonly #told = new Map<string, { readonly repair: RepairProgress; readonly atMs: number }>();
 
-  constructor(assembled: Pick<Assembled, 'member' | 'members' | 'peers'>) {
-    this.#assembled = assembled;
+  constructor(parts: Pick<ViewedMember, 'member' | 'members' | 'peers'>) {
+    this.#parts = parts;
   }
 
   /** Adds the known repair progress to `answers`, and refreshes it in the background. */
@@ -31,13 +31,13 @@ export class RepairWatch {
       if (known.state === 'answers') return answer;
       this.#ask(known.id);
       const told = this.#told.get(known.id);
-      if (told === undefined || this.#assembled.member.nowMs() - told.atMs > validMs) return answer;
+      if (told === undefined || this.#parts.member.nowMs() - told.atMs > validMs) return answer;
       return { json, known: { ...known, state: 'silent', repair: told.repair } };
     });
   }
 
   #ask(hex: string): void {
-    const { member, members, peers } = this.#assembled;
+    const { member, members, peers } = this.#parts;
     const id = members.list().find((each) => idToHex(each.id) === hex)?.id;
     if (id === undefined) return;
     peers.ask(id, getRequest('/quorate/repair', answerMs), (answer) => {

@@ -6,7 +6,6 @@
 import { type JsonOut, jsonText } from '../../base/json.js';
 import { totalsOf, type UsageTable } from '../../base/usage.js';
 import type { UsageRow } from '../../diagnosis/usage.js';
-import type { Assembled } from '../../member/assembly.js';
 import type { AccessRules } from '../access.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, methodNotAllowed } from '../message.js';
 import { credentialsOf } from '../root-refusal.js';
@@ -23,11 +22,12 @@ import { memberView, sampleCountsOf } from './member-view.js';
 import { pageHeaders } from './page.js';
 import { Query } from './query.js';
 import { sizeView } from './size-view.js';
+import type { ViewedMember } from './viewed-member.js';
 
 type HttpRoute = readonly [path: string, handler: Handler];
 
 /** Per-member reports. They require the root role, because they contain keys and paths. */
-const told: Readonly<Record<string, (instruments: ViewSources, assembled: Assembled) => JsonOut>> = {
+const told: Readonly<Record<string, (instruments: ViewSources, parts: ViewedMember) => JsonOut>> = {
   slow: ({ slowRequests }) => slowRequests.newest,
   configuration: ({ settings }) => settings,
   backups: (_, { counters }) => backupReports(counters.backup),
@@ -52,28 +52,28 @@ const busiestIn = (table: UsageTable, nowMs: number): UsageRow[] =>
 const keyViews = { keys: folderView, size: sizeView, du: duView, history: historyView, locks: locksView };
 
 /** The routes that other members query on the peer port. */
-export function peerViewRoutes(assembled: Assembled, instruments: ViewSources): readonly HttpRoute[] {
-  const { guard } = assembled;
-  const forRoot = forUsers(assembled, 'peers', (caller) => guard.root(caller) ?? []);
-  const view = (query: string) => jsonText(memberView(assembled, instruments, sampleCountsOf(query)));
+export function peerViewRoutes(parts: ViewedMember, instruments: ViewSources): readonly HttpRoute[] {
+  const { guard } = parts;
+  const forRoot = forUsers(parts, 'peers', (caller) => guard.root(caller) ?? []);
+  const view = (query: string) => jsonText(memberView(parts, instruments, sampleCountsOf(query)));
   return [
     [memberPath, onlyGet(({ query }, respond) => respond(jsonResponse(view(query))))],
     ...Object.entries(told).map(
       ([name, own]): HttpRoute => [
         `${memberPath}/${name}`,
-        forRoot((_, respond) => respond(jsonResponse(jsonText(own(instruments, assembled))))),
+        forRoot((_, respond) => respond(jsonResponse(jsonText(own(instruments, parts))))),
       ],
     ),
   ];
 }
 
-export function viewRoutes(assembled: Assembled, instruments: ViewSources, rules: AccessRules): readonly HttpRoute[] {
-  const { store, leases, restoring, member, guard } = assembled;
+export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules: AccessRules): readonly HttpRoute[] {
+  const { store, leases, restoring, member, guard } = parts;
   const { taskQueue, recorder, localLogins, settings } = instruments;
-  const clusterViews = new ClusterViews(assembled, instruments);
+  const clusterViews = new ClusterViews(parts, instruments);
   const port = { rules, localLogins };
-  const forReaders = forUsers(assembled, port, (caller) => guard.readable(caller));
-  const forRoot = forUsers(assembled, port, (caller) => guard.root(caller) ?? []);
+  const forReaders = forUsers(parts, port, (caller) => guard.readable(caller));
+  const forRoot = forUsers(parts, port, (caller) => guard.root(caller) ?? []);
   return [
     [
       '/quorate/cluster',
@@ -88,9 +88,9 @@ export function viewRoutes(assembled: Assembled, instruments: ViewSources, rules
     ],
     [
       '/quorate/backups/chain',
-      forReaders((_, respond) => respond(viewResponse(jsonText({ chain: assembled.counters.backup.chain })))),
+      forReaders((_, respond) => respond(viewResponse(jsonText({ chain: parts.counters.backup.chain })))),
     ],
-    ['/quorate/backups/snapshot', forRoot((_, respond) => requestSnapshot(assembled, respond), onlyPost)],
+    ['/quorate/backups/snapshot', forRoot((_, respond) => requestSnapshot(parts, respond), onlyPost)],
     ...Object.entries(keyViews).map(
       ([name, view]): HttpRoute => [
         `/quorate/${name}`,
@@ -112,9 +112,9 @@ export function viewRoutes(assembled: Assembled, instruments: ViewSources, rules
         `/quorate/${name}`,
         forRoot(({ headers }, respond) =>
           askAll(
-            assembled,
+            parts,
             { path: `${memberPath}/${name}`, token: headers.authorization },
-            jsonText(own(instruments, assembled)),
+            jsonText(own(instruments, parts)),
             (answers) => respond(viewResponse(`{"members":${membersJson(answers, 'told')}}`)),
           ),
         ),

@@ -12,7 +12,7 @@ import type { ClusterId, MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { snapshotImage } from '../../cluster/snapshot-image.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { type Assembled, assemble } from '../assembly.js';
+import { assemble } from '../assembly.js';
 import { memberDefaults } from '../options.js';
 import { noPeers } from '../peers/peers.js';
 import type { DatabaseDump } from '../snapshot/database-dump.js';
@@ -35,7 +35,7 @@ const limits = {
 };
 
 export class Replay {
-  readonly #assembled: Assembled;
+  readonly #parts;
   /** Batches that the member has written and not been told about. */
   #written = 0;
   #isStarted = false;
@@ -51,7 +51,7 @@ export class Replay {
       name: '',
       clientUrls: [],
     };
-    this.#assembled = assemble(options, { world: this.#worldOf(values), recovered, log, founders: () => [] });
+    this.#parts = assemble(options, { world: this.#worldOf(values), recovered, log, founders: () => [] });
   }
 
   #worldOf(values: ValueStore): World {
@@ -71,12 +71,12 @@ export class Replay {
   }
 
   get applied(): number {
-    return this.#assembled.member.applied;
+    return this.#parts.member.applied;
   }
 
   /** Applies some more entries. Returns true when there are none left, or when one cannot be applied. */
   step(): boolean {
-    const { member } = this.#assembled;
+    const { member } = this.#parts;
     try {
       if (!this.#isStarted) member.loop.start();
       this.#isStarted = true;
@@ -92,12 +92,12 @@ export class Replay {
 
   /** The members, as a `.snap` file has them. */
   image(): Bytes {
-    return snapshotImage(this.#assembled.members);
+    return snapshotImage(this.#parts.members);
   }
 
   /** Call this after the last step. */
   dump(): DatabaseDump {
-    const dump = this.#assembled.beginDump();
+    const dump = this.#parts.beginDump();
     check(dump !== undefined, 'nothing replaces the state during a replay');
     return dump;
   }

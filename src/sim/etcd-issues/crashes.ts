@@ -1,6 +1,6 @@
 /** etcd issues in which a crash left the data in a state that no sequence of requests can produce. */
 import { TaskQueue } from '../../base/task-queue.js';
-import { storeMaintenance } from '../../rpc/store-maintenance.js';
+import { storeMaintenance } from '../../server/store-maintenance.js';
 import type { SimHost } from '../machine/host.js';
 import type { EtcdIssue } from '../runs/scenario.js';
 

@@ -5,7 +5,7 @@ import type { TaskQueue } from '../base/task-queue.js';
 import type { Assembled } from '../member/assembly.js';
 import { hashSliceBytes, kvHashing } from '../member/background/kv-hashing.js';
 import { HashAllJob } from '../mvcc/hash-job.js';
-import type { StoreMaintenance } from './maintenance.js';
+import type { StoreMaintenance } from '../rpc/maintenance.js';
 
 export function storeMaintenance(
   assembled: Assembled,

@@ -1,0 +1,26 @@
+/** The parts of a member that its backups read. */
+import type { Counters } from '../../base/counters.js';
+import type { Logger } from '../../base/logger.js';
+import type { Boundary } from '../../member/lifecycle/boundary.js';
+import type { MemberOptions } from '../../member/options.js';
+import type { Peers } from '../../member/peers/peers.js';
+import type { Repair } from '../../member/repair/repair.js';
+import type { Replica } from '../../member/replica.js';
+import type { ReplicatedState } from '../../member/replicated-state.js';
+import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
+import type { Restoring } from '../../member/snapshot/restoring.js';
+import type { MemoryStorage } from '../../raft/memory-storage.js';
+
+export interface BackedUpMember
+  extends Pick<ReplicatedState, 'store' | 'leases' | 'auth' | 'v2' | 'alarms' | 'members'> {
+  readonly member: Replica;
+  readonly peers: Peers;
+  readonly storage: Pick<MemoryStorage, 'term'>;
+  readonly boundary: Boundary;
+  readonly restoring: Pick<Restoring, 'active'>;
+  readonly repair: Pick<Repair, 'status'>;
+  readonly options: MemberOptions;
+  readonly counters: Pick<Counters, 'backup'>;
+  readonly log: Logger;
+  beginDump(): DatabaseDump | undefined;
+}

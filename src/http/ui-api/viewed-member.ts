@@ -1,0 +1,28 @@
+/** The parts of a member that the dashboard's routes read. */
+import type { AlarmStore } from '../../apply/alarm-store.js';
+import type { Guard } from '../../auth/guard.js';
+import type { Counters } from '../../base/counters.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import type { LeaseStore } from '../../lease/store.js';
+import type { MemberOptions } from '../../member/options.js';
+import type { Peers } from '../../member/peers/peers.js';
+import type { Repair } from '../../member/repair/repair.js';
+import type { Replica } from '../../member/replica.js';
+import type { Restoring } from '../../member/snapshot/restoring.js';
+import type { Store } from '../../mvcc/store.js';
+import type { WatchHub } from '../../mvcc/watch/hub.js';
+
+export interface ViewedMember {
+  readonly member: Replica;
+  readonly members: MembershipStore;
+  readonly peers: Peers;
+  readonly guard: Guard;
+  readonly store: Store;
+  readonly hub: WatchHub;
+  readonly leases: LeaseStore;
+  readonly alarms: AlarmStore;
+  readonly repair: Pick<Repair, 'status'>;
+  readonly restoring: Pick<Restoring, 'active'>;
+  readonly options: MemberOptions;
+  readonly counters: Counters;
+}

@@ -21,14 +21,13 @@ const input = Buffer.alloc(65_536);
 const readers = new WeakMap<Duplex, { received?: Received }>();
 const descriptors = new WeakMap<Duplex, number>();
 
-/** Takes over a connection that Node has just accepted, with `noDelay`. */
+/** Takes over a connection that Node has just accepted, with `noDelay`. Returns it unchanged if Node does not allow that. */
 export function takeOver(accepted: Socket): Socket {
   // Bun's handles belong to the socket that accepted them.
   if ('bun' in process.versions) return accepted;
   // Node has no public API for this.
   const handle: unknown = Reflect.get(accepted, '_handle');
   if (typeof handle !== 'object' || handle === null) return accepted;
-  Reflect.set(accepted, '_handle', null);
   const reader: { received?: Received } = {};
   const callback = (length: number): boolean => {
     const chunk = input.subarray(0, length);
@@ -39,6 +38,8 @@ export function takeOver(accepted: Socket): Socket {
   };
   const options: SocketConstructorOpts & ConnectOpts = { onread: { buffer: input, callback } };
   const socket = new Socket(Object.assign(options, { handle, noDelay: true }));
+  if (Reflect.get(socket, '_handle') !== handle) return accepted;
+  Reflect.set(accepted, '_handle', null);
   readers.set(socket, reader);
   // Sockets on Windows have no descriptor.
   const descriptor: unknown = Reflect.get(handle, 'fd');

@@ -5,9 +5,9 @@
  * at once, only a few handshakes start in each turn, because each takes up to a millisecond of this thread.
  */
 import { X509Certificate } from 'node:crypto';
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { createServer, type Server, TLSSocket } from 'node:tls';
 import type { FileBacked } from '../file-backed.js';
 import { factsOf, identify } from '../socket-facts.js';
 import { originFault } from './certificate-hosts.js';
@@ -62,7 +62,7 @@ export class Handshakes {
   readonly #waiting: Socket[] = [];
   #isStarting = false;
 
-  /** Throws if the settings contradict each other, or if a file cannot be read. */
+  /** Throws if the settings contradict each other, if a file cannot be read, or if this Node cannot serve TLS. */
   constructor(tls: TlsSettings, { timeoutMs, checksAddresses }: HandshakeOptions, events: HandshakeEvents) {
     this.#events = events;
     const { cert, key, clientCert, clientKey, crl, ca } = tls;
@@ -85,6 +85,7 @@ export class Handshakes {
       handshakeTimeout: timeoutMs,
       ALPNCallback: ({ protocols }) => events.protocols().find((protocol) => protocols.includes(protocol)),
     });
+    requirePrivateInterfaces(this.#server);
     this.#server.on('secureConnection', (socket) => void this.#secured(socket));
     if (requestCert) this.#server.on('keylog', (line, socket) => noteSecret(socket, 'server', line));
     this.#server.on('tlsClientError', (error, socket) => this.#failed(error, socket));
@@ -175,4 +176,18 @@ export class Handshakes {
     this.#underWay.clear();
     for (const socket of sockets) socket.destroy();
   }
+}
+
+/** Without these two of Node's private properties, every handshake would fail or be dropped, and nothing would say why. */
+function requirePrivateInterfaces(server: Server): void {
+  // Other runtimes set them up differently, so the probe says nothing about them.
+  if ('bun' in process.versions || 'deno' in process.versions) return;
+  const probe = new TLSSocket(new Socket());
+  const hasParent = socketBeneath(probe) !== probe;
+  probe.destroy();
+  if (hasParent && Reflect.get(server, '_sharedCreds') !== undefined) return;
+  const missing = hasParent ? 'tls.Server._sharedCreds' : 'TLSSocket._parent';
+  throw new Error(
+    `cannot serve TLS on Node ${process.versions.node}, which has no ${missing}; use a supported version`,
+  );
 }

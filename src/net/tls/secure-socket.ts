@@ -18,23 +18,22 @@ export function connectSecurely({ verifyPeer, ...options }: SecureOptions): TLSS
   if (verifyPeer === undefined) return connect(options);
   // Bun verifies before it emits `secure`, so a certificate must pass both Bun's rules and `checkServerIdentity`.
   if ('bun' in process.versions) return connect({ ...options, session: undefined, rejectUnauthorized: true });
-  let error: Error | undefined = new Error('tls: the certificate was not verified');
-  const socket = connect({
-    ...options,
-    session: undefined,
-    rejectUnauthorized: true,
-    checkServerIdentity: () => error,
-  });
+  let verdict: Verdict | undefined;
+  const refusal = (): Error | undefined => {
+    if (verdict === undefined) {
+      verdict = verifyPeer(socket);
+      if (!verdict.ok) sendAlert(socket, 'client', verdict.alert);
+      forgetSecret(socket);
+    }
+    return verdict.ok ? undefined : new Error(verdict.error);
+  };
+  const socket = connect({ ...options, session: undefined, rejectUnauthorized: true, checkServerIdentity: refusal });
   socket.on('keylog', (line) => noteSecret(socket, 'client', line));
+  // Override the internal method from which Node gets OpenSSL's verdict, because there is no public API. If the event,
+  // the handle or the method goes away, a certificate has to pass OpenSSL's rules, and then ours in `checkServerIdentity`.
   socket.prependOnceListener('secure', () => {
-    const verdict = verifyPeer(socket);
-    error = verdict.ok ? undefined : new Error(verdict.error);
-    if (!verdict.ok) sendAlert(socket, 'client', verdict.alert);
-    forgetSecret(socket);
-    // Override the internal method from which Node gets OpenSSL's verdict, because there is no public API. If Node
-    // stops calling it, a certificate has to pass both sets of rules, because `checkServerIdentity` returns our verdict
-    // too.
-    Reflect.get(socket, '_handle').verifyError = () => error;
+    const error = refusal();
+    Reflect.set(Object(Reflect.get(socket, '_handle')), 'verifyError', () => error);
   });
   return socket;
 }

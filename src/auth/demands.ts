@@ -154,9 +154,10 @@ export const routeDemands = {
     '/version': 'nothing',
     '/members': 'nothing',
     '/members/hashkv': 'nothing',
-    // Another member forwards this on behalf of a user, together with the user's token.
     '/members/pressure/': 'nothing',
     '/members/no-quota': 'nothing',
+    '/members/progress': 'nothing',
+    // Another member forwards this on behalf of a user, together with the user's token.
     '/members/promote/': 'root',
     '/downgrade/enabled': 'nothing',
     '/leases': 'nothing',

@@ -36,6 +36,7 @@ function ask(
           else waiter.failed(failure);
         },
         readIndex: (waiter) => (failure === undefined ? waiter.confirmed() : waiter.failed(failure)),
+        progressJson: () => '{"committed":7}',
         downgradeEnabled: () => true,
       }),
     ),
@@ -56,6 +57,11 @@ test('the list of members, with the id of the cluster', () => {
   deepEqual(told(response), [200, list]);
   equal(response?.headers['X-Etcd-Cluster-ID'], 'c1');
   equal(ask('POST', '/members')?.status, 405);
+});
+
+test('a member tells its progress to whoever asks', () => {
+  const { status, body } = ask('GET', '/members/progress') ?? {};
+  deepEqual([status, typeof body === 'string' ? body : text(body as Bytes)], [200, '{"committed":7}']);
 });
 
 test('a promotion on behalf of a user', () => {

@@ -1,13 +1,15 @@
 /**
  * HTTP endpoints for other members, in addition to raft's own: they list the members, promote a learner, and tell
- * whether a downgrade is in progress.
+ * how far the log is replicated and whether a downgrade is in progress.
  */
+
 import type { Guard } from '../auth/guard.js';
 import { idToHex, type MemberId } from '../base/ids.js';
 import { jsonText } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
 import { type Member, memberJson } from '../cluster/member.js';
 import { membershipTexts } from '../cluster/texts.js';
+import { progressPath } from '../member/background/learner-progress.js';
 import type { ChangeWaiter } from '../member/background/reconfiguration.js';
 import type { ReadWaiter } from '../member/member-api.js';
 import { type ErrorName, errors } from '../wire/errors.js';
@@ -21,6 +23,7 @@ export interface PeerPort {
   readonly guard: Guard;
   members(): readonly Member[];
   promote(id: MemberId, token: string | undefined, waiter: ChangeWaiter): void;
+  progressJson(): string;
   readIndex(waiter: ReadWaiter): void;
   downgradeEnabled(): boolean;
 }
@@ -32,6 +35,7 @@ export function peerRoutes(port: PeerPort): readonly (readonly [path: string, ha
   return [
     ['/members', onlyGet(membersHandler(port))],
     ['/downgrade/enabled', onlyGet(downgradeHandler(port))],
+    [progressPath, onlyGet((_, respond) => respond(jsonResponse(port.progressJson())))],
     [promotePrefix, promoteHandler(port)],
   ];
 }

@@ -35,6 +35,7 @@ import { KeyRequests, keyRequestFamilies, storeFamilies } from '../http/v2/metri
 import { v2Api } from '../http/v2/routes.js';
 import type { Writes } from '../http/v2/writes.js';
 import type { Assembled } from '../member/assembly.js';
+import { progressJson } from '../member/background/learner-progress.js';
 import { hashKvPath } from '../member/background/peer-hashes.js';
 import { internalLeases } from '../v2/internal-leases.js';
 import { readMetrics } from './member-metrics.js';
@@ -181,6 +182,7 @@ export function endpointsOf(
             members: () => members.list(),
             promote: (id, token, waiter) => reconfiguration.promote(id, token, waiter),
             readIndex: (waiter) => member.readIndex(waiter),
+            progressJson: () => progressJson(member),
             downgradeEnabled: () => members.downgrade.enabled,
           }),
         ]),

@@ -1,5 +1,6 @@
 // Proves: membership changes that would cost the cluster its quorum are refused, the leader decides on promotions no
 // matter which member is asked, and removed members stop.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
@@ -8,6 +9,7 @@ import { jsonText } from '../../base/json.js';
 import { type Member, memberJson } from '../../cluster/member.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import type { PeerAnswer } from '../peers/peers.js';
+import { progressJson } from './learner-progress.js';
 
 const id = (n: number) => BigInt(n) as MemberId;
 const url = (n: number) => `http://${n}`;
@@ -159,6 +161,32 @@ test('a follower decides by itself if the leader does not know the token', () =>
     [[1, 2, 3, 4], false],
   ]);
 });
+
+for (const [isAnnounced, expected] of [
+  [true, '/members/progress'],
+  [false, '/quorate/member?seconds=0&minutes=0'],
+] as const) {
+  test(`a follower asks a leader that has ${isAnnounced ? '' : 'not '}announced the route at ${expected}`, () => {
+    const few = new MemoryCluster(3);
+    ledBy(few, 1);
+    connect(few);
+    add(few.member(1), { id: id(4), isLearner: true });
+    few.settle();
+    few.join(id(4));
+    few.pass(1000);
+    const { reconfiguration, peers } = few.member(2).parts;
+    peers.supports = () => isAnnounced;
+    const paths: string[] = [];
+    few.answer = ({ parts }, { method, path }, answered) => {
+      if (method === 'POST') return answered(answerOf(500, ''));
+      paths.push(path);
+      answered(answerOf(200, progressJson(parts.member)));
+    };
+    const told = toldOf((waiter) => reconfiguration.promote(id(4), 'forgotten', waiter));
+    few.until(() => told.length > 0, 'an answer');
+    deepEqual([told[0], paths[0]], [[1, 2, 3, 4], expected]);
+  });
+}
 
 test('a promotion that is requested without a leader waits for the next one, or times out', () => {
   const few = new MemoryCluster(3);

@@ -26,7 +26,7 @@ export interface PeerAnswer {
  * What this version adds to etcd's peer protocol. A member announces these to its peers, and each is used only with a
  * peer that has announced it. Go members and version 0.2.0 announce nothing.
  */
-export const peerFeatures = ['lease-batches', 'pressure', 'bound-proposals', 'format-4', 'room'] as const;
+export const peerFeatures = ['lease-batches', 'pressure', 'bound-proposals', 'format-4', 'room', 'progress'] as const;
 export type PeerFeature = (typeof peerFeatures)[number];
 
 export interface Peers {

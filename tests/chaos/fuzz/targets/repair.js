@@ -121,6 +121,7 @@ const route = {
 const answering = (body) => ({
   ask: (/** @type {any[]} */ ...[, , done]) => done({ status: 200, body }),
   activeSinceMs: () => 0,
+  supports: () => true,
 });
 
 const phases = ['waiting', 'receiving', 'catching-up', 'done'];

@@ -24,7 +24,7 @@ export interface World {
   readonly memoryLimitBytes?: (() => number) | undefined;
   /** A random integer in [0, below). */
   random(below: number): number;
-  /** Writes a batch to the log. `Replica.persisted` is called later, once per batch and in order. */
+  /** Writes a batch to the log. `Server.persisted` is called later, once per batch and in order. */
   persist(batch: WalBatch): void;
   /**
    * Writes a snapshot file. `done` is called in a later turn, when the file is durable. Only then may the log record

@@ -2,12 +2,12 @@
  * Starts a member on this machine, with real files, sockets and clocks. The order is etcd's, and this file has it from
  * top to bottom.
  *
- * Before it, the program `quorate` has read and checked its options (`cli/server/read-options.ts`), and has opened its
- * log, locked the data directory and set its signal handlers (`cli/server/launch.ts`). After it, the program tells
- * systemd that the member is ready. An embedded member begins here.
+ * The program `quorate` begins in `cli/programs.ts`. By the time it calls `startHost`, it has checked its options, opened
+ * its log, created and locked the data directory, set its signal handlers, and read its certificates and its memory
+ * limit. When `Host.ready` resolves, it tells systemd. An embedded member begins here.
  *
- * A repair or a replacement repeats steps 4 to 9, while the process and its ports stay up. A stop goes through the steps
- * in reverse (`RunningServer.stop`).
+ * A repair or a replacement repeats steps 4 to 9, while the process and its ports stay up. `RunningServer.stop` has the
+ * steps of a stop.
  */
 
 import { Counters } from '../base/counters.js';
@@ -41,7 +41,8 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   const openDirectory = () =>
     disk && repairDirectory({ ...disk, dir: urls.dataDir, isEnabled: member.autoRepair && !forceNewCluster, log });
   try {
-    // 1. Bind the ports, so that a busy one stops the start before anything is written. Nothing is accepted yet.
+    // 1. Bind the ports, so that a busy one stops the start before any data is written. Connections wait until
+    //    their port is served.
     await parts.ports.bind(urls, options.tls);
 
     // 2. Read what the last process has left unfinished in the data directory: a quarantine, a repair or a conflict.
@@ -67,7 +68,8 @@ async function openServer(options: HostOptions, parts: HostParts, link: Lifecycl
   const { log, dialing, ports } = parts;
   const first = new FirstStart(options, parts);
 
-  // 4. Open the log and the values. To create them, find out first who this member is and whether its cluster runs.
+  // 4. Open the log and the values. A member that has none asks its peers whether the cluster exists already,
+  //    because a new log needs the IDs of the member and the cluster. It answers peers and probes meanwhile.
   parts.storage = undefined;
   const storage = await openStorage(options, parts, async () => (await first.bootstrap(undefined)).identity);
   parts.storage = storage;
@@ -108,7 +110,8 @@ async function openServer(options: HostOptions, parts: HostParts, link: Lifecycl
     throw cause;
   }
 
-  // 8. Start the heartbeats, the scrub and the peer port. Raft then runs, and the rest of the log is applied.
+  // 8. Start the heartbeats and the scrub, and give the peer and metrics ports to the server. Raft then runs, and
+  //    the rest of the log is applied.
   running.begin();
 
   // 9. Once there is a leader, the member publishes its name and client URLs through the log. When it has applied that

@@ -2,19 +2,24 @@
  * Everything that a member does because time passes. The scheduler goes through this table from top to bottom once per
  * heartbeat interval, which is 100 ms by default. Most tasks only look at a list or a deadline, and find nothing to do.
  *
- * So in one second, an idle member sends or answers ten heartbeats, measures its memory and disk ten times, and records
- * one row for the dashboard. The leader asks the others for their versions every 4 s, and once a minute every member
- * compares hashes if its data has changed. Nothing is written to the disk.
+ * So in one second, an idle member sends or answers ten heartbeats, checks its memory and disk space ten times, and
+ * records one row for the dashboard. It writes nothing to its disk. The leader asks the others for their versions every
+ * 4 s. Members compare hashes at most once a minute, and about once an hour while nothing changes. A member without
+ * peers sends no heartbeats and compares nothing.
  *
- * A few timers belong to the host, because they need files or sockets, or must outlive a server:
+ * The other timers belong to the host, because they need files, sockets or the process, or must outlive a server:
  *
- *     each heartbeat       the lifecycle times the steps of a repair        member/lifecycle/supervisor.ts
- *     twice a second       connections check deadlines and keepalives       net/listener.ts
- *     twice a second       the key index is saved, if enough has changed    disk/saved-index.ts
- *     every few seconds    peers are probed, and their streams checked      net/peers/
- *     --scrub-interval     the scrub reads the files                        disk/scrub/
- *     with --backup-to     the uploader compares clocks with the peers      backup/member/service.ts
- *     under systemd        the watchdog is fed                              host/process/notify-init.ts
+ *     each heartbeat       the lifecycle begins a repair's step if it is due   member/lifecycle/supervisor.ts
+ *     five times a second  the event loop's delay and the garbage are checked  host/process/
+ *     twice a second       connections check deadlines and keepalives          net/listener.ts
+ *     twice a second       the key index is saved, if enough has changed       disk/saved-index.ts
+ *     each second          the file system is asked for its free space         disk/space/member-space.ts
+ *     every few seconds    peers are probed, and their streams checked         net/peers/
+ *     every 5 s            freed memory is returned to the system              host/process/free-memory.ts
+ *     every 30 s           log files that are no longer needed are deleted     disk/
+ *     --scrub-interval     the scrub reads the files                           disk/scrub/
+ *     with --backup-to     the uploader compares clocks with the peers         backup/member/service.ts
+ *     under systemd        the watchdog is fed                                 host/process/notify-init.ts
  */
 import type { Gateway } from '../http/json/gateway.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
@@ -48,7 +53,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     // Notices that the leader counts on entries that this member's log has lost.
     { run: () => repair.tick() },
 
-    // Measures memory and disk, tells the peers of a change, and raises or ends NOSPACE.
+    // Checks memory and disk space, tells the peers of a change, and raises or ends NOSPACE.
     { run: () => resources.tick() },
     // Sends the clients away while this member waits for disk space, and lets them back afterwards.
     { run: (nowMs) => disk.tick(nowMs) },

@@ -3,11 +3,16 @@
  * reason in `quorate_admission_verdicts_total`, and is logged at the level `debug`.
  *
  * A write is judged three times, as more becomes known about it: when it arrives, when it is decoded, and when it is
- * proposed. `reasons` lists all that can stop it, in that order.
+ * proposed. `reasons` lists what can stop it at each of these points. `../resources/memory-plan.ts` has the limits in
+ * bytes, and `docs/how-to/monitoring.md` says what to do about each reason.
  *
- * The state of the member plays no part in other refusals: those of a request that is invalid or not permitted, that
- * was sent to a learner, or that asks for a leader where there is none. A committed entry is always applied, and only
- * its response can still be an error: see `apply/state-machine.ts`.
+ * These refusals are decided elsewhere, and are not counted here:
+ *
+ * - The request is invalid or not permitted, was sent to a learner, or asks for a leader where there is none.
+ * - The member is stopping, or too many passwords wait to be hashed.
+ * - The entry is committed, and every member gives it the same error when it applies it, as in etcd. Under NOSPACE or
+ *   CORRUPT, a put then changes nothing (`apply/state-machine.ts`). If writes in flight together exceed the quota, the
+ *   last ones are stored and still get "database space exceeded" (`apply/kv-applier.ts`).
  */
 import { keyOverheadBytes } from '../../apply/quota.js';
 import { type RequestField, requestField } from '../../apply/request-field.js';
@@ -34,7 +39,7 @@ export const reasons = {
   queueFull: 'tooManyRequests',
   /** The write has waited for its client's share for a whole request timeout. */
   queueTimeout: 'tooManyRequests',
-  /** Its turn has come, but the client does not read its responses. */
+  /** The request may begin, but its client does not read its responses. */
   unreadResponses: 'tooManyRequests',
 
   // Once it is decoded: `Admission.admit`.
@@ -42,7 +47,7 @@ export const reasons = {
   alarmCheck: 'wait',
   /** NOSPACE is still raised. The entry would be refused when applied, but would take space on a full disk. */
   alarm: 'noSpace',
-  /** No quorum of voters has memory and disk space to spare, and the write adds something new. */
+  /** The voters are low on memory or disk space (`../resources/pressure.ts` has the rule), and the write adds something new. */
   lowResources: 'noSpace',
   /** The database would exceed `--quota-backend-bytes`. */
   quota: 'noSpace',
@@ -164,7 +169,7 @@ export class Admission {
 
 /** Source: etcd `maxGapBetweenApplyAndCommitIndex`. */
 const applyGapMax = 5000;
-/** A client that holds less is admitted up to twice the limit. */
+/** A client with fewer bytes than this in flight is still admitted when the member is at its limit. */
 const smallShareBytes = 64 << 10;
 
 const urgentFields: ReadonlySet<RequestField> = new Set([
@@ -181,7 +186,7 @@ const urgentFields: ReadonlySet<RequestField> = new Set([
  * Returns where a proposal must be counted, or why it is refused. An overloaded member refuses at once what it could
  * only let time out, and its memory stays bounded.
  *
- * At a limit, only clients that hold more than a small share are refused. Clients' leases are counted apart, and so are
+ * At a limit, clients with more than a small share are refused, and at twice the limit all are. Clients' leases are counted apart, and so are
  * expiry, alarms, compactions and the members' own records, so no other load causes them to be refused.
  */
 export function admitProposal(

@@ -189,13 +189,23 @@ function withQuota(
 /** Rejects if this member must not serve. Its loop does not run yet, so the hashing is driven here. */
 async function compareWithPeers(server: Server): Promise<void> {
   let next: NodeJS.Timeout | undefined;
-  const workAfter = (ms: number) => {
+  const fault = await new Promise<string | undefined>((resolve, reject) => {
+    const work = () => {
+      try {
+        workAfter(server.work());
+      } catch (cause) {
+        reject(cause);
+      }
+    };
+    const workAfter = (ms: number) => {
+      clearTimeout(next);
+      if (ms < Number.POSITIVE_INFINITY) next = setTimeout(work, ms);
+    };
+    server.onWork(() => workAfter(0));
+    server.compareAtStart(resolve);
+  }).finally(() => {
+    server.onWork(() => {});
     clearTimeout(next);
-    if (ms < Number.POSITIVE_INFINITY) next = setTimeout(() => workAfter(server.work()), ms);
-  };
-  server.onWork(() => workAfter(0));
-  const fault = await new Promise<string | undefined>((resolve) => server.compareAtStart(resolve));
-  server.onWork(() => {});
-  clearTimeout(next);
+  });
   if (fault !== undefined) throw new Error(fault);
 }

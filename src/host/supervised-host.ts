@@ -71,6 +71,8 @@ export class SupervisedHost implements Host, SupervisedMachine {
   readonly #stopping = new AbortController();
   #run: RunningServer | undefined;
   #peers: PeerTransport | undefined;
+  /** True from a quarantine until the next server runs. */
+  #isRejoining = false;
   #clients: 'unserved' | 'served' | 'turnedAway' = 'unserved';
 
   constructor(options: HostOptions, parts: HostParts, directory: RepairDirectory | undefined, steps: StartSteps) {
@@ -94,7 +96,8 @@ export class SupervisedHost implements Host, SupervisedMachine {
 
   stop(): Promise<void> {
     this.#supervisor.report({ kind: 'end', ending: { why: 'asked' } });
-    return this.#stopped.promise;
+    // The member may wait for its cluster for ever. As at a first start, the program can exit at any moment.
+    return this.#isRejoining ? Promise.resolve() : this.#stopped.promise;
   }
 
   get server(): Server {
@@ -119,6 +122,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
     const { ports } = this.#parts;
     const opened = (run: RunningServer) => {
       this.#run = run;
+      this.#isRejoining = false;
       // Resume a repair that a crash interrupted.
       if (this.#supervisor.directory?.progress.isActive === true) this.standBy();
       if (this.#clients === 'unserved') ports.serveMetrics(run.server.http.metrics);
@@ -151,6 +155,8 @@ export class SupervisedHost implements Host, SupervisedMachine {
       const { path, directory } = this.#steps.quarantine();
       const text = 'this member was removed from its cluster; its data is quarantined, and it is rejoining';
       if (wasRemoved) this.#parts.log.warn(text, { path });
+      this.#isRejoining = true;
+      this.#clients = 'unserved';
       done(this.#storedIn(directory));
     });
   }

@@ -186,7 +186,13 @@ function coreOf(
     const begun = beginDump(values, { ...applier.position, revision: store.revision });
     return guardedDump(timedDump(begun, nowMs, counters.disk.snapshotSeconds), boundary);
   };
-  const snapshotSends = new SnapshotSends({ world, applier, log, node, beginDump: dump });
+  const snapshotSends = new SnapshotSends({
+    world,
+    applier,
+    log,
+    beginDump: dump,
+    report: (to, status) => boundary.run(() => node.reportSnapshot(to, status)),
+  });
   const votes = link?.directory;
   const common = { world, log, applier, members, counters: counters.server };
   const loop = new RaftLoop({ ...options, ...common, node, storage, snapshotSends, votes });

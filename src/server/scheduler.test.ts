@@ -24,7 +24,7 @@ function stage(tasks: Record<string, Omit<PeriodicTask, 'run'>>) {
 }
 
 test('tasks run in their order, each at its own interval', () => {
-  const { tick } = stage({ slow: { everyMs: 200 }, each: {}, never: { everyMs: 0 } });
+  const { tick } = stage({ slow: { everyMs: 200 }, each: {}, never: { everyMs: 0 }, neither: { everyMs: -1 } });
   deepEqual([tick(), tick(), tick(), tick()], ['each', 'slow each', 'each', 'slow each']);
 });
 

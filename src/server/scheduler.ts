@@ -17,7 +17,7 @@ import type { Restoring } from '../member/snapshot/restoring.js';
 type Need = 'leader' | 'leadership' | 'store';
 
 export interface PeriodicTask {
-  /** The time before its first run and between two runs. By default it runs at each heartbeat, and with 0 never. */
+  /** The time before its first run and between two runs. By default it runs at each heartbeat, and with 0 or less never. */
   readonly everyMs?: number;
   readonly needs?: readonly Need[];
   run(nowMs: number): void;
@@ -42,7 +42,8 @@ export class Scheduler {
 
   add(task: PeriodicTask): void {
     const { everyMs } = task;
-    if (everyMs !== 0) this.#periodic.push({ task, dueMs: this.#parts.member.nowMs() + (everyMs ?? 0) });
+    if (everyMs === undefined || everyMs > 0)
+      this.#periodic.push({ task, dueMs: this.#parts.member.nowMs() + (everyMs ?? 0) });
   }
 
   /** Called once per heartbeat interval. */

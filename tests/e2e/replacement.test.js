@@ -287,3 +287,22 @@ test('a removed member stays out, unless it is told to join again', async (t) =>
   await checkReplaced(removed.start(), removed.connect(), before);
   ok(existsSync(join(removed.dataDir, 'member', 'replaced', 'wal')));
 });
+
+test('a signal ends a removed member that waits to join again', async (t) => {
+  const { members, etcd, before } = await startWithData(t, { flags: replacing });
+  const [, , removed] = members;
+  await removed.stop();
+  const succeeds = (/** @type {Promise<unknown>} */ change) =>
+    change.then(
+      () => true,
+      () => false,
+    );
+  await waitFor('the removal', () => succeeds(etcd.cluster.remove(/** @type {bigint} */ (before[removed.name]))));
+  // This takes the only place for a learner.
+  const { peerUrl } = await Member.create(t);
+  await waitFor('the learner', () => succeeds(etcd.cluster.add([peerUrl], { isLearner: true })));
+  removed.flags = [...replacing, '--rejoin-after-removal'];
+  await untilSaid(removed.start(), 'the cluster has reached --max-learners');
+  removed.process?.signal('SIGTERM');
+  await waitFor('the end of the process', () => removed.process?.isRunning === false);
+});

@@ -23,8 +23,8 @@ export interface SnapshotSendsParts {
   readonly log: Logger;
   /** Begins a dump of the current state. Undefined if that is not possible now. */
   readonly beginDump: () => DatabaseDump | undefined;
-  /** It is told whether the snapshot arrived: in a later turn, or at once if it was not even started. */
-  readonly node: Pick<RawNode, 'reportSnapshot'>;
+  /** Tells raft whether the snapshot arrived: in a later turn, or at once if it was not even started. */
+  readonly report: RawNode['reportSnapshot'];
 }
 
 export class SnapshotSends {
@@ -60,10 +60,10 @@ export class SnapshotSends {
 
   /** Sends a current snapshot instead of the one in raft's `message`. */
   send(message: Message): void {
-    const { world, applier, log, beginDump, node } = this.#parts;
+    const { world, applier, log, beginDump, report } = this.#parts;
     const { to } = message;
     const dump = this.#underWay.has(to) ? undefined : beginDump();
-    if (dump === undefined) return node.reportSnapshot(to, 'failed');
+    if (dump === undefined) return report(to, 'failed');
     const metadata = { index: applier.applied, term: applier.appliedTerm, confState: applier.confState };
     const { index } = metadata;
     // Raft continues after the snapshot that it knows of, which is older.
@@ -81,7 +81,7 @@ export class SnapshotSends {
       const took = printDuration(nowMs - beganMs);
       if (arrived) log.info('sent merged snapshot', { ...fields, ...sizeOf(dump), took });
       else log.warn('failed to send merged snapshot', { ...fields, took });
-      node.reportSnapshot(to, arrived ? 'finished' : 'failed');
+      report(to, arrived ? 'finished' : 'failed');
     });
   }
 }

@@ -173,6 +173,12 @@ export const suites = [
     proves: 'a copied database, a lone or repeated restore, a moved member and a rejected certificate are reported',
   },
   {
+    name: 'operators',
+    args: nodeTest('tests/e2e/operators.test.js'),
+    needs: ['go'],
+    proves: 'contexts, ls, cp, mv, locks, services and the bundle work, also against etcd',
+  },
+  {
     name: 'usage',
     args: nodeTest('tests/e2e/usage.test.js'),
     needs: [],
@@ -667,7 +673,7 @@ export const suites = [
   },
   {
     name: 'examples',
-    args: nodeTest('tests/e2e/packages/manual.test.js'),
+    args: oneByOne('tests/e2e/packages/manual.test.js', 'tests/e2e/packages/using.test.js'),
     needs: ['npm'],
     proves: "the manual's TypeScript compiles under strict against the packages, and prints what it says on Node 20",
   },

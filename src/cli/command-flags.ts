@@ -1,6 +1,8 @@
 /** Parses command-line flags like cobra, with the same error messages. */
 import { parseBoolean, parseDurationMs, parseInteger, quote, wrongDuration } from '../base/go-text.js';
+import { nearest } from '../base/nearest.js';
 import type { CommandFlag, FlagValues } from './command-tree.js';
+import { valueHint } from './value-hints.js';
 
 export interface GivenFlags {
   readonly args: readonly string[];
@@ -15,8 +17,12 @@ const integers = {
 } as const;
 type IntegerType = keyof typeof integers;
 
-/** Parses flags and arguments. Returns an error message if a flag is invalid. */
-export function readFlags(words: readonly string[], flags: readonly CommandFlag[]): GivenFlags | string {
+/** Parses flags and arguments. If a flag is invalid, it returns cobra's message, and may pass advice to `hint`. */
+export function readFlags(
+  words: readonly string[],
+  flags: readonly CommandFlag[],
+  hint = (_text: string) => {},
+): GivenFlags | string {
   const values = new Map(flags.map(({ name, fallback }) => [name, fallback]));
   const given = new Set<string>();
   const args: string[] = [];
@@ -35,7 +41,10 @@ export function readFlags(words: readonly string[], flags: readonly CommandFlag[
     const [, name, attached] = /^--([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
     if (name === undefined || name === '' || name.startsWith('-')) return `bad flag syntax: ${word}`;
     const flag = flags.find((each) => each.name === name);
-    if (flag === undefined) return `unknown flag: --${name}`;
+    if (flag === undefined) {
+      suggest(name);
+      return `unknown flag: --${name}`;
+    }
     const value = attached ?? (flag.type === 'bool' ? 'true' : rest.shift());
     return value === undefined ? `flag needs an argument: --${name}` : set(flag, value);
   }
@@ -45,7 +54,10 @@ export function readFlags(words: readonly string[], flags: readonly CommandFlag[
     for (let letters = word.slice(1); letters !== ''; letters = letters.slice(1)) {
       const letter = letters[0] as string;
       const flag = flags.find(({ short }) => short === letter);
-      if (flag === undefined) return `unknown shorthand flag: '${letter}' in -${letters}`;
+      if (flag === undefined) {
+        suggest(word.slice(1).replace(/=.*/s, ''));
+        return `unknown shorthand flag: '${letter}' in -${letters}`;
+      }
       if (flag.type === 'bool' && letters[1] !== '=') {
         set(flag, 'true');
         continue;
@@ -57,10 +69,22 @@ export function readFlags(words: readonly string[], flags: readonly CommandFlag[
     return undefined;
   }
 
+  function suggest(name: string): void {
+    const names = flags.map((flag) => flag.name);
+    const [begun, ...others] = names.filter((each) => name.length > 2 && each.startsWith(name));
+    const meant = nearest(name, names) ?? (others.length === 0 ? begun : undefined);
+    if (meant !== undefined) hint(`did you mean --${meant}?`);
+  }
+
   function set(flag: CommandFlag, value: string): string | undefined {
     const why = valueError(flag, value);
     const shown = flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`;
-    if (why !== undefined) return `invalid argument ${quote(value)} for ${quote(shown)} flag: ${why}`;
+    if (why !== undefined) {
+      hint(
+        `${valueHint(flag.type === 'bool' ? 'boolean' : flag.type === 'duration' ? 'duration' : 'integer', flag.name, value)}.`,
+      );
+      return `invalid argument ${quote(value)} for ${quote(shown)} flag: ${why}`;
+    }
     const before = flag.type === 'strings' && given.has(flag.name) ? `${values.get(flag.name)},` : '';
     values.set(flag.name, before + normalizeValue(flag, value));
     given.add(flag.name);

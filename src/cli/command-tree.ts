@@ -3,7 +3,7 @@
  * Spellings, help texts and errors are the same. A command may be shortened to any unambiguous prefix.
  */
 import { quote } from '../base/go-text.js';
-import { typingErrors } from '../base/nearest.js';
+import { nearest, typingErrors } from '../base/nearest.js';
 import { type GivenFlags, readFlags } from './command-flags.js';
 import { helpFlag, helpText, nameOf, usage } from './command-help.js';
 
@@ -77,10 +77,28 @@ export interface Output {
 
 export async function runCommand(root: Command, argv: readonly string[], output: Output): Promise<number> {
   const { path, words, stray } = findCommand(root, argv);
-  if (path.length === 1 && stray !== undefined && stray !== 'help') return unknownCommand(root, stray, output);
-  const flags = readFlags(words, flagsOf(path));
-  if (typeof flags === 'string') return reportUsageError(path, flags, output);
-  return start(path, flags, argv, output);
+  const hints = stray === undefined ? [] : commandHints(path, stray);
+  const flags = readFlags(words, flagsOf(path), (hint) => hints.push(hint));
+  const code =
+    path.length === 1 && stray !== undefined && stray !== 'help'
+      ? unknownCommand(root, stray, output)
+      : typeof flags === 'string'
+        ? reportUsageError(path, flags, output)
+        : await start(path, flags, argv, output);
+  // A hint follows cobra's text, which scripts may read.
+  if (hints.length > 0) output.err(`Hint: ${hints[0]}\n`);
+  return code;
+}
+
+/** Suggests the command that a word was meant to be, where cobra does not: for Quorate's own, and for subcommands. */
+function commandHints(path: readonly Command[], word: string): string[] {
+  const { commands = [], run } = path.at(-1) as Command;
+  const names = commands.filter(({ isHidden }) => isHidden !== true).map(nameOf);
+  const meant =
+    nearest(word, names) ?? names.find((name) => name.startsWith(word) || typingErrors(word.slice(0, 40), name) === 1);
+  const isOwn = commands.some((each) => each.isOwn && nameOf(each) === meant);
+  if (meant === undefined || run !== undefined || (path.length === 1 && !isOwn)) return [];
+  return [`did you mean "${[...path.map(nameOf), meant].join(' ')}"?`];
 }
 
 async function start(path: readonly Command[], flags: GivenFlags, argv: readonly string[], output: Output) {

@@ -77,9 +77,10 @@ class KeepAliveStream {
   }
 
   #begin(renewal: Renewal): void {
-    const { answers, lessor } = this.parts;
+    const { answers, lessor, renewers } = this.parts;
     this.#isUnauthorized = false;
     renewal.revision = answers.member.revision;
+    renewers?.record(renewal.id, this.call.usage?.name ?? '', this.call.peer);
     lessor.renew(answers.internalLeases.visible(renewal.id), renewal);
   }
 

@@ -19,6 +19,7 @@ import {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import type { Deadlines } from '../lease/deadlines.js';
 import type { Lessor } from '../lease/lessor.js';
+import type { Renewers } from '../lease/renewers.js';
 import type { LeaseStore } from '../lease/store.js';
 import { requestField } from '../member/member-api.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
@@ -38,6 +39,7 @@ export interface LeaseParts {
   readonly lessor: Lessor;
   readonly admission: Admission;
   readonly taskQueue: TaskQueue;
+  readonly renewers?: Renewers;
   nextLeaseId(): LeaseId;
 }
 
@@ -66,7 +68,9 @@ function grantMethod(parts: LeaseParts): Method {
     const bytes = toBinary(LeaseGrantRequestSchema, request);
     const answer = whenApplied(reply, (outcome) => {
       const header = generatedHeader(answers, outcome.revision);
-      if (outcome.kind === 'leaseGrant') reply.answer({ header, ID: outcome.id, TTL: BigInt(outcome.ttlSeconds) });
+      if (outcome.kind !== 'leaseGrant') return;
+      parts.renewers?.record(outcome.id, reply.call.usage?.name ?? '', reply.call.peer);
+      reply.answer({ header, ID: outcome.id, TTL: BigInt(outcome.ttlSeconds) });
     });
     answers.member.propose(requestField.leaseGrant, bytes, 0, bytes.length, answer);
   });

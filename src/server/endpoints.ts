@@ -108,7 +108,7 @@ export function endpointsOf(
 ): Endpoints {
   const { member, members, reconfiguration, storageVersion, counters, log } = assembled;
   const { recorder, slowRequests, gateway, taskQueue } = parts;
-  const { lessor, hashing, localLogins, meter } = parts.services;
+  const { lessor, hashing, localLogins, meter, renewers } = parts.services;
   const identity = {
     memberId: idToHex(member.memberId),
     clusterVersion: () => members.version,
@@ -150,7 +150,17 @@ export function endpointsOf(
   const comparison = parts.services.hashCheck;
   const vitalsReader = new VitalsReader(() => samplesAmong(port.families()));
   const settings = options.settings ?? [];
-  const instruments = { recorder, comparison, slowRequests, settings, taskQueue, vitalsReader, localLogins, meter };
+  const instruments = {
+    recorder,
+    comparison,
+    slowRequests,
+    settings,
+    taskQueue,
+    vitalsReader,
+    localLogins,
+    meter,
+    renewers,
+  };
   const views = bodilessRoutes(withinBoundary(assembled.boundary, viewRoutes(assembled, instruments, options.rules)));
   const page = options.page === undefined ? [] : pageRoutes(options.page);
   const v2 = assembled.options.servesV2 ? v2ApiOf(assembled, keyRequests, parts) : undefined;

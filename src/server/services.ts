@@ -8,6 +8,7 @@ import { check } from '../base/check.js';
 import type { LeaseId } from '../base/ids.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import { Lessor } from '../lease/lessor.js';
+import { Renewers } from '../lease/renewers.js';
 import type { Assembled } from '../member/assembly.js';
 import { CorruptionChecker } from '../member/background/corruption.js';
 import { corruptionChecks } from '../member/background/corruption-checks.js';
@@ -59,6 +60,7 @@ export interface MemberServices {
   readonly localLogins: LocalLogins;
   readonly hashCheck: HashCheck;
   readonly meter: Meter;
+  readonly renewers: Renewers;
   readonly shares: FairShares;
   readonly admission: Admission;
 }
@@ -88,6 +90,7 @@ export function memberServices(
   const { lessor, peerLessor } = lessorsOf(assembled, taskQueue);
   const acquisition = { answers, store, hub, admission, taskQueue, nextLeaseId };
   const health = new Health(log, assembled.options.stopServingOnDefrag);
+  const renewers = new Renewers(leases, () => member.nowMs());
   const meter = new Meter(guard, member.nowMs(), options.audit && new AuditLog(options.audit));
   const shares = new FairShares({
     member,
@@ -123,7 +126,7 @@ export function memberServices(
       storageVersion: () => maintenance.storageVersion ?? '',
     }),
     ...clusterMaintenanceMethods({ answers, log, transfer, downgrades, clusterVersion: () => members.version }),
-    ...leaseMethods({ answers, store: leases, deadlines, lessor, admission, taskQueue, nextLeaseId }),
+    ...leaseMethods({ answers, store: leases, deadlines, lessor, admission, taskQueue, renewers, nextLeaseId }),
     ...lockMethods(acquisition),
     ...electionMethods(acquisition),
     ...health.methods(),
@@ -163,6 +166,7 @@ export function memberServices(
     hashCheck,
     localLogins,
     meter,
+    renewers,
     shares,
     admission,
   };

@@ -6,6 +6,7 @@ import { userCommand } from '../../src/cli/ctl/access/user';
 import { alarmCommand } from '../../src/cli/ctl/cluster/alarm';
 import { endpointCommand } from '../../src/cli/ctl/cluster/endpoint';
 import { memberCommand } from '../../src/cli/ctl/cluster/member';
+import { lsCommand } from '../../src/cli/ctl/data/ls';
 import { globalFlags } from '../../src/cli/ctl/global-flags';
 import { groups } from '../../src/cli/ctl/groups';
 import { compactionCommand } from '../../src/cli/ctl/kv/compaction';
@@ -24,6 +25,7 @@ const commands: Command = {
   flags: globalFlags.map((flag) => (flag.name === 'endpoints' ? { ...flag, fallback: ownEndpoint } : flag)),
   commands: [
     getCommand,
+    lsCommand,
     putCommand,
     delCommand,
     compactionCommand,

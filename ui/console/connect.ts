@@ -81,7 +81,7 @@ class GatewayCaller implements Caller {
   close(): void {}
 }
 
-const identityFlags = ['user', 'password', 'auth-jwt-token', 'cert', 'key'];
+const identityFlags = ['user', 'password', 'auth-jwt-token', 'cert', 'key', 'context'];
 
 /** Opens the channel. Rejects a command whose flags name another cluster or user. */
 export async function openChannel(session: Session): Promise<Caller> {
@@ -96,6 +96,8 @@ export async function openChannel(session: Session): Promise<Caller> {
 
 /** Returns no credentials, because the dashboard keeps only a token. */
 export const identityOf = () => Promise.resolve({});
+
+export const contextSettings = (): ReadonlyMap<string, string> => new Map();
 
 type Json = { readonly [name: string]: unknown };
 

@@ -2,7 +2,7 @@
 
 import { savedText } from '../../src/base/saved-text';
 import { visibleJson } from '../../src/base/visible-text';
-import { type ReadPair, readPairs } from '../../src/cli/ctl/data/pair-file';
+import { InvalidRecord, PairReader, type ReadPair } from '../../src/cli/ctl/data/pair-file';
 import { textOf, toBase64 } from '../api/bytes';
 import { hexOf } from '../api/ids';
 import { t } from '../app/texts';
@@ -23,21 +23,13 @@ function named(name: string, bytes: Uint8Array): object {
 export function pairsIn(file: Uint8Array): readonly ReadPair[] {
   const text = savedText(file);
   if (!text.ok) throw new Error(`${t('The file is not UTF-8. Nothing was imported.')} (${text.why})`);
-  return [...recordsIn(text.value)].flatMap(({ json, line }) => {
-    const pairs = readPairs(json);
-    if (pairs !== undefined) return pairs;
-    throw new Error(t('Line {n} is not of the form {"key":"…","value":"…"}. Nothing was imported.', { n: line }));
-  });
-}
-
-/** Yields each line that is not blank. A pretty-printed object continues until its unindented closing brace. */
-function* recordsIn(text: string): Iterable<{ readonly json: string; readonly line: number }> {
-  const lines = text.split(/\r\n?|\n/);
-  let first = 0;
-  for (const [at, line] of lines.entries()) {
-    if (lines[first]?.trim() === '{' && !line.startsWith('}') && at < lines.length - 1) continue;
-    const json = lines.slice(first, at + 1).join('\n');
-    if (json.trim() !== '') yield { json, line: first + 1 };
-    first = at + 1;
+  const reader = new PairReader();
+  try {
+    const pairs = text.value.split(/\r\n?|\n/).flatMap((line) => [...reader.add(line)]);
+    reader.end();
+    return pairs;
+  } catch (cause) {
+    if (!(cause instanceof InvalidRecord)) throw cause;
+    throw new Error(t('Line {n} is not of the form {"key":"…","value":"…"}. Nothing was imported.', { n: cause.line }));
   }
 }

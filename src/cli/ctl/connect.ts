@@ -4,7 +4,11 @@ import { Channel } from '../../client/channel/channel.js';
 import { type ChannelOptions, channelDefaults } from '../../client/channel/options.js';
 import { askPassword } from './ask-password.js';
 import { badArguments, exitCode, Failure } from './failure.js';
+import { checkedPassword, readPasswordFile } from './passwords.js';
 import type { Session } from './session.js';
+
+// The dashboard's console replaces this module, and has no contexts.
+export { contextSettings } from './context/selection.js';
 
 export type Identity = Pick<ChannelOptions, 'user' | 'password' | 'authToken'>;
 
@@ -70,13 +74,15 @@ export async function identityOf(session: Session): Promise<Identity> {
   const [user, authToken] = [session.text('user'), session.text('auth-jwt-token')];
   if (authToken !== '') return { authToken };
   if (user === '') return {};
+  const passwordFile = session.text('password-file');
+  if (passwordFile !== '') return { user, password: readPasswordFile(session, passwordFile) };
   return userAndPassword(session, user, session.text('password'), 'Password: ');
 }
 
 /** Parses `name:password`, and prompts for the password if it is missing. */
 export async function userAndPassword(session: Session, user: string, password: string, prompt: string) {
-  if (password !== '') return { user, password };
+  if (password !== '') return { user, password: checkedPassword(session, password) };
   const colon = user.indexOf(':');
   if (colon < 0) return { user, password: await askPassword(session.output, prompt) };
-  return { user: user.slice(0, colon), password: user.slice(colon + 1) };
+  return { user: user.slice(0, colon), password: checkedPassword(session, user.slice(colon + 1)) };
 }

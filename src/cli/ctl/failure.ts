@@ -61,3 +61,7 @@ export function exitCodeOf(cause: unknown): number {
   const isLogin = cause instanceof EtcdError && cause.is('authFailed', 'noPasswordUser');
   return isLogin ? exitCode.badConnection : exitCode.error;
 }
+
+/** Adds a line to an expected error, to say how far the command got. */
+export const withNote = (cause: unknown, note: string): unknown =>
+  isExpected(cause) ? new Failure(`${errorText(cause)}\n${note}`, exitCodeOf(cause)) : cause;

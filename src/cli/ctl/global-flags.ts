@@ -7,6 +7,7 @@ import { groups } from './groups.js';
 
 const flags: readonly CommandFlag[] = [
   texts('endpoints', 'gRPC endpoints', '127.0.0.1:2379'),
+  text('context', 'use this saved context instead of the current one; "" means none'),
   on('debug', 'enable client-side debug logging'),
   { ...formatFlag, choices: formats },
   on('hex', 'print byte strings as hex encoded strings'),

@@ -49,6 +49,24 @@ test('the state of a new member', async () => {
   match(await out('endpoint', 'status'), /^http.*, 3\.\d\.\d+, .* k?B, .* k?B, \d+%, .*, true, false, /);
 });
 
+test("a mistake gets a hint after etcdctl's own text, and keeps its exit code", async () => {
+  const hints = {
+    docter: 'did you mean "quoratectl doctor"?',
+    'member lst': 'did you mean "quoratectl member list"?',
+    'get a --prefx': 'did you mean --prefix?',
+    'get a -prefix': 'did you mean --prefix?',
+    'get a --max-recv-bytes 8MiB': 'expected a number of bytes without a unit: 8MiB is 8388608.',
+    'get a --dial-timeout 5': 'expected a duration with a unit, such as 500ms, 5s or 1h30m.',
+  };
+  for (const [line, hint] of Object.entries(hints)) {
+    const { code, err } = await run(...line.split(' '));
+    deepEqual([code, err.trimEnd().split('\n').at(-1)], [line === 'member lst' ? 0 : 1, `Hint: ${hint}`]);
+  }
+  const { code, err } = await run('export', 'nothing', '-w', 'table');
+  deepEqual([code, err], [0, 'Warning: --write-out is ignored, because this command has only one output format.\n']);
+  match((await run('get', 'a', '--user=root:secret ')).err, /^Warning: the password ends with white space/);
+});
+
 test('a pair in each format', async () => {
   equal(await out('put', 'a', '1'), 'OK\n');
   equal(await out('put', 'a', '<2>', '--prev-kv'), 'OK\na\n1\n');

@@ -22,12 +22,16 @@ import { migrateCommand } from './cluster/migrate.js';
 import { moveLeaderCommand } from './cluster/move-leader.js';
 import { snapshotCommand } from './cluster/snapshot.js';
 import { electCommand } from './concurrency/elect.js';
+import { locksCommand, servicesCommand } from './concurrency/holders.js';
 import { lockCommand } from './concurrency/lock.js';
+import { contextCommand } from './context/context.js';
+import { copyCommand, moveCommand } from './data/copy.js';
 import { diffCommand } from './data/diff.js';
 import { duCommand } from './data/du.js';
 import { exportCommand } from './data/export.js';
 import { historyCommand } from './data/history.js';
 import { importCommand } from './data/import.js';
+import { lsCommand } from './data/ls.js';
 import { doctorCommand } from './diagnostics/doctor.js';
 import { topCommand } from './diagnostics/top.js';
 import { globalFlags, optionsCommand } from './global-flags.js';
@@ -75,6 +79,12 @@ export const quoratectl: Command = {
     checkCommand,
     completionCommand('quoratectl', groups.utility),
     downgradeCommand,
+    contextCommand,
+    lsCommand,
+    copyCommand,
+    moveCommand,
+    locksCommand,
+    servicesCommand,
     exportCommand,
     importCommand,
     historyCommand,

@@ -14,8 +14,8 @@ import { responsesTo } from '../../client/responses.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import type { Command, CommandLine, FlagValues, Output } from '../command-tree.js';
-import { type Format, isFormat } from '../formats.js';
-import { type Identity, identityOf, openChannel } from './connect.js';
+import { type Format, formats, isFormat } from '../formats.js';
+import { contextSettings, type Identity, identityOf, openChannel } from './connect.js';
 import { readVariables, variablesText } from './environment.js';
 import { badArguments, badFeature, errorText, exitCodeOf, isExpected, isUnanswered } from './failure.js';
 import { isAnsweredLocally, MemberCalls } from './member-calls.js';
@@ -37,6 +37,7 @@ export class Session {
   #etcd: Etcd | undefined;
   #memberCalls: Promise<MemberCalls> | undefined;
   #isConfigured = false;
+  #isFormatUsed = false;
 
   constructor(args: readonly string[], flags: FlagValues, output: Output, line: CommandLine) {
     this.args = args;
@@ -74,7 +75,7 @@ export class Session {
     return Math.max(this.durationMs('dial-timeout'), this.durationMs('command-timeout'));
   }
 
-  /** Whether the flag was set on the command line or in the environment. */
+  /** Whether the flag was set on the command line, in the environment or by the context. */
   isGiven(flag: string): boolean {
     return this.#given.has(flag);
   }
@@ -84,6 +85,7 @@ export class Session {
   }
 
   get format(): Format {
+    this.#isFormatUsed = true;
     return this.text('write-out') as Format;
   }
 
@@ -93,7 +95,7 @@ export class Session {
   }
 
   /**
-   * Applies environment variables and validates the global flags. It runs lazily, so that a command's own argument
+   * Applies environment variables and the context, and validates the global flags. It runs lazily, so that a command's own argument
    * errors are reported first.
    */
   configure(): void {
@@ -103,10 +105,22 @@ export class Session {
     const ofVariables = readVariables(process.env, inherited, this.line.given, (text, variable) =>
       this.warn(text, { 'environment-variable': variable }),
     );
-    for (const [flag, value] of ofVariables) this.#flags.set(flag, value);
-    this.#given = new Set([...this.#given, ...ofVariables.keys()]);
+    this.#give(ofVariables);
+    this.#give(contextSettings(this));
     if (this.isOn('debug')) this.output.err(variablesText(inherited, this.#flags));
-    if (!isFormat(this.format)) throw badFeature('unsupported output format');
+    if (!isFormat(this.text('write-out')))
+      throw badFeature(`unsupported output format\nHint: use one of ${formats.join(', ')}.`);
+  }
+
+  #give(values: FlagValues): void {
+    for (const [flag, value] of values) this.#flags.set(flag, value);
+    this.#given = new Set([...this.#given, ...values.keys()]);
+  }
+
+  /** Warns if `--write-out` was given to a command that has only one format. Call this when the command has run. */
+  warnOfUnusedFormat(): void {
+    if (this.#isFormatUsed || !this.line.given.has('write-out') || this.text('write-out') === 'simple') return;
+    this.output.err(`Warning: --write-out is ignored, because this command has only one output format.\n`);
   }
 
   /** Returns the channel to the cluster, opening it on first use. */
@@ -215,6 +229,7 @@ export function inSession(act: Act): NonNullable<Command['run']> {
     const session = new Session(args, flags, output, line);
     try {
       await act(session);
+      session.warnOfUnusedFormat();
       return 0;
     } catch (cause) {
       return report(cause, output);

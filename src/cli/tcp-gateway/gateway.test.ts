@@ -44,6 +44,9 @@ test('help and errors', async () => {
   const wrong = await read('start', '--retry-delay=5');
   const why = 'invalid argument "5" for "--retry-delay" flag: time: missing unit in duration "5"';
   equal(wrong.code, 1);
-  equal(wrong.err.startsWith(`Error: ${why}\nUsage:`) && wrong.err.endsWith(`\n${why}\n`), true);
+  equal(
+    wrong.err.startsWith(`Error: ${why}\nUsage:`) && wrong.err.includes(`\n${why}\nHint: expected a duration`),
+    true,
+  );
   match(wrong.err, /--endpoints strings +comma separated etcd cluster endpoints \(default \[127\.0\.0\.1:2379\]\)\n/);
 });

@@ -5,6 +5,7 @@ import { idToHex } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
 import type { TaskQueue } from '../../base/task-queue.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { Renewers } from '../../lease/renewers.js';
 import type { HashCheck } from '../../member/background/hash-check.js';
 import type { Meter } from '../../rpc/clients/meter.js';
 import { askAll, membersJson } from './all-members.js';
@@ -22,6 +23,7 @@ export interface ViewSources {
   readonly recorder: Recorder;
   readonly comparison: Pick<HashCheck, 'refresh' | 'result'>;
   readonly slowRequests: SlowRequests;
+  readonly renewers: Renewers;
   readonly meter: Meter;
   readonly vitalsReader: VitalsReader;
   readonly localLogins: LocalLogins;

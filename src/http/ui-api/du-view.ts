@@ -13,7 +13,7 @@ const revisionsPerSlice = 4000;
 const depthMax = 20;
 /** Keys that differ only after this length share a row. */
 const prefixBytesMax = 512;
-const slash = 0x2f;
+const [slash, colon] = [0x2f, 0x3a];
 
 export const duView: KeyView = (parts, query, answer) => {
   const under = query.get('under') ?? noBytes;
@@ -69,15 +69,20 @@ class Rows {
     addTo(this.#rowOf(key), { keys: Math.sign(liveBytes), liveBytes, oldRevisions, historyBytes });
   };
 
-  #rowOf(key: Bytes): Row {
+  #folderLength(key: Bytes, separator: number): number {
     let length = 0;
     for (let level = 0, from = Math.max(1, this.under.length); level < this.depth; level++) {
-      from = key.indexOf(slash, from) + 1;
+      from = key.indexOf(separator, from) + 1;
       if (from === 0) break;
       length = from;
     }
-    // A key outside any folder gets its own row.
-    length = Math.min(length || key.length, this.under.length + prefixBytesMax);
+    return length;
+  }
+
+  #rowOf(key: Bytes): Row {
+    // A key outside any folder is split at colons, as in `session:1`. Without those, it gets its own row.
+    const folderLength = this.#folderLength(key, slash) || this.#folderLength(key, colon);
+    const length = Math.min(folderLength || key.length, this.under.length + prefixBytesMax);
     for (let row = this.#open.at(-1); row !== undefined; row = this.#open.at(-1)) {
       const { prefix } = row;
       if (prefix.every((byte, i) => byte === key[i])) {

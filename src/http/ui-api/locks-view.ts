@@ -1,15 +1,18 @@
 /**
- * `/quorate/locks`: the names of all locks, elections and queues that are in use. etcd has no list of them, but their
+ * `/quorate/locks`: the names of all locks, elections, queues and services that are in use. etcd has no list of them, but their
  * keys have a lease, and a recognizable layout:
  *
  *     NAME/694d9e63a1b2c3d4      holds a lock or leads, or waits for that; the key ends with the id of its lease
+ *     NAME/HOST:PORT             is an instance of a service, if its value has that address
  *     NAME/worker/ITEM           works on the item `NAME/taken/ITEM` of a queue
  */
 import { text, utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
 import { endOfPrefix } from '../../base/range-ends.js';
 import { type Budget, cost, type Work } from '../../base/work.js';
+import { instanceOf, lockNameOf } from '../../diagnosis/holders.js';
 import { KeyState } from '../../mvcc/key-index.js';
+import { KeyValue } from '../../wire/messages/key-value.js';
 import { pageKeyBytesMax } from './key-tree.js';
 import { covers, type KeyView, type KeyViewParts } from './key-view.js';
 import type { Locks } from './views.js';
@@ -25,9 +28,9 @@ export const locksView: KeyView = (parts, { limit }, answer) =>
   );
 
 function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budget: Budget): Work<Locks> {
-  const [locks, queues] = [new Set<string>(), new Set<string>()];
+  const [locks, queues, services] = [new Set<string>(), new Set<string>(), new Set<string>()];
   let nameBytes = 0;
-  const isFull = () => locks.size + queues.size >= limit || nameBytes >= pageKeyBytesMax;
+  const isFull = () => locks.size + queues.size + services.size >= limit || nameBytes >= pageKeyBytesMax;
   const add = (names: Set<string>, name: string) => {
     const start = utf8(`${name}/`);
     // Skip locks that the caller can only partly read, because their order would look wrong.
@@ -39,14 +42,30 @@ function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budg
   for (let slot = 0; slot < leases.slotsEnd && !isFull(); slot++) {
     const id = leases.idOf(slot);
     const keys = id === noLease ? [] : leases.fewKeysOf(slot, keysMax).map(text);
-    const ending = `/${id.toString(16)}`;
     for (const key of keys) {
       const [, queue, item] = workerKey.exec(key) ?? [];
+      const lock = lockNameOf(key, id);
       if (queue !== undefined && exists(`${queue}/taken/${item}`)) add(queues, queue);
-      else if (key.endsWith(ending)) add(locks, key.slice(0, -ending.length));
+      else if (lock !== undefined) add(locks, lock);
+      else if (mayBeInstance(key) && !services.has(key.slice(0, key.lastIndexOf('/')))) {
+        const service = serviceAt(store, key, budget);
+        if (service !== undefined) add(services, service);
+      }
     }
     budget.left -= (1 + keys.length) * cost.change;
     if (budget.left <= 0) yield;
   }
-  return { locks: [...locks].sort(), queues: [...queues].sort(), isAll: !isFull() };
+  return { locks: [...locks].sort(), queues: [...queues].sort(), services: [...services].sort(), isAll: !isFull() };
+}
+
+/** Values are read only for keys that have an address in them. */
+const mayBeInstance = (key: string): boolean => key.includes('/') && key.includes(':', key.indexOf('/'));
+
+function serviceAt(store: KeyViewParts['store'], key: string, budget: Budget): string | undefined {
+  budget.left -= cost.change;
+  const [stored, pair] = [store.get(utf8(key)), new KeyValue()];
+  if (stored === undefined) return undefined;
+  pair.decode(stored, 0, stored.length);
+  budget.left -= (stored.length >> 10) * cost.key;
+  return instanceOf(key, text(pair.value))?.service;
 }

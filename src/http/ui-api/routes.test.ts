@@ -10,6 +10,7 @@ import { TaskQueue } from '../../base/task-queue.js';
 import { samplesIn } from '../../diagnosis/vitals.js';
 import { Permission_Type as Type } from '../../gen/authpb/auth_pb.js';
 import { Auth, KV, Lease } from '../../gen/etcdserverpb/rpc_pb.js';
+import { Renewers } from '../../lease/renewers.js';
 import { HashCheck } from '../../member/background/hash-check.js';
 import { kvHashing } from '../../member/background/kv-hashing.js';
 import { hashKvPath } from '../../member/background/peer-hashes.js';
@@ -52,6 +53,7 @@ function served(count: number) {
         taskQueue,
         vitalsReader,
         localLogins,
+        renewers: new Renewers(parts.leases, () => 0),
         meter: new Meter(parts.guard, 0),
       };
       const all = [
@@ -366,7 +368,7 @@ test('the history of a key has all its puts and deletions that are kept, in page
   });
 });
 
-test('locks and queues are found among many leases, by those who may read them', () => {
+test('locks, queues and services are found among many leases, by those who may read them', () => {
   const { servers, get } = served(1);
   const put = (key: string, lease = 0n) => servers.request(1, KV.method.put, { key: utf8(key), lease });
   for (let id = 1n; id <= 2500n; id++) {
@@ -376,13 +378,20 @@ test('locks and queues are found among many leases, by those who may read them',
   put('locks/nightly/9c4', 2500n);
   put('mail/taken/1');
   put('mail/worker/1', 7n);
-  deepEqual(get(1, '/quorate/locks').json(), { locks: ['locks/nightly'], queues: ['mail'], isAll: true });
-  deepEqual(get(1, '/quorate/locks?limit=1').json(), { locks: [], queues: ['mail'], isAll: false });
+  put('sessions/user:1', 8n);
+  servers.request(1, KV.method.put, { key: utf8('pay/a:1'), value: utf8('{"Op":0,"Addr":"a:1"}'), lease: 8n });
+  deepEqual(get(1, '/quorate/locks').json(), {
+    locks: ['locks/nightly'],
+    queues: ['mail'],
+    services: ['pay'],
+    isAll: true,
+  });
+  deepEqual(get(1, '/quorate/locks?limit=1').json(), { locks: [], queues: ['mail'], services: [], isAll: false });
   const { keys, storedBytes } = get(1, '/quorate/keys?under=nodes/').json().entries[0];
   deepEqual(get(1, '/quorate/size?under=nodes/').json(), { keys, storedBytes });
   servers.enableAuth('ada');
   const ada = { headers: { authorization: servers.login(1, 'ada') } };
-  deepEqual(get(1, '/quorate/locks', ada).json(), { locks: [], queues: [], isAll: true });
+  deepEqual(get(1, '/quorate/locks', ada).json(), { locks: [], queues: [], services: [], isAll: true });
   deepEqual(get(1, '/quorate/size', ada).json(), { keys: 0, storedBytes: 0 });
   equal(get(1, '/quorate/history?key=mail/taken/1', ada).status, 403);
   for (const path of ['locks', 'size', 'history?key=a', 'events']) equal(get(1, `/quorate/${path}`).status, 401);

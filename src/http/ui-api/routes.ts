@@ -17,6 +17,7 @@ import { ClusterViews, memberPath, type ViewSources } from './cluster-view.js';
 import { duView } from './du-view.js';
 import { folderView } from './folder-view.js';
 import { historyView } from './history-view.js';
+import { leaseClients, leaseIdsIn } from './lease-clients.js';
 import { locksView } from './locks-view.js';
 import { memberView, sampleCountsOf } from './member-view.js';
 import { pageHeaders } from './page.js';
@@ -27,7 +28,8 @@ import type { ViewedMember } from './viewed-member.js';
 type HttpRoute = readonly [path: string, handler: Handler];
 
 /** Per-member reports. They require the root role, because they contain keys and paths. */
-const told: Readonly<Record<string, (instruments: ViewSources, parts: ViewedMember) => JsonOut>> = {
+const told: Readonly<Record<string, (instruments: ViewSources, parts: ViewedMember, query: string) => JsonOut>> = {
+  'lease-clients': ({ renewers }, _, query) => leaseClients(renewers, query),
   slow: ({ slowRequests }) => slowRequests.newest,
   configuration: ({ settings }) => settings,
   backups: (_, { counters }) => backupReports(counters.backup),
@@ -61,7 +63,7 @@ export function peerViewRoutes(parts: ViewedMember, instruments: ViewSources): r
     ...Object.entries(told).map(
       ([name, own]): HttpRoute => [
         `${memberPath}/${name}`,
-        forRoot((_, respond) => respond(jsonResponse(jsonText(own(instruments, parts))))),
+        forRoot(({ query }, respond) => respond(jsonResponse(jsonText(own(instruments, parts, query))))),
       ],
     ),
   ];
@@ -110,11 +112,11 @@ export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules:
     ...Object.entries(told).map(
       ([name, own]): HttpRoute => [
         `/quorate/${name}`,
-        forRoot(({ headers }, respond) =>
+        forRoot(({ headers, query }, respond) =>
           askAll(
             parts,
-            { path: `${memberPath}/${name}`, token: headers.authorization },
-            jsonText(own(instruments, parts)),
+            { path: `${memberPath}/${name}${forwarded(query)}`, token: headers.authorization },
+            jsonText(own(instruments, parts, query)),
             (answers) => respond(viewResponse(`{"members":${membersJson(answers, 'told')}}`)),
           ),
         ),
@@ -122,6 +124,8 @@ export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules:
     ),
   ];
 }
+
+const forwarded = (query: string): string => (query === '' ? '' : `?ids=${leaseIdsIn(query).join()}`);
 
 const onlyPost =
   (handler: Handler): Handler =>

@@ -171,7 +171,21 @@ export type KeyChange = {
 export type KeyHistory = { readonly compacted: number; readonly changes: readonly KeyChange[]; readonly next?: number };
 
 /** The response of `/quorate/locks`. */
-export type Locks = { readonly locks: readonly string[]; readonly queues: readonly string[]; readonly isAll: boolean };
+export type Locks = {
+  readonly locks: readonly string[];
+  readonly queues: readonly string[];
+  readonly services: readonly string[];
+  readonly isAll: boolean;
+};
+
+/** The client that last granted or renewed a lease through one member. */
+export type LeaseClient = {
+  readonly lease: string;
+  /** Such as `user:billing`, `cert:kube-apiserver` or `ip:10.0.0.7`. */
+  readonly client: string;
+  readonly address: string;
+  readonly agoMs: number;
+};
 
 /** An entry of `/quorate/events`. `about` is a member, an alarm or a revision. */
 export type ClusterEvent = {

@@ -14,14 +14,16 @@ function plain(text) {
   if (typeof text !== 'string') return text;
   // The log has a line for each call that failed, and the programs are right to log different things.
   const lines = withPlainSpaces(text.replaceAll('quoratectl', 'etcdctl')).split('\n');
-  const masked = lines.filter((line) => !isLog.test(line) && !isOwn.test(line)).map(withoutMetrics);
+  const masked = lines.filter((line) => ![isLog, isOwn, isAdvice].some((kind) => kind.test(line))).map(withoutMetrics);
   return masked.join('\n');
 }
 
 const isLog = /^\{"level":/;
 /** Help texts also list what only quoratectl has. */
 const isOwn =
-  /^ *(--tree|backup|--decode|--show-secrets|diff|doctor|du|export|history|import|migrate|reconcile|top)[ \t]/;
+  /^ *(--tree|backup|--context|context|cp|--decode|--show-secrets|diff|doctor|du|export|history|import|locks|ls|migrate|mv|reconcile|services|top)[ \t]|^ETCDCTL_CONTEXT=/;
+/** Advice follows etcdctl's own text, on lines of its own. */
+const isAdvice = /^(Hint: |Warning: --write-out )/;
 
 const withoutMetrics = (line) =>
   line

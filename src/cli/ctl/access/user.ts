@@ -6,6 +6,7 @@ import { askPassword } from '../ask-password.js';
 import { callAndConfirm } from '../confirmation.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
+import { checkedPassword } from '../passwords.js';
 import { messageFormats } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { readLine } from '../stdin.js';
@@ -30,6 +31,7 @@ const addCommand: Command = {
   ],
   run: inSession(async (session) => {
     const credentials = await newUser(session, userArgument(session, 'add'));
+    checkedPassword(session, credentials.password);
     const request = { ...credentials, options: { noPassword: session.isOn('no-password') } };
     await callAndConfirm(session, authService.userAdd, request, `User ${credentials.name} created`);
   }),

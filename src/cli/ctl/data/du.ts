@@ -5,11 +5,11 @@ import { visibleJson, visibleText } from '../../../base/visible-text.js';
 import type { DiskUsage, Sizes } from '../../../http/ui-api/views.js';
 import type { Command } from '../../command-tree.js';
 import { uint } from '../../flags.js';
-import { table } from '../../table.js';
+import { columns, table } from '../../table.js';
 import { argumentBytes } from '../argument-bytes.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
-import { inSession } from '../session.js';
+import { inSession, type Session } from '../session.js';
 import { ViewApi } from '../view-api.js';
 
 /** Long enough for large databases: a member scans a few million revisions per second. */
@@ -25,7 +25,10 @@ Deleting keys turns live bytes into history, and a compaction frees the history.
   group: groups.maintenance,
   isOwn: true,
   flags: [
-    uint('depth', 'Number of path segments to group keys by (default: 2, or 1 below a prefix)'),
+    uint(
+      'depth',
+      'Number of path segments to group keys by. Keys without slashes are split at colons (default: 2, or 1 below a prefix)',
+    ),
     uint('limit', 'Number of prefixes to show, at most 1000', '20'),
   ],
   run: inSession(async (session) => {
@@ -41,14 +44,27 @@ Deleting keys turns live bytes into history, and a compaction frees the history.
     const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : timeoutMsDefault;
     const sizes: DiskUsage = Object(await new ViewApi(session, 'sizes').ask('GET', path, timeoutMs));
     if (format === 'json') session.print(`${visibleJson(JSON.stringify(sizes))}\n`);
-    else session.print((format === 'table' ? table : aligned)(heads, rowsOf(sizes)) + hintFor(sizes));
+    else
+      session.print(
+        (format === 'table' ? table(heads, rowsOf(sizes)) : columns(heads, rowsOf(sizes), 1)) + hintFor(sizes, session),
+      );
   }),
 };
 
-const hintFor = ({ others, total }: DiskUsage): string =>
-  2 * (others.liveBytes + others.historyBytes) > total.liveBytes + total.historyBytes
-    ? 'Most of the data is in many small prefixes. Use a lower --depth to group them.\n'
-    : '';
+const limitMax = 1000;
+
+/** Suggests a flag that would say more about the other prefixes, if they hold most of the data. */
+function hintFor({ others, total }: DiskUsage, session: Session): string {
+  if (2 * (others.liveBytes + others.historyBytes) <= total.liveBytes + total.historyBytes) return '';
+  const depth = session.isGiven('depth') ? session.number('depth') : session.args[0] ? 1 : 2;
+  const advice =
+    depth > 1
+      ? ` Use --depth ${depth - 1} to group them.`
+      : session.number('limit') < limitMax
+        ? ' Raise --limit to see more.'
+        : '';
+  return `Most of the data is in many small prefixes.${advice}\n`;
+}
 
 function rowsOf({ prefixes, others, total }: DiskUsage): string[][] {
   const row = (name: string, { keys, liveBytes, oldRevisions, historyBytes }: Sizes) => {
@@ -67,12 +83,4 @@ function rowsOf({ prefixes, others, total }: DiskUsage): string[][] {
     ...(others.keys + others.oldRevisions > 0 ? [row('(others)', others)] : []),
     row('(total)', total),
   ];
-}
-
-function aligned(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const widths = head.map((title, i) =>
-    Math.min(60, Math.max(title.length, ...rows.map((row) => row[i]?.length ?? 0))),
-  );
-  const padded = (cell: string, i: number) => (i === 0 ? cell.padEnd(widths[i] ?? 0) : cell.padStart(widths[i] ?? 0));
-  return [head, ...rows].map((row) => `${row.map(padded).join('  ')}\n`).join('');
 }

@@ -8,17 +8,17 @@ import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
 import { BatchWriter } from '../batch-writer.js';
 import { interruptSignal } from '../concurrency/interruption.js';
-import { badArguments, errorText, exitCodeOf, Failure, invalidInput, isExpected } from '../failure.js';
+import { badArguments, invalidInput, withNote } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
-import { batchesOf, type ReadPair, readPairs } from './pair-file.js';
+import { batchesOf, InvalidRecord, PairReader, type ReadPair } from './pair-file.js';
 import { textLines } from './text-lines.js';
 
 export const importCommand: Command = {
   use: 'import [file]',
   short: 'Imports keys and values from an export',
   long: `Imports JSON lines such as {"key":"config/a","value":"1"} from a file or standard input.
-It also accepts the output of 'etcdctl get -w json'. The whole input is validated before the first write.
+It also accepts a JSON array of them, and the output of 'etcdctl get -w json'. The whole input is validated before the first write.
 
 Keys that had a lease are skipped, because without it they would never expire.`,
   group: groups.keyValue,
@@ -48,25 +48,19 @@ async function rereadable(file: string): Promise<() => Readable> {
 }
 
 async function* pairsIn(input: Readable): AsyncIterable<ReadPair> {
+  const reader = new PairReader();
   let number = 0;
-  let lines: string[] = [];
-  const invalid = () => {
-    const excerpt = visibleText(lines.join('').slice(0, 80));
-    return invalidInput(`line ${number - lines.length + 1} is not {"key":"...","value":"..."}: ${excerpt}`);
-  };
-  for await (const line of textLines(input)) {
-    number++;
-    if (line === undefined || line.includes('\0')) throw invalidInput(`line ${number} is not UTF-8`);
-    if (lines.length === 0 && line.trim() === '') continue;
-    lines.push(line);
-    // A pretty-printed object continues until its unindented closing brace.
-    if (lines[0]?.trim() === '{' && !line.startsWith('}')) continue;
-    const pairs = readPairs(lines.join('\n'));
-    if (pairs === undefined) throw invalid();
-    yield* pairs;
-    lines = [];
+  try {
+    for await (const line of textLines(input)) {
+      number++;
+      if (line === undefined || line.includes('\0')) throw invalidInput(`line ${number} is not UTF-8`);
+      yield* reader.add(line);
+    }
+    reader.end();
+  } catch (cause) {
+    if (!(cause instanceof InvalidRecord)) throw cause;
+    throw invalidInput(`line ${cause.line} is not {"key":"...","value":"..."}: ${visibleText(cause.excerpt)}`);
   }
-  if (lines.length > 0) throw invalid();
 }
 
 /** Writes the pairs in order. Prints how many were written, even after a failure or an interrupt. */
@@ -102,6 +96,3 @@ async function writeAll(session: Session, pairs: AsyncIterable<ReadPair>): Promi
     session.print(`put ${countText(counts.put, 'key')}${skipped && `; left out: ${skipped}`}\n`);
   }
 }
-
-const withNote = (cause: unknown, note: string): unknown =>
-  isExpected(cause) ? new Failure(`${errorText(cause)}\n${note}`, exitCodeOf(cause)) : cause;

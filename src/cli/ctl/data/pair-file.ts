@@ -1,5 +1,5 @@
 /**
- * Parses import files: the lines that `pair-line.ts` writes, or the output of `etcdctl get -w json`, either whole or
+ * Parses import files: the objects that `pair-line.ts` writes, on lines or in a JSON array, or the output of `etcdctl get -w json`, either whole or
  * with one pair per line. The dashboard shares this module, so it must not use Node APIs.
  */
 import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
@@ -17,8 +17,73 @@ const batchBytesMax = 1 << 20;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Parses the key-value pairs in a line. Returns undefined if the line is invalid. */
-export function readPairs(line: string): readonly ReadPair[] | undefined {
+export class InvalidRecord extends Error {
+  readonly excerpt: string;
+
+  constructor(
+    readonly line: number,
+    text: string,
+  ) {
+    super(`line ${line} is invalid`);
+    this.excerpt = text.trim().slice(0, 80);
+  }
+}
+
+/** Finds the records in a file, line by line, however they are indented. It throws `InvalidRecord`. */
+export class PairReader {
+  #line = 0;
+  /** The unfinished record, and the line on which it began. */
+  #record = '';
+  #recordLine = 0;
+  #depth = 0;
+  /** The line on which the enclosing array began, or 0 outside an array. */
+  #arrayLine = 0;
+
+  *add(line: string): Iterable<ReadPair> {
+    this.#line++;
+    let start = 0;
+    for (let at = 0; at < line.length; at++) {
+      const char = line.charAt(at);
+      if (this.#depth === 0) {
+        if (char !== '{') this.#between(char, line);
+        else [start, this.#recordLine, this.#depth] = [at, this.#line, 1];
+      } else if (char === '"') at = endOfString(line, at);
+      else if (char === '{') this.#depth++;
+      else if (char === '}' && --this.#depth === 0) yield* this.#finish(line.slice(start, at + 1));
+    }
+    if (this.#depth > 0) this.#record += `${line.slice(start)}\n`;
+  }
+
+  /** Call this at the end of the file, which may be truncated. */
+  end(): void {
+    if (this.#depth > 0) throw new InvalidRecord(this.#recordLine, this.#record.split('\n', 1).join());
+    if (this.#arrayLine > 0) throw new InvalidRecord(this.#arrayLine, 'the array is not closed');
+  }
+
+  #between(char: string, line: string): void {
+    const isInArray = this.#arrayLine > 0;
+    if (char === (isInArray ? ']' : '[')) this.#arrayLine = isInArray ? 0 : this.#line;
+    else if (char.trim() !== '' && !(isInArray && char === ',')) throw new InvalidRecord(this.#line, line);
+  }
+
+  #finish(rest: string): readonly ReadPair[] {
+    const record = this.#record + rest;
+    this.#record = '';
+    const pairs = readPairs(record);
+    if (pairs === undefined) throw new InvalidRecord(this.#recordLine, record.replaceAll('\n', ''));
+    return pairs;
+  }
+}
+
+/** Returns the position of the closing quote, or the end of the line if there is none. */
+function endOfString(line: string, opening: number): number {
+  let at = opening + 1;
+  while (at < line.length && line[at] !== '"') at += line[at] === '\\' ? 2 : 1;
+  return at;
+}
+
+/** Parses the key-value pairs in a record. Returns undefined if it is invalid. */
+function readPairs(line: string): readonly ReadPair[] | undefined {
   try {
     const fields = JSON.parse(line.trim()) as Fields;
     return 'header' in fields ? ((fields.kvs ?? []) as Fields[]).map(pairOf) : [pairOf(fields)];

@@ -13,11 +13,12 @@ import { hex16 } from '../fields.js';
 import { base64 } from '../message-json.js';
 
 export function pairLine({ key, value, lease }: KeyValue): string {
-  const pair = { ...named('key', key), ...named('value', value), ...(lease !== 0n && { lease: hex16(lease) }) };
+  const pair = { ...jsonField('key', key), ...jsonField('value', value), ...(lease !== 0n && { lease: hex16(lease) }) };
   return `${visibleJson(jsonText(pair))}\n`;
 }
 
-function named(name: string, bytes: Bytes): { readonly [name: string]: JsonOut } {
+/** A field with text, or `NAME64` with base64 if the bytes are not text. */
+export function jsonField(name: string, bytes: Bytes): { readonly [name: string]: JsonOut } {
   const text = decoded(bytes);
   return text === undefined ? { [`${name}64`]: base64(bytes) } : { [name]: text };
 }

@@ -1,9 +1,14 @@
 /** `quoratectl doctor`: asks every member, and reports problems and their fixes. */
 
+import { accessSync, constants, existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
+import { withoutCredentials } from '../../../base/redact.js';
+import { visibleText } from '../../../base/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
 import type { Command } from '../../command-tree.js';
+import { text } from '../../flags.js';
 import { BackupApi, problemLines } from '../backup/backup-reports.js';
 import { colored } from '../color.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
@@ -18,6 +23,7 @@ import { backupLine, type Finding } from './finding-text.js';
 import { fetchMemberInfo, findMembers } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
 import { readinessFindings } from './readiness.js';
+import { SupportBundle } from './support-bundle.js';
 import { heavyClientLines, readUsage } from './usage-text.js';
 
 const timeoutMsMin = 2_000;
@@ -33,9 +39,10 @@ export const doctorCommand: Command = {
 It exits with 1 if something is broken.`,
   group: groups.maintenance,
   isOwn: true,
-  flags: [],
+  flags: [text('bundle', 'also write a .tar.gz for a bug report, without keys, values or secrets')],
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('doctor takes no arguments');
+    if (session.isGiven('bundle')) requireNewFile(session.text('bundle'));
     const examined = await examine(session);
     const { members } = examined;
     const findings = await findingsOf(session, examined);
@@ -48,9 +55,34 @@ It exits with 1 if something is broken.`,
     if (backups !== undefined) session.print(`${backupLine(backups)}\n`);
     session.print(await backupProblems(session, examined));
     session.print(await busyClients(session, examined));
+    if (session.isGiven('bundle')) await saveBundle(session, examined, findings);
     if (findings.some(({ level }) => level === 'broken')) throw new Failure('', exitCode.error);
   }),
 };
+
+function requireNewFile(path: string): void {
+  if (path === '' || existsSync(path)) throw badArguments('--bundle needs the name of a file that does not exist yet');
+  accessSync(dirname(path), constants.W_OK);
+}
+
+async function saveBundle(session: Session, { members }: ClusterObservations, findings: readonly Finding[]) {
+  const path = session.text('bundle');
+  const lines = findings.flatMap(({ level, text, remedy }) => [
+    `${level}: ${text}`,
+    ...remedy.map((line) => `    ${line}`),
+  ]);
+  const bundle = new SupportBundle(
+    session,
+    members,
+    Math.max(timeoutMsOf(session), session.durationMs('command-timeout')),
+  );
+  await bundle.save(path, `${lines.join('\n') || 'All is well.'}\n`);
+  for (const line of bundle.missing)
+    session.output.err(`Warning: the bundle lacks ${visibleText(withoutCredentials(line))}\n`);
+  session.print(
+    `Saved ${visibleText(path)}. It has the names and addresses of members, but no keys, values or secrets.\n`,
+  );
+}
 
 /** Describes the busiest clients. Only members with a leader are queried, because logging in needs one. */
 async function busyClients(session: Session, { members }: ClusterObservations): Promise<string[]> {

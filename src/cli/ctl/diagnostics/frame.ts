@@ -8,6 +8,8 @@
  */
 
 import { printBytes } from '../../../base/go-text.js';
+import { shortNames } from '../../../base/short-names.js';
+import { alignLeft, alignRight, elided, leading, widthOf } from '../../../base/text-width.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
 import type { ClusterUsage } from '../../../diagnosis/usage.js';
@@ -65,8 +67,8 @@ const headOf = (columns: Columns): Line => ({
 const row = (cells: readonly string[], columns = progress): string =>
   columns
     .map(({ width }, i) => {
-      const cell = visibleText(cells[i] ?? '').slice(0, Math.abs(width));
-      return width < 0 ? cell.padEnd(-width) : cell.padStart(width);
+      const cell = elided(visibleText(cells[i] ?? ''), Math.abs(width));
+      return width < 0 ? alignLeft(cell, -width) : alignRight(cell, width);
     })
     .join(' ')
     .trimEnd();
@@ -83,17 +85,23 @@ export function renderFrame(samples: readonly Sample[], width = 80): readonly Li
   const examined = { members, data, earlier: samples.slice(0, -1), ownCertificates: now.ownCertificates ?? {} };
   const findings = diagnose(examined);
   const backups = backupAgesOf(stateOf(examined));
+  const names = shortNames(
+    members.map(({ name }) => visibleText(name)),
+    nameWidth,
+  );
+  const shown = { ...now, members: members.map((member, i) => ({ ...member, name: names[i] ?? '' })) };
   const lines: readonly Line[] = [
     { text: summary(samples) },
     { text: '' },
     headOf(progress),
-    ...members.map((member) => memberLine(member, now, before)),
+    ...shown.members.map((member) => memberLine(member, now, before)),
     { text: '' },
     ...(findings.length === 0 ? [{ text: 'All is well.', color: 'green' } as const] : findings.flatMap(findingLines)),
     ...(backups === undefined ? [] : [{ text: backupLine(backups) }]),
     // Print usage after the findings, because a small terminal cuts off the last lines.
     ...(now.usage === undefined ? [] : usageLines(now.usage)),
-    ...resourceLines(now, before),
+    ...resourceLines(shown, before),
+    ...fullNames(members, names),
   ];
   return lines.flatMap((line) =>
     wrapped(visibleText(line.text), Math.max(width, widthMin)).map((text) => ({ ...line, text })),
@@ -131,10 +139,10 @@ function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined)
   const { id, name, status, tookMs, fault } = member;
   if (status === undefined) {
     if (member.repair !== undefined) return { text: row([name, 'repairs']), color: 'yellow' };
-    if (member.isLoginSlow) return { text: `${row([name]).padEnd(nameWidth)} ${fault}`, color: 'yellow' };
+    if (member.isLoginSlow) return { text: `${alignLeft(name, nameWidth)} ${fault}`, color: 'yellow' };
     const silentMs = now.atMs - (now.silentSinceMs.get(id) ?? now.atMs);
     return {
-      text: `${visibleText(name).slice(0, nameWidth).padEnd(nameWidth)} no answer for ${Math.round(silentMs / 1000)} s${fault === '' ? '' : `: ${fault}`}`,
+      text: `${alignLeft(name, nameWidth)} no answer for ${Math.round(silentMs / 1000)} s${fault === '' ? '' : `: ${fault}`}`,
       color: 'red',
     };
   }
@@ -149,8 +157,8 @@ function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined)
   const text = row([
     name,
     isLeader ? 'leader' : status.isLearner ? 'learner' : 'follower',
-    String(entriesBehind(member, now.members)),
-    String(Math.round(applied)),
+    count(entriesBehind(member, now.members)),
+    count(applied),
     milliseconds(tookMs),
     syncMs === undefined ? '–' : milliseconds(syncMs),
     printBytes(status.dbSizeInUse),
@@ -160,7 +168,18 @@ function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined)
   return { text };
 }
 
-const milliseconds = (ms: number): string => `${ms < 100 ? ms.toFixed(1) : Math.round(ms)} ms`;
+const milliseconds = (ms: number): string =>
+  ms >= 10_000 ? `${Math.round(ms / 1000)} s` : `${ms < 100 ? ms.toFixed(1) : Math.round(ms)} ms`;
+
+const count = (value: number): string => (value >= 1e7 ? `${Math.round(value / 1e6)} M` : String(Math.round(value)));
+
+/** Spells out the names that were shortened. */
+function fullNames(members: readonly MemberInfo[], names: readonly string[]): Line[] {
+  const lines = members.flatMap(({ name }, i): Line[] =>
+    names[i] === visibleText(name) ? [] : [{ text: `${alignLeft(names[i] ?? '', nameWidth)} ${name}`, color: 'dim' }],
+  );
+  return lines.length === 0 ? [] : [{ text: '' }, ...lines];
+}
 
 /** Formats each member's CPU, memory and disk usage. Empty if no member reports them. */
 function resourceLines(now: Sample, before: Sample | undefined): Line[] {
@@ -183,10 +202,11 @@ const findingLines = ({ level, text, remedy }: Finding): Line[] => [
 
 /** Word-wraps a line, keeping its indentation on continuation lines. */
 function wrapped(text: string, width: number): readonly string[] {
-  if (text.length <= width) return [text];
+  if (widthOf(text) <= width) return [text];
+  const fitting = leading([...text.slice(0, 2 * width)], width).join('').length;
   const indent = /^ */.exec(text)?.[0] ?? '';
-  const space = text.lastIndexOf(' ', width);
-  const at = space > indent.length ? space : width;
+  const space = text.lastIndexOf(' ', fitting);
+  const at = space > indent.length ? space : fitting;
   return [text.slice(0, at), ...wrapped(`${indent}${text.slice(at).trimStart()}`, width)];
 }
 

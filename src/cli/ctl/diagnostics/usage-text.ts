@@ -1,5 +1,6 @@
 /** The busiest clients and prefixes, as `top` and `doctor` print them. */
 import { printBytes } from '../../../base/go-text.js';
+import { alignLeft, elided } from '../../../base/text-width.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { type ClusterUsage, clusterUsageOf, heavyClients, type Rates } from '../../../diagnosis/usage.js';
 import { errorText } from '../failure.js';
@@ -40,9 +41,10 @@ export function usageLines(usage: ClusterUsage | string): Line[] {
 function tableOf(heads: readonly string[], rows: readonly Rates[], cellsOf: (rates: Rates) => string[]): Line[] {
   const nameWidth = 32;
   const line = ([name = '', ...cells]: readonly string[]) =>
-    [name.padEnd(nameWidth), ...cells.map((cell, i) => cell.padStart(Math.max(6, heads[i + 1]?.length ?? 0)))].join(
-      ' ',
-    );
+    [
+      alignLeft(elided(visibleText(name), nameWidth), nameWidth),
+      ...cells.map((cell, i) => cell.padStart(Math.max(6, heads[i + 1]?.length ?? 0))),
+    ].join(' ');
   const lines = rows
     .slice(0, rowsMax)
     .map((rates) => ({ text: line([rates.name || '(no folder)', ...cellsOf(rates)]) }));

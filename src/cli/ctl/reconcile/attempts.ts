@@ -1,22 +1,13 @@
 /** Retries a reconciliation until it succeeds. Each attempt rereads the cluster's state, so it is safe to fail halfway. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { faultText } from '../../../base/fault.js';
 import { EtcdError } from '../../../client/errors.js';
 import { Etcd } from '../../../client/etcd.js';
-import { readPassword } from '../../../host/credentials/password-file.js';
 import { openChannel } from '../connect.js';
-import { badArguments, exitCode, Failure } from '../failure.js';
+import { exitCode, Failure } from '../failure.js';
+import { readPasswordFile } from '../passwords.js';
 import type { Session } from '../session.js';
 
 const pauseMs = 500;
-
-export function readPasswordFile(path: string): string {
-  try {
-    return readPassword(path);
-  } catch (cause) {
-    throw badArguments(faultText(cause));
-  }
-}
 
 export async function retryUntilDone(
   session: Session,
@@ -25,7 +16,7 @@ export async function retryUntilDone(
 ): Promise<void> {
   session.configure();
   const path = session.text('root-password-file');
-  const root = path === '' ? undefined : { user: 'root', password: readPasswordFile(path) };
+  const root = path === '' ? undefined : { user: 'root', password: readPasswordFile(session, path) };
   const untilMs = performance.now() + session.durationMs('timeout');
   for (let last = ''; ; await sleep(pauseMs)) {
     // Behind a Service, a new connection may reach another member.

@@ -7,7 +7,8 @@ import { savedText } from '../../../base/saved-text.js';
 import type { Permission } from '../../../client/admin/auth.js';
 import { keyBytesMax } from '../../../wire/bolt/format.js';
 import { badArguments } from '../failure.js';
-import { readPasswordFile } from './attempts.js';
+import { readPasswordFile } from '../passwords.js';
+import type { Session } from '../session.js';
 
 export interface DesiredRole {
   readonly name: string;
@@ -21,13 +22,16 @@ export interface DesiredUser {
   readonly password: string | undefined;
 }
 
-export function readUsersFile(path: string): { readonly roles: DesiredRole[]; readonly users: DesiredUser[] } {
+export function readUsersFile(
+  session: Session,
+  path: string,
+): { readonly roles: DesiredRole[]; readonly users: DesiredUser[] } {
   try {
     const text = savedText(readFileSync(path));
     if (!text.ok) throw new Error(text.why);
     const file = fieldsOf(JSON.parse(text.value), 'the file', ['roles', 'users']);
     const roles = listOf(file.roles, 'roles').map(roleOf);
-    const users = listOf(file.users, 'users').map((user) => userOf(user, dirname(path)));
+    const users = listOf(file.users, 'users').map((user) => userOf(session, user, dirname(path)));
     for (const list of [roles, users]) checkNames(list.map(({ name }) => name));
     const known = ['root', ...roles.map(({ name }) => name)];
     const unknown = users.flatMap((user) => user.roles).find((role) => !known.includes(role));
@@ -42,8 +46,8 @@ export function readUsersFile(path: string): { readonly roles: DesiredRole[]; re
 /** bcrypt's limit, which servers enforce when a password is set. */
 const passwordBytesMax = 72;
 
-export function readNewPassword(path: string): string {
-  const password = readPasswordFile(path);
+export function readNewPassword(session: Session, path: string): string {
+  const password = readPasswordFile(session, path);
   if (Buffer.byteLength(password) > passwordBytesMax)
     throw badArguments(`${path}: the password is longer than ${passwordBytesMax} bytes`);
   return password;
@@ -73,13 +77,15 @@ function permissionOf(value: unknown): Permission {
   throw new Error('a permission needs either a key or a prefix');
 }
 
-function userOf(value: unknown, folder: string): DesiredUser {
+function userOf(session: Session, value: unknown, folder: string): DesiredUser {
   const { name, roles, passwordFile } = fieldsOf(value, 'a user', ['name', 'roles', 'passwordFile']);
   return {
     name: nameOf(name, 'the name of a user'),
     roles: listOf(roles, 'the roles of a user').map((role) => nameOf(role, 'a role of a user')),
     password:
-      passwordFile === undefined ? undefined : readNewPassword(resolve(folder, nameOf(passwordFile, 'passwordFile'))),
+      passwordFile === undefined
+        ? undefined
+        : readNewPassword(session, resolve(folder, nameOf(passwordFile, 'passwordFile'))),
   };
 }
 

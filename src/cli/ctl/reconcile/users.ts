@@ -10,9 +10,13 @@ import { retryUntilDone } from './attempts.js';
 import { type DesiredRole, type DesiredUser, readNewPassword, readUsersFile } from './users-file.js';
 
 export async function reconcileUsers(session: Session): Promise<void> {
-  const { roles, users } = readUsersFile(session.onlyArgument('reconcile users requires a file path'));
+  const { roles, users } = readUsersFile(session, session.onlyArgument('reconcile users requires a file path'));
   if (!session.isGiven('root-password-file')) throw badArguments('reconcile users needs --root-password-file');
-  const root = { name: 'root', roles: ['root'], password: readNewPassword(session.text('root-password-file')) };
+  const root = {
+    name: 'root',
+    roles: ['root'],
+    password: readNewPassword(session, session.text('root-password-file')),
+  };
   await retryUntilDone(session, async ({ auth }) => {
     const wasEnabled = await auth.isEnabled();
     const [knownRoles, knownUsers] = [await auth.roles(), await auth.users()];

@@ -6,11 +6,13 @@
  */
 import { type Parsed, parsed, refused } from '../../../base/go-text.js';
 import { nearest } from '../../../base/nearest.js';
+import { hiddenSpaceHint } from '../../value-hints.js';
 import { type OldOption, oldOptions } from '../options/old-options.js';
 import type { Option } from '../options/option.js';
 import { jsonKind } from '../options/value-types.js';
 import { anyOption, type OptionName, optionNames } from '../options.js';
 import { GivenOptions } from '../sources/given-options.js';
+import { expectationInFile } from '../sources/hints.js';
 import type { Note } from '../validation/note.js';
 import { foldCase, getIgnoringCase, goFieldKeys, unsupportedFields } from './config-keys.js';
 import { readYamlTable, unmarshalErrorPrefix } from './yaml-table.js';
@@ -21,6 +23,7 @@ export type FileRefusal = {
   readonly ok: false;
   readonly why: string;
   readonly meant?: string | undefined;
+  readonly hint?: string | undefined;
   readonly stderrOnly?: boolean;
   readonly exitCode?: number;
 };
@@ -65,7 +68,7 @@ const goKeys = Object.values(goFieldKeys).flatMap((path) => [path, path.replace(
 export function readConfigFile(content: string, path: string): FileRead {
   const notes: Note[] = [];
   const root = readYamlTable(content, notes);
-  if (!root.ok) return { ...root, more: [] };
+  if (!root.ok) return { ...root, hint: hiddenSpaceIn(content), more: [] };
   const given = new GivenOptions();
   const faults: readonly FileRefusal[] = [
     ...unsupportedFields(root.value).map((field) =>
@@ -79,6 +82,12 @@ export function readConfigFile(content: string, path: string): FileRead {
   // Deduplicate, because a malformed section yields the same error for each of its keys.
   const [first, ...more] = new Map(faults.map((fault) => [fault.why, fault])).values();
   return first === undefined ? { ok: true, ...readable } : { ...first, more, readable };
+}
+
+function hiddenSpaceIn(content: string): string | undefined {
+  const hints = content.split(/\r\n?|\n/).map((line) => hiddenSpaceHint(line.replace(/#.*/, '')));
+  const at = hints.findIndex((hint) => hint !== undefined);
+  return at < 0 ? undefined : `see line ${at + 1}: ${hints[at]}`;
 }
 
 function readOption(root: Table, name: OptionName, given: GivenOptions, path: string): FileRefusal | undefined {
@@ -123,7 +132,7 @@ function unknownKeys(table: Table, prefix: string): readonly string[] {
 const unrecognized = (key: string): Note => ({
   level: 'warn',
   msg: 'unrecognized key in the configuration file',
-  fields: { key, 'did-you-mean': nearest(key, knownKeys) },
+  fields: { key, 'did-you-mean': nearest(key, knownKeys), ...(hiddenSpaceHint(key) && { hint: hiddenSpaceHint(key) }) },
 });
 
 function settingAt(root: Table, fileKey: string): Parsed<unknown> {
@@ -158,9 +167,8 @@ function faulty(option: Key, value: unknown, fault: FileRefusal): FileRefusal {
   const { fileKey: key = '', type } = option;
   if (type.textInFile && typeof value === 'string') return faultyText(option, fault);
   const goType = type.goType.replace('[]', Array.isArray(value) ? '' : '[]');
-  return refused(
-    `${unmarshalErrorPrefix} ${fault.why} into Go struct field ${ownerOf(option)}.${key} of type ${goType}`,
-  );
+  const why = `${unmarshalErrorPrefix} ${fault.why} into Go struct field ${ownerOf(option)}.${key} of type ${goType}`;
+  return { ok: false, why, hint: expectationInFile(option.flag, type, value) };
 }
 
 /** Returns the path of the Go struct that holds the key, for error messages. */

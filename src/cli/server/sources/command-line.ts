@@ -4,7 +4,7 @@ import { invalidValueText, scanFlags, splitFlag } from '../../go-flags.js';
 import { oldFlags } from '../options/old-options.js';
 import { anyOption, ignoredFlags, type OptionName, optionNames } from '../options.js';
 import { GivenOptions } from './given-options.js';
-import { suggestFlag } from './hints.js';
+import { expectation, suggestFlag } from './hints.js';
 
 /** Flags that are not options of a member: they select an action or the configuration file. */
 type ModeFlags = { configFile: string; version: boolean; checkConfig: boolean };
@@ -25,7 +25,11 @@ export type CommandLine =
     } & Readonly<ModeFlags>)
   | { readonly kind: 'help' };
 
-export type CommandLineFault = { readonly message: string; readonly meant: string | undefined };
+export type CommandLineFault = {
+  readonly message: string;
+  readonly meant: string | undefined;
+  readonly hint?: string | undefined;
+};
 
 const byFlag: ReadonlyMap<string, OptionName> = new Map(optionNames.map((name) => [anyOption(name).flag, name]));
 const switches = { version: 'version', 'check-config': 'checkConfig' } as const;
@@ -40,7 +44,11 @@ export function parseCommandLine(argv: readonly string[], given = new GivenOptio
       const { name, value } = flag;
       const read = setFlag(name, value, given, mode);
       if (!read.ok)
-        faults.push({ message: invalidValueText(name, value, read.why, isBoolean(name)), meant: read.meant });
+        faults.push({
+          message: invalidValueText(name, value, read.why, isBoolean(name)),
+          meant: read.meant,
+          hint: expectation(name, optionOf(name)?.type, value),
+        });
     } else {
       const name = flag.unknownName;
       if (faults.length === 0 && (name === 'help' || name === 'h')) return { kind: 'help' };
@@ -64,10 +72,13 @@ function isKnown(flag: string): boolean {
   return byFlag.has(flag) || oldFlags.has(flag) || ignored.has(flag) || isSwitch(flag) || flag === 'config-file';
 }
 
-function isBoolean(flag: string): boolean {
+function optionOf(flag: string) {
   const name = byFlag.get(flag);
-  const option = name === undefined ? oldFlags.get(flag) : anyOption(name);
-  return option?.type.boolean ?? (isSwitch(flag) || ignored.has(flag));
+  return name === undefined ? oldFlags.get(flag) : anyOption(name);
+}
+
+function isBoolean(flag: string): boolean {
+  return optionOf(flag)?.type.boolean ?? (isSwitch(flag) || ignored.has(flag));
 }
 
 function setFlag(flag: string, value: string, given: GivenOptions, mode: ModeFlags): Parsed<unknown> {

@@ -18,7 +18,7 @@ import {
 } from '../options.js';
 import type { Note } from '../validation/note.js';
 import type { GivenOptions } from './given-options.js';
-import { suggestVariable } from './hints.js';
+import { expectation, suggestVariable } from './hints.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -30,7 +30,7 @@ export type EnvironmentRead = {
   readonly errors: readonly VariableError[];
 };
 
-type VariableError = { readonly why: string; readonly meant?: string | undefined };
+type VariableError = { readonly why: string; readonly meant?: string | undefined; readonly hint?: string | undefined };
 
 type Slot = { readonly flag: string; readonly option: OptionName | undefined };
 
@@ -79,6 +79,7 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
       errors.push({
         why: `invalid value ${quote(redactValue(variable, value))} for ${variable}: ${read.why}`,
         meant: read.meant,
+        hint: expectation(flag, (option === undefined ? old : anyOption(option))?.type, value),
       });
       continue;
     }

@@ -1,6 +1,8 @@
 /** Suggests corrections for misspelled flags and environment variables. */
 import { nearest } from '../../../base/nearest.js';
+import { hiddenSpaceHint, valueHint } from '../../value-hints.js';
 import { featureNames } from '../feature-gates.js';
+import type { ValueType } from '../options/value-types.js';
 import { anyOption, environmentName, environmentPrefixOf, optionNames } from '../options.js';
 
 const flags = optionNames.map((name) => anyOption(name).flag);
@@ -24,4 +26,19 @@ export function suggestVariable(variable: string): string | undefined {
   const meant = flag && environmentName(flag, prefix) + value;
   // A valid variable ends up here if it is empty. Do not suggest it as its own correction.
   return meant === variable ? undefined : meant;
+}
+
+/** Says what an option expects, after its value was refused. */
+export function expectation(flag: string, type: ValueType<unknown> | undefined, text: string): string | undefined {
+  if (type?.boolean) return valueHint('boolean', flag, text);
+  if (type?.goType === 'time.Duration' && !type.textInFile) return valueHint('duration', flag, text);
+  return /^u?int/.test(type?.goType ?? '') ? valueHint('integer', flag, text) : hiddenSpaceHint(text);
+}
+
+/** The same for a value in the configuration file, where a quoted number is a string. */
+export function expectationInFile(flag: string, type: ValueType<unknown>, value: unknown): string | undefined {
+  if (typeof value !== 'string')
+    return type.goType === 'string' && typeof value !== 'object' ? 'expected text: put the value in quotes' : undefined;
+  if (type.goType === '[]string') return 'expected a list, such as [a, b]';
+  return type.parse(value, undefined).ok ? 'remove the quotes around the value' : expectation(flag, type, value);
 }

@@ -35,6 +35,8 @@ export type Problem = {
   readonly why: string;
   /** A suggested correction for an unknown name. */
   readonly meant?: string | undefined;
+  /** What was expected instead of a wrong value. */
+  readonly hint?: string | undefined;
 } & Report;
 
 /** How etcd would report this problem if it were the first one. */
@@ -84,7 +86,7 @@ function readToEnd(first: Line, argumentCount: number, found: Findings): string 
   let configFile = '';
   for (let line: CommandLine = first; line.kind !== 'help'; line = parseCommandLine(line.rest, first.given)) {
     configFile = line.configFile || configFile;
-    for (const { message, meant } of line.faults) found.problems.push({ report: 'usage', why: message, meant });
+    for (const { message, ...advice } of line.faults) found.problems.push({ report: 'usage', why: message, ...advice });
     if (line.stray === undefined) break;
     // A stray argument may be part of an unquoted password, so print it only if etcd would or if it is a boolean.
     if ((line === first && line.faults.length === 0) || line.meant !== undefined)
@@ -99,7 +101,7 @@ function examineFlags(inputs: Inputs, given: GivenOptions, found: Findings): voi
   found.note('early', notes);
   for (const note of conflicts) found.problems.push({ report: 'fatal', why: noteText(note), note });
   // Reverse the errors, because etcd reports the last one.
-  for (const { why, meant } of [...errors].reverse()) found.refuse(why, meant);
+  for (const error of [...errors].reverse()) found.problems.push({ report: 'failedToVerify', ...error });
   const keys = new Set(given.flags);
   if (inputs.imageDefaults !== undefined) addImageDefaults(given, inputs.imageDefaults);
   const read = translated(given, found);
@@ -134,8 +136,8 @@ function examineFile(inputs: Inputs, path: string, found: Findings): void {
   checkConfig(inputs, config, { given, keys, loaded }, found);
 }
 
-const fileProblem = ({ why, meant, stderrOnly, exitCode = 1 }: FileRefusal): Problem =>
-  stderrOnly === true ? { report: 'stderr', why, exitCode } : { report: 'failedToVerify', why, meant };
+const fileProblem = ({ why, meant, hint, stderrOnly, exitCode = 1 }: FileRefusal): Problem =>
+  stderrOnly === true ? { report: 'stderr', why, exitCode } : { report: 'failedToVerify', why, meant, hint };
 
 /** Returns the configuration after translating old option names. */
 function translated(given: GivenOptions, found: Findings): Config {

@@ -31,5 +31,5 @@ export function reportOf({ problems, notes, translations, config, settled }: Fin
   };
 }
 
-const problemText = ({ why, meant }: Problem): string =>
-  meant === undefined ? why : `${why} (did you mean ${meant}?)`;
+const problemText = ({ why, meant, hint }: Problem): string =>
+  meant !== undefined ? `${why} (did you mean ${meant}?)` : hint !== undefined ? `${why} (${hint})` : why;

@@ -125,6 +125,17 @@ test('mistakes in the file that etcd overlooks are logged', () => {
   );
 });
 
+test('a wrong value is followed by what is expected', () => {
+  const said = (args: readonly string[], environment = {}, f = '') => JSON.stringify(start(args, environment, { f }));
+  const inFile = (content: string) => said(['--config-file=f'], {}, content);
+  match(said(['--quota-backend-bytes', '8GB']), /parse error\\nexpected a number of bytes .*: 8GB is 8000000000/);
+  match(said([], { ETCD_QUOTA_BACKEND_BYTES: '8Gi' }), /"hint":"expected .* 8Gi is 8589934592"/);
+  match(inFile('snapshot-count: "5000"'), /"hint":"remove the quotes/);
+  match(inFile('snapshot-count: 5000\u00a0'), /"hint":"it contains U\+00A0/);
+  match(inFile('name: a\nsnapshot-count:\u00a05000\nmax-wals: 5'), /"hint":"see line 2: it contains U\+00A0/);
+  match(inFile('name: a\n\u00a0\u00a0max-wals: 5'), /"hint":"it contains U\+00A0/);
+});
+
 test('--check-config prints the configuration as a file, and where each value comes from', () => {
   const args = ['--name=a', '--cors=http://b:1', '--grpc-keepalive-interval=90s', '--peer-auto-tls', '--max-wals=7'];
   const more = ['--feature-gates=LeaseCheckpoint=true', '--discovery-user=u:secret'];
@@ -167,8 +178,8 @@ test('--check-config also reports every value that cannot be read', () => {
   const [unknown, ...others] = outcome.stderr.split('\n');
   equal(unknown, 'flag provided but not defined: -data-dirs (did you mean --data-dir?)');
   deepEqual(others.slice(0, 2), [
-    'invalid value "soon" for flag -election-timeout: parse error',
-    'invalid value "x" for flag -max-wals: parse error',
+    'invalid value "soon" for flag -election-timeout: parse error (expected a whole number in range, without a unit)',
+    'invalid value "x" for flag -max-wals: parse error (expected a whole number in range, without a unit)',
   ]);
 });
 

@@ -68,7 +68,7 @@ function checked(found: Findings): Print {
 
 function refusal(inputs: Inputs, first: Problem, found: Findings): Start {
   const { early, late, logging } = found;
-  const { why, meant } = first;
+  const { why, meant, hint } = first;
   const others = reportOf(found).problems.slice(1);
   const more = others.length === 0 ? {} : { 'other-errors': others };
   const refused = (lines: Partial<Lines>): Start => ({ kind: 'refused', exitCode: 1, early, late, logging, ...lines });
@@ -76,7 +76,12 @@ function refusal(inputs: Inputs, first: Problem, found: Findings): Start {
     case 'usage':
       return printed(
         '',
-        joinLines([why, ...(meant === undefined ? [] : [`did you mean ${meant}?`]), ...others]) + usage,
+        joinLines([
+          why,
+          ...(meant === undefined ? [] : [`did you mean ${meant}?`]),
+          ...(hint === undefined ? [] : [hint]),
+          ...others,
+        ]) + usage,
         2,
       );
     case 'stderr':
@@ -87,7 +92,7 @@ function refusal(inputs: Inputs, first: Problem, found: Findings): Start {
       return refused({ late: [...late, running(inputs), { level: 'fatal', msg: why, fields: more }] });
     case 'failedToVerify': {
       const notes: Note[] = [
-        { level: 'warn', msg: failedToVerify, fields: { error: why, 'did-you-mean': meant, ...more } },
+        { level: 'warn', msg: failedToVerify, fields: { error: why, 'did-you-mean': meant, hint, ...more } },
       ];
       if (why === unsetAdvertiseClientUrls)
         notes.push({ level: 'warn', msg: 'advertise client URLs are not set', fields: { error: why } });

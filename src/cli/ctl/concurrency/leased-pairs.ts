@@ -1,0 +1,43 @@
+/** Finds the pairs that may be locks or services. It uses only etcd's API, which has no list of either. */
+import { type Bytes, noBytes } from '../../../base/bytes.js';
+import { EtcdError } from '../../../client/errors.js';
+import { spanOf } from '../../../client/kv/keys.js';
+import { pagesOf } from '../../../client/kv/pages.js';
+import { type KeyValue, kvService, leaseService } from '../../../gen/api.js';
+import { withNote } from '../failure.js';
+import type { Session } from '../session.js';
+
+/** Leases with more keys are skipped. They hold expiring data, such as Kubernetes events. */
+const keysMax = 500;
+const callsAtOnce = 64;
+
+/** With a prefix, yields all its pairs. Without one, yields the pairs of all leases whose keys pass the test. */
+export async function* candidatePairs(
+  session: Session,
+  prefix: Bytes,
+  isCandidate: (key: Bytes, lease: bigint) => boolean,
+): AsyncGenerator<KeyValue> {
+  if (prefix.length > 0) {
+    const options = { timeoutMs: session.durationMs('command-timeout') };
+    for await (const { kvs } of pagesOf(await session.channel(), spanOf({ prefix }, noBytes), options)) yield* kvs;
+    return;
+  }
+  try {
+    const { leases } = await session.call(leaseService.leaseLeases, {});
+    const keys = await inBatches(leases, async ({ ID }) => {
+      const attached = (await session.call(leaseService.leaseTimeToLive, { ID, keys: true })).keys;
+      return attached.length > keysMax ? [] : attached.filter((key) => isCandidate(key, ID));
+    });
+    yield* (await inBatches(keys.flat(), async (key) => (await session.call(kvService.range, { key })).kvs)).flat();
+  } catch (cause) {
+    const isDenied = cause instanceof EtcdError && cause.is('permissionDenied');
+    throw isDenied ? withNote(cause, 'Give a prefix that you may read.') : cause;
+  }
+}
+
+export async function inBatches<T, Result>(items: readonly T[], call: (item: T) => Promise<Result>): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let at = 0; at < items.length; at += callsAtOnce)
+    results.push(...(await Promise.all(items.slice(at, at + callsAtOnce).map(call))));
+  return results;
+}

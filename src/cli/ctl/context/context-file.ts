@@ -1,0 +1,114 @@
+/** The file of contexts. Each says how to reach one cluster. It names a password file, and never holds a password. */
+import { mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { faultText } from '../../../base/fault.js';
+import { nearest } from '../../../base/nearest.js';
+import { savedText } from '../../../base/saved-text.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { renameNow } from '../../../disk/platform.js';
+import { badArguments, exitCode, Failure } from '../failure.js';
+
+/** The settings that a context can hold, by the names of their flags. */
+export const contextFlags = [
+  ...['endpoints', 'discovery-srv', 'discovery-srv-name', 'cacert', 'cert', 'key', 'user', 'password-file'],
+  ...['insecure-transport', 'insecure-discovery', 'insecure-skip-tls-verify'],
+];
+/** Those of them that name files. */
+export const fileFlags = ['cacert', 'cert', 'key', 'password-file'];
+
+export type Context = Readonly<Record<string, string>>;
+
+export interface Contexts {
+  /** Empty if no context is current. */
+  readonly current: string;
+  readonly contexts: ReadonlyMap<string, Context>;
+}
+
+export function contextsPath(): string {
+  const { XDG_CONFIG_HOME, APPDATA } = process.env;
+  const folder = XDG_CONFIG_HOME || (process.platform === 'win32' && APPDATA) || join(homeFolder(), '.config');
+  return join(folder, 'quorate', 'contexts.json');
+}
+
+/** A container may run as a user that has no home. */
+function homeFolder(): string {
+  try {
+    return homedir();
+  } catch {
+    return '/';
+  }
+}
+
+export const placeOf = (context: Context): string => context['discovery-srv'] || (context.endpoints ?? '');
+
+export function readContexts(): Contexts {
+  const path = contextsPath();
+  try {
+    const text = savedText(readFileSync(path));
+    if (!text.ok) throw new Error(text.why);
+    return contextsIn(JSON.parse(text.value.trim() || '{}'));
+  } catch (cause) {
+    const { code, path: denied } = cause as NodeJS.ErrnoException;
+    // After `sudo -u`, HOME may be another user's folder.
+    if (code === 'ENOENT' || code === 'ENOTDIR' || (code === 'EACCES' && !canSee(denied ?? path)))
+      return { current: '', contexts: new Map() };
+    // A JSON error quotes the file, into which someone may have typed a password.
+    const why = cause instanceof SyntaxError ? 'it is not valid JSON' : faultText(cause);
+    throw new Failure(visibleText(`cannot read the contexts in ${path}: ${why}`), exitCode.error);
+  }
+}
+
+function canSee(path: string): boolean {
+  try {
+    return realpathSync(path) !== '';
+  } catch {
+    return false;
+  }
+}
+
+const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+function contextsIn(file: unknown): Contexts {
+  const { current = '', contexts = {}, ...rest } = isObject(file) ? file : { file };
+  if (typeof current !== 'string' || !isObject(contexts) || Object.keys(rest).length > 0)
+    throw new Error('it must be an object with "current" and "contexts"');
+  return { current, contexts: new Map(Object.entries(contexts).map(([name, each]) => [name, contextIn(name, each)])) };
+}
+
+function contextIn(name: string, value: unknown): Context {
+  const entries = Object.entries(isObject(value) ? value : {}).map(([flag, setting]): [string, string] => {
+    if (!contextFlags.includes(flag))
+      throw new Error(`${name} has "${flag}", which is not one of ${contextFlags.join(', ')}`);
+    if (typeof setting !== 'string' && typeof setting !== 'boolean')
+      throw new Error(`"${flag}" of ${name} must be a string`);
+    return [flag, String(setting)];
+  });
+  const context = Object.fromEntries(entries);
+  // Otherwise its credentials would go to the default endpoint.
+  if (placeOf(context) === '') throw new Error(`${name} has no "endpoints"`);
+  return context;
+}
+
+export function contextNamed({ contexts }: Contexts, name: string): Context {
+  const context = contexts.get(name);
+  if (context !== undefined) return context;
+  const meant = nearest(name, contexts.keys());
+  const advice = meant === undefined ? 'See quoratectl context list.' : `Did you mean ${meant}?`;
+  throw badArguments(visibleText(`there is no context named "${name}". ${advice}`));
+}
+
+/** Replaces the file in one step. A symbolic link to it stays. */
+export function writeContexts({ current, contexts }: Contexts): void {
+  const path = canSee(contextsPath()) ? realpathSync(contextsPath()) : contextsPath();
+  const unfinished = `${path}.${process.pid}.part`;
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  try {
+    const text = `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`;
+    writeFileSync(unfinished, text, { mode: 0o600, flush: true });
+    renameNow(unfinished, path);
+  } finally {
+    rmSync(unfinished, { force: true });
+  }
+}

@@ -1,0 +1,132 @@
+/** `quoratectl cp` and `quoratectl mv`. The decisions are in `relocation.ts`. */
+import type { Bytes } from '../../../base/bytes.js';
+import { countText } from '../../../base/count-text.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { kvService } from '../../../gen/api.js';
+import type { Command } from '../../command-tree.js';
+import { on } from '../../flags.js';
+import { argumentBytes } from '../argument-bytes.js';
+import { interruptSignal } from '../concurrency/interruption.js';
+import { badArguments, exitCode, Failure, withNote } from '../failure.js';
+import { groups } from '../groups.js';
+import { inSession, type Session } from '../session.js';
+import {
+  drive,
+  type Outcome,
+  type Plan,
+  planOf,
+  type Relocation,
+  RelocationRun,
+  relocationFault,
+} from './relocation.js';
+
+const words = {
+  copy: { name: 'cp', short: 'Copies', verb: 'copy', past: 'copied' },
+  move: { name: 'mv', short: 'Renames', verb: 'rename', past: 'renamed' },
+} as const;
+
+const commandOf = (kind: Relocation['kind']): Command => ({
+  use: `${words[kind].name} <from> <to>`,
+  short: `${words[kind].short} a key, or all keys with a prefix`,
+  long: `${words[kind].short} a key, or all keys with a prefix. Keys keep their leases, and no write of another client is lost.
+
+It uses one transaction if it can. Otherwise it goes key by key, and says so.`,
+  group: groups.keyValue,
+  isOwn: true,
+  flags: [
+    on('prefix', 'treat both arguments as prefixes'),
+    on('dry-run', 'print what would be overwritten without making changes'),
+    on('overwrite', 'replace keys that exist at the destination'),
+    on('atomic', 'fail instead of using more than one transaction'),
+  ],
+  run: inSession((session) => relocate(session, jobOf(session, kind))),
+});
+
+export const copyCommand = commandOf('copy');
+export const moveCommand = commandOf('move');
+
+const faults = {
+  empty: 'the source and the destination must not be empty',
+  same: 'the source and the destination are the same',
+  nested:
+    'one prefix begins with the other. If they are folders, end both with a slash. Otherwise go through a third prefix',
+} as const;
+
+function jobOf(session: Session, kind: Relocation['kind']): Relocation {
+  const [from, to, ...rest] = session.args.map(argumentBytes);
+  if (from === undefined || to === undefined || rest.length > 0)
+    throw badArguments(`${words[kind].name} takes a source and a destination`);
+  const job = { kind, from, to, isPrefix: session.isOn('prefix') };
+  const fault = relocationFault(job);
+  if (fault !== undefined) throw badArguments(faults[fault]);
+  if (job.isPrefix && endsWithSlash(from) !== endsWithSlash(to))
+    session.output.err(
+      'Warning: only one of the prefixes ends with a slash. The prefix is replaced exactly as given.\n',
+    );
+  return job;
+}
+
+const endsWithSlash = (key: Bytes): boolean => key.at(-1) === 0x2f;
+const failure = (text: string) => new Failure(text, exitCode.error);
+
+async function relocate(session: Session, job: Relocation): Promise<void> {
+  const { verb, past } = words[job.kind];
+  const plan = await drive(planOf(job), (txn) => session.bulkCaller.call(kvService.txn, txn));
+  if (plan.keys === 0)
+    throw failure(
+      job.isPrefix
+        ? `no key begins with ${visibleText(job.from)}`
+        : `the key ${visibleText(job.from)} does not exist. To ${verb} a folder, add --prefix`,
+    );
+  if (session.isOn('dry-run')) return session.print(previewOf(plan, verb, session.isOn('overwrite')));
+  if (plan.replaced.length > 0 && !session.isOn('overwrite'))
+    throw failure(
+      `this would overwrite ${countText(plan.replaced.length, 'key')}:\n${keyLines(plan.replaced.map(({ key }) => visibleText(key)))}Nothing was changed. To replace them, add --overwrite.`,
+    );
+  const run = new RelocationRun(job, plan);
+  const signal = interruptSignal();
+  const outcome = await drive(run.steps(session.isOn('atomic')), async (txn) => {
+    signal.throwIfAborted();
+    return session.bulkCaller.call(kvService.txn, txn);
+  }).catch((cause: unknown) => {
+    throw withNote(cause, `It stopped after at least ${countText(run.done, 'key')}. It is safe to run it again.`);
+  });
+  if (outcome.kind === 'refused') throw failure(`${refusals[outcome.why]}. Nothing was changed.`);
+  const how =
+    outcome.kind === 'atomic'
+      ? `in one transaction, at revision ${outcome.revision}`
+      : 'in several transactions, not atomically';
+  session.print(`${past} ${countText(run.done, 'key')} ${how}\n`);
+  if (outcome.kind === 'inSteps' && outcome.left > 0) throw failure(leftoverText(outcome, job));
+}
+
+const refusals = {
+  changed: 'another client has just written to the destination',
+  busy: 'other clients keep changing these keys',
+  tooLarge: 'this does not fit one transaction',
+} as const;
+
+function previewOf({ keys, replaced, fitsOneTxn }: Plan, verb: string, mayOverwrite: boolean): string {
+  const how = fitsOneTxn ? 'in one transaction' : 'in several transactions, not atomically';
+  const need = replaced.length > 0 && !mayOverwrite ? ', which needs --overwrite' : '';
+  const lines = replaced.map(({ key }) => `overwrite ${visibleText(key)}\n`).join('');
+  return `${lines}would ${verb} ${countText(keys, 'key')} ${how}, and overwrite ${replaced.length}${need}\n`;
+}
+
+const linesMax = 20;
+
+const keyLines = (lines: readonly string[]): string =>
+  [...lines.slice(0, linesMax), ...(lines.length > linesMax ? [`and ${lines.length - linesMax} more`] : [])]
+    .map((line) => `  ${line}\n`)
+    .join('');
+
+function leftoverText({ left, skipped }: Extract<Outcome, { kind: 'inSteps' }>, { kind, from }: Relocation): string {
+  const reasons = { changed: 'another client has written to its destination', tooLarge: 'too large for a transaction' };
+  const lines = keyLines(skipped.map(({ key, why }) => `${visibleText(key)}: ${reasons[why]}`));
+  const head = kind === 'move' ? `left under ${visibleText(from)}` : 'not copied';
+  const busy =
+    left > skipped.length
+      ? 'Clients are still writing to these keys. When they have stopped, run it again with --overwrite.'
+      : '';
+  return `${countText(left, 'key')} ${left === 1 ? 'was' : 'were'} ${head}\n${lines}${busy}`.trimEnd();
+}

@@ -1,0 +1,192 @@
+// Proves: a copy or a rename loses no write of another client, whenever that write happens and wherever the run is cut off.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Bytes, text, utf8 } from '../../../base/bytes.js';
+import { forSeeds } from '../../../base/fixtures/seeds.js';
+import type { Init } from '../../../base/message-table.js';
+import type { Random } from '../../../base/random.js';
+import { CompareCompareResult, type KeyValue, type TxnRequest, type TxnResponse } from '../../../gen/api.js';
+import {
+  atomicKeysMax,
+  planOf,
+  type Refusal,
+  type Relocation,
+  RelocationRun,
+  relocationFault,
+  type Steps,
+} from './relocation.js';
+
+type Txn = Init<TxnRequest>;
+
+/** The oracle: a map with etcd's rules for transactions. */
+class Model {
+  readonly pairs = new Map<string, KeyValue>();
+  readonly endedLeases = new Set<bigint>();
+  revision = 1;
+
+  constructor(readonly opsMax = 128) {}
+
+  put(key: string, value: string, lease = 0n): void {
+    this.send({ success: [{ requestPut: { key: utf8(key), value: utf8(value), lease } }] });
+  }
+
+  under(prefix: string): Record<string, string> {
+    const found = [...this.pairs].filter(([key]) => key.startsWith(prefix));
+    return Object.fromEntries(
+      found.map(([key, { value, lease }]) => [key.slice(prefix.length), `${text(value)} ${lease}`]),
+    );
+  }
+
+  send(txn: Txn): TxnResponse | Refusal {
+    const all = [txn, ...(txn.success ?? []).flatMap(({ requestTxn }) => requestTxn ?? [])];
+    const [outer = 0, ...inner] = all.map(({ compare = [], success = [] }) => Math.max(compare.length, success.length));
+    if (outer + Math.max(0, ...inner) > this.opsMax) return 'tooLarge';
+    const ops = all.flatMap((each) => (this.#holds(each) ? (each.success ?? []) : []));
+    if (ops.some(({ requestPut }) => this.endedLeases.has(requestPut?.lease ?? 0n))) return 'leaseEnded';
+    const writes = ops.some(
+      ({ requestPut, requestDeleteRange: range }) => requestPut || (range && this.#range(range).length),
+    );
+    if (writes) this.revision++;
+    return this.#apply(txn);
+  }
+
+  #range({ key, rangeEnd }: { key?: Bytes | undefined; rangeEnd?: Bytes | undefined }): KeyValue[] {
+    const [start = '', end = ''] = [key, rangeEnd].map((bytes) => bytes && text(bytes));
+    const keys = end === '' ? [start] : [...this.pairs.keys()].filter((each) => start <= each && each < end).sort();
+    return keys.flatMap((each) => this.pairs.get(each) ?? []);
+  }
+
+  #holds({ compare = [] }: Txn): boolean {
+    return compare.every(({ result, modRevision: wanted = 0, ...range }) => {
+      const found = this.#range(range).map(({ modRevision }) => modRevision);
+      return (found.length > 0 ? found : [0]).every((mod) =>
+        result === CompareCompareResult.LESS ? mod < wanted : mod === wanted,
+      );
+    });
+  }
+
+  #apply(txn: Txn): TxnResponse {
+    const succeeded = this.#holds(txn);
+    const responses = (succeeded ? (txn.success ?? []) : []).map((op) => {
+      const { requestRange: range, requestPut: put, requestDeleteRange: deletion, requestTxn } = op;
+      if (put?.key) this.pairs.set(text(put.key), { ...put, modRevision: this.revision } as KeyValue);
+      for (const { key } of deletion ? this.#range(deletion) : []) this.pairs.delete(text(key));
+      const found = range ? this.#range(range) : [];
+      const kvs = found.slice(0, range?.limit);
+      return {
+        responseRange: { kvs, more: kvs.length < found.length, count: found.length },
+        responseTxn: requestTxn && this.#apply(requestTxn),
+      };
+    });
+    return { header: { clusterId: 1n, memberId: 1n, raftTerm: 1, revision: this.revision }, succeeded, responses };
+  }
+}
+
+function finish<T>(steps: Steps<T>, send: (txn: Txn) => TxnResponse | Refusal): T {
+  let step = steps.next();
+  while (!step.done) step = steps.next(send(step.value));
+  return step.value;
+}
+
+const jobOf = (kind: Relocation['kind']): Relocation => ({ kind, from: utf8('a/'), to: utf8('b/'), isPrefix: true });
+
+function runAlone(model: Model, job: Relocation, mustBeAtomic = false) {
+  const send = (txn: Txn) => model.send(txn);
+  const run = new RelocationRun(job, finish(planOf(job), send));
+  return { outcome: finish(run.steps(mustBeAtomic), send), done: run.done };
+}
+
+function filled(keys: number, opsMax?: number): Model {
+  const model = new Model(opsMax);
+  for (let i = 0; i < keys; i++) model.put(`a/${i}`, `first ${i}`, BigInt(i % 3));
+  return model;
+}
+
+/** Another client puts, deletes or revokes. Each value is unique. */
+function interfere(model: Model, random: Random, keys: number): void {
+  const key = `${random.pick(['a/', 'a/', 'b/'])}${random.below(keys + 3)}`;
+  if (random.oneIn(30)) {
+    const lease = BigInt(1 + random.below(2));
+    model.endedLeases.add(lease);
+    for (const [each, pair] of model.pairs) if (pair.lease === lease) model.pairs.delete(each);
+  } else if (random.oneIn(4)) model.send({ success: [{ requestDeleteRange: { key: utf8(key) } }] });
+  else model.put(key, `other ${model.revision}`);
+}
+
+test('no transaction of a run destroys a value that the user has not given up', () => {
+  const seen = new Set<string>();
+  forSeeds(400, (random) => {
+    const keys = random.pick([1, 5, 20, 70, 140]);
+    const [model, job] = [filled(keys, random.pick([128, 128, 16])), jobOf(random.pick(['copy', 'move']))];
+    for (let i = random.below(4); i > 0; i--) model.put(`b/${random.below(keys)}`, `old ${i}`);
+    const writesMax = random.pick([1, 2, 2, 8]);
+    const race = () => {
+      for (let i = random.below(writesMax); i > 0; i--) interfere(model, random, keys);
+    };
+    const plan = finish(planOf(job), (txn) => {
+      race();
+      return model.send(txn);
+    });
+    const replaceable = new Set(plan.replaced.map(({ modRevision }) => modRevision));
+    let writes = 0;
+    // The check follows each transaction, so it also holds for a run that is killed there.
+    const outcome = finish(new RelocationRun(job, plan).steps(false), (txn) => {
+      race();
+      const [before, { revision }] = [new Map(model.pairs), model];
+      const [sources, destinations] = [model.under('a/'), model.under('b/')];
+      const result = model.send(txn);
+      const [sourcesNow, destinationsNow] = [model.under('a/'), model.under('b/')];
+      for (const [name, value] of Object.entries(sources))
+        equal(sourcesNow[name] ?? (job.kind === 'move' && destinationsNow[name]), value, `a/${name} is lost`);
+      for (const [name, value] of Object.entries(destinations))
+        ok(
+          destinationsNow[name] === value || replaceable.has(before.get(`b/${name}`)?.modRevision ?? 0),
+          `b/${name} is lost`,
+        );
+      for (const [name, value] of Object.entries(job.kind === 'move' ? destinationsNow : {}))
+        ok(value === destinations[name] || value === sources[name], `b/${name} got a stale value`);
+      if (model.revision > revision) replaceable.add(model.revision);
+      writes += model.revision - revision;
+      return result;
+    });
+    if (outcome.kind === 'refused') equal(writes, 0);
+    if (outcome.kind === 'atomic') ok(writes <= 1);
+    if (job.kind === 'move' && outcome.kind !== 'refused')
+      equal(Object.keys(model.under('a/')).length, outcome.kind === 'atomic' ? 0 : outcome.left);
+    seen.add(outcome.kind === 'inSteps' ? `inSteps ${Math.sign(outcome.left)}` : outcome.kind);
+  });
+  deepEqual([...seen].sort(), ['atomic', 'inSteps 0', 'inSteps 1', 'refused']);
+});
+
+test('without other clients, all keys arrive with their leases, atomically if they fit', () => {
+  for (const kind of ['copy', 'move'] as const)
+    for (const keys of [1, 64, atomicKeysMax, atomicKeysMax + 1, 500]) {
+      const model = filled(keys);
+      const before = model.under('a/');
+      const { outcome, done } = runAlone(model, jobOf(kind));
+      deepEqual([outcome.kind, done], [keys <= atomicKeysMax ? 'atomic' : 'inSteps', keys]);
+      deepEqual([model.under('a/'), model.under('b/')], [kind === 'copy' ? before : {}, before]);
+    }
+});
+
+test('a run that must be atomic changes nothing on a server with a lower limit', () => {
+  const model = filled(20, 16);
+  deepEqual(runAlone(model, jobOf('move'), true).outcome, { kind: 'refused', why: 'tooLarge' });
+  deepEqual(model.under('b/'), {});
+});
+
+test('prefixes that contain each other are refused', () => {
+  const faultOf = (from: string, to: string, isPrefix = true) =>
+    relocationFault({ kind: 'move', from: utf8(from), to: utf8(to), isPrefix });
+  deepEqual(
+    [
+      faultOf('a', 'a2'),
+      faultOf('a/b/', 'a/'),
+      faultOf('a', 'a'),
+      faultOf('', 'a'),
+      faultOf('a/', 'a2/'),
+      faultOf('a', 'a2', false),
+    ],
+    ['nested', 'nested', 'same', 'empty', undefined, undefined],
+  );
+});

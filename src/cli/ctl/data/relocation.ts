@@ -1,0 +1,302 @@
+/**
+ * Decides how a key or a prefix is copied or renamed. The functions are generators that yield transactions and are given
+ * their results, so `quoratectl`, the dashboard and a seeded test all run the same decisions.
+ *
+ * Invariants, whatever other clients write meanwhile:
+ * - A source key is deleted only by the transaction that puts its current value at the destination.
+ * - A destination key is replaced only if the user has seen that version in the plan, if this run wrote it, or if it
+ *   already has the same value and lease.
+ */
+import { type Bytes, compareBytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
+import type { Init } from '../../../base/message-table.js';
+import { endOfKey, rangeEndOfPrefix } from '../../../base/range-ends.js';
+import {
+  type Compare,
+  CompareCompareResult,
+  CompareCompareTarget,
+  type KeyValue,
+  type RequestOp,
+  type TxnRequest,
+  type TxnResponse,
+} from '../../../gen/api.js';
+
+export interface Relocation {
+  readonly kind: 'copy' | 'move';
+  readonly from: Bytes;
+  readonly to: Bytes;
+  readonly isPrefix: boolean;
+}
+
+/** The errors after which a transaction is known to have changed nothing, and a different one may succeed. */
+export type Refusal = 'tooLarge' | 'leaseEnded';
+export type Steps<T> = Generator<Init<TxnRequest>, T, TxnResponse | Refusal>;
+
+export interface Plan {
+  readonly keys: number;
+  /** The destination keys that have another value or lease. */
+  readonly replaced: readonly Pick<KeyValue, 'key' | 'modRevision'>[];
+  /** Whether it fits one transaction on a server with the default limits. */
+  readonly fitsOneTxn: boolean;
+}
+
+export type Outcome =
+  | { readonly kind: 'atomic'; readonly revision: number }
+  /** Nothing was changed. With `changed`, another client has written to the destination since the plan was made. */
+  | { readonly kind: 'refused'; readonly why: 'changed' | 'busy' | 'tooLarge' }
+  /** `left` counts the source keys that were not copied, or that still exist after a move. */
+  | { readonly kind: 'inSteps'; readonly left: number; readonly skipped: readonly Skipped[] };
+
+export interface Skipped {
+  readonly key: Bytes;
+  readonly why: 'changed' | 'tooLarge';
+}
+
+/** By default, a server accepts 128 comparisons. A move needs one for each key, and one for each of the two ranges. */
+const comparesMax = 128;
+export const atomicKeysMax = comparesMax - 2;
+/** Stays below the default request limit of 1.5 MiB. */
+const txnBytesMax = 1_400_000;
+const pageKeysMax = 100;
+const attemptsMax = 20;
+const passesMax = 5;
+
+/** A source pair, and what is at its destination. */
+interface Item {
+  readonly source: KeyValue;
+  readonly key: Bytes;
+  readonly existing: KeyValue | undefined;
+}
+
+/** Returns why the request makes no sense, if it does not. */
+export function relocationFault({ from, to, isPrefix }: Relocation): 'empty' | 'same' | 'nested' | undefined {
+  if (from.length === 0 || to.length === 0) return 'empty';
+  if (equalBytes(from, to)) return 'same';
+  const shared = Math.min(from.length, to.length);
+  return isPrefix && compareBytes(from.subarray(0, shared), to.subarray(0, shared)) === 0 ? 'nested' : undefined;
+}
+
+/** Finds out what would happen. It only reads. */
+export function* planOf(job: Relocation): Steps<Plan> {
+  const [keys, existing] = [yield* countOf(job, job.from), yield* countOf(job, job.to)];
+  if (keys > atomicKeysMax && existing === 0) return { keys, replaced: [], fitsOneTxn: false };
+  const replaced: Plan['replaced'][number][] = [];
+  let bytes = 0;
+  for (let next: Cursor | undefined = firstPage(job); next !== undefined; ) {
+    const page: Page = yield* readPage(job, next);
+    for (const item of page.items) {
+      bytes += bytesOf(item);
+      if (item.existing !== undefined && !isCopied(item))
+        replaced.push({ key: item.key, modRevision: item.existing.modRevision });
+    }
+    next = page.next;
+  }
+  return { keys, replaced, fitsOneTxn: keys <= atomicKeysMax && (keys === 1 || bytes <= txnBytesMax) };
+}
+
+/** One run. It replaces the keys that the plan lists, so the caller must have the user's consent to that. */
+export class RelocationRun {
+  /** The number of keys that are known to have reached the destination so far. */
+  done = 0;
+  readonly #job: Relocation;
+  readonly #plan: Plan;
+  /** The approved mod revision of each destination key. */
+  readonly #approved: ReadonlyMap<string, number>;
+  readonly #ownRevisions = new Set<number>();
+  #skipped: Skipped[] = [];
+  /** The number of writes in this pass that lost a race. */
+  #lost = 0;
+
+  constructor(job: Relocation, plan: Plan) {
+    this.#job = job;
+    this.#plan = plan;
+    this.#approved = new Map(plan.replaced.map(({ key, modRevision }) => [key.join(), modRevision]));
+  }
+
+  /** Uses one transaction if it can. Otherwise it goes key by key, unless `mustBeAtomic`. */
+  *steps(mustBeAtomic: boolean): Steps<Outcome> {
+    const outcome: Outcome = this.#plan.fitsOneTxn ? yield* this.#atOnce() : { kind: 'refused', why: 'tooLarge' };
+    const canSplit = outcome.kind === 'refused' && outcome.why !== 'changed' && this.#job.isPrefix;
+    return canSplit && !mustBeAtomic ? yield* this.#inSteps() : outcome;
+  }
+
+  *#atOnce(): Steps<Outcome> {
+    const job = this.#job;
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const page = yield* readPage(job, { key: job.from, limit: atomicKeysMax });
+      if (page.next !== undefined) return { kind: 'refused', why: 'tooLarge' };
+      if (!page.items.every((item) => this.#mayWrite(item))) return { kind: 'refused', why: 'changed' };
+      const result = yield wholeTxn(job, page);
+      if (result === 'tooLarge') return { kind: 'refused', why: 'tooLarge' };
+      if (result === 'leaseEnded' || !result.succeeded) continue;
+      this.done = page.items.length;
+      return { kind: 'atomic', revision: revisionOf(result) };
+    }
+    return { kind: 'refused', why: 'busy' };
+  }
+
+  /** Later passes pick up the keys that were written during the earlier ones. */
+  *#inSteps(): Steps<Outcome> {
+    const job = this.#job;
+    for (let pass = 1; ; pass++) {
+      [this.#skipped, this.#lost] = [[], 0];
+      for (let next: Cursor | undefined = firstPage(job); next !== undefined; ) {
+        const page: Page = yield* readPage(job, next);
+        yield* this.#write(page.items.filter((item) => this.#isDue(item, pass)));
+        next = page.next;
+      }
+      const skipped = this.#skipped;
+      const left = job.kind === 'move' ? yield* countOf(job, job.from) : skipped.length + this.#lost;
+      if (left <= skipped.length || pass === passesMax) return { kind: 'inSteps', left, skipped };
+    }
+  }
+
+  /** Whether the item needs a write. If not, it is counted as done or as skipped. */
+  #isDue(item: Item, pass: number): boolean {
+    if (this.#job.kind === 'copy' && isCopied(item)) {
+      if (pass === 1) this.done++;
+      return false;
+    }
+    if (!this.#mayWrite(item)) this.#skipped.push({ key: item.source.key, why: 'changed' });
+    return this.#mayWrite(item);
+  }
+
+  *#write(items: readonly Item[]): Steps<void> {
+    const [first] = items;
+    if (first === undefined) return;
+    const txns = items.map((item) => keyTxn(this.#job, item));
+    const result = yield { success: txns.map((requestTxn) => ({ requestTxn })) };
+    if (typeof result !== 'string') {
+      const written = items.filter((_, i) => result.responses[i]?.responseTxn?.succeeded === true);
+      this.done += written.filter((item) => !this.#isOwn(item)).length;
+      this.#lost += items.length - written.length;
+      // Without a write, the response has the revision of someone else's.
+      if (written.length > 0) this.#ownRevisions.add(revisionOf(result));
+    } else if (items.length > 1) {
+      yield* this.#write(items.slice(0, items.length >> 1));
+      yield* this.#write(items.slice(items.length >> 1));
+    } else if (result === 'tooLarge') this.#skipped.push({ key: first.source.key, why: 'tooLarge' });
+    else this.#lost++;
+  }
+
+  #isOwn({ existing }: Item): boolean {
+    return existing !== undefined && this.#ownRevisions.has(existing.modRevision);
+  }
+
+  #mayWrite(item: Item): boolean {
+    if (item.existing === undefined || isCopied(item) || this.#isOwn(item)) return true;
+    return this.#approved.get(item.key.join()) === item.existing.modRevision;
+  }
+}
+
+const isCopied = ({ source, existing }: Item): boolean =>
+  existing !== undefined && existing.lease === source.lease && equalBytes(existing.value, source.value);
+
+const bytesOf = ({ source, key }: Item): number => 64 + 2 * (source.key.length + key.length) + source.value.length;
+const revisionOf = ({ header }: TxnResponse): number => header?.revision ?? 0;
+
+const rangeOf = ({ isPrefix }: Relocation, key: Bytes) => ({
+  key,
+  rangeEnd: isPrefix ? rangeEndOfPrefix(key) : noBytes,
+});
+
+const unchanged = (key: Bytes, pair: KeyValue | undefined): Init<Compare> => ({
+  key,
+  target: CompareCompareTarget.MOD,
+  modRevision: pair?.modRevision ?? 0,
+});
+
+/** Holds if no key of the range was created or updated after the revision. It does not notice deletions. */
+const noPutAfter = (range: Init<Compare>, revision: number): Init<Compare> => ({
+  ...range,
+  target: CompareCompareTarget.MOD,
+  result: CompareCompareResult.LESS,
+  modRevision: revision + 1,
+});
+
+const putOf = ({ key, source: { value, lease } }: Item): Init<RequestOp> => ({ requestPut: { key, value, lease } });
+
+/** A copy has no condition on the source: it is a copy of what was read, and a busy source cannot starve it. */
+function keyTxn({ kind }: Relocation, item: Item): Init<TxnRequest> {
+  const { source, key, existing } = item;
+  if (kind === 'copy') return { compare: [unchanged(key, existing)], success: [putOf(item)] };
+  return {
+    compare: [unchanged(key, existing), unchanged(source.key, source)],
+    success: [putOf(item), { requestDeleteRange: { key: source.key } }],
+  };
+}
+
+function wholeTxn(job: Relocation, { items, revision }: Page): Init<TxnRequest> {
+  const sources = rangeOf(job, job.from);
+  const ofSource =
+    job.kind === 'move'
+      ? [noPutAfter(sources, revision), ...items.map(({ source }) => unchanged(source.key, source))]
+      : [];
+  // A condition on the whole destination also fails for unrelated keys, so it is used only to save comparisons.
+  const ofDestination =
+    ofSource.length + items.length <= comparesMax
+      ? items.map(({ key, existing }) => unchanged(key, existing))
+      : [noPutAfter(rangeOf(job, job.to), revision)];
+  const deletion = job.kind === 'move' ? [{ requestDeleteRange: sources }] : [];
+  return { compare: [...ofSource, ...ofDestination], success: [...items.map(putOf), ...deletion] };
+}
+
+interface Cursor {
+  readonly key: Bytes;
+  readonly limit: number;
+}
+
+interface Page {
+  readonly items: readonly Item[];
+  /** The revision at which the source was read. The destination was read after it. */
+  readonly revision: number;
+  readonly next: Cursor | undefined;
+}
+
+/** The first page is small, because its values may be large. */
+const firstPage = ({ from }: Relocation): Cursor => ({ key: from, limit: 8 });
+
+function* readPage(job: Relocation, { key, limit }: Cursor): Steps<Page> {
+  const result = yield* read([{ requestRange: { ...rangeOf(job, job.from), key, limit } }]);
+  const { kvs = [], more = false } = result.responses[0]?.responseRange ?? {};
+  const placed = kvs.map((source) => ({ source, key: concatBytes([job.to, source.key.subarray(job.from.length)]) }));
+  const existing = yield* lookUp(placed.map(({ key }) => key));
+  const items = placed.map((item, i) => ({ ...item, existing: existing[i] }));
+  const last = more ? kvs.at(-1) : undefined;
+  const fitting = Math.floor((items.length * txnBytesMax) / items.reduce((bytes, item) => bytes + bytesOf(item), 1));
+  const next = last && { key: endOfKey(last.key), limit: Math.max(1, Math.min(fitting, 4 * limit, pageKeysMax)) };
+  return { items, revision: revisionOf(result), next };
+}
+
+function* lookUp(keys: readonly Bytes[]): Steps<(KeyValue | undefined)[]> {
+  if (keys.length === 0) return [];
+  const ranges = keys.map((key) => ({ requestRange: { key } }));
+  const result = keys.length === 1 ? yield* read(ranges) : yield { success: ranges };
+  if (typeof result !== 'string') return result.responses.map(({ responseRange }) => responseRange?.kvs[0]);
+  return [...(yield* lookUp(keys.slice(0, keys.length >> 1))), ...(yield* lookUp(keys.slice(keys.length >> 1)))];
+}
+
+function* countOf(job: Relocation, key: Bytes): Steps<number> {
+  const { responses } = yield* read([{ requestRange: { ...rangeOf(job, key), countOnly: true } }]);
+  return responses[0]?.responseRange?.count ?? 0;
+}
+
+function* read(success: readonly Init<RequestOp>[]): Steps<TxnResponse> {
+  const result = yield { success };
+  if (typeof result === 'string')
+    throw Object.assign(new Error('a key or value is too large to read'), { code: 'E2BIG' });
+  return result;
+}
+
+/** Carries out the steps. `send` rejects with the server's error. */
+export async function drive<T>(steps: Steps<T>, send: (txn: Init<TxnRequest>) => Promise<TxnResponse>): Promise<T> {
+  let step = steps.next();
+  while (!step.done) step = steps.next(await send(step.value).catch(refusalOf));
+  return step.value;
+}
+
+function refusalOf(cause: unknown): Refusal {
+  const text = cause instanceof Error ? cause.message : '';
+  if (/too many operations|request is too large|larger than max/.test(text)) return 'tooLarge';
+  if (text.includes('requested lease not found')) return 'leaseEnded';
+  throw cause;
+}

@@ -1,0 +1,105 @@
+/**
+ * `quoratectl doctor --bundle`: one archive for a bug report.
+ *
+ * Invariant: it has no keys, values or secrets. Of a slow request, only fields that are known to be harmless are kept.
+ */
+import { writeFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import { idToHex } from '../../../base/ids.js';
+import { hidden, redactValue, withoutCredentials } from '../../../base/redact.js';
+import { productVersion } from '../../../base/version.js';
+import { visibleJson, visibleLines } from '../../../base/visible-text.js';
+import type { MemberReports, Setting, SlowRequest } from '../../../http/ui-api/views.js';
+import { errorText } from '../failure.js';
+import { requestAt } from '../metrics.js';
+import type { Session } from '../session.js';
+import { ViewApi } from '../view-api.js';
+import type { MemberInfo } from './member-info.js';
+import { tarOf } from './tar.js';
+
+const harmlessDetails = ['req_size', 'revision', 'response_count', 'response_revision', 'number_of_response'];
+/** Settings that are not passwords, but that may open a door or name keys. Paths of files are kept. */
+const privateSetting = /token|prefix|kms|^discovery$/;
+
+const safeSetting = ({ flag, value, origin }: Setting) => ({
+  flag,
+  value: origin === 'default' ? value : privateSetting.test(flag) ? hidden : redactValue(flag, value),
+  origin,
+});
+
+const safeRequest = ({ endedMs, operation, tookMs, steps, details }: SlowRequest) => ({
+  ended: new Date(endedMs).toISOString(),
+  operation,
+  tookMs,
+  steps: Object.fromEntries(steps),
+  details: Object.fromEntries(details.filter(([name]) => harmlessDetails.includes(name))),
+});
+
+const jsonOf = (value: unknown): string =>
+  `${visibleJson(JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? idToHex(each) : each), 2))}\n`;
+
+export class SupportBundle {
+  /** What could not be collected, and why. */
+  readonly missing: string[] = [];
+  readonly #files = new Map<string, string>();
+  readonly #session: Session;
+  readonly #members: readonly MemberInfo[];
+  readonly #timeoutMs: number;
+
+  constructor(session: Session, members: readonly MemberInfo[], timeoutMs: number) {
+    this.#session = session;
+    this.#members = members;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Collects what the members tell, and writes the archive. It never replaces a file. */
+  async save(path: string, findings: string): Promise<void> {
+    const { version: node, platform, arch } = process;
+    const members = this.#members.map(({ counters: _counters, vitals: _vitals, ...member }) => member);
+    this.#files.set('findings.txt', visibleLines(findings));
+    this.#files.set(
+      'cluster.json',
+      jsonOf({ time: new Date(), quoratectl: productVersion, node, platform, arch, members }),
+    );
+    await Promise.all([
+      ...this.#members.map((member) => this.#addMetrics(member)),
+      this.#addReports('configuration', 'settings', safeSetting),
+      this.#addReports('slow', 'slow-requests', safeRequest),
+    ]);
+    this.missing.sort();
+    if (this.missing.length > 0) this.#files.set('missing.txt', visibleLines(`${this.missing.join('\n')}\n`));
+    const files = [...this.#files].map(([name, text]) => [`quorate-bundle/${name}`, withoutCredentials(text)] as const);
+    writeFileSync(path, gzipSync(tarOf(new Map(files.sort()), Date.now())), { flag: 'wx', mode: 0o600 });
+  }
+
+  async #addMetrics(member: MemberInfo): Promise<void> {
+    const request = { method: 'GET', path: '/metrics', timeoutMs: this.#timeoutMs };
+    const reply = await requestAt(this.#session, member.endpoint, request).catch(errorText);
+    if (typeof reply !== 'string' && reply.status === 200)
+      this.#files.set(`${folderOf(member)}/metrics.txt`, reply.body);
+    else
+      this.missing.push(`metrics of ${member.name}: ${typeof reply === 'string' ? reply : `status ${reply.status}`}`);
+  }
+
+  async #addReports<T>(route: string, name: string, safe: (item: T) => object): Promise<void> {
+    const endpoints = this.#members.filter(({ status }) => status !== undefined).map(({ endpoint }) => endpoint);
+    const api = new ViewApi(this.#session, name, endpoints);
+    try {
+      const reports: MemberReports<T> = Object(await api.ask('GET', `/quorate/${route}`, this.#timeoutMs));
+      for (const member of this.#members) {
+        const told = reports.members.find(({ id }) => id === idToHex(member.id))?.told;
+        if (told) this.#files.set(`${folderOf(member)}/${name}.json`, jsonOf(told.map(safe)));
+        else this.missing.push(`${name} of ${member.name}: it runs etcd, or did not respond`);
+      }
+    } catch (cause) {
+      this.missing.push(`${name}: ${errorText(cause)}`);
+    }
+  }
+}
+
+/** A name may have any character, so it is reduced to safe ones. The ID keeps the folders apart. */
+const folderOf = ({ name, id }: MemberInfo): string =>
+  `${name
+    .replace(/[^\w-]+/g, '_')
+    .replace(/^-/, '_')
+    .slice(0, 40)}-${idToHex(id)}`;

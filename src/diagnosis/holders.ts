@@ -1,0 +1,47 @@
+/** Recognizes locks and services by their keys, and finds the clients behind them. For `quoratectl` and the dashboard. */
+import { parseJson } from '../base/json.js';
+
+/** The key of a lock's holder or waiter is `NAME/LEASE`. Returns the name, or undefined for any other key. */
+export function lockNameOf(key: string, lease: bigint): string | undefined {
+  const ending = `/${lease.toString(16)}`;
+  return lease !== 0n && key.endsWith(ending) ? key.slice(0, -ending.length) : undefined;
+}
+
+export interface ServiceInstance {
+  readonly service: string;
+  readonly address: string;
+  readonly metadata: unknown;
+}
+
+/** Reads an instance as `quorate/recipes` and Go's `naming/endpoints` store it. Returns undefined for any other pair. */
+export function instanceOf(key: string, value: string): ServiceInstance | undefined {
+  if (!value.startsWith('{') || !value.includes('"Addr"')) return undefined;
+  const { Op, Addr: address, Metadata: metadata = null } = Object(parseJson(value));
+  if (Op !== 0 || typeof address !== 'string' || address === '') return undefined;
+  const end = key.endsWith(`/${address}`) ? key.length - address.length - 1 : key.lastIndexOf('/');
+  return end < 0 ? undefined : { service: key.slice(0, end), address, metadata };
+}
+
+interface Renewal {
+  readonly lease: string;
+  readonly client: string;
+  readonly address: string;
+  readonly agoMs: number;
+}
+
+export interface Holder {
+  /** The user, or the name in its certificate. Empty if the client has neither. */
+  readonly user: string;
+  readonly address: string;
+}
+
+/** Merges the members' answers to `/quorate/lease-clients`. A client may have moved, so the latest renewal wins. */
+export function holdersIn(members: readonly { readonly told: readonly Renewal[] | null }[]): Map<string, Holder> {
+  const renewals = members.flatMap(({ told }) => told ?? []).sort((a, b) => b.agoMs - a.agoMs);
+  return new Map(
+    renewals.map(({ lease, client, address }) => [
+      lease,
+      { user: client.replace(/^(user:|cert:|ip:.*)/s, ''), address },
+    ]),
+  );
+}

@@ -1,0 +1,63 @@
+/**
+ * Which client last granted or renewed each lease through this member, so that an operator can find the holder of a
+ * lock. It is not replicated, and is lost in a restart until the next renewal.
+ */
+import type { LeaseId } from '../base/ids.js';
+import type { LeaseStore } from './store.js';
+
+export interface Renewer {
+  /** Its name in the usage tables, such as `user:billing`. */
+  readonly client: string;
+  readonly address: string;
+}
+
+/** The leases of one connection share an object. This bounds the table that finds it. */
+const sharedMax = 1024;
+
+export class Renewers {
+  readonly #store: Pick<LeaseStore, 'slotOf'>;
+  readonly #nowMs: () => number;
+  readonly #shared = new Map<string, Renewer>();
+  // These are indexed by the lease's slot. Slots are reused, so the ID tells whether an entry is still valid.
+  #ids = new BigInt64Array(0);
+  #timesMs = new Float64Array(0);
+  #renewers: (Renewer | undefined)[] = [];
+
+  constructor(store: Pick<LeaseStore, 'slotOf'>, nowMs: () => number) {
+    this.#store = store;
+    this.#nowMs = nowMs;
+  }
+
+  record(id: LeaseId, client: string, address: string): void {
+    const slot = this.#store.slotOf(id);
+    if (slot < 0) return;
+    if (slot >= this.#ids.length) this.#grow(slot + 64 + (slot >> 1));
+    this.#ids[slot] = id;
+    this.#timesMs[slot] = this.#nowMs();
+    const known = this.#renewers[slot];
+    if (known?.address !== address || known.client !== client) this.#renewers[slot] = this.#renewerOf(client, address);
+  }
+
+  find(id: LeaseId): (Renewer & { readonly agoMs: number }) | undefined {
+    const slot = this.#store.slotOf(id);
+    const renewer = this.#ids[slot] === id ? this.#renewers[slot] : undefined;
+    return renewer && { ...renewer, agoMs: Math.round(this.#nowMs() - (this.#timesMs[slot] ?? 0)) };
+  }
+
+  #renewerOf(client: string, address: string): Renewer {
+    const known = this.#shared.get(address);
+    if (known?.client === client) return known;
+    if (this.#shared.size >= sharedMax) this.#shared.clear();
+    const renewer = { client, address };
+    this.#shared.set(address, renewer);
+    return renewer;
+  }
+
+  #grow(slots: number): void {
+    const [ids, timesMs] = [new BigInt64Array(slots), new Float64Array(slots)];
+    ids.set(this.#ids);
+    timesMs.set(this.#timesMs);
+    [this.#ids, this.#timesMs] = [ids, timesMs];
+    this.#renewers.length = slots;
+  }
+}

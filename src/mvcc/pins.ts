@@ -34,6 +34,18 @@ export interface Pinned {
   lose(): void;
 }
 
+/** The pin of a reader that runs at the member's own pace. */
+export class Pin implements Pinned {
+  progress = 0;
+  isLost = false;
+
+  constructor(readonly pinnedRevision: number) {}
+
+  lose(): void {
+    this.isLost = true;
+  }
+}
+
 /** The values before a compaction. They have all changes of the revisions in [from, until). */
 export interface RetainedValues {
   readonly from: number;

@@ -6,12 +6,13 @@
 import { isDeferred, type Piece } from '../apply/answer-body.js';
 import { answerBytesMax } from '../apply/outcome.js';
 import type { CallPermission } from '../auth/call-permission.js';
-import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
-import type { Usage } from '../base/usage.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import type { Store } from '../mvcc/store.js';
+import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
-import { refuse, refuseTooLarge } from './answers.js';
+import { refuseTooLarge } from './answers.js';
 import { DeferredRanges } from './deferred-ranges.js';
+import { LargeResponse, type ResponseSlices, untilWritable } from './large-response.js';
 
 const piecesPerSlice = 2;
 
@@ -20,70 +21,37 @@ interface LargeAnswerParts {
   readonly taskQueue: TaskQueue;
 }
 
-export class LargeAnswer implements BackgroundTask {
-  readonly usage: Usage | undefined;
-  readonly #call: Call;
-  readonly #pieces: Piece[];
-  readonly #ranges: DeferredRanges | undefined;
-  readonly #taskQueue: TaskQueue;
-  readonly #permission: CallPermission | undefined;
-  #next = 0;
+/** The answer to a write has no `permission`, because the client must learn that the write has happened. */
+export function sendLargeAnswer(
+  call: Call,
+  pieces: Piece[],
+  parts: LargeAnswerParts,
+  permission?: CallPermission,
+): void {
+  let length = 0;
+  for (const piece of pieces) length += piece.length;
+  if (length > answerBytesMax) return refuseTooLarge(call, length);
+  // For a write, `compacted` would mean that it was not applied.
+  const lost = permission === undefined ? 'responseExceedsMemory' : 'compacted';
+  LargeResponse.start(call, sendPieces(call, pieces, parts.store, lost), { taskQueue: parts.taskQueue, permission });
+  call.beginMessage(length);
+}
 
-  private constructor(
-    call: Call,
-    pieces: Piece[],
-    { store, taskQueue }: LargeAnswerParts,
-    permission?: CallPermission,
-  ) {
-    const deferred = pieces.filter(isDeferred);
-    this.#ranges = deferred.length === 0 ? undefined : new DeferredRanges(store, deferred);
-    this.#call = call;
-    this.usage = call.usage;
-    this.#pieces = pieces;
-    this.#taskQueue = taskQueue;
-    this.#permission = permission;
-  }
-
-  /** The answer to a write has no `permission`, because the client must learn that the write has happened. */
-  static send(call: Call, pieces: Piece[], parts: LargeAnswerParts, permission?: CallPermission): void {
-    let length = 0;
-    for (const piece of pieces) length += piece.length;
-    if (length > answerBytesMax) return refuseTooLarge(call, length);
-    const answer = new LargeAnswer(call, pieces, parts, permission);
-    call.state = answer;
-    call.beginMessage(length);
-    parts.taskQueue.wake(answer);
-  }
-
-  /** The client canceled the call. */
-  drop(): void {
-    this.#pieces.length = 0;
-    this.#ranges?.close();
-    this.#taskQueue.remove(this);
-  }
-
-  /** The client has room for more. */
-  drained(): void {
-    this.#taskQueue.wake(this);
-  }
-
-  step(): number {
-    const call = this.#call;
-    // For a write, `compacted` would mean that it was not applied.
-    const lost = this.#permission === undefined ? 'responseExceedsMemory' : 'compacted';
-    const refusal = this.#ranges?.isLost === true ? lost : this.#permission?.refusal;
-    if (refusal !== undefined) refuse(call, refusal);
-    for (let count = 0; count < piecesPerSlice && call.writable && !call.ended; count++) this.#sendPart();
-    if (call.ended) this.drop();
-    return call.writable && !call.ended ? 0 : Number.POSITIVE_INFINITY; // `drained` wakes it.
-  }
-
-  #sendPart(): void {
-    const piece = this.#pieces[this.#next];
-    if (piece === undefined) return this.#call.end();
-    if (this.#ranges !== undefined) this.#ranges.progress++;
-    const part = isDeferred(piece) ? this.#ranges?.next(piece) : piece;
-    if (part === undefined || part === piece) delete this.#pieces[this.#next++];
-    if (part !== undefined && part.length > 0) this.#call.sendPart(part);
+function* sendPieces(call: Call, pieces: Piece[], store: Store, lost: ErrorName): ResponseSlices {
+  const deferred = pieces.filter(isDeferred);
+  const ranges = deferred.length === 0 ? undefined : new DeferredRanges(store, deferred);
+  try {
+    for (let next = 0, count = 0; ; count++) {
+      if (count % piecesPerSlice === 0 || !call.writable) yield* untilWritable(call);
+      if (ranges?.isLost === true) return lost;
+      const piece = pieces[next];
+      if (piece === undefined) return void call.end();
+      if (ranges !== undefined) ranges.progress++;
+      const part = isDeferred(piece) ? ranges?.next(piece) : piece;
+      if (part === undefined || part === piece) delete pieces[next++];
+      if (part !== undefined && part.length > 0) call.sendPart(part);
+    }
+  } finally {
+    ranges?.close();
   }
 }

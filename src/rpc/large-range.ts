@@ -7,14 +7,11 @@
  */
 
 import { answerBytesMax } from '../apply/outcome.js';
-import type { CallPermission } from '../auth/call-permission.js';
-import type { Bytes } from '../base/bytes.js';
-import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
-import type { Usage } from '../base/usage.js';
 import type { RangeCursor } from '../mvcc/range-cursor.js';
-import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
-import { type Answers, refuse, refuseTooLarge } from './answers.js';
+import { type Answers, refuseTooLarge } from './answers.js';
+import type { ResponseSlices } from './large-response.js';
+import { untilWritable } from './large-response.js';
 
 /** A range is answered within its turn if it exceeds neither of these limits. */
 export const wholeKeysMax = 4000;
@@ -24,108 +21,39 @@ const planKeys = 8000;
 /** Parts of 64 KiB that one slice may send: half a millisecond of copying out of the value store. */
 const partsPerSlice = 2;
 
-export class LargeRange implements BackgroundTask {
-  readonly usage: Usage | undefined;
-  readonly #call: Call;
-  readonly #cursor: RangeCursor;
-  readonly #answers: Answers;
-  readonly #taskQueue: TaskQueue;
-  readonly #revision: number;
-  readonly #permission: CallPermission;
-  /** The client's request. Log lines about slow calls are made from it. */
-  readonly request: Bytes;
-  #begun = false;
-  /** The part that is being filled, and the number of bytes filled so far. */
-  #part: Bytes | undefined;
-  #filled = 0;
-
-  /** The response's header has `revision`. */
-  constructor(
-    call: Call,
-    cursor: RangeCursor,
-    parts: { readonly answers: Answers; readonly taskQueue: TaskQueue; readonly permission: CallPermission },
-    { revision, request }: { readonly revision: number; readonly request: Bytes },
-  ) {
-    this.#call = call;
-    this.usage = call.usage;
-    this.#cursor = cursor;
-    this.#answers = parts.answers;
-    this.#taskQueue = parts.taskQueue;
-    this.#permission = parts.permission;
-    this.#revision = revision;
-    this.request = request;
-    call.state = this;
-    cursor.hold();
+/** Sends the range of an open cursor, and closes it. The response's header has `revision`. */
+export function* sendLargeRange(call: Call, cursor: RangeCursor, answers: Answers, revision: number): ResponseSlices {
+  cursor.hold();
+  try {
+    do {
+      yield;
+      if (cursor.lost) return 'compacted';
+    } while (!cursor.planned && !cursor.plan(planKeys));
+    const writer = answers.begin(revision);
+    answers.header.write(writer);
+    const length = writer.at + cursor.bodyBytes;
+    if (length > answerBytesMax) return void refuseTooLarge(call, length);
+    call.beginMessage(length);
+    call.sendPart(writer.bytes.slice(0, writer.at));
+    return yield* sendParts(call, cursor);
+  } finally {
+    cursor.close();
   }
+}
 
-  /** Number of keys in the range, once it has been planned. */
-  get count(): number {
-    return this.#cursor.count;
-  }
-
-  /** The client canceled the call. */
-  drop(): void {
-    this.#cursor.close();
-    this.#taskQueue.remove(this);
-  }
-
-  /** The client has room for more. */
-  drained(): void {
-    this.#taskQueue.wake(this);
-  }
-
-  step(): number {
-    if (this.#call.ended) {
-      this.#cursor.close();
-      return Number.POSITIVE_INFINITY;
-    }
-    if (this.#cursor.lost) return this.#end('compacted');
-    const { refusal } = this.#permission;
-    if (refusal !== undefined) return this.#end(refusal);
-    if (!this.#cursor.planned) return this.#cursor.plan(planKeys) ? this.#begin() : 0;
-    if (!this.#begun) return this.#begin();
-    return this.#send();
-  }
-
-  /** The client has lost its revision (`pins.ts`) or its permission. */
-  #end(error: ErrorName): number {
-    this.#cursor.close();
-    refuse(this.#call, error);
-    return Number.POSITIVE_INFINITY;
-  }
-
-  #begin(): number {
-    const writer = this.#answers.begin(this.#revision);
-    this.#answers.header.write(writer);
-    const length = writer.at + this.#cursor.bodyBytes;
-    if (length > answerBytesMax) {
-      this.#cursor.close();
-      refuseTooLarge(this.#call, length);
-      return Number.POSITIVE_INFINITY;
-    }
-    this.#begun = true;
-    this.#call.beginMessage(length);
-    this.#call.sendPart(writer.bytes.slice(0, writer.at));
-    return 0;
-  }
-
-  #send(): number {
-    for (let parts = 0; parts < partsPerSlice; parts++) {
-      if (!this.#call.writable) return Number.POSITIVE_INFINITY; // `drained` wakes it.
-      this.#part ??= this.#call.takePart();
-      const part = this.#part;
-      this.#filled = this.#cursor.fill(part, this.#filled, part.length);
-      if (this.#cursor.lost) return this.#end('compacted');
+function* sendParts(call: Call, cursor: RangeCursor): ResponseSlices {
+  for (let count = 0; ; count++) {
+    if (count % partsPerSlice === 0 || !call.writable) yield* untilWritable(call);
+    const part = call.takePart();
+    let filled = 0;
+    while (!cursor.lost) {
+      filled = cursor.fill(part, filled, part.length);
+      if (filled === part.length || cursor.done) break;
       // Values may lie so far apart that one part takes several slices.
-      if (this.#filled < part.length && !this.#cursor.done) return 0;
-      if (this.#filled > 0) this.#call.sendPart(this.#filled === part.length ? part : part.subarray(0, this.#filled));
-      this.#part = undefined;
-      this.#filled = 0;
-      if (this.#cursor.done) {
-        this.#call.end();
-        return Number.POSITIVE_INFINITY;
-      }
+      yield;
     }
-    return 0;
+    if (cursor.lost) return 'compacted';
+    if (filled > 0) call.sendPart(filled === part.length ? part : part.subarray(0, filled));
+    if (cursor.done) return void call.end();
   }
 }

@@ -7,10 +7,8 @@
 
 import { rangeStreamAttributes } from '../apply/kind-attributes.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
-import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
-import type { Usage } from '../base/usage.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import { sliceCost, type Work } from '../base/work.js';
-import type { ReadWaiter } from '../member/member-api.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -22,6 +20,8 @@ import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
 import { Reader } from '../wire/proto/reader.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type Answers, refuse } from './answers.js';
+import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
+import { PendingRead } from './pending-read.js';
 import { validateRangeStream } from './validate.js';
 
 const firstChunkKeys = 10;
@@ -38,11 +38,12 @@ export interface RangeStreamParts {
   readonly maxRequestBytes: number;
 }
 
-export class RangeStreamMethod implements Method {
+export class RangeStreamMethod extends LargeResponseMethod implements Method {
   readonly kind = 'serverStream';
   readonly #parts: RangeStreamParts;
 
   constructor(parts: RangeStreamParts) {
+    super();
     this.#parts = parts;
   }
 
@@ -59,22 +60,13 @@ export class RangeStreamMethod implements Method {
     if (error !== undefined) return refuse(call, error);
     call.span?.child('range_streaming', rangeStreamAttributes(request));
     const stream = new RangeStream(call, request, this.#parts);
-    call.state = stream;
-    if (request.serializable || answers.member.readsNow) taskQueue.wake(stream);
-    else answers.member.readIndex(stream);
-  }
-
-  drained(call: Call): void {
-    if (call.state instanceof RangeStream) this.#parts.taskQueue.wake(call.state);
-  }
-
-  canceled(call: Call): void {
-    if (call.state instanceof RangeStream) call.state.drop();
+    const send = () => LargeResponse.start(call, stream.slices(), { taskQueue });
+    if (request.serializable || answers.member.readsNow) send();
+    else answers.member.readIndex(new PendingRead(call, send));
   }
 }
 
-class RangeStream implements BackgroundTask, ReadWaiter {
-  readonly usage: Usage | undefined;
+class RangeStream {
   readonly #call: Call;
   readonly #request: RangeRequest;
   readonly #parts: RangeStreamParts;
@@ -86,11 +78,9 @@ class RangeStream implements BackgroundTask, ReadWaiter {
   #key: Bytes;
   #sent = 0;
   #headerRevision = 0;
-  readonly #chunks = this.#send();
 
   constructor(call: Call, request: RangeRequest, parts: RangeStreamParts) {
     this.#call = call;
-    this.usage = call.usage;
     this.#request = request;
     this.#parts = parts;
     this.#cursor = new RangeCursor(parts.store);
@@ -99,37 +89,27 @@ class RangeStream implements BackgroundTask, ReadWaiter {
     this.#key = request.key;
   }
 
-  /** The client canceled the call. */
-  drop(): void {
-    this.#cursor.close();
-    this.#parts.taskQueue.remove(this);
-  }
-
-  confirmed(): void {
-    if (!this.#call.ended) this.#parts.taskQueue.wake(this);
-  }
-
-  failed(error: ErrorName): void {
-    refuse(this.#call, error);
-  }
-
-  step(): number {
-    if (this.#call.ended || !this.#call.writable) return Number.POSITIVE_INFINITY; // `drained` wakes it.
-    return this.#chunks.next().done === true ? Number.POSITIVE_INFINITY : 0;
+  *slices(): ResponseSlices {
+    try {
+      yield* untilWritable(this.#call);
+      return yield* this.#send();
+    } finally {
+      this.#cursor.close();
+    }
   }
 
   /** Sends the chunks, each in one or more turns of its own. */
-  *#send(): Work<void> {
+  *#send(): ResponseSlices {
     const { answers } = this.#parts;
     const { key, rangeEnd } = this.#request;
     const permission = answers.callPermission(
       this.#call,
       (caller) => answers.guard.read(caller, key, rangeEnd) ?? answers.outdated(caller),
     );
-    if (permission === undefined) return;
+    if (permission === undefined) return undefined;
     for (let last = false; !last; ) {
       const error = permission.refusal ?? (yield* this.#read());
-      if (error !== undefined) return refuse(this.#call, error);
+      if (error !== undefined) return error;
       const cursor = this.#cursor;
       const { more, count } = cursor;
       this.#sent += cursor.returned;
@@ -141,21 +121,21 @@ class RangeStream implements BackgroundTask, ReadWaiter {
       chunk.reserve(cursor.bodyBytes);
       for (const end = from + cursor.bodyBytes; !cursor.done; ) {
         chunk.at = cursor.fill(chunk.bytes, chunk.at, end);
-        if (cursor.lost) return refuse(this.#call, 'compacted');
+        if (cursor.lost) return 'compacted';
         if (!cursor.done) yield;
       }
       const next = more ? after(lastKey(chunk.bytes, from, chunk.at)) : noBytes;
       if (last) {
         const left = yield* this.#countFrom(next);
-        if (typeof left === 'string') return refuse(this.#call, left);
+        if (typeof left === 'string') return left;
         writeRangeEnd(chunk, more, this.#request.countOnly ? count : this.#sent + left);
       }
       this.#sendChunk();
       this.#key = next;
       this.#chunkKeys = this.#nextChunkKeys(chunk.at);
-      if (!last) yield;
+      if (!last) yield* untilWritable(this.#call);
     }
-    this.#call.end();
+    return void this.#call.end();
   }
 
   *#read(): Work<ErrorName | undefined> {

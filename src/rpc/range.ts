@@ -1,6 +1,6 @@
 /**
  * `KV.Range`: answered within the call if the member can serve reads right away, and otherwise when the read index is
- * confirmed. A range that is too large for one turn continues as a `LargeRange`.
+ * confirmed. A range that is too large for one turn continues as a `LargeResponse`.
  */
 
 import { requestField } from '../apply/request-field.js';
@@ -19,7 +19,8 @@ import { writeRangeEnd, writeRangeKv } from '../wire/messages/kv-responses.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { type Answers, refuse, refuseMalformed } from './answers.js';
 import type { FairShares } from './clients/fair-shares.js';
-import { LargeRange, wholeBytesMax, wholeKeysMax } from './large-range.js';
+import { sendLargeRange, wholeBytesMax, wholeKeysMax } from './large-range.js';
+import { LargeResponse, LargeResponseMethod } from './large-response.js';
 import { PendingRead } from './pending-read.js';
 import { validateRange } from './validate.js';
 
@@ -31,7 +32,7 @@ export interface RangeParts {
   readonly shares?: FairShares;
 }
 
-export class RangeMethod implements Method {
+export class RangeMethod extends LargeResponseMethod implements Method {
   readonly kind = 'unary';
   readonly #parts: RangeParts;
   readonly #answers: Answers;
@@ -43,6 +44,7 @@ export class RangeMethod implements Method {
   #cursor: RangeCursor;
 
   constructor(parts: RangeParts) {
+    super();
     this.#parts = parts;
     this.#requestSeconds = parts.counters.requestSeconds.of('Range true');
     this.#rangeSeconds = parts.counters.rangeSeconds.of('true');
@@ -71,14 +73,6 @@ export class RangeMethod implements Method {
     // All reads of a round are confirmed at once, and a list may take a millisecond.
     const shares = isPlainGet(request) ? undefined : this.#parts.shares;
     this.#member.readIndex(new PendingRead(call, shares === undefined ? read : () => shares.continueRead(call, read)));
-  }
-
-  drained(call: Call): void {
-    if (call.state instanceof LargeRange) call.state.drained();
-  }
-
-  canceled(call: Call): void {
-    if (call.state instanceof LargeRange) call.state.drop();
   }
 
   /**
@@ -125,9 +119,13 @@ export class RangeMethod implements Method {
         cursor.close();
         return undefined;
       }
-      const own = request.bytes.slice(request.start, request.end);
-      const parts = { ...this.#parts, permission };
-      this.#parts.taskQueue.wake(new LargeRange(call, cursor, parts, { revision, request: own }));
+      const range = { request: request.bytes.slice(request.start, request.end), cursor };
+      const { taskQueue } = this.#parts;
+      LargeResponse.start(call, sendLargeRange(call, cursor, this.#answers, revision), {
+        taskQueue,
+        permission,
+        range,
+      });
       return undefined;
     }
     const writer = this.#answers.begin(revision);

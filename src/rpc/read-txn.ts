@@ -6,14 +6,14 @@
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Outcome } from '../apply/outcome.js';
 import type { TxnApplier } from '../apply/txn.js';
-import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
-import type { Usage } from '../base/usage.js';
-import { sliceCost, type Work } from '../base/work.js';
-import type { Pinned } from '../mvcc/pins.js';
+import type { TaskQueue } from '../base/task-queue.js';
+import { sliceCost } from '../base/work.js';
+import { Pin } from '../mvcc/pins.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { TxnRequest } from '../wire/messages/txn-request.js';
-import { type Answers, refuse } from './answers.js';
+import type { Answers } from './answers.js';
+import { LargeResponse, type ResponseSlices } from './large-response.js';
 
 export interface ReadTxnParts {
   readonly store: Store;
@@ -62,79 +62,33 @@ export class ReadTxns {
 
   /** Computes the outcome over many turns. The bytes of `request` must not change before it is done. */
   runLater(call: Call, request: TxnRequest, done: (outcome: Outcome) => void): void {
-    const { kv, taskQueue } = this.#parts;
+    const { taskQueue } = this.#parts;
+    LargeResponse.start(call, this.#readInSlices(call, request, done), { taskQueue });
+  }
+
+  *#readInSlices(call: Call, request: TxnRequest, done: (outcome: Outcome) => void): ResponseSlices {
+    const { kv, store } = this.#parts;
     const applier = kv.txnApplier();
-    const pinnedRevision = oldestRead(request, this.#parts.store.revision);
-    taskQueue.wake(new LargeReadTxn(call, applier, { work: applier.read(request), pinnedRevision, done }, this.#parts));
-  }
-}
-
-export class LargeReadTxn implements BackgroundTask, Pinned {
-  readonly pinnedRevision: number;
-  readonly usage: Usage | undefined;
-  readonly #call: Call;
-  readonly #work: Work<Outcome>;
-  readonly #applier: TxnApplier;
-  readonly #parts: ReadTxnParts;
-  readonly #done: (outcome: Outcome) => void;
-  /**
-   * The request's bytes. They return to the call at the end, because the message about slow calls is made from them.
-   */
-  readonly #kept: unknown;
-  #lost = false;
-  progress = 0;
-
-  constructor(
-    call: Call,
-    applier: TxnApplier,
-    reading: {
-      readonly work: Work<Outcome>;
-      readonly pinnedRevision: number;
-      readonly done: (outcome: Outcome) => void;
-    },
-    parts: ReadTxnParts,
-  ) {
-    this.#call = call;
-    this.usage = call.usage;
-    this.#work = reading.work;
-    this.#applier = applier;
-    this.#parts = parts;
-    this.#done = reading.done;
-    this.pinnedRevision = reading.pinnedRevision;
-    parts.store.pins.add(this);
-    this.#kept = call.state;
-    call.state = this;
-  }
-
-  lose(): void {
-    this.#lost = true;
-  }
-
-  /** The client canceled the call. */
-  drop(): void {
-    this.#end();
-    this.#parts.taskQueue.remove(this);
-  }
-
-  step(): number {
-    if (this.#lost || this.#call.ended) {
-      this.#end();
-      refuse(this.#call, 'compacted');
-      return Number.POSITIVE_INFINITY;
+    const work = applier.read(request);
+    const pin = new Pin(oldestRead(request, store.revision));
+    store.pins.add(pin);
+    // The request's bytes return to the call at the end, because the message about slow calls is made from them.
+    const kept = call.state;
+    let step: IteratorResult<undefined, Outcome>;
+    try {
+      do {
+        yield;
+        if (pin.isLost) return 'compacted';
+        pin.progress++;
+        kv.budget.renew();
+        step = work.next();
+      } while (step.done !== true);
+    } finally {
+      applier.close();
+      call.state = kept;
+      store.pins.remove(pin);
     }
-    this.progress++;
-    this.#parts.kv.budget.renew();
-    const step = this.#work.next();
-    if (step.done !== true) return 0;
-    this.#end();
-    this.#done(step.value);
-    return Number.POSITIVE_INFINITY;
-  }
-
-  #end(): void {
-    this.#applier.close();
-    this.#call.state = this.#kept;
-    this.#parts.store.pins.remove(this);
+    return void done(step.value);
   }
 }
 

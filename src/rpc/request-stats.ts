@@ -5,6 +5,7 @@
  * No copy of the request is kept for this. When the response is sent, the request is still being delivered, or in the log
  * entry that is being applied, or with the read that waited.
  */
+
 import { requestField } from '../apply/request-field.js';
 import { requestText } from '../apply/request-text.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
@@ -14,7 +15,7 @@ import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { Reader } from '../wire/proto/reader.js';
-import { LargeRange } from './large-range.js';
+import { LargeResponse } from './large-response.js';
 
 /** A request in `bytes[start, end)`. */
 export interface EncodedRequest {
@@ -76,10 +77,10 @@ export function logRequestStats(parts: RequestStatsParts, slow: SlowCall): void 
 
 function countsOf(parts: RequestStatsParts, kind: Kind, slow: SlowCall) {
   const { answer } = slow;
-  const kept = slow.call.state;
-  if (kept instanceof LargeRange) {
-    const content = requestText(kind.field, kept.request, 0, kept.request.length);
-    return { requestCount: 0, responseCount: kept.count, content };
+  const range = LargeResponse.of(slow.call)?.range;
+  if (range !== undefined) {
+    const content = requestText(kind.field, range.request, 0, range.request.length);
+    return { requestCount: 0, responseCount: range.cursor.count, content };
   }
   const encoded = encodedRequestOf(parts, kind.field, slow);
   const content = encoded === undefined ? '' : requestText(encoded.field, encoded.bytes, encoded.start, encoded.end);

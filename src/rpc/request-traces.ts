@@ -2,6 +2,7 @@
  * Logs the line "trace" for each request about keys that took longer than 100 ms, with etcd's fields. Its steps tell
  * whether the time went into the agreement of the members or into the store.
  */
+
 import { textMax } from '../apply/kind-text.js';
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
@@ -9,7 +10,7 @@ import { printDuration } from '../base/go-text.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { CompactionRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { Reader } from '../wire/proto/reader.js';
-import { LargeRange } from './large-range.js';
+import { LargeResponse } from './large-response.js';
 import { encodedRequestOf, numberAt, type RequestStatsParts } from './request-stats.js';
 
 export interface RequestTracesParts extends Omit<RequestStatsParts, 'warningMs'> {
@@ -137,7 +138,8 @@ export class RequestTraces {
   }
 
   #requestOf({ field }: Kind, slow: SlowCall): Bytes {
-    if (slow.call.state instanceof LargeRange) return slow.call.state.request;
+    const range = LargeResponse.of(slow.call)?.range;
+    if (range !== undefined) return range.request;
     const encoded = encodedRequestOf(this.#parts, field, slow);
     return encoded?.bytes.subarray(encoded.start, encoded.end) ?? noBytes;
   }

@@ -2,6 +2,7 @@
  * Logs ranges that take longer than `--warning-apply-duration`, including their wait for the read index. Like in etcd,
  * the message is the one for slow writes, with another prefix.
  */
+
 import { requestField } from '../apply/request-field.js';
 import { requestText } from '../apply/request-text.js';
 import type { Bytes } from '../base/bytes.js';
@@ -10,7 +11,7 @@ import { printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { Reader } from '../wire/proto/reader.js';
-import { LargeRange } from './large-range.js';
+import { LargeResponse } from './large-response.js';
 
 export interface SlowRangeParts {
   readonly log: Logger;
@@ -26,7 +27,7 @@ export function logSlowRange({ log, counters, warningMs }: SlowRangeParts, slow:
   // How long a client takes to read the response is no fault of the store.
   if (call.path !== '/etcdserverpb.KV/Range' || stage === 'sent' || tookMs <= warningMs) return;
   counters.slowApplies++;
-  const kept = call.state instanceof LargeRange ? call.state.request : call.state;
+  const kept = LargeResponse.of(call)?.range?.request ?? call.state;
   const request = kept instanceof Uint8Array ? kept : slow.request;
   log.warn('apply request took too long', {
     took: printDuration(tookMs),

@@ -6,17 +6,16 @@
  * reads, so only a few pieces are in memory.
  */
 
-import type { CallPermission } from '../auth/call-permission.js';
 import type { Bytes } from '../base/bytes.js';
 import { sha256 } from '../base/digest.js';
 import { printBytes, printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
-import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
-import type { Usage } from '../base/usage.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type Answers, refuse } from './answers.js';
+import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
 
 /** Source: etcd's `snapshotSendBufferSize`. */
 const blobBytes = 32 * 1024;
@@ -47,11 +46,12 @@ export function snapshotMethods(parts: SnapshotParts): [string, Method][] {
   return [['/etcdserverpb.Maintenance/Snapshot', new SnapshotMethod(parts)]];
 }
 
-class SnapshotMethod implements Method {
+class SnapshotMethod extends LargeResponseMethod implements Method {
   readonly kind = 'serverStream';
   readonly #parts: SnapshotParts;
 
   constructor(parts: SnapshotParts) {
+    super();
     this.#parts = parts;
   }
 
@@ -59,124 +59,62 @@ class SnapshotMethod implements Method {
     const { answers, taskQueue } = this.#parts;
     if (answers.refusedWithoutLeader(call)) return;
     const permission = answers.callPermission(call, (caller) => answers.guard.root(caller));
-    if (permission === undefined) return;
-    const stream = new SnapshotStream(call, this.#parts, permission);
-    call.state = stream;
-    taskQueue.wake(stream);
-  }
-
-  drained(call: Call): void {
-    if (call.state instanceof SnapshotStream) this.#parts.taskQueue.wake(call.state);
-  }
-
-  canceled(call: Call): void {
-    if (!(call.state instanceof SnapshotStream)) return;
-    this.#parts.taskQueue.remove(call.state);
-    call.state.close();
+    if (permission !== undefined) LargeResponse.start(call, sendSnapshot(call, this.#parts), { taskQueue, permission });
   }
 }
 
-class SnapshotStream implements BackgroundTask {
-  readonly usage: Usage | undefined;
-  readonly #call: Call;
-  readonly #parts: SnapshotParts;
-  readonly #permission: CallPermission;
-  readonly #version: string;
-  readonly #sum = sha256();
-  readonly #message = new Writer(blobBytes + fieldsBytesMax);
-  #dump: DatabaseDump | undefined;
-  #totalBytes = 0;
-  #beganMs = 0;
-  /** Negative until the database is planned. */
-  #remaining = -1;
-
-  constructor(call: Call, parts: SnapshotParts, permission: CallPermission) {
-    this.#call = call;
-    this.usage = call.usage;
-    this.#parts = parts;
-    this.#permission = permission;
-    this.#version = parts.storageVersion();
-  }
-
-  close(): void {
-    this.#dump?.close();
-  }
-
-  /** Plans one slice, or sends one piece of the database. */
-  step(): number {
-    if (this.#call.ended || !this.#call.writable) return Number.POSITIVE_INFINITY; // `drained` wakes it.
-    const { refusal } = this.#permission;
-    if (refusal !== undefined) {
-      this.close();
-      refuse(this.#call, refusal);
-      return Number.POSITIVE_INFINITY;
-    }
-    const dump = this.#dump ?? this.#beginDump();
-    if (dump === undefined) return retryMs;
-    if (this.#remaining < 0) {
-      if (dump.plan(planBytes)) this.#begin(dump.sizeBytes);
-      return 0;
-    }
-    const piece = dump.next(pieceBytes);
-    if (piece === undefined) {
-      dump.close();
-      this.#finish();
-      return Number.POSITIVE_INFINITY;
-    }
-    this.#sum.update(piece);
-    for (let at = 0; at < piece.length; at += blobBytes) {
-      const blob = piece.subarray(at, at + blobBytes);
-      this.#remaining -= blob.length;
-      this.#send(blob);
-    }
-    return 0;
-  }
-
-  #beginDump(): DatabaseDump | undefined {
-    this.#dump = this.#parts.beginDump();
-    this.#dump?.whenLost(() => this.#lost());
-    return this.#dump;
-  }
-
-  /** The rest of the database can no longer be read. The client may call again. */
-  #lost(): void {
-    this.#parts.taskQueue.remove(this);
-    this.close();
-    this.#parts.log.warn('gave up a database snapshot whose client is slow, for the disk space that it held back', {
-      ...this.#fields(),
-      'remaining-bytes': Math.max(0, this.#remaining),
-    });
-    refuse(this.#call, 'snapshotLost');
-  }
-
-  #begin(sizeBytes: number): void {
-    this.#totalBytes = this.#remaining = sizeBytes;
-    this.#beganMs = this.#parts.nowMs();
-    this.#parts.log.info('sending database snapshot to client', this.#fields());
-  }
-
-  #finish(): void {
-    const { log, nowMs } = this.#parts;
-    const digest = this.#sum.digest();
-    const sizes = { 'total-bytes': this.#totalBytes, 'checksum-size': digest.length };
-    log.info('sending database sha256 checksum to client', sizes);
-    this.#send(digest);
-    this.#call.end();
-    const took = printDuration(nowMs() - this.#beganMs);
-    log.info('successfully sent database snapshot to client', { ...this.#fields(), took });
-  }
-
-  #fields() {
-    const size = printBytes(this.#totalBytes);
-    return { 'total-bytes': this.#totalBytes, size, 'storage-version': this.#version };
-  }
-
-  #send(blob: Bytes): void {
-    const message = this.#message;
+/** Each slice plans a part of the database, or sends one piece of it. */
+function* sendSnapshot(call: Call, parts: SnapshotParts): ResponseSlices {
+  const { log, nowMs } = parts;
+  const version = parts.storageVersion();
+  const message = new Writer(blobBytes + fieldsBytesMax);
+  const sum = sha256();
+  let totalBytes = 0;
+  let remaining = 0;
+  const fields = () => ({ 'total-bytes': totalBytes, size: printBytes(totalBytes), 'storage-version': version });
+  const send = (blob: Bytes) => {
     message.reset();
-    message.int64Field(remainingTag, this.#remaining);
+    message.int64Field(remainingTag, remaining);
     message.bytesField(blobTag, blob, 0, blob.length);
-    message.stringField(versionTag, this.#version);
-    this.#call.send(message.bytes, 0, message.at);
+    message.stringField(versionTag, version);
+    call.send(message.bytes, 0, message.at);
+  };
+
+  yield* untilWritable(call);
+  let dump = parts.beginDump();
+  for (; dump === undefined; dump = parts.beginDump()) yield retryMs;
+  // The rest of the database can no longer be read. The client may call again.
+  dump.whenLost(() => {
+    LargeResponse.of(call)?.task.cancel();
+    log.warn('gave up a database snapshot whose client is slow, for the disk space that it held back', {
+      ...fields(),
+      'remaining-bytes': remaining,
+    });
+    refuse(call, 'snapshotLost');
+  });
+  let beganMs: number;
+  try {
+    while (!dump.plan(planBytes)) yield;
+    totalBytes = remaining = dump.sizeBytes;
+    beganMs = nowMs();
+    log.info('sending database snapshot to client', fields());
+    yield* untilWritable(call);
+    for (let piece = dump.next(pieceBytes); piece !== undefined; piece = dump.next(pieceBytes)) {
+      sum.update(piece);
+      for (let at = 0; at < piece.length; at += blobBytes) {
+        const blob = piece.subarray(at, at + blobBytes);
+        remaining -= blob.length;
+        send(blob);
+      }
+      yield* untilWritable(call);
+    }
+  } finally {
+    dump.close();
   }
+  const digest = sum.digest();
+  log.info('sending database sha256 checksum to client', { 'total-bytes': totalBytes, 'checksum-size': digest.length });
+  send(digest);
+  call.end();
+  log.info('successfully sent database snapshot to client', { ...fields(), took: printDuration(nowMs() - beganMs) });
+  return undefined;
 }

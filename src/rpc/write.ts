@@ -21,9 +21,9 @@ import type { RequestOp } from '../wire/messages/txn-request.js';
 import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
 import type { Span } from '../wire/traces/span.js';
 import { type Answers, refuse, refuseMalformed, refuseTooLarge } from './answers.js';
-import { LargeAnswer } from './large-answer.js';
+import { sendLargeAnswer } from './large-answer.js';
+import { LargeResponseMethod } from './large-response.js';
 import { PendingRead } from './pending-read.js';
-import { LargeReadTxn } from './read-txn.js';
 
 export interface WriteParts {
   readonly answers: Answers;
@@ -64,7 +64,7 @@ export class WriteReply implements ProposalWaiter {
         if (rest.length > 0) {
           call.observer?.replied(writer.bytes, 0, writer.at);
           call.observer?.replied(body, 0, body.length);
-          return LargeAnswer.send(call, [writer.copy(), body, ...rest], this.parts, permission);
+          return sendLargeAnswer(call, [writer.copy(), body, ...rest], this.parts, permission);
         }
         writer.raw(body, 0, body.length);
         return call.reply(writer.bytes, 0, writer.at);
@@ -72,7 +72,7 @@ export class WriteReply implements ProposalWaiter {
       case 'largeRead': {
         const writer = answers.begin(outcome.revision);
         answers.header.write(writer);
-        return LargeAnswer.send(call, [writer.copy(), ...outcome.body], this.parts, permission);
+        return sendLargeAnswer(call, [writer.copy(), ...outcome.body], this.parts, permission);
       }
       case 'compaction':
         if (!this.physical) return answers.headerOnly(call, outcome.revision);
@@ -100,7 +100,7 @@ export class WriteReply implements ProposalWaiter {
 }
 
 /** A write method. Subclasses decode and validate the request and compute its cost. */
-export abstract class WriteMethod implements Method {
+export abstract class WriteMethod extends LargeResponseMethod implements Method {
   readonly kind = 'unary';
   protected readonly parts: WriteParts;
   protected readonly answers: Answers;
@@ -108,6 +108,7 @@ export abstract class WriteMethod implements Method {
   protected abstract readonly field: RequestField;
 
   constructor(parts: WriteParts) {
+    super();
     this.parts = parts;
     this.answers = parts.answers;
     this.#member = parts.answers.member;
@@ -158,14 +159,6 @@ export abstract class WriteMethod implements Method {
       else refuse(call, error);
     };
     this.#member.readIndex(new PendingRead(call, decide));
-  }
-
-  drained(call: Call): void {
-    if (call.state instanceof LargeAnswer) call.state.drained();
-  }
-
-  canceled(call: Call): void {
-    if (call.state instanceof LargeAnswer || call.state instanceof LargeReadTxn) call.state.drop();
   }
 
   protected accepted(call: Call, bytes: Bytes, start: number, end: number): void {

@@ -1,0 +1,74 @@
+/**
+ * A response that takes many turns. A generator produces it, one slice per turn, and sends only while the client has
+ * room for more. It stops when the call ends or loses its permission.
+ */
+
+import type { CallPermission } from '../auth/call-permission.js';
+import type { Bytes } from '../base/bytes.js';
+import { type Slices, type Task, type TaskQueue, untilWoken } from '../base/task-queue.js';
+import type { ErrorName } from '../wire/errors.js';
+import type { Call } from '../wire/grpc/service.js';
+import { refuse } from './answers.js';
+
+/** Ends the call itself, or returns the error that it ends with. It runs at once up to its first `yield`. */
+export type ResponseSlices = Slices<ErrorName | undefined>;
+
+/** A range, for the log lines about slow calls. */
+interface LoggedRange {
+  readonly request: Bytes;
+  /** Its count is valid once the range has been planned. */
+  readonly cursor: { readonly count: number };
+}
+
+interface ResponseOptions {
+  readonly taskQueue: TaskQueue;
+  readonly permission?: CallPermission | undefined;
+  readonly range?: LoggedRange;
+}
+
+export class LargeResponse {
+  private constructor(
+    readonly task: Task,
+    readonly range: LoggedRange | undefined,
+  ) {}
+
+  static start(call: Call, slices: ResponseSlices, { taskQueue, permission, range }: ResponseOptions): void {
+    call.state = new LargeResponse(taskQueue.start(guarded(call, slices, permission), call.usage), range);
+  }
+
+  static of(call: Pick<Call, 'state'>): LargeResponse | undefined {
+    return call.state instanceof LargeResponse ? call.state : undefined;
+  }
+}
+
+/** The base of the methods whose response may be large. */
+export abstract class LargeResponseMethod {
+  drained(call: Call): void {
+    LargeResponse.of(call)?.task.wake();
+  }
+
+  canceled(call: Call): void {
+    LargeResponse.of(call)?.task.cancel();
+  }
+}
+
+/** Ends the slice, and continues once the client has room for more. */
+export function* untilWritable(call: Call): Slices {
+  do yield call.writable ? 0 : untilWoken;
+  while (!call.writable);
+}
+
+function* guarded(call: Call, slices: ResponseSlices, permission: CallPermission | undefined): Slices {
+  try {
+    let step = slices.next();
+    for (; step.done !== true; step = slices.next()) {
+      if (!call.ended) yield step.value;
+      if (call.ended) return;
+      const refusal = permission?.refusal;
+      if (refusal !== undefined) return refuse(call, refusal);
+    }
+    if (step.value !== undefined) refuse(call, step.value);
+  } finally {
+    slices.return(undefined);
+  }
+}

@@ -1,7 +1,9 @@
 /** What a verification compares between a running member and the state that was restored from the backup. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { withBudget } from '../base/work.js';
 import type { ReplicatedState } from '../member/replicated-state.js';
-import { HashKvJob } from '../mvcc/hash-job.js';
+import { hashKv } from '../mvcc/store-hashes.js';
 import { BackupError } from './errors.js';
 
 export interface Fingerprint {
@@ -32,18 +34,18 @@ export async function fingerprintOf(
 ): Promise<Fingerprint> {
   const { revision, compactedRevision } = store;
   const counts = { keys: store.index.liveKeys, leases: leases.size, authRevision: auth.revision, v2Index: v2.index };
-  const job = new HashKvJob(store);
-  job.begin(0);
+  const hashing = withBudget(sliceBytes, (budget) => hashKv(store, 0, budget));
   try {
-    do {
-      await nextTurn();
+    for (; ; await nextTurn()) {
       checkUsable();
-    } while (!job.step(sliceBytes));
+      const { done, value } = hashing.next();
+      if (done !== true) continue;
+      if (typeof value !== 'object') throw new BackupError('a compaction started while the KV hash was being computed');
+      return { revision, compactedRevision, hash: value.ofNothing ? 0 : value.hash, ...counts };
+    }
   } finally {
-    job.close();
+    hashing.return(undefined);
   }
-  if (job.result === undefined) throw new BackupError('a compaction started while the KV hash was being computed');
-  return { revision, compactedRevision, hash: job.result.ofNothing ? 0 : job.result.hash, ...counts };
 }
 
 /** Describes how the fingerprints differ, or returns undefined if they are equal. */

@@ -10,8 +10,9 @@ import { text, utf8 } from '../base/bytes.js';
 import { noLease } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
 import { Random } from '../base/random.js';
+import { Budget, finish } from '../base/work.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
-import { StoreLoader } from '../mvcc/loader.js';
+import { loadStore } from '../mvcc/loader.js';
 import { Store } from '../mvcc/store.js';
 import { IndexSaver } from './saved-index.js';
 import { committed, openStoredValues, type StoredValues } from './values/stored-values.js';
@@ -33,8 +34,7 @@ const loadIndex = (folder: string, values: StoredValues) => saverOf(folder, valu
 
 function load(values: StoredValues, kept: ReturnType<typeof loadIndex>): Store {
   const store = new Store({ index: kept?.index ?? new PagedKeyIndex(), values, leases: noLeases });
-  const loader = new StoreLoader(store, kept?.revision);
-  while (!loader.step(Number.POSITIVE_INFINITY));
+  finish(loadStore(store, new Budget(), kept?.revision));
   return store;
 }
 

@@ -15,6 +15,7 @@ import type { Counters, LeaseCounters } from '../base/counters.js';
 import { printBytes } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import { Unservable } from '../base/unservable.js';
+import { withBudget } from '../base/work.js';
 import { MembershipStore } from '../cluster/store.js';
 import { membershipTexts } from '../cluster/texts.js';
 import { LeaseStore, ttlSecondsMin } from '../lease/store.js';
@@ -22,7 +23,7 @@ import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import { PagedKeyIndex, type PagedKeyIndexOptions } from '../mvcc/index/paged-key-index.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';
 import type { KeyIndex } from '../mvcc/key-index.js';
-import { StoreLoader } from '../mvcc/loader.js';
+import { loadStore } from '../mvcc/loader.js';
 import { PlainIndex } from '../mvcc/plain-index.js';
 import { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
@@ -82,8 +83,8 @@ export class ReplicatedState {
       { ...options, selectionBytes: budget.selectionBytes },
     );
     this.leases.load(Number.POSITIVE_INFINITY);
-    const loader = new StoreLoader(this.store, savedIndex?.revision);
-    while (!loader.step(4000)) refuseTooLarge(this.store.index, budget);
+    const loading = withBudget(4000, (slice) => loadStore(this.store, slice, savedIndex?.revision));
+    while (!loading.next().done) refuseTooLarge(this.store.index, budget);
     countLeases(this.leases, counters.lease);
     this.members = new MembershipStore(learnersMax);
     loadMembers(values, this.members);

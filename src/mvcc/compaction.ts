@@ -20,10 +20,11 @@
  * one case: when a transaction at the target deletes a key and puts it again, etcd 3.7.5 drops the new value although
  * the key is alive. Here it stays.
  */
+
 import { check } from '../base/check.js';
 import { printDuration } from '../base/go-text.js';
+import type { Work } from '../base/work.js';
 import type { ErrorName } from '../wire/errors.js';
-import { AliveSearch } from './alive-search.js';
 import { buckets, finishedCompactionKey, scheduledCompactionKey } from './buckets.js';
 import { CompactionDebt, rowBytes } from './compaction-debt.js';
 import type { KvHash } from './compaction-hashes.js';
@@ -32,6 +33,7 @@ import { KvHasher } from './kv-hasher.js';
 import { decodeRevision, encodeRevision } from './revision-bytes.js';
 import { RevisionSet } from './revision-set.js';
 import { sizeFields } from './size-fields.js';
+import { isAnyAlive } from './sliced-scans.js';
 import type { Store, StoreOptions } from './store.js';
 import type { ValueStore, ValueVisitor } from './value-store.js';
 
@@ -84,7 +86,7 @@ export class Compactor {
   #droppedBefore = 0;
   #nextKey: Uint8Array | undefined;
   #dropped = new RevisionSet();
-  #alive: AliveSearch;
+  #alive: Work<boolean> | undefined;
   #anyKept = false;
   readonly #hasher: KvHasher;
   #nextMain = 0;
@@ -97,7 +99,6 @@ export class Compactor {
   constructor(store: Store, options: StoreOptions) {
     this.#store = store;
     this.#hasher = new KvHasher(store.values.checksum);
-    this.#alive = new AliveSearch(store, 0);
     this.#batchLimit = options.compactionBatchLimit;
     this.#sleepMs = options.compactionSleepMs;
     this.#debt = new CompactionDebt(this.#batchLimit);
@@ -196,17 +197,18 @@ export class Compactor {
     this.nextStepAtMs = nowMs;
     if (this.#nextKey !== undefined) return;
     this.#phase = 'alive';
-    this.#alive = new AliveSearch(this.#store, job.revision);
+    this.#alive = isAnyAlive(this.#store.index, job.revision, this.#batchLimit);
   }
 
   #lookForAlive(job: Job, nowMs: number): void {
     this.nextStepAtMs = nowMs;
-    if (!this.#alive.step(this.#batchLimit)) {
+    const search = this.#alive?.next();
+    if (search?.done !== true) {
       this.#debt.paid(this.#batchLimit * rowBytes);
       return;
     }
     this.#phase = 'values';
-    const { found } = this.#alive;
+    const found = search.value;
     this.#hasher.begin(job.previous, job.revision, found);
     this.#anyKept = found || this.#keepsTombstone(job.revision);
     this.#nextMain = this.#nextSub = 0;
@@ -301,6 +303,7 @@ export class Compactor {
   reset(): void {
     for (const { waiters } of this.#jobs.splice(0)) this.#left.push(...waiters);
     this.#debt.clear();
+    this.#alive = undefined;
     this.#phase = 'wait';
     this.#isWaiting = false;
     this.#dropped = new RevisionSet();
@@ -317,8 +320,7 @@ export class Compactor {
 }
 
 /**
- * Records that everything before `revision` has to go. The next `StoreLoader` that reads these values starts the
- * compaction.
+ * Records that everything before `revision` has to go. The compaction starts when these values are next loaded.
  */
 export function scheduleCompaction(values: Pick<ValueStore, 'setRecord'>, revision: number): void {
   values.setRecord(buckets.meta, scheduledCompactionKey, encodeRevision(revision));

@@ -1,20 +1,22 @@
 // Proves: HashKV returns the same hashes as etcd's own store (tests/differential/hashkv) for all revisions of histories with
 // compactions. This holds during and after a compaction, after a restart, with either index, and however the work is
 // sliced.
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { LeaseId } from '../base/ids.js';
+import { finish, withBudget } from '../base/work.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import type { KvHash } from './compaction-hashes.js';
-import { HashAllJob, HashKvJob } from './hash-job.js';
 import { PagedKeyIndex } from './index/paged-key-index.js';
-import { StoreLoader } from './loader.js';
+import { loadStore } from './loader.js';
 import { MemoryValues } from './memory-values.js';
 import { PlainIndex } from './plain-index.js';
 import { Store } from './store.js';
+import { hashAll, hashKv } from './store-hashes.js';
 
 interface Step {
   txn?: { key: string; value?: string; lease?: number; delete?: boolean; end?: string }[];
@@ -40,14 +42,10 @@ function apply(store: Store, txn: NonNullable<Step['txn']>): void {
 }
 
 function hash(store: Store, revision: number, sliceBytes: number): KvHash | ErrorName | undefined {
-  const job = new HashKvJob(store);
-  const error = job.begin(revision);
-  if (error !== undefined) return error;
-  while (!job.step(sliceBytes));
+  const result = finish(withBudget(sliceBytes, (budget) => hashKv(store, revision, budget)));
   equal(store.pins.size, 0);
-  if (job.result === undefined) return undefined;
-  const { hash, compactRevision } = job.result;
-  return { hash, compactRevision, revision: job.result.revision };
+  if (typeof result !== 'object') return result;
+  return { hash: result.hash, compactRevision: result.compactRevision, revision: result.revision };
 }
 
 const byText = new Map<string, string>(Object.entries(errors).map(([name, { text }]) => [text, name]));
@@ -73,7 +71,7 @@ for (const [kind, make] of Object.entries(newIndex)) {
       // A restart loses the hashes that compactions left. All others stay the same.
       const remembered = new Set(store.hashes.all.map((each) => each.revision));
       const again = new Store({ index: make(), values, leases });
-      while (!new StoreLoader(again).step(1e9));
+      finish(loadStore(again));
       for (const step of steps.slice(-10)) {
         if (step.hash === undefined || remembered.has(step.hash)) continue;
         deepEqual(hash(again, step.hash, 1e9), wanted(step));
@@ -104,11 +102,7 @@ test('a hash is the same before, during and after a compaction', () => {
 test('the hash of everything covers records and values, but not those that belong to one member only', () => {
   const values = new MemoryValues();
   const store = new Store({ index: new PlainIndex(), values, leases });
-  const all = () => {
-    const job = new HashAllJob(store);
-    while (!job.step(1));
-    return job.hash;
-  };
+  const all = () => finish(withBudget(1, (budget) => hashAll(store, budget)));
   const empty = all();
   values.setRecord('meta', bytesOf('term'), bytesOf('1'));
   equal(all(), empty);

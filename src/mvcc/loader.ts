@@ -6,107 +6,74 @@
  * after the newest one left. An interrupted compaction is restarted. Keys are attached to their leases last, once it is
  * known which keys are alive.
  */
+
 import { type Bytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { noLease } from '../base/ids.js';
+import { Budget, type Work } from '../base/work.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { readCompactions } from './compaction.js';
 import { KeyState, type KeyVisitor } from './key-index.js';
+import { scanValues } from './sliced-scans.js';
 import type { Store } from './store.js';
-import type { ValueVisitor } from './value-store.js';
 
-/** Each 4 KiB count as one more revision. */
+/** The budget counts revisions and attached keys. Each 4 KiB count as one more. */
 const bytesPerStepLog2 = 12;
 
-export class StoreLoader {
-  readonly #store: Store;
-  readonly #kv = new KeyValue();
-  readonly #state = new KeyState();
-  #budget = 0;
-  #main = 0;
-  #sub = 0;
-  #cut = false;
-  #newest = 1;
-  #valuesRead = false;
-  /** Keys from here on are not yet attached to their leases. */
-  #unattached: Bytes = noBytes;
-
-  /**
-   * The store's index must be empty, or in its state at revision `indexed`. In that case only later revisions are read.
-   */
-  constructor(store: Store, indexed = 0) {
-    this.#store = store;
-    check(indexed > 0 || store.index.liveKeys === 0, 'a store is loaded into an empty index');
-    if (indexed === 0) return;
-    this.#main = indexed + 1;
-    this.#newest = indexed;
+/**
+ * The store's index must be empty, or in its state at revision `indexed`. In that case only later revisions are read.
+ */
+export function* loadStore(store: Store, budget = new Budget(), indexed = 0): Work<void> {
+  check(indexed > 0 || store.index.liveKeys === 0, 'a store is loaded into an empty index');
+  const newest = yield* indexValues(store, budget, indexed);
+  const { scheduled, finished } = readCompactions(store);
+  store.compactedRevision = finished;
+  if (finished >= 0) {
+    store.log.info('restored last compact revision', {
+      'meta-bucket-name-key': 'finishedCompactRev',
+      'restored-compact-revision': finished,
+    });
   }
+  store.revision = Math.max(newest, scheduled, finished);
+  yield* attachKeys(store, budget);
+  if (scheduled > Math.max(finished, 0)) store.compactor.resume(scheduled);
+}
 
-  /** Loads up to `maxRevisions` more revisions, or attaches as many keys. Returns true when the store is complete. */
-  step(maxRevisions: number): boolean {
-    this.#budget = maxRevisions;
-    this.#cut = false;
-    if (!this.#valuesRead) {
-      this.#store.values.scan(this.#main, this.#sub, Number.POSITIVE_INFINITY, this.#visit);
-      if (this.#cut) return false;
-      this.#valuesRead = true;
-      this.#setRevisions();
-    }
-    this.#store.index.scan(this.#unattached, undefined, 0, this.#attach);
-    if (this.#cut) return false;
-    this.#resumeCompaction();
-    return true;
-  }
-
-  readonly #visit: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
-    if (this.#budget-- <= 0) {
-      this.#main = main;
-      this.#sub = sub;
-      this.#cut = true;
-      return false;
-    }
-    this.#budget -= (value.length + skippedBytes) >>> bytesPerStepLog2;
-    const kv = this.#kv;
-    const state = this.#state;
+/** Returns the newest revision. */
+function* indexValues({ index, values }: Store, budget: Budget, indexed: number): Work<number> {
+  const kv = new KeyValue();
+  const state = new KeyState();
+  let newest = Math.max(1, indexed);
+  const later = { main: indexed === 0 ? 0 : indexed + 1 };
+  yield* scanValues(values, later, budget, (main, sub, tombstone, value, skippedBytes) => {
+    budget.left -= 1 + ((value.length + skippedBytes) >>> bytesPerStepLog2);
     check(kv.decode(value, 0, value.length) === decodeFailure.none, 'a stored value is a KeyValue');
-    check(main >= this.#newest, 'revisions are stored in ascending order');
+    check(main >= newest, 'revisions are stored in ascending order');
     state.main = main;
     state.sub = sub;
     state.create = kv.createRevision;
     state.version = kv.version;
     state.lease = kv.leaseLo === 0 && kv.leaseHi === 0 ? noLease : kv.lease;
     state.storedBytes = value.length;
-    this.#store.index.restore(kv.key, state, tombstone);
-    this.#newest = main;
-    return true;
+    index.restore(kv.key, state, tombstone);
+    newest = main;
+  });
+  return newest;
+}
+
+function* attachKeys({ index, leases }: Store, budget: Budget): Work<void> {
+  let next: Bytes | undefined = noBytes;
+  const attach: KeyVisitor = (key, { lease }) => {
+    if (budget.left <= 0) next = key.slice();
+    else if (lease !== noLease) leases.attach(lease, key);
+    budget.left -= 1 + (key.length >>> bytesPerStepLog2);
+    return next === undefined;
   };
-
-  readonly #attach: KeyVisitor = (key, { lease }) => {
-    if (this.#budget-- <= 0) {
-      this.#unattached = key.slice();
-      this.#cut = true;
-      return false;
-    }
-    this.#budget -= key.length >>> bytesPerStepLog2;
-    if (lease !== noLease) this.#store.leases.attach(lease, key);
-    return true;
-  };
-
-  #setRevisions(): void {
-    const { scheduled, finished } = readCompactions(this.#store);
-    this.#store.compactedRevision = finished;
-    if (finished >= 0) {
-      this.#store.log.info('restored last compact revision', {
-        'meta-bucket-name-key': 'finishedCompactRev',
-        'restored-compact-revision': finished,
-      });
-    }
-    this.#store.revision = Math.max(this.#newest, scheduled, finished);
-  }
-
-  #resumeCompaction(): void {
-    const { scheduled, finished } = readCompactions(this.#store);
-    if (scheduled > Math.max(finished, 0)) this.#store.compactor.resume(scheduled);
+  while (next !== undefined) {
+    const from = next;
+    next = undefined;
+    index.scan(from, undefined, 0, attach);
+    if (next !== undefined) yield;
   }
 }

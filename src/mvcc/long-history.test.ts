@@ -1,15 +1,17 @@
 // Proves: all work on a long history is done in slices whose cost does not depend on its length, so other requests
 // never wait for it.
+
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { noLease } from '../base/ids.js';
 import { endOfKey } from '../base/range-ends.js';
-import { AliveSearch } from './alive-search.js';
-import { HashKvJob } from './hash-job.js';
+import { withBudget } from '../base/work.js';
 import { PagedKeyIndex } from './index/paged-key-index.js';
 import { MemoryValues } from './memory-values.js';
+import { isAnyAlive } from './sliced-scans.js';
 import { Store } from './store.js';
+import { hashKv } from './store-hashes.js';
 import { WatchHub } from './watch/hub.js';
 import { variantBit } from './watch/watcher.js';
 
@@ -66,9 +68,12 @@ class Counted {
   }
 
   hash(): void {
-    const job = new HashKvJob(this.store);
-    equal(job.begin(0), undefined);
-    this.inSlices('hash', () => job.step(1 << 20));
+    const hashing = withBudget(1 << 20, (budget) => hashKv(this.store, 0, budget));
+    this.inSlices('hash', () => {
+      const { done, value } = hashing.next();
+      if (done === true) equal(typeof value, 'object');
+      return done === true;
+    });
   }
 
   compact(revision: number): void {
@@ -131,9 +136,13 @@ test('many deleted keys are searched, hashed and compacted in slices', () => {
   const writing = store.begin();
   equal(writing.deleteRange(utf8('key'), undefined), revisions);
   writing.end();
-  const search = new AliveSearch(store, store.revision);
-  ok(counted.inSlices('search', () => search.step(100)) > revisions / 110, 'deleted keys count too');
-  equal(search.found, false);
+  const search = isAnyAlive(store.index, store.revision, 100);
+  const slices = counted.inSlices('search', () => {
+    const { done, value } = search.next();
+    if (done === true) equal(value, false);
+    return done === true;
+  });
+  ok(slices > revisions / 110, 'deleted keys count too');
   counted.hash();
   counted.compact(revision);
   counted.hash();

@@ -1,25 +1,27 @@
 // Proves: a store handles what ordinary clients do. At every check, it holds what the naive store holds, and its hash
 // equals that of a store on the plain index. Both still hold after it is loaded again, from its values or from a saved
 // index.
-import { deepEqual, equal } from 'node:assert/strict';
+
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import type { LeaseId } from '../base/ids.js';
+import { finish, withBudget } from '../base/work.js';
 import type { Action, Condition, Delete, Operation, Put } from '../server/fixtures/action.js';
 import { keyBytes, keyText } from '../server/fixtures/key-text.js';
 import { type Fact, NaiveStore } from '../server/fixtures/naive-store.js';
 import { ordinaryUse } from '../server/fixtures/ordinary-use.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { checkIndex } from './fixtures/check-index.js';
-import { HashKvJob } from './hash-job.js';
 import { PagedKeyIndex } from './index/paged-key-index.js';
 import { compactSaved, fits, readSavedIndex, valueSumAt, writeSavedIndex } from './index/saved-index.js';
 import type { KeyIndex } from './key-index.js';
-import { StoreLoader } from './loader.js';
+import { loadStore } from './loader.js';
 import { MemoryValues } from './memory-values.js';
 import { PlainIndex } from './plain-index.js';
 import { Store } from './store.js';
+import { hashKv } from './store-hashes.js';
 import type { WriteTxn } from './write-txn.js';
 
 const small = { chunkPagesLog2: 4, chunkRecordsLog2: 4 };
@@ -113,8 +115,7 @@ class Driven {
     const { index, values, revision, compactedRevision } = this.paged;
     const kept = orderly ? again(index as PagedKeyIndex, revision, compactedRevision, values) : undefined;
     this.paged = storeOn(kept ?? new PagedKeyIndex(small), values as MemoryValues);
-    const loader = new StoreLoader(this.paged, kept && revision);
-    while (!loader.step(1000));
+    finish(withBudget(1000, (budget) => loadStore(this.paged, budget, kept && revision)));
     equal(this.paged.revision, revision);
   }
 }
@@ -147,10 +148,9 @@ function rows(store: Store, revision: number): string[] {
 }
 
 function hash(store: Store, revision: number): number | undefined {
-  const job = new HashKvJob(store);
-  equal(job.begin(revision), undefined);
-  while (!job.step(100_000));
-  return job.result?.hash;
+  const result = finish(withBudget(100_000, (budget) => hashKv(store, revision, budget)));
+  ok(typeof result === 'object');
+  return result.hash;
 }
 
 test('agrees with a naive store and a plain index under ordinary use', () => {

@@ -36,6 +36,7 @@ export interface Pinned {
 
 /** The pin of a reader that runs at the member's own pace. */
 export class Pin implements Pinned {
+  /** Unless the reader raises this, a compaction waits for it for `stalledMsMax` at most. */
   progress = 0;
   isLost = false;
 

@@ -1,11 +1,13 @@
 // Proves: for random histories of puts, deletions, transactions, compactions and restarts, every range at every
 // revision and with every option returns what a plain list of all changes gives, in one piece or in slices.
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Bytes } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { Random } from '../base/random.js';
+import { finish, withBudget } from '../base/work.js';
 import { type Fact, type NaiveAnswer, type NaiveRange, NaiveStore } from '../server/fixtures/naive-store.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
@@ -13,7 +15,7 @@ import { Reader } from '../wire/proto/reader.js';
 import { PagedKeyIndex } from './index/paged-key-index.js';
 import { KeyState } from './key-index.js';
 import type { LeaseAttachments } from './lease-attachments.js';
-import { StoreLoader } from './loader.js';
+import { loadStore } from './loader.js';
 import { MemoryValues } from './memory-values.js';
 import { stalledMsMax } from './pins.js';
 import { PlainIndex } from './plain-index.js';
@@ -164,8 +166,7 @@ class Pair {
       this.leases = new PlainLeases();
       this.store = this.#make();
     }
-    const loader = new StoreLoader(this.store);
-    while (!loader.step(1 + this.random.below(5)));
+    finish(withBudget(1 + this.random.below(5), (budget) => loadStore(this.store, budget)));
     // An unfinished compaction to 0 is forgotten, as in etcd.
     if (this.naive.compacted === 0) this.naive.compacted = this.store.compactedRevision;
   }

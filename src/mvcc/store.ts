@@ -46,6 +46,8 @@ const scannedMax = 1024;
 
 export const storeDefaults: StoreOptions = { compactionBatchLimit: 1000, compactionSleepMs: 10 };
 
+export type RevisionRefusal = Extract<ErrorName, 'compacted' | 'futureRevision'>;
+
 export class Store implements History {
   index: KeyIndex;
   readonly values: ValueStore;
@@ -88,7 +90,7 @@ export class Store implements History {
   }
 
   /**
-   * Clears the store because a snapshot has replaced the values. A `StoreLoader` then fills it again. Readers lose
+   * Clears the store because a snapshot has replaced the values. `loadStore` then fills it again. Readers lose
    * their revision. `index` is a new, empty index.
    */
   reset(index: KeyIndex): void {
@@ -161,7 +163,7 @@ export class Store implements History {
   }
 
   /** The error if `revision` cannot be read now. 0 and below mean the newest revision. */
-  refusalOf(revision: number): ErrorName | undefined {
+  refusalOf(revision: number): RevisionRefusal | undefined {
     if (revision > this.revision) return 'futureRevision';
     if (revision > 0 && revision < this.compactedRevision) return 'compacted';
     return undefined;

@@ -1,14 +1,16 @@
 // Proves: compaction keeps up with writes of any rate in bounded turns, and a merged compaction answers every request
 // and leaves no hash.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { noLease } from '../base/ids.js';
 import { type Fields, silentLogger } from '../base/logger.js';
-import { HashKvJob } from '../mvcc/hash-job.js';
+import { finish as finishWork } from '../base/work.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Store } from '../mvcc/store.js';
+import { hashKv } from '../mvcc/store-hashes.js';
 import { CompactionTask } from './compaction.js';
 
 function stage() {
@@ -28,10 +30,8 @@ function stage() {
     while (!store.compactor.idle) store.compactor.step(0);
   };
   const hash = (revision: number) => {
-    const job = new HashKvJob(store);
-    job.begin(revision);
-    while (!job.step(1e9));
-    return job.result;
+    const result = finishWork(hashKv(store, revision));
+    return typeof result === 'object' ? result : undefined;
   };
   return { store, finished, put, finish, hash };
 }

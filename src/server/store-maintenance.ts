@@ -1,10 +1,12 @@
 /**
  * Implements what the maintenance service needs from an assembled member: sizes, hashes in slices, and defragmentation.
  */
-import type { TaskQueue } from '../base/task-queue.js';
+
+import type { Slices, TaskQueue } from '../base/task-queue.js';
+import { withBudget } from '../base/work.js';
 import type { Assembled } from '../member/assembly.js';
 import { hashSliceBytes, kvHashing } from '../member/background/kv-hashing.js';
-import { HashAllJob } from '../mvcc/hash-job.js';
+import { hashAll } from '../mvcc/store-hashes.js';
 import type { StoreMaintenance } from '../rpc/maintenance.js';
 
 export function storeMaintenance(
@@ -15,6 +17,13 @@ export function storeMaintenance(
   const { member, members, events, store, storageVersion, alarms, options, committer, counters, log } = assembled;
   const { disk, mvcc } = counters;
   const secondsSince = (beganMs: number) => (member.nowMs() - beganMs) / 1000;
+  function* hash(done: (sum: number) => void): Slices {
+    const beganMs = member.nowMs();
+    yield;
+    const sum = yield* withBudget(hashSliceBytes, (budget) => hashAll(store, budget));
+    mvcc.hashSeconds.observe(secondsSince(beganMs));
+    done(sum);
+  }
   return {
     ...kvHashing(store, taskQueue, () => member.nowMs()),
     alarms,
@@ -55,17 +64,6 @@ export function storeMaintenance(
       // waits until no entry is partly applied, because the value store commits everything that it was given.
       store.compactor.whenDone({ compacted: () => member.whenAllApplied(begin) });
     },
-    hash(done) {
-      const beganMs = member.nowMs();
-      const job = new HashAllJob(store);
-      taskQueue.wake({
-        step: () => {
-          if (!job.step(hashSliceBytes)) return 0;
-          mvcc.hashSeconds.observe(secondsSince(beganMs));
-          done(job.hash);
-          return Number.POSITIVE_INFINITY;
-        },
-      });
-    },
+    hash: (done) => void taskQueue.start(hash(done)),
   };
 }

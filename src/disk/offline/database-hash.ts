@@ -1,14 +1,16 @@
 /** Computes `HashKV` of a file in etcd's format, or of a stopped member, without starting a member. */
+
 import type { Bytes } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
+import { finish } from '../../base/work.js';
 import { DatabaseImport } from '../../member/snapshot/database-import.js';
 import { buckets } from '../../mvcc/buckets.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
-import { HashKvJob } from '../../mvcc/hash-job.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
-import { StoreLoader } from '../../mvcc/loader.js';
+import { loadStore } from '../../mvcc/loader.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { Store } from '../../mvcc/store.js';
+import { hashKv } from '../../mvcc/store-hashes.js';
 import type { ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { DatabaseSource } from '../../wire/database-source.js';
@@ -55,13 +57,8 @@ export function databaseHash(path: string, revision: number): KvHash | ErrorName
 
 export function hashOf(values: ValueStore, revision: number): KvHash | ErrorName {
   const store = new Store({ index: new PagedKeyIndex(), values, leases, log: silentLogger });
-  const loader = new StoreLoader(store);
-  while (!loader.step(Number.POSITIVE_INFINITY));
-  const job = new HashKvJob(store);
-  const refusal = job.begin(revision);
-  if (refusal !== undefined) return refusal;
-  while (!job.step(Number.POSITIVE_INFINITY));
-  return job.result ?? 'compacted';
+  finish(loadStore(store));
+  return finish(hashKv(store, revision)) ?? 'compacted';
 }
 
 /** The error text without its `etcdserver:` prefix, such as `mvcc: required revision has been compacted`. */

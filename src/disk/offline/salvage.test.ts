@@ -1,4 +1,5 @@
 // Proves: a salvage keeps a key deleted while a committed tombstone can be read, and otherwise says that it may be back.
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,11 +7,12 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { noBytes, text, uint64Bytes, utf8 } from '../../base/bytes.js';
+import { finish } from '../../base/work.js';
 import { KeyValueSchema } from '../../gen/mvccpb/kv_pb.js';
 import { recordAppliedRevision } from '../../member/applying/applied-revision.js';
 import { appliedKey, finishedCompactionKey } from '../../mvcc/buckets.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
-import { StoreLoader } from '../../mvcc/loader.js';
+import { loadStore } from '../../mvcc/loader.js';
 import { encodeRevision } from '../../mvcc/revision-bytes.js';
 import { Store } from '../../mvcc/store.js';
 import { valuesFolderOf } from '../member-folders.js';
@@ -66,7 +68,7 @@ function stage(t: TestContext, fileBytes = 1 << 20) {
       const saved = await salvageValues({ dataDir, scratch: join(dataDir, 'scratch') }, () => hasLog);
       const leases = { has: () => true, attach() {}, detach() {} };
       const store = new Store({ index: new PagedKeyIndex(), values: saved.values, leases });
-      new StoreLoader(store).step(Infinity);
+      finish(loadStore(store));
       while (!store.compactor.idle) store.compactor.step(0);
       const [keys, revisions]: [string[], number[]] = [[], []];
       store.index.scan(noBytes, undefined, 0, (key) => keys.push(text(key)) > 0);

@@ -2,10 +2,12 @@
  * The memory that the replicated state needs. It is counted from the state and not measured on the process, so garbage
  * and requests in flight are never taken for growth, and it falls as soon as a compaction has run.
  */
+
 import { AuthStore } from '../../auth/store.js';
+import { withBudget } from '../../base/work.js';
 import { LeaseStore } from '../../lease/store.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
-import { StoreLoader } from '../../mvcc/loader.js';
+import { loadStore } from '../../mvcc/loader.js';
 import { Store } from '../../mvcc/store.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import type { V2Store } from '../../v2/store.js';
@@ -31,10 +33,10 @@ export function stateFits(values: ValueStore, bytesMax: number): boolean {
   const leases = new LeaseStore(values, 0);
   const store = new Store({ index: new PagedKeyIndex(), values, leases });
   const auth = new AuthStore(values, { revoke() {}, revokeAll() {} });
-  const loader = new StoreLoader(store);
+  const loading = withBudget(sliceRevisions, (budget) => loadStore(store, budget));
   const fits = () => stateBytesOf({ store, leases, auth }) < bytesMax;
   while (fits() && !leases.load(4000));
-  while (fits() && !loader.step(sliceRevisions));
+  while (fits() && !loading.next().done);
   return fits();
 }
 

@@ -1,4 +1,5 @@
 // Proves: a slice of any scan reads a bounded number of bytes, however many dropped revisions lie between the live ones.
+
 import { equal, ok } from 'node:assert/strict';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -7,11 +8,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
+import { withBudget } from '../../base/work.js';
 import { committed, openStoredValues } from '../../disk/values/stored-values.js';
-import { HashKvJob } from '../../mvcc/hash-job.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
-import { StoreLoader } from '../../mvcc/loader.js';
+import { loadStore } from '../../mvcc/loader.js';
 import { Store } from '../../mvcc/store.js';
+import { hashKv } from '../../mvcc/store-hashes.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
 import { beginDump } from './dump.js';
 
@@ -69,11 +71,11 @@ for (const [layout, live, deadBetween, deadBytes] of [
     });
     equal(dumpedBytes, dump.sizeBytes);
     dump.close();
-    const hash = new HashKvJob(store);
-    hash.begin(0);
-    run('the hash', () => hash.step(8 * sliceBytes));
-    const loader = new StoreLoader(new Store({ index: new PagedKeyIndex(), values, leases }));
-    run('the loader', () => loader.step(200));
+    const hash = withBudget(8 * sliceBytes, (budget) => hashKv(store, 0, budget));
+    run('the hash', () => hash.next().done === true);
+    const again = new Store({ index: new PagedKeyIndex(), values, leases });
+    const loading = withBudget(200, (budget) => loadStore(again, budget));
+    run('the loader', () => loading.next().done === true);
     put('changes', 1);
     store.compactor.schedule(store.revision);
     run('the next compaction', () => {

@@ -9,8 +9,10 @@
  * server does not store: empty buckets, the revision of the auth store and the storage version. It also adds the
  * applied position, because the store records that only when it commits.
  */
+
 import { type Bytes, compareBytes, noBytes, text, uint64Bytes, utf8 } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import { Budget, type Work } from '../../base/work.js';
 import {
   appliedKey,
   authRevisionKey,
@@ -24,7 +26,8 @@ import {
   v2TakenKey,
 } from '../../mvcc/buckets.js';
 import { revisionBytes, writeRevision } from '../../mvcc/revision-bytes.js';
-import type { ValueStore, ValuesView, ValueVisitor } from '../../mvcc/value-store.js';
+import { scanRecords, scanValues } from '../../mvcc/sliced-scans.js';
+import type { ValueStore, ValuesView } from '../../mvcc/value-store.js';
 import { type BoltLayout, BoltPlan, BoltWriter, defaultPageBytes } from '../../wire/bolt/bolt-writer.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
 import type { AppliedPosition } from '../applying/applier.js';
@@ -72,11 +75,10 @@ class ValuesDump implements DatabaseDump {
   readonly #view: ValuesView;
   readonly #few: FewRecords;
   readonly #copies: Copies = { lease: new CopiedRecords(), v2: new CopiedRecords() };
-  /** The next record to copy. */
-  #copying = 0;
-  #nextKey = noBytes;
-  readonly #plan = new BoltPlan();
-  #walk: Walk;
+  /** Counts bytes. */
+  readonly #budget = new Budget();
+  /** The plan, and then the walk that writes. */
+  #work = this.#plan();
   #layout: BoltLayout | undefined;
   #writer: BoltWriter | undefined;
   #hasRevisions = true;
@@ -92,7 +94,6 @@ class ValuesDump implements DatabaseDump {
     this.revision = at.revision;
     this.confState = at.confState;
     this.#few = fewRecords(view, at);
-    this.#walk = this.#newWalk(planSink(this.#plan));
   }
 
   get sizeBytes(): number {
@@ -102,19 +103,10 @@ class ValuesDump implements DatabaseDump {
 
   omitRevisions(): void {
     this.#hasRevisions = false;
-    this.#walk = this.#newWalk(planSink(this.#plan));
   }
 
   plan(bytes: number): boolean {
-    if (this.#layout !== undefined) return true;
-    const copying = copiedBuckets[this.#copying];
-    if (copying !== undefined) {
-      this.#copy(copying, bytes);
-      return false;
-    }
-    if (!this.#walk.step(bytes)) return false;
-    this.#layout = this.#plan.end();
-    return true;
+    return this.#layout !== undefined || this.#step(bytes);
   }
 
   next(bytes: number): Bytes | undefined {
@@ -122,7 +114,7 @@ class ValuesDump implements DatabaseDump {
     const writer = this.#writer ?? this.#begin(this.#layout, bytes);
     for (let steps = 0; !this.#whole && writer.readyBytes === 0; steps++) {
       if (steps === stepsPerPieceMax) return noBytes;
-      this.#whole = this.#walk.step(bytes);
+      this.#whole = this.#step(bytes);
       if (this.#whole) writer.end();
     }
     return writer.take();
@@ -138,27 +130,29 @@ class ValuesDump implements DatabaseDump {
     this.#view.close();
   }
 
+  #step(bytes: number): boolean {
+    this.#budget.left = bytes;
+    return this.#work.next().done === true;
+  }
+
+  *#plan(): Work<void> {
+    yield* this.#copyRecords();
+    const plan = new BoltPlan();
+    yield* this.#walk(planSink(plan));
+    this.#layout = plan.end();
+  }
+
   /**
    * Copies records, so that the view of them can be closed. It must not stay open until a slow client has received
    * the whole dump.
    */
-  #copy(bucket: keyof Copies, bytes: number): void {
-    let left = bytes;
-    let next: Bytes | undefined;
-    const copy = (key: Bytes, value: Bytes) => {
-      if (left <= 0) {
-        next = key.slice();
-        return false;
-      }
-      left -= value.length + visitBytes;
-      if (bucket === buckets.lease || compareBytes(key, v2TakenKey) !== 0) this.#copies[bucket].add(key, value);
-      return true;
-    };
-    this.#view.scanRecords(bucket, copy, this.#nextKey);
-    this.#nextKey = next ?? noBytes;
-    if (next !== undefined) return;
-    this.#copying++;
-    if (this.#copying < copiedBuckets.length) return;
+  *#copyRecords(): Work<void> {
+    for (const bucket of copiedBuckets) {
+      yield* scanRecords(this.#view, bucket, this.#budget, (key, value) => {
+        this.#budget.left -= value.length + visitBytes;
+        if (bucket === buckets.lease || compareBytes(key, v2TakenKey) !== 0) this.#copies[bucket].add(key, value);
+      });
+    }
     // A member that finds more entries in the rest of the database got it from one that does not keep the v2 store.
     const { v2 } = this.#copies;
     if (v2.end > 0) v2.add(v2TakenKey, uint64Bytes(this.index));
@@ -166,22 +160,34 @@ class ValuesDump implements DatabaseDump {
     else this.#view.close();
   }
 
-  #newWalk(sink: Sink): Walk {
-    return new Walk(
-      {
-        view: this.#hasRevisions ? this.#view : undefined,
-        few: this.#few,
-        copies: this.#copies,
-        endMain: this.revision + 1,
-      },
-      sink,
-    );
+  /** Visits all entries. */
+  *#walk(sink: Sink): Work<void> {
+    const budget = this.#budget;
+    const visitCopy = (key: Bytes, value: Bytes) => {
+      budget.left -= value.length + visitBytes;
+      sink.record(key, value);
+    };
+    for (const bucket of this.#copies.v2.end === 0 ? etcdBuckets : dumpedBuckets) {
+      sink.begin(utf8(bucket));
+      if (bucket === buckets.lease || bucket === buckets.v2) {
+        const copies = this.#copies[bucket];
+        for (let at = 0; at < copies.end; at = copies.read(at, visitCopy)) if (budget.left <= 0) yield;
+      } else if (bucket !== buckets.key) {
+        for (const [key, value] of this.#few.get(bucket) ?? []) sink.record(key, value);
+      } else if (this.#hasRevisions) {
+        const range = { endMain: this.revision + 1, lengthsOnly: sink.lengthsOnly };
+        yield* scanValues(this.#view, range, budget, (main, sub, tombstone, value, skippedBytes) => {
+          budget.left -= value.length + skippedBytes + visitBytes;
+          sink.revision(main, sub, tombstone, value);
+        });
+      }
+    }
   }
 
   #begin(layout: BoltLayout, bytes: number): BoltWriter {
     const writer = new BoltWriter(layout, Math.max(1, Math.floor(bytes / defaultPageBytes)) * defaultPageBytes);
     this.#writer = writer;
-    this.#walk = this.#newWalk(writerSink(writer));
+    this.#work = this.#walk(writerSink(writer));
     return writer;
   }
 }
@@ -208,75 +214,6 @@ function writerSink(writer: BoltWriter): Sink {
     },
     record: (key, value) => writer.add(key, value),
   };
-}
-
-/** The data that a walk visits. */
-interface Content {
-  readonly view: ValuesView | undefined;
-  readonly few: FewRecords;
-  readonly copies: Copies;
-  readonly endMain: number;
-}
-
-/** Visits all entries, in slices. */
-class Walk {
-  readonly #content: Content;
-  readonly #sink: Sink;
-  #bucketAt = 0;
-  #begun = false;
-  // Where the walk continues in `key` and in a copied bucket.
-  #main = 0;
-  #sub = 0;
-  #copied = 0;
-  #left = 0;
-  #cut = false;
-
-  constructor(content: Content, sink: Sink) {
-    this.#content = content;
-    this.#sink = sink;
-  }
-
-  /** Visits about `bytes` more. Returns true when all entries have been visited. */
-  step(bytes: number): boolean {
-    const { view, few, copies, endMain } = this.#content;
-    this.#left = bytes;
-    for (let bucket = dumpedBuckets[this.#bucketAt]; bucket !== undefined; bucket = dumpedBuckets[this.#bucketAt]) {
-      if (bucket === buckets.v2 && copies.v2.end === 0) return true;
-      if (!this.#begun) this.#sink.begin(utf8(bucket));
-      this.#begun = true;
-      this.#cut = false;
-      if (bucket === buckets.key)
-        view?.scan(this.#main, this.#sub, endMain, this.#visitRevision, this.#sink.lengthsOnly);
-      else if (bucket === buckets.lease || bucket === buckets.v2) this.#visitCopies(copies[bucket]);
-      else for (const [key, value] of few.get(bucket) ?? []) this.#sink.record(key, value);
-      if (this.#cut) return false;
-      this.#begun = false;
-      this.#bucketAt++;
-    }
-    return true;
-  }
-
-  readonly #visitRevision: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
-    if (this.#left <= 0) {
-      this.#main = main;
-      this.#sub = sub;
-      this.#cut = true;
-      return false;
-    }
-    this.#left -= value.length + skippedBytes + visitBytes;
-    this.#sink.revision(main, sub, tombstone, value);
-    return true;
-  };
-
-  #visitCopies(records: CopiedRecords): void {
-    const take = (key: Bytes, value: Bytes) => {
-      this.#left -= value.length + visitBytes;
-      this.#sink.record(key, value);
-    };
-    while (this.#copied < records.end && this.#left > 0) this.#copied = records.read(this.#copied, take);
-    this.#cut = this.#copied < records.end;
-    if (!this.#cut) this.#copied = 0;
-  }
 }
 
 function fewRecords(view: ValuesView, at: DumpPosition): FewRecords {

@@ -13,12 +13,13 @@ import type { AuthStore } from '../../auth/store.js';
 import { check } from '../../base/check.js';
 import type { ServerCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
+import { type Work, withBudget } from '../../base/work.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { LeaseStore } from '../../lease/store.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import type { KeyIndex } from '../../mvcc/key-index.js';
-import { StoreLoader } from '../../mvcc/loader.js';
+import { loadStore } from '../../mvcc/loader.js';
 import type { Store } from '../../mvcc/store.js';
 import type { WatchHub } from '../../mvcc/watch/hub.js';
 import type { V2Store } from '../../v2/store.js';
@@ -63,9 +64,7 @@ export class Restoring {
   readonly #followers: RestoringFollower[] = [];
   #snapshot: Snapshot | undefined;
   #installed: () => void = () => {};
-  #loader: StoreLoader | undefined;
-  #leasesLoaded = false;
-  #v2Loaded = false;
+  #loading: Work<void> | undefined;
   #waiting: (() => void)[] = [];
 
   constructor(parts: RestoringParts) {
@@ -79,7 +78,7 @@ export class Restoring {
 
   /** True if `step` has work to do. */
   get wantsStep(): boolean {
-    return this.#loader !== undefined;
+    return this.#loading !== undefined;
   }
 
   follow(follower: RestoringFollower): void {
@@ -105,49 +104,43 @@ export class Restoring {
     log.info('applying snapshot', this.#fields(snapshot));
     log.info('applied incoming Raft snapshot', { 'snapshot-index': snapshot.metadata.index });
     for (const follower of this.#followers) follower.began();
-    committer.pause(() => world.restore(snapshot.metadata.index, () => this.#load(snapshot)));
+    committer.pause(() => world.restore(snapshot.metadata.index, () => this.#clear(snapshot)));
   }
 
   /** Loads one slice. */
   step(): void {
-    if (this.#loader === undefined || this.#snapshot === undefined) return;
-    // Leases come first: keys are attached to them when the store is loaded, and one may say that there is a v2 store.
-    if (!this.#leasesLoaded) this.#loadLeases();
-    else if (!this.#v2Loaded) this.#v2Loaded = this.#parts.loadV2(sliceRevisions);
-    else if (this.#loader.step(sliceRevisions)) this.#loaded(this.#snapshot);
+    this.#loading?.next();
   }
 
-  #loadLeases(): void {
-    const { leases, log } = this.#parts;
-    this.#leasesLoaded = leases.load(sliceRevisions);
-    if (!this.#leasesLoaded) return;
-    log.info('restored lease store');
-    log.info('restoring mvcc store');
-  }
-
-  #loaded(snapshot: Snapshot): void {
-    const { store } = this.#parts;
-    this.#loader = undefined;
-    this.#parts.log.info('kvstore restored', { 'current-rev': store.revision });
-    this.#parts.log.info('restored mvcc store', { 'consistent-index': snapshot.metadata.index });
-    this.#finish(snapshot);
-  }
-
-  #load({ metadata }: Snapshot): void {
+  #clear(snapshot: Snapshot): void {
     const { store, leases, v2, newIndex, log } = this.#parts;
     log.info('applySnapshot: opened snapshot backend');
     const recorded = readRecordedNumber(store.values, appliedKey);
-    check(recorded <= metadata.index, 'the database of a snapshot is not newer than the snapshot');
+    check(recorded <= snapshot.metadata.index, 'the database of a snapshot is not newer than the snapshot');
     // The old index must be free to go before another is loaded.
     store.reset(newIndex());
     const saved = store.index instanceof PagedKeyIndex ? this.#parts.world.loadIndex?.() : undefined;
     if (saved !== undefined) store.reset(saved.index);
     log.info('restoring lease store');
     leases.clear();
-    this.#leasesLoaded = false;
     v2.clear();
-    this.#v2Loaded = false;
-    this.#loader = new StoreLoader(store, saved?.revision);
+    this.#loading = this.#load(snapshot, saved?.revision);
+  }
+
+  *#load(snapshot: Snapshot, indexed: number | undefined): Work<void> {
+    const { store, leases, loadV2, log } = this.#parts;
+    // Leases come first: keys are attached to them when the store is loaded, and one may say that there is a v2 store.
+    while (!leases.load(sliceRevisions)) yield;
+    log.info('restored lease store');
+    log.info('restoring mvcc store');
+    do yield;
+    while (!loadV2(sliceRevisions));
+    yield;
+    yield* withBudget(sliceRevisions, (budget) => loadStore(store, budget, indexed));
+    this.#loading = undefined;
+    log.info('kvstore restored', { 'current-rev': store.revision });
+    log.info('restored mvcc store', { 'consistent-index': snapshot.metadata.index });
+    this.#finish(snapshot);
   }
 
   #finish(snapshot: Snapshot): void {

@@ -1,12 +1,13 @@
 // Proves: a follower that is too far behind catches up through a snapshot, with everything that depends on the store,
 // even if its process crashes at any point.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
 import { text, utf8 } from '../../base/bytes.js';
 import { endOfKey } from '../../base/range-ends.js';
-import { Budget, finish } from '../../base/work.js';
+import { Budget, finish, withBudget } from '../../base/work.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequestSchema,
@@ -15,7 +16,7 @@ import {
   LeaseGrantRequestSchema,
   PutRequestSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
-import { HashAllJob, HashKvJob } from '../../mvcc/hash-job.js';
+import { hashAll, hashKv } from '../../mvcc/store-hashes.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { confChangeType, messageType } from '../../wire/raftpb/types.js';
 
@@ -262,9 +263,10 @@ test('a waiter for a compaction is notified when the store is complete again', (
 
 test('a hash in progress starts again, and callbacks that wait for the store run when it is complete', () => {
   const { few, away } = withOneAway();
-  const [begun, lost] = [new HashAllJob(away.parts.store), new HashKvJob(away.parts.store)];
-  lost.begin(0);
-  begun.step(1);
+  const { store } = away.parts;
+  const begun = withBudget(1, (budget) => hashAll(store, budget));
+  const lost = withBudget(0, (budget) => hashKv(store, 0, budget));
+  deepEqual([begun.next().done, lost.next().done], [false, false]);
   const seen: number[] = [];
   away.parts.restoring.follow({
     began: () => away.parts.restoring.whenWhole(() => seen.push(away.replica.revision)),
@@ -272,11 +274,8 @@ test('a hash in progress starts again, and callbacks that wait for the store run
   });
   few.heal();
   few.settle();
-  while (!begun.step(1000));
-  const whole = new HashAllJob(away.parts.store);
-  while (!whole.step(1000));
-  equal(begun.hash, whole.hash);
-  ok(lost.lost);
+  equal(finish(begun), finish(hashAll(store)));
+  deepEqual(lost.next(), { done: true, value: undefined });
   equal(seen.length, 2);
   ok((seen[1] as number) > 1, 'followers are notified first');
 });

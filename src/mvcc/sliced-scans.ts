@@ -1,0 +1,73 @@
+/**
+ * Scans of the store that pause when their budget is spent. The store may change during a pause, so each slice is a new
+ * scan from where the last one stopped. A visitor charges the budget for what it is given.
+ */
+import { type Bytes, noBytes } from '../base/bytes.js';
+import type { Budget, Work } from '../base/work.js';
+import type { KeyIndex } from './key-index.js';
+import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from './value-store.js';
+
+export interface ValueRange {
+  readonly main?: number;
+  /** Exclusive. */
+  readonly endMain?: number;
+  /** See `ValuesView.scan`. */
+  readonly lengthsOnly?: boolean | undefined;
+}
+
+export function* scanValues(
+  values: Pick<ValuesView, 'scan'>,
+  { main = 0, endMain = Number.POSITIVE_INFINITY, lengthsOnly }: ValueRange,
+  budget: Pick<Budget, 'left'>,
+  visit: (...row: Parameters<ValueVisitor>) => void,
+): Work<void> {
+  let next: readonly [main: number, sub: number] | undefined = [main, 0];
+  const bounded: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
+    if (budget.left <= 0) next = [main, sub];
+    else visit(main, sub, tombstone, value, skippedBytes);
+    return next === undefined;
+  };
+  while (next !== undefined) {
+    const [fromMain, fromSub] = next;
+    next = undefined;
+    values.scan(fromMain, fromSub, endMain, bounded, lengthsOnly);
+    if (next !== undefined) yield;
+  }
+}
+
+export function* scanRecords(
+  values: Pick<ValueStore, 'scanRecords'>,
+  bucket: string,
+  budget: Budget,
+  visit: (key: Bytes, value: Bytes) => void,
+): Work<void> {
+  let next: Bytes | undefined = noBytes;
+  const bounded: RecordVisitor = (key, value) => {
+    if (budget.left <= 0) next = key.slice();
+    else visit(key, value);
+    return next === undefined;
+  };
+  while (next !== undefined) {
+    const from = next;
+    next = undefined;
+    values.scanRecords(bucket, bounded, from);
+    if (next !== undefined) yield;
+  }
+}
+
+/**
+ * Finds out whether any key was alive at a revision, and looks at `keysMax` keys per slice. Usually the first key is,
+ * but there may be millions that were deleted before or created later.
+ */
+export function* isAnyAlive(index: KeyIndex, revision: number, keysMax: number): Work<boolean> {
+  if (revision <= 0) return false;
+  let found = false;
+  const meet = () => {
+    found = true;
+    return false;
+  };
+  for (let from: Bytes | undefined = noBytes; ; yield) {
+    from = index.scan(from, undefined, revision, meet, keysMax);
+    if (from === undefined) return found;
+  }
+}

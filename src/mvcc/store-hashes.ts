@@ -1,0 +1,101 @@
+/**
+ * Hashes of the stored data, computed in slices, for comparing members.
+ *
+ * `HashKV(revision)` covers all history between the compacted revision and `revision`, plus those older revisions that
+ * are still current at `revision`. Members therefore agree even when their compactions have progressed differently.
+ *
+ * etcd first collects the revisions to keep in a map (its `Keep`). Here the index is asked for each key instead.
+ */
+
+import { type Bytes, equalBytes, utf8 } from '../base/bytes.js';
+import { crc32c } from '../base/crc32c.js';
+import { Budget, unlessLost, type Work } from '../base/work.js';
+import { KeyValue } from '../wire/messages/key-value.js';
+import { appliedKey, buckets, etcdBuckets, storageVersionKey, termKey } from './buckets.js';
+import type { KvHash } from './compaction-hashes.js';
+import { KeyState } from './key-index.js';
+import { KvHasher } from './kv-hasher.js';
+import { Pin } from './pins.js';
+import { revisionBytes, writeRevision } from './revision-bytes.js';
+import { isAnyAlive, scanRecords, scanValues } from './sliced-scans.js';
+import type { RevisionRefusal, Store } from './store.js';
+
+/** The budgets here count bytes. This is the cost of one visit, in addition to the value itself: the lookup and the walk. */
+const visitBytes = 1000;
+
+/**
+ * Hashes the history up to `wanted`; 0 means the newest revision. A negative one hashes nothing, as in etcd. Returns
+ * undefined if a compaction did not wait any longer, and the caller has to start again.
+ */
+export function* hashKv(
+  store: Store,
+  wanted: number,
+  budget = new Budget(),
+): Work<KvHash | RevisionRefusal | undefined> {
+  const known = store.hashes.at(wanted) ?? store.refusalOf(wanted);
+  if (known !== undefined) return known;
+  // Later revisions must not be compacted away while they are hashed. A compaction to this one itself may continue.
+  const pin = new Pin(store.compactedRevision);
+  store.pins.add(pin);
+  try {
+    return yield* unlessLost(() => pin.isLost, hashHistory(store, wanted || store.revision, budget));
+  } finally {
+    store.pins.remove(pin);
+  }
+}
+
+function* hashHistory(store: Store, revision: number, budget: Budget): Work<KvHash> {
+  const { compactedRevision, index, values } = store;
+  const kv = new KeyValue();
+  const state = new KeyState();
+  const isAlive = (main: number, sub: number, value: Bytes) => {
+    kv.decode(value, 0, value.length);
+    return index.findAt(kv.key, revision, state) && state.main === main && state.sub === sub;
+  };
+  const anyAlive = yield* isAnyAlive(index, revision, Math.ceil(budget.left / visitBytes));
+  const hasher = new KvHasher(values.checksum);
+  hasher.begin(compactedRevision, revision, anyAlive);
+  yield* scanValues(values, { endMain: revision + 1 }, budget, (main, sub, tombstone, value, skippedBytes) => {
+    budget.left -= value.length + skippedBytes + visitBytes;
+    // When no key is alive, etcd skips nothing, because it takes its empty set of revisions to keep for a missing one.
+    if (main > compactedRevision || !anyAlive || (!tombstone && isAlive(main, sub, value)))
+      hasher.add(main, sub, tombstone, value);
+  });
+  return hasher.end();
+}
+
+/** Records that may legitimately differ between members, so they are left out. */
+const ownToMember = [appliedKey, termKey, storageVersionKey];
+
+/**
+ * `Hash`: everything that is stored, at any revision. Writes during the hash may or may not be included, as in etcd.
+ */
+export function* hashAll(store: Store, budget = new Budget()): Work<number> {
+  for (;;) {
+    const { resets } = store;
+    const sum = yield* unlessLost(() => store.resets !== resets, hashBuckets(store, budget));
+    if (sum !== undefined) return sum;
+  }
+}
+
+function* hashBuckets({ values }: Store, budget: Budget): Work<number> {
+  const revision = new Uint8Array(revisionBytes + 1);
+  let sum = 0;
+  for (const name of etcdBuckets) {
+    sum = crc32c(utf8(name), 0, name.length, sum);
+    if (name === buckets.key) {
+      yield* scanValues(values, {}, budget, (main, sub, tombstone, value, skippedBytes) => {
+        budget.left -= value.length + skippedBytes + visitBytes;
+        const length = writeRevision(revision, 0, main, sub, tombstone);
+        sum = crc32c(value, 0, value.length, crc32c(revision, 0, length, sum));
+      });
+    } else {
+      yield* scanRecords(values, name, budget, (key, value) => {
+        budget.left -= value.length + visitBytes;
+        if (name === buckets.meta && ownToMember.some((own) => equalBytes(own, key))) return;
+        sum = crc32c(value, 0, value.length, crc32c(key, 0, key.length, sum));
+      });
+    }
+  }
+  return sum;
+}

@@ -74,8 +74,7 @@ export class LogReader {
   }
 
   #readRecord(records: SegmentRecords, applied: Applied): void {
-    records.next();
-    const { type, bytes, start, end } = records;
+    const { type, bytes, dataStart: start, dataEnd: end } = records.next();
     if (type === recordType.entry) {
       const entry = decodeEntry(bytes, start, end);
       if (typeof entry === 'number') throw new LogGap('the log contains an unreadable entry');

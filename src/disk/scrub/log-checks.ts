@@ -2,9 +2,10 @@
  * Checks the log segments and the `.snap` files. Segments are read in slices. The active one is checked only up to its
  * length when the check began.
  */
+
 import { join } from 'node:path';
-import type { Bytes } from '../../base/bytes.js';
-import { frameBytesAt, lastWritten, SegmentReader } from '../../wire/wal/segment-reader.js';
+import { SegmentChunks } from '../../wire/wal/segment-chunks.js';
+import { lastWritten, SegmentReader } from '../../wire/wal/segment-reader.js';
 import { decodeSnapFile } from '../../wire/wal/snap-file.js';
 import type { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
@@ -24,7 +25,7 @@ export function* segmentChecks(directory: string, log: WrittenLog, io = nodeIo):
       const isLast = segment === log.segments.at(-1);
       const reader = new SegmentReader(checksum, sums.get(segment.sequence - 1));
       const end = isLast ? log.writtenTo : fileBytesOf(io, path);
-      const fault = await new SegmentScan(reader, read, { end, mayEndEarly: !isLast }).run();
+      const fault = await segmentFault(reader, read, { end, mayEndEarly: !isLast });
       if (fault === undefined && !isLast) sums.set(segment.sequence, reader.sum);
       return fault;
     };
@@ -38,62 +39,38 @@ interface Extent {
   readonly mayEndEarly: boolean;
 }
 
-class SegmentScan {
-  readonly #sequence = new Sequence();
-  /** The start of the next frame in the file. */
-  #offset = 0;
-
-  constructor(
-    private readonly reader: SegmentReader,
-    private readonly read: ReadFile,
-    private readonly extent: Extent,
-  ) {}
-
-  async run(): Promise<string | undefined> {
-    const fault = await this.#frames();
-    return fault && `at byte ${this.#offset}: ${fault}`;
-  }
-
-  async #frames(): Promise<string | undefined> {
-    const { end } = this.extent;
-    if (end === 0) return 'the file is empty';
-    for (let wanted = sliceBytes; this.#offset < end; ) {
-      const length = Math.min(wanted, end - this.#offset);
-      const bytes = await this.read(this.#offset, length);
-      if (bytes.length < length) return 'the file is truncated';
-      const first = frameBytesAt(bytes, 0);
-      if (first === 0) return this.#zeroes();
-      if (this.#offset + first > end) return 'a record is longer than the rest of the file';
-      wanted = Math.max(sliceBytes, first > length ? first : 0);
-      const fault = this.#wholeFrames(bytes);
-      if (fault !== undefined) return fault;
+async function segmentFault(reader: SegmentReader, read: ReadFile, extent: Extent): Promise<string | undefined> {
+  const { end } = extent;
+  const sequence = new Sequence();
+  const chunks = new SegmentChunks(reader);
+  const at = (fault: string, offset = chunks.offset) => `at byte ${offset}: ${fault}`;
+  if (end === 0) return at('the file is empty');
+  while (chunks.offset < end) {
+    if (chunks.offset + chunks.frameBytes > end) return at('a record is longer than the rest of the file');
+    const length = Math.min(Math.max(sliceBytes, chunks.frameBytes), end - chunks.offset);
+    const bytes = await read(chunks.offset, length);
+    if (bytes.length < length) return at('the file is truncated');
+    chunks.feed(bytes);
+    let step = chunks.next();
+    for (; step === 'record'; step = chunks.next()) {
+      const fault = recordFault(reader, sequence);
+      if (fault !== undefined) return at(fault, chunks.recordOffset);
     }
-    return undefined;
+    if (step === 'unreadable')
+      return at(reader.end?.kind === 'damaged' ? reader.end.what : 'the record cannot be read');
+    if (step === 'end')
+      return (await isUnusedRest(read, chunks.offset, extent)) ? undefined : at('found zeroes instead of a record');
   }
+  return undefined;
+}
 
-  #wholeFrames(bytes: Bytes): string | undefined {
-    const { reader } = this;
-    reader.open(bytes, bytes.length, false);
-    for (;;) {
-      const frameBytes = frameBytesAt(bytes, reader.offset);
-      if (frameBytes === 0 || reader.offset + frameBytes > bytes.length) return undefined;
-      if (!reader.next()) return reader.end?.kind === 'damaged' ? reader.end.what : 'the record cannot be read';
-      const fault = recordFault(reader, this.#sequence);
-      if (fault !== undefined) return fault;
-      this.#offset += frameBytes;
-    }
+async function isUnusedRest(read: ReadFile, offset: number, { end, mayEndEarly }: Extent): Promise<boolean> {
+  if (!mayEndEarly || offset === 0) return false;
+  for (let at = offset; at < end; at += sliceBytes) {
+    const bytes = await read(at, sliceBytes);
+    if (lastWritten(bytes, 0, bytes.length) > 0) return false;
   }
-
-  async #zeroes(): Promise<string | undefined> {
-    const { end, mayEndEarly } = this.extent;
-    const fault = 'found zeroes instead of a record';
-    if (!mayEndEarly || this.#offset === 0) return fault;
-    for (let at = this.#offset; at < end; at += sliceBytes) {
-      const bytes = await this.read(at, sliceBytes);
-      if (lastWritten(bytes, 0, bytes.length) > 0) return fault;
-    }
-    return undefined;
-  }
+  return true;
 }
 
 export function* snapChecks(folder: string, io = nodeIo): Generator<FileCheck> {

@@ -4,12 +4,14 @@
  * The log also holds entries that were replaced later. The caller knows the term of each committed entry, and two
  * entries with the same index and term are the same (thesis 3.5), so all others are skipped.
  */
+
 import type { Bytes } from '../../base/bytes.js';
 import { decodeEntry } from '../raftpb/codec.js';
 import type { Entry } from '../raftpb/types.js';
 import type { Segment } from './directory.js';
 import { type Checksum, recordType } from './format.js';
-import { frameBytesAt, SegmentReader } from './segment-reader.js';
+import { SegmentChunks } from './segment-chunks.js';
+import { SegmentReader } from './segment-reader.js';
 
 export interface LogFiles {
   readonly checksum: Checksum;
@@ -30,16 +32,13 @@ export class EntryReader {
   /** The index of the next entry to return. */
   next: number;
   readonly #options: EntryReaderOptions;
-  readonly #records: SegmentReader;
+  readonly #chunks: SegmentChunks;
   #sequence: number | undefined;
-  #offset = 0;
-  /** The size of the frame at `#offset`, if the last chunk ended inside it. */
-  #frameBytes = 0;
 
   constructor(first: number, options: EntryReaderOptions) {
     this.next = first;
     this.#options = options;
-    this.#records = new SegmentReader(options.files.checksum);
+    this.#chunks = new SegmentChunks(new SegmentReader(options.files.checksum));
     this.#sequence = options.files.segments().findLast(({ firstIndex }) => firstIndex <= first)?.sequence;
   }
 
@@ -51,23 +50,24 @@ export class EntryReader {
     const { files, chunkBytes } = this.#options;
     const segment = files.segments().find(({ sequence }) => sequence === this.#sequence);
     if (segment === undefined) return done(`no segment has entry ${this.next}`);
-    files.read(segment, this.#offset, Math.max(chunkBytes, this.#frameBytes), (chunk) => {
+    const { offset, frameBytes } = this.#chunks;
+    files.read(segment, offset, Math.max(chunkBytes, frameBytes), (chunk) => {
       if (typeof chunk === 'string') return done(chunk);
-      done(this.#parse(chunk, segment, last) ?? `${segment.name} is damaged after byte ${this.#offset}`);
+      done(this.#parse(chunk, segment, last) ?? `${segment.name} is damaged after byte ${offset}`);
     });
   }
 
   #parse(chunk: Bytes, segment: Segment, last: number): Entry[] | undefined {
-    if (chunk.length < this.#frameBytes) return undefined;
-    const records = this.#records;
+    const chunks = this.#chunks;
+    if (chunk.length < chunks.frameBytes) return undefined;
+    const records = chunks.reader;
     const entries: Entry[] = [];
-    records.open(chunk, chunk.length, false);
-    this.#frameBytes = 0;
+    chunks.feed(chunk);
     while (this.next <= last) {
-      const frameBytes = frameBytesAt(chunk, records.offset);
-      if (records.offset + frameBytes > chunk.length) this.#frameBytes = frameBytes;
-      if (frameBytes === 0 || this.#frameBytes > 0) break;
-      if (!records.next()) return undefined;
+      const step = chunks.next();
+      if (step === 'unreadable') return undefined;
+      if (step === 'end') [this.#sequence, chunks.offset] = [segment.sequence + 1, 0];
+      if (step !== 'record') break;
       if (records.type !== recordType.entry) continue;
       const entry = decodeEntry(chunk, records.dataStart, records.dataEnd);
       if (typeof entry === 'number') return undefined;
@@ -75,9 +75,6 @@ export class EntryReader {
       entries.push(entry);
       this.next++;
     }
-    const hasEnded = records.offset === 0 && this.#frameBytes === 0;
-    if (hasEnded) this.#sequence = segment.sequence + 1;
-    this.#offset = hasEnded ? 0 : this.#offset + records.offset;
     return entries;
   }
 }

@@ -1,7 +1,9 @@
 /** Reads segments through a small buffer, because a whole segment takes a quarter of a small member's memory. */
+
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { Disk, DiskFile } from './disk.js';
-import { frameBytesAt, lastWritten, type SegmentReader } from './segment-reader.js';
+import { type ChunkStep, SegmentChunks } from './segment-chunks.js';
+import { lastWritten, type SegmentReader } from './segment-reader.js';
 
 type Source = Pick<Disk, 'read' | 'readInto'>;
 
@@ -23,19 +25,13 @@ export class SegmentWindow {
    */
   *records(path: string, reader: SegmentReader, isLast: boolean): Generator<number, void> {
     reader.open(noBytes, 0, isLast);
-    let offset = 0;
-    for (let wanted = this.#windowBytes; reader.end === undefined; ) {
-      const bytes = this.#read(path, offset, wanted);
-      let frameBytes = frameBytesAt(bytes, 0);
-      if (frameBytes === 0 || offset + frameBytes > this.#fileBytes) break;
-      reader.moveTo(bytes, 0);
-      wanted = Math.max(this.#windowBytes, frameBytes);
-      while (frameBytes > 0 && reader.offset + frameBytes <= bytes.length && reader.next()) {
-        yield offset;
-        offset += frameBytes;
-        frameBytes = frameBytesAt(bytes, reader.offset);
-      }
-    }
+    const chunks = new SegmentChunks(reader);
+    let step: ChunkStep;
+    do {
+      chunks.feed(this.#read(path, chunks.offset, Math.max(this.#windowBytes, chunks.frameBytes)));
+      for (step = chunks.next(); step === 'record'; step = chunks.next()) yield chunks.recordOffset;
+    } while (step === 'more' && chunks.offset + chunks.frameBytes <= this.#fileBytes);
+    let { offset } = chunks;
     // Telling a torn write from damage takes all that follows.
     reader.moveTo(this.#restOf(path, offset), offset);
     for (; reader.next(); offset = reader.offset) yield offset;

@@ -5,6 +5,7 @@
  */
 
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import type { Slices } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
 import { type ApiError, errors } from '../../wire/errors.js';
 import { type Call, type CallObserver, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
@@ -187,16 +188,16 @@ export class GatewayCall implements Call {
       next.value.out.reset();
       if (count < partsMax || next.value.done || this.method.isLongLived !== true || taskQueue === undefined) continue;
       this.#backlog.push(() => this.#measureLine(parts, line, lineBytes, measuredPartsMax));
-      return taskQueue.wake({ usage: this.usage, step: () => this.#measureOn() });
+      return void taskQueue.start(this.#measureOn(), this.usage);
     }
     this.queuedBytes = this.#answerBytes;
     this.#exchange.beginChunk(lineBytes);
     this.#writeLine(this.#lineOf(parts));
   }
 
-  #measureOn(): number {
+  *#measureOn(): Slices {
+    yield;
     if (!this.ended) this.drained();
-    return Number.POSITIVE_INFINITY;
   }
 
   /** Yields whenever there is more of the line to take. */

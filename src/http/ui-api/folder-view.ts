@@ -35,8 +35,8 @@ export function folderView(parts: KeyViewParts, asked: Query, answer: (found: Ke
   const refused = fault() ?? (compiled?.ok === false ? `invalid pattern: ${compiled.fault}` : undefined);
   if (refused !== undefined) answer({ fault: refused });
   else if (compiled?.ok)
-    taskQueue.wake(
-      new KeySearch(parts, folder, compiled.pattern, (page) =>
+    taskQueue.start(
+      new KeySearch(parts, folder, compiled.pattern).slices((page) =>
         page === undefined ? answer({ fault: 'the pattern took too long to match' }) : found(page, undefined),
       ),
     );

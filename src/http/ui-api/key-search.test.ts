@@ -1,4 +1,5 @@
 // Proves: a search finds the same keys as a plain list, for its reader, at any revision and in any slices.
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { allKeys } from '../../auth/key-range.js';
@@ -6,9 +7,11 @@ import { KeyRanges } from '../../auth/key-ranges.js';
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { Random } from '../../base/random.js';
+import { type Task, TaskQueue } from '../../base/task-queue.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
-import { KeySearch } from './key-search.js';
-import type { TreePage } from './key-tree.js';
+import { KeySearch, type SearchParts } from './key-search.js';
+import type { Folder, TreePage } from './key-tree.js';
+import type { Pattern } from './pattern/pattern.js';
 import { patternOf } from './pattern/pattern.js';
 
 function memberWith(count: number) {
@@ -24,6 +27,15 @@ function patternFor(source: string) {
   const found = patternOf(source);
   if (!found.ok) throw new Error(found.fault);
   return found.pattern;
+}
+
+function startSearch(
+  parts: SearchParts,
+  folder: Folder,
+  pattern: Pattern,
+  done: (page: TreePage | undefined) => void,
+): Task {
+  return new TaskQueue().start(new KeySearch(parts, folder, pattern).slices(done));
 }
 
 test('all pages of a search are what a plain list says', () => {
@@ -48,7 +60,7 @@ test('all pages of a search are what a plain list says', () => {
       let nowMs = 0;
       const parts = { store, readable, nowMs: () => nowMs++ };
       const folder = { prefix: noBytes, from, limit: 1 + random.below(9), revision };
-      const search = new KeySearch(parts, folder, patternFor(source), (answer) => {
+      const search = startSearch(parts, folder, patternFor(source), (answer) => {
         page = answer;
       });
       while (page === undefined) search.step(nowMs);
@@ -65,10 +77,10 @@ test('a search answers after a second, and the next one goes on', () => {
   let nowMs = 0;
   const parts = { store, readable: [allKeys], nowMs: () => nowMs };
   const folder = { prefix: noBytes, from: noBytes, limit: 9, revision: 0 };
-  const search = new KeySearch(parts, folder, patternFor('none'), (answer) => page.push(answer));
+  const search = startSearch(parts, folder, patternFor('none'), (answer) => page.push(answer));
   // Other work takes all the time.
   const busy = { ...parts, nowMs: () => nowMs + 5 };
-  const late = new KeySearch(busy, folder, patternFor('none'), (answer) => page.push(answer));
+  const late = startSearch(busy, folder, patternFor('none'), (answer) => page.push(answer));
   for (; page.length === 0; nowMs += 100) equal(late.step(nowMs), nowMs < 1000 ? 0 : Number.POSITIVE_INFINITY);
   equal(page[0]?.next?.length, 0);
   search.step(nowMs);
@@ -88,7 +100,7 @@ test('a pattern that always needs new states holds up nobody, and is refused for
   let asked = 0;
   const parts = { store, readable: [allKeys], nowMs: () => 5 * (asked++ % 2) };
   const folder = { prefix: noBytes, from: noBytes, limit: 9, revision: 0 };
-  const search = new KeySearch(parts, folder, patternFor('(a|b)*a[ab]{450}c'), (page) => pages.push(page));
+  const search = startSearch(parts, folder, patternFor('(a|b)*a[ab]{450}c'), (page) => pages.push(page));
   let steps = 0;
   for (; pages.length === 0; steps++) search.step(0);
   deepEqual(pages, [undefined]);
@@ -101,7 +113,7 @@ test('long keys make short pages, and the next one begins at a short key', () =>
   few.settle();
   let page: TreePage | undefined;
   const folder = { prefix: noBytes, from: noBytes, limit: 1000, revision: 0 };
-  const search = new KeySearch({ store, readable: [allKeys], nowMs: () => 0 }, folder, patternFor('x'), (found) => {
+  const search = startSearch({ store, readable: [allKeys], nowMs: () => 0 }, folder, patternFor('x'), (found) => {
     page = found;
   });
   while (search.step(0) === 0);

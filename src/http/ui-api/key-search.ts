@@ -5,7 +5,7 @@
 import type { KeyRange } from '../../auth/key-range.js';
 import type { Bytes } from '../../base/bytes.js';
 import { endOfKey, endOfPrefix } from '../../base/range-ends.js';
-import type { BackgroundTask } from '../../base/task-queue.js';
+import type { Slices } from '../../base/task-queue.js';
 import type { Store } from '../../mvcc/store.js';
 import {
   entryOf,
@@ -34,15 +34,11 @@ export interface SearchParts {
   nowMs(): number;
 }
 
-export class KeySearch implements BackgroundTask {
+export class KeySearch {
   readonly #parts: SearchParts;
   readonly #folder: Folder;
   readonly #pattern: Pattern;
-  readonly #done: (page: TreePage | undefined) => void;
   readonly #entries: KeyEntry[] = [];
-  /** Where the next slice begins; undefined at the end. */
-  #at: Bytes | undefined;
-  #sinceMs = -1;
   /** How many budgets the current key has used up. */
   #looks = 0;
   #hasReadKey = false;
@@ -50,26 +46,25 @@ export class KeySearch implements BackgroundTask {
   /** True if a matching key did not fit in the page. */
   #isCut = false;
 
-  /** `done` receives undefined if the pattern took too long to match. */
-  constructor(parts: SearchParts, folder: Folder, pattern: Pattern, done: (page: TreePage | undefined) => void) {
+  constructor(parts: SearchParts, folder: Folder, pattern: Pattern) {
     this.#parts = parts;
     this.#folder = folder;
     this.#pattern = pattern;
-    this.#done = done;
-    this.#at = laterOf(folder.prefix, folder.from);
   }
 
-  step(nowMs: number): number {
-    if (this.#sinceMs < 0) this.#sinceMs = nowMs;
-    const isFull = () => this.#isCut || this.#entries.length >= this.#folder.limit;
-    const isStuck = () => this.#looks > looksMax;
-    while (this.#at !== undefined && !isFull() && !isStuck() && this.#parts.nowMs() - nowMs < sliceMs)
-      this.#at = this.#look(this.#at);
-    // The next page restarts at the unfinished key, so finish at least one key to guarantee progress.
-    const isLate = nowMs - this.#sinceMs >= answerMs && (this.#hasReadKey || this.#looks === 0);
-    if (this.#at !== undefined && !isFull() && !isStuck() && !isLate) return 0;
-    this.#done(isStuck() ? undefined : { entries: this.#entries, next: this.#at });
-    return Number.POSITIVE_INFINITY;
+  /** `done` receives undefined if the pattern took too long to match. */
+  *slices(done: (page: TreePage | undefined) => void): Slices {
+    const { prefix, from, limit } = this.#folder;
+    const isOver = () => this.#isCut || this.#entries.length >= limit || this.#looks > looksMax;
+    let at: Bytes | undefined = laterOf(prefix, from);
+    const sinceMs = yield;
+    for (let nowMs = sinceMs; ; nowMs = yield) {
+      while (at !== undefined && !isOver() && this.#parts.nowMs() - nowMs < sliceMs) at = this.#look(at);
+      // The next page restarts at the unfinished key, so finish at least one key to guarantee progress.
+      const isLate = nowMs - sinceMs >= answerMs && (this.#hasReadKey || this.#looks === 0);
+      if (at === undefined || isOver() || isLate) break;
+    }
+    done(this.#looks > looksMax ? undefined : { entries: this.#entries, next: at });
   }
 
   /** Searches a few keys, starting at `from`. Returns the key to continue from. */

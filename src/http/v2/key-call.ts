@@ -7,6 +7,7 @@ import { Caller, thisMember } from '../../auth/caller.js';
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import { jsonText } from '../../base/json.js';
 import { Slab } from '../../base/slab.js';
+import type { Task } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
 import { type Answer, isFault } from '../../v2/store.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
@@ -15,7 +16,7 @@ import { type Exchange, WholeBody } from '../exchange.js';
 import type { HttpResponse } from '../message.js';
 import { type KeyRequest, requestFault } from './key-request.js';
 import type { Keys } from './keys.js';
-import { LargeListing, nodesPerSlice } from './large-listing.js';
+import { nodesPerSlice, sendLargeListing } from './large-listing.js';
 import { faultResponse } from './responses.js';
 import { failure, type Write } from './writes.js';
 
@@ -29,7 +30,7 @@ export class KeyCall extends WholeBody implements Write {
   #asked: KeyRequest | undefined;
   #beganMs = 0;
   #usage: Usage | undefined;
-  #rest: LargeListing | undefined;
+  #rest: Task | undefined;
   caller: Caller = thisMember;
   request: V2Request = plainV2Request;
 
@@ -101,7 +102,7 @@ export class KeyCall extends WholeBody implements Write {
     if (exchange.ended) return this.#ended(200);
     exchange.begin(200, this.#keys.headers());
     exchange.write(body.slice());
-    this.#rest = new LargeListing(exchange, listing, {
+    this.#rest = sendLargeListing(exchange, listing, {
       listings: v2.listings,
       taskQueue,
       usage: this.#usage,

@@ -1,6 +1,6 @@
 /** A listing that takes several turns. It is written piece by piece, as fast as its client reads. */
 
-import type { BackgroundTask, TaskQueue } from '../../base/task-queue.js';
+import type { Slices, Task, TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
 import type { Listing } from '../../v2/listing.js';
 import { keptBytesHigh, type Listings, type OpenListing } from '../../v2/listings.js';
@@ -21,66 +21,45 @@ interface LargeListingParts {
   ended(): void;
 }
 
-export class LargeListing implements BackgroundTask, OpenListing {
-  readonly usage: Usage | undefined;
-  readonly index: number;
-  readonly path: string;
-  readonly #exchange: Exchange;
-  readonly #listing: Listing;
-  readonly #parts: LargeListingParts;
-  /** Since when the client has had no room; undefined while it has some. */
-  #waitingSinceMs: number | undefined;
-  #hasEnded = false;
-
-  /** Sends the rest of a listing that has begun in this turn. */
-  constructor(exchange: Exchange, listing: Listing, parts: LargeListingParts) {
-    this.index = listing.index;
-    this.path = listing.path;
-    this.#exchange = exchange;
-    this.#listing = listing;
-    this.#parts = parts;
-    this.usage = parts.usage;
-    parts.listings.open(this);
-    this.wake();
-  }
-
-  /** The client has read something. */
-  wake(): void {
-    if (!this.#hasEnded) this.#parts.taskQueue.wake(this);
-  }
-
-  step(nowMs: number): number {
-    const exchange = this.#exchange;
-    if (exchange.ended) this.#end();
-    else if (!this.#parts.isAllowed()) this.cutOff();
-    else if (exchange.writable) this.#write();
-    else {
-      this.#waitingSinceMs ??= nowMs;
-      const isStalled = nowMs - this.#waitingSinceMs >= stalledMs;
-      if (!isStalled || this.#parts.listings.keptBytes <= keptBytesHigh) return stalledMs;
-      this.cutOff();
-    }
-    return this.#hasEnded ? Number.POSITIVE_INFINITY : 0;
-  }
-
+/** Sends the rest of a listing that has begun in this turn. The caller wakes the task when the client has read something. */
+export function sendLargeListing(exchange: Exchange, listing: Listing, parts: LargeListingParts): Task {
+  const { listings, taskQueue, usage } = parts;
   /** The client sees that the response is incomplete. */
-  cutOff(): void {
-    this.#end();
-    if (!this.#exchange.ended) this.#exchange.abort();
+  const abort = () => {
+    if (!exchange.ended) exchange.abort();
+  };
+  const open: OpenListing = {
+    index: listing.index,
+    path: listing.path,
+    cutOff() {
+      task.cancel();
+      abort();
+    },
+  };
+  function* slices(): Slices {
+    listings.open(open);
+    try {
+      yield* writePieces(exchange, listing, parts);
+    } finally {
+      listings.close(open);
+      parts.ended();
+    }
+    if (listing.isWhole) exchange.end();
+    else abort();
   }
+  const task = taskQueue.start(slices(), usage);
+  return task;
+}
 
-  #write(): void {
-    this.#waitingSinceMs = undefined;
-    this.#exchange.write(this.#listing.take(nodesPerSlice).slice());
-    if (!this.#listing.isWhole) return;
-    this.#end();
-    this.#exchange.end();
-  }
-
-  #end(): void {
-    this.#hasEnded = true;
-    this.#parts.taskQueue.remove(this);
-    this.#parts.listings.close(this);
-    this.#parts.ended();
+/** Ends early if the client has left or lost its permission, or if it has stalled while memory is short. */
+function* writePieces(exchange: Exchange, listing: Listing, { listings, isAllowed }: LargeListingParts): Slices {
+  /** Since when the client has had no room; undefined while it has some. */
+  let waitingSinceMs: number | undefined;
+  while (!listing.isWhole) {
+    const nowMs = yield waitingSinceMs === undefined ? 0 : stalledMs;
+    if (exchange.ended || !isAllowed()) return;
+    waitingSinceMs = exchange.writable ? undefined : (waitingSinceMs ?? nowMs);
+    if (waitingSinceMs === undefined) exchange.write(listing.take(nodesPerSlice).slice());
+    else if (nowMs - waitingSinceMs >= stalledMs && listings.keptBytes > keptBytesHigh) return;
   }
 }

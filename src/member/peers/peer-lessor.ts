@@ -9,7 +9,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, text } from '../../base/bytes.js';
 import { type LeaseId, type MemberId, noMember } from '../../base/ids.js';
-import type { BackgroundTask, TaskQueue } from '../../base/task-queue.js';
+import { type Slices, type Task, type TaskQueue, untilWoken } from '../../base/task-queue.js';
 import {
   LeaseKeepAliveRequestSchema,
   LeaseKeepAliveResponseSchema,
@@ -62,7 +62,7 @@ abstract class LeaderRequest {
 
   abstract askHere(lessor: LeaderLessor): void;
   /** Delivers the answer. Returns false if the body does not answer this question. */
-  abstract take(body: Bytes): boolean;
+  abstract deliver(body: Bytes): boolean;
   abstract noSuchLease(): void;
   abstract failed(error: ErrorName): void;
 }
@@ -88,7 +88,7 @@ class Renewal extends LeaderRequest {
     lessor.renew(this.id, this.waiter);
   }
 
-  take(body: Bytes): boolean {
+  deliver(body: Bytes): boolean {
     const decoded = decodeGenerated(LeaseKeepAliveResponseSchema, body, 0, body.length);
     if (!decoded.ok || decoded.message.ID !== this.id) return false;
     this.waiter.renewed(Number(decoded.message.TTL));
@@ -123,7 +123,7 @@ class TimeToLiveRequest extends LeaderRequest {
     lessor.timeToLive(this.id, this.withKeys, this.waiter);
   }
 
-  take(body: Bytes): boolean {
+  deliver(body: Bytes): boolean {
     const answer = readInternalTimeToLive(body);
     if (answer?.id !== this.id) return false;
     const { ttlSeconds, grantedSeconds, keys } = answer;
@@ -146,8 +146,9 @@ interface Attempt {
   readonly questions: readonly LeaderRequest[];
 }
 
-export class PeerLessor implements LeaderLessor, BackgroundTask {
+export class PeerLessor implements LeaderLessor {
   readonly #parts: PeerLessorParts;
+  readonly #retries: Task;
   #own: LeaderLessor | undefined;
   /** Questions that pause before their next attempt. */
   #waiting: LeaderRequest[] = [];
@@ -163,6 +164,7 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
 
   constructor(parts: PeerLessorParts) {
     this.#parts = parts;
+    this.#retries = parts.taskQueue.start(this.#retry());
   }
 
   /** Sets the lessor that answers the questions if this member becomes the leader. */
@@ -194,16 +196,16 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
   }
 
   /** Retries the questions whose pause is over. */
-  step(nowMs: number): number {
-    const due = this.#waiting.filter(({ askAtMs }) => askAtMs <= nowMs);
-    this.#waiting = this.#waiting.filter(({ askAtMs }) => askAtMs > nowMs);
-    this.#askAll(due);
-    this.#expireQueued(nowMs);
-    let restMs = Number.POSITIVE_INFINITY;
-    for (const { askAtMs } of this.#waiting) restMs = Math.min(restMs, askAtMs - nowMs);
-    const [oldest] = this.#queued;
-    if (oldest !== undefined) restMs = Math.min(restMs, oldest.untilMs - nowMs);
-    return restMs;
+  *#retry(): Slices {
+    for (let restMs = untilWoken; ; ) {
+      const nowMs: number = yield restMs;
+      const due = this.#waiting.filter(({ askAtMs }) => askAtMs <= nowMs);
+      this.#waiting = this.#waiting.filter(({ askAtMs }) => askAtMs > nowMs);
+      this.#askAll(due);
+      this.#expireQueued(nowMs);
+      restMs = (this.#queued[0]?.untilMs ?? untilWoken) - nowMs;
+      for (const { askAtMs } of this.#waiting) restMs = Math.min(restMs, askAtMs - nowMs);
+    }
   }
 
   #untilMs(): number {
@@ -225,7 +227,7 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
     this.#post(this.#asking, [question], question, (answer) => {
       this.#askQueued();
       if (answer?.status === notFound && text(answer.body).trim() === leaseNotFound) question.noSuchLease();
-      else if (answer?.status !== ok || !question.take(answer.body)) this.#askLater(question);
+      else if (answer?.status !== ok || !question.deliver(answer.body)) this.#askLater(question);
     });
   }
 
@@ -284,7 +286,7 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
 
   #queue(question: LeaderRequest): void {
     this.#queued.push(question);
-    if (this.#queued.length === 1) this.#parts.taskQueue.wake(this);
+    if (this.#queued.length === 1) this.#retries.wake();
   }
 
   #askQueued(): void {
@@ -307,9 +309,9 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
   }
 
   #askLater(question: LeaderRequest): void {
-    const { member, taskQueue } = this.#parts;
+    const { member } = this.#parts;
     question.askAtMs = Math.min(member.nowMs() + pauseMs, question.untilMs);
     this.#waiting.push(question);
-    taskQueue.wake(this);
+    this.#retries.wake();
   }
 }

@@ -6,7 +6,7 @@
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
-import { getRequest, type PeerAnswer } from '../../member/peers/peers.js';
+import { askEach, getRequest, type PeerAnswer } from '../../member/peers/peers.js';
 import type { ViewedMember } from './viewed-member.js';
 import type { Member } from './views.js';
 
@@ -34,46 +34,43 @@ export function askAll(
 ): void {
   const request = { ...getRequest(path, answerMs), headers: token === undefined ? {} : { Authorization: token } };
   const listed = members.list();
-  const answers = new Map<MemberId, { readonly state: Member['state']; readonly json: string }>();
-  const answered = (of: MemberId, state: Member['state'], json = 'null') => {
-    answers.set(of, { state, json });
-    if (answers.size < listed.length) return;
+  const isConnected = (id: MemberId) => id === member.memberId || peers.activeSinceMs(id) !== undefined;
+  const ask = (id: MemberId, answered: (told: Told) => void) => {
+    if (id === member.memberId) answered({ state: 'answers', json: own });
+    else if (isConnected(id)) peers.ask(id, request, (answer) => answered(toldIn(answer)));
+    else answered(silent);
+  };
+  const ids = listed.map(({ id }) => id);
+  askEach(ids, ask, (answers) =>
     done(
       listed.map(({ id, name, clientUrls, peerUrls, isLearner }) => {
-        const { state: found, json: told } = answers.get(id) ?? { state: 'silent', json: 'null' };
-        const isConnected = id === member.memberId || peers.activeSinceMs(id) !== undefined;
+        const { state, json } = answers.get(id) ?? silent;
         const about = { id: idToHex(id), name, isLearner, clientUrls, peerUrls };
-        return { known: { ...about, state: found, isConnected }, json: told };
+        return { known: { ...about, state, isConnected: isConnected(id) }, json };
       }),
-    );
-  };
-  if (listed.length === 0) return done([]);
-  for (const { id } of listed) {
-    if (id === member.memberId) answered(id, 'answers', own);
-    else if (peers.activeSinceMs(id) === undefined) answered(id, 'silent');
-    else {
-      peers.ask(id, request, (answer) => {
-        const json = jsonIn(answer);
-        answered(id, json !== undefined ? 'answers' : isUnavailable(answer) ? 'silent' : 'withoutMetrics', json);
-      });
-    }
-  }
+    ),
+  );
 }
 
 /** Formats the responses as a JSON list of members, with each response in the field `name`. */
 export const membersJson = (answers: readonly MemberAnswer[], name: string): string =>
   `[${answers.map(({ known, json }) => `${jsonText(known).slice(0, -1)},"${name}":${json}}`).join()}]`;
 
-const isUnavailable = (answer: PeerAnswer | undefined): boolean => answer === undefined || answer.status === 503;
+type Told = { readonly state: Member['state']; readonly json: string };
+const silent: Told = { state: 'silent', json: 'null' };
 
-/** Returns the response body if it is valid JSON. It must be, because it is forwarded verbatim. */
-function jsonIn(answer: PeerAnswer | undefined): string | undefined {
-  if (answer?.status !== 200) return undefined;
-  const json = text(answer.body);
+/** A body counts only if it is valid JSON, because it is forwarded verbatim. */
+function toldIn(answer: PeerAnswer | undefined): Told {
+  if (answer === undefined || answer.status === 503) return silent;
+  const json = answer.status === 200 ? text(answer.body) : '';
+  return isJsonObject(json) ? { state: 'answers', json } : { state: 'withoutMetrics', json: 'null' };
+}
+
+function isJsonObject(json: string): boolean {
   try {
     const value: unknown = JSON.parse(json);
-    return typeof value === 'object' && value !== null ? json : undefined;
+    return typeof value === 'object' && value !== null;
   } catch {
-    return undefined;
+    return false;
   }
 }

@@ -44,7 +44,7 @@ export function compareHash(parts: HashRoundParts, own: KvHash, asked: number, d
   const asks = { memberId, clusterId, members: connected, peers, log: silentLogger, requestTimeoutMs: askTimeoutMs };
   askPeerHashes(asks, asked, (answers) => {
     const finish = (ownHash: number | undefined) => {
-      const found = new Map(answers.map((answer) => [answer.id, comparable(own, answer, asked)]));
+      const found = new Map(answers.map((answer) => [answer.id, comparable(own, answer)]));
       found.set(memberId, ownHash);
       const hashes = members.list().map(({ id, isLearner }) => ({ id, isLearner, hash: found.get(id) }));
       done({ revision: own.revision, hashes, wasEarly: answers.some(({ kind }) => kind === 'futureRevision') });
@@ -65,10 +65,8 @@ export function compareHash(parts: HashRoundParts, own: KvHash, asked: number, d
 const aheadOf = (revision: number, answers: readonly PeerHashAnswer[]): MemberId[] =>
   answers.filter((answer) => answer.kind === 'hash' && answer.hash.current > revision).map(({ id }) => id);
 
-function comparable(own: KvHash, answer: PeerHashAnswer, asked: number): number | undefined {
+function comparable(own: KvHash, answer: PeerHashAnswer): number | undefined {
   if (answer.kind !== 'hash') return undefined;
-  const { hash, compactRevision, revision, current } = answer.hash;
-  // etcd 3.5 does not say which revision it has hashed.
-  const hashed = revision || asked || current;
-  return hashed === own.revision && compactRevision === own.compactRevision ? hash : undefined;
+  const { hash, compactRevision, revision } = answer.hash;
+  return revision === own.revision && compactRevision === own.compactRevision ? hash : undefined;
 }

@@ -1,10 +1,12 @@
 /** Asks the other members for the hash of their history, at `/members/hashkv` on their peer ports. */
+
 import { text } from '../../base/bytes.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { decodeHashKvResponse, encodeHashKvRequest, type PeerHash } from '../../wire/messages/hash-kv-json.js';
-import type { PeerAnswer, Peers } from '../peers/peers.js';
+import { askEach, type PeerAnswer, type Peers } from '../peers/peers.js';
 
 export const hashKvPath = '/members/hashkv';
 /** The reasons for which a member refuses to return a hash. Members recognize etcd's exact texts. */
@@ -48,26 +50,25 @@ export function askPeerHashes(
     'Content-Length': String(body.length),
     'X-Etcd-Cluster-ID': idToHex(clusterId),
   };
-  const answers: PeerHashAnswer[] = [];
-  if (others.length === 0) return done(answers);
-  for (const { id, peerUrls } of others) {
-    const request = { method: 'GET', path: hashKvPath, headers, body, timeoutMs: requestTimeoutMs } as const;
+  const request = { method: 'GET', path: hashKvPath, headers, body, timeoutMs: requestTimeoutMs } as const;
+  const ask = ({ id, peerUrls }: Member, answered: (found: PeerHashAnswer) => void) =>
     peers.ask(id, request, (answer) => {
-      const found = hashAnswerOf(answer);
+      const found = hashAnswerOf(answer, revision);
       if (found.kind !== 'hash') logFailure(parts, revision, peerUrls, answer);
-      answers.push({ id, peerUrls, ...found });
-      if (answers.length === others.length) done(answers);
+      answered({ id, peerUrls, ...found });
     });
-  }
+  askEach(others, ask, (answers) => done([...answers.values()]));
 }
 
 type HashAnswer = { readonly kind: 'hash'; readonly hash: PeerHash } | { readonly kind: HashKvRefusal | 'silent' };
 
-function hashAnswerOf(answer: PeerAnswer | undefined): HashAnswer {
+function hashAnswerOf(answer: PeerAnswer | undefined, asked: number): HashAnswer {
   if (answer === undefined) return { kind: 'silent' };
   if (answer.status === 200) {
     const hash = decodeHashKvResponse(answer.body);
-    return hash === undefined ? { kind: 'silent' } : { kind: 'hash', hash };
+    if (hash === undefined) return { kind: 'silent' };
+    // etcd 3.5 does not say which revision it has hashed.
+    return { kind: 'hash', hash: { ...hash, revision: hash.revision || asked || hash.current } };
   }
   const message = text(answer.body);
   if (answer.status === 400 && message.includes(hashKvRefusals.compacted)) return { kind: 'compacted' };

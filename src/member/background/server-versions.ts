@@ -1,12 +1,14 @@
 /** Asks all members of the cluster which version of etcd's API they serve. */
+
 import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
+import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { compareVersions, parseVersion } from '../../cluster/version.js';
-import { getRequest, type PeerAnswer } from '../peers/peers.js';
+import { askEach, getRequest, type PeerAnswer } from '../peers/peers.js';
 import type { Replica } from '../replica.js';
 import type { World } from '../world.js';
 
@@ -23,9 +25,7 @@ export type Servers = readonly (string | undefined)[];
 /** Asks all members at once. Calls `heard` when each of them has answered or timed out. */
 export function askVersions({ member, members, world, log }: VersionParts, heard: (servers: Servers) => void): void {
   const others = members.list().filter(({ id }) => id !== member.memberId);
-  const servers: (string | undefined)[] = [apiVersion];
-  if (others.length === 0) heard(servers);
-  for (const { id } of others) {
+  const ask = ({ id }: Member, answered: (server: string | undefined) => void) =>
     world.peers.ask(id, getRequest('/version', member.requestTimeoutMs), (answer) => {
       const server = serverVersion(answer);
       if (server === undefined) log.warn('failed to get version', { 'remote-member-id': idToHex(id) });
@@ -36,9 +36,9 @@ export function askVersions({ member, members, world, log }: VersionParts, heard
           'remote-member-version': server,
         });
       }
-      if (servers.push(server) > others.length) heard(servers);
+      answered(server);
     });
-  }
+  askEach(others, ask, (servers) => heard([apiVersion, ...servers.values()]));
 }
 
 function isHigher(server: string): boolean {

@@ -66,3 +66,14 @@ export const getRequest = (path: string, timeoutMs: number): PeerRequest => ({
   body: noBytes,
   timeoutMs,
 });
+
+/** Asks all at once, and calls `done` when each has answered. The answers are in the order of their arrival. */
+export function askEach<Peer, Answer>(
+  peers: readonly Peer[],
+  ask: (peer: Peer, answered: (answer: Answer) => void) => void,
+  done: (answers: ReadonlyMap<Peer, Answer>) => void,
+): void {
+  const answers = new Map<Peer, Answer>();
+  if (peers.length === 0) done(answers);
+  for (const peer of peers) ask(peer, (answer) => answers.set(peer, answer).size === peers.length && done(answers));
+}

@@ -37,8 +37,7 @@ export function gatherHashes(
       const found = answers.flatMap((answer) => (answer.kind === 'hash' ? [{ id: answer.id, ...answer.hash }] : []));
       const compacted = Math.max(...found.map(({ compactRevision }) => compactRevision));
       const comparable = found.filter((each) => each.compactRevision === compacted && !isBehind(each));
-      // etcd 3.5 does not say which revision it has hashed.
-      const hashed = comparable.map((each) => each.revision || each.current);
+      const hashed = comparable.map((each) => each.revision);
       if (revision === 0 && new Set(hashed).size > 1) return ask(Math.max(1, Math.min(...hashed)));
       done(new Map(comparable.map(({ id, hash }) => [id, short.some((each) => each.id === id) ? -1 - hash : hash])));
     });

@@ -2,6 +2,7 @@
  * The part of a repair in which raft does not run. The member surveys its peers again and again, and does what
  * `planRepair` says: it gathers more evidence, changes its files, or waits.
  */
+
 import { utf8 } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { type Logger, silentLogger } from '../../base/logger.js';
@@ -9,6 +10,7 @@ import { type Message, messageType, type Snapshot } from '../../wire/raftpb/type
 import type { OpenWal } from '../../wire/wal/open.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import type { LifecycleEvent } from '../lifecycle/lifecycle.js';
+import { askEach } from '../peers/peers.js';
 import type { Contacts } from './contacts.js';
 import type { RepairDirectory, Replacement } from './directory.js';
 import { gatherAgreement, gatherHashes } from './evidence.js';
@@ -17,7 +19,7 @@ import { type Agreement, chooseBlock, type Evidence, type Plan, planRepair, type
 import { type NewLog, snapFolderIn } from './replacement.js';
 import { type AskRevisions, revisionsFrom } from './revisions.js';
 import { type Damage, noSpaceFailure } from './status.js';
-import { askEach, repairPath, type Survey } from './survey.js';
+import { repairPath, type Survey } from './survey.js';
 
 /** The pause before a database is requested again doubles up to this. A peer ignores the request while it is sending. */
 const requestMsMax = 30_000;
@@ -136,7 +138,7 @@ export class Rebuild {
         return this.#gather(round, (done) => this.#compareHashes(plan.peers, done));
       case 'compareRevisions':
         return this.#gather(round, (done, ask) =>
-          askEach<Agreement>(
+          askEach<MemberId, Agreement>(
             plan.peers,
             (id, answered) => gatherAgreement(ask, id, values, answered),
             (agreements) => done({ agreements }),
@@ -197,7 +199,7 @@ export class Rebuild {
       }
       const block = untried.shift();
       if (block === undefined) return failed();
-      askEach<Candidate | undefined>(
+      askEach<MemberId, Candidate | undefined>(
         peers,
         (id, answered) => ask(id, block.range, (found) => answered(found && block.candidateFrom(found))),
         (candidates) => {

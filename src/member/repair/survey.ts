@@ -1,4 +1,5 @@
 /** How members tell each other about their state, at `/quorate/repair` on the peer port. */
+
 import { text } from '../../base/bytes.js';
 import { type ClusterId, idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { type JsonOut, jsonText, parseJson } from '../../base/json.js';
@@ -6,7 +7,7 @@ import { type Member, memberJson, membersOfJson } from '../../cluster/member.js'
 import { isHealthy } from '../../diagnosis/membership.js';
 import { repairIn } from '../../diagnosis/repair.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
-import { getRequest, type PeerAnswer, type Peers } from '../peers/peers.js';
+import { askEach, getRequest, type PeerAnswer, type Peers } from '../peers/peers.js';
 import { type HistoryMark, type HistoryVerdict, historyVerdicts } from './history.js';
 import type { StoredIdentity } from './identity-file.js';
 import { countOf, fieldOf, type RepairStatus, repairOf } from './status.js';
@@ -86,20 +87,9 @@ export interface SurveyParts {
   readonly mark?: HistoryMark;
 }
 
-/** Asks all at once, and calls `done` when each has answered. */
-export function askEach<Answer>(
-  ids: readonly MemberId[],
-  ask: (id: MemberId, answered: (answer: Answer) => void) => void,
-  done: (answers: ReadonlyMap<MemberId, Answer>) => void,
-): void {
-  const answers = new Map<MemberId, Answer>();
-  if (ids.length === 0) done(answers);
-  for (const id of ids) ask(id, (answer) => answers.set(id, answer).size === ids.length && done(answers));
-}
-
 export function askPeers(parts: SurveyParts, members: readonly Member[], done: (survey: Survey) => void): void {
   const others = members.map(({ id }) => id).filter((id) => id !== parts.own.memberId);
-  askEach<Surveyed>(others, (id, answered) => askPeer(parts, id, answered), done);
+  askEach<MemberId, Surveyed>(others, (id, answered) => askPeer(parts, id, answered), done);
 }
 
 export function askPeer(parts: SurveyParts, id: MemberId, done: (found: Surveyed) => void): void {

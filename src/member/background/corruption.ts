@@ -11,21 +11,17 @@
  * If no key is alive, a hash depends only on how far compactions have come, and not on any data. etcd then reports
  * members that differ, this server does not.
  */
-import { create, toBinary } from '@bufbuild/protobuf';
+
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Fields } from '../../base/logger.js';
 import { quorumOf } from '../../cluster/readiness.js';
 import { compareHashes } from '../../diagnosis/hash-verdict.js';
-import {
-  AlarmRequest_AlarmAction as AlarmAction,
-  AlarmRequestSchema,
-  AlarmType,
-} from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { errors } from '../../wire/errors.js';
 import type { PeerHash } from '../../wire/messages/hash-kv-json.js';
-import { type MemberApi, requestField } from '../member-api.js';
+import type { MemberApi } from '../member-api.js';
 import type { HashKvAnswer, KvHashing } from './kv-hashing.js';
+import { raiseCorrupt } from './own-requests.js';
 import { askPeerHashes, type PeerHashAnswer, type PeerHashParts } from './peer-hashes.js';
 
 export interface CorruptionParts extends PeerHashParts {
@@ -136,7 +132,7 @@ export class CorruptionChecker {
       checked++;
       if (!this.#agrees(first, second, peer)) suspect ??= peer.id;
     }
-    if (suspect !== undefined) this.#raise(suspect);
+    if (suspect !== undefined) raiseCorrupt(this.#parts.member, suspect, log);
     log.info('finished peer corruption check', { 'number-of-peers-checked': checked });
   }
 
@@ -275,11 +271,11 @@ export class CorruptionChecker {
     if (majority === undefined) {
       const what = 'Detected compaction hash mismatch but cannot identify the corrupted members';
       log.error(`${what}, so intentionally set the memberID as 0`, fields);
-      this.#raise(noMember);
+      raiseCorrupt(this.#parts.member, noMember, log);
     }
     for (const [hash, ids] of byHash) {
       if (hash === majority) continue;
-      if (majority !== undefined) for (const id of ids) this.#raise(id);
+      if (majority !== undefined) for (const id of ids) raiseCorrupt(this.#parts.member, id, log);
       log.error('Detected compaction hash mismatch', {
         ...fields,
         'peer-hash': hash,
@@ -287,15 +283,6 @@ export class CorruptionChecker {
         'quorum-exist': majority !== undefined,
       });
     }
-  }
-
-  #raise(memberID: MemberId): void {
-    const request = { memberID, action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT };
-    const bytes = toBinary(AlarmRequestSchema, create(AlarmRequestSchema, request));
-    this.#parts.member.propose(requestField.alarm, bytes, 0, bytes.length, {
-      applied() {},
-      failed: (error) => this.#parts.log.warn('failed to raise the CORRUPT alarm', { error: errors[error].text }),
-    });
   }
 
   #own() {

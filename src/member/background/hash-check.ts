@@ -13,23 +13,18 @@
  * Rule: nothing is done about a difference until full comparisons have found it twice in a row.
  */
 
-import { create, toBinary } from '@bufbuild/protobuf';
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { noBytes } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { compareHashes, type HashVerdict } from '../../diagnosis/hash-verdict.js';
-import {
-  AlarmRequest_AlarmAction as AlarmAction,
-  AlarmRequestSchema,
-  AlarmType,
-} from '../../gen/etcdserverpb/rpc_pb.js';
+import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { Store } from '../../mvcc/store.js';
-import { type MemberApi, requestField } from '../member-api.js';
+import type { MemberApi } from '../member-api.js';
 import type { Repair } from '../repair/repair.js';
 import { compareHash, type HashRound, type HashRoundParts } from './hash-round.js';
-import { proposeOwn } from './own-requests.js';
+import { raiseCorrupt } from './own-requests.js';
 
 /** On the peer port. A member answers 200 if it checks itself now, and repairs itself if it differs. */
 export const checkYourselfPath = '/quorate/check-hash';
@@ -301,10 +296,7 @@ export class HashCheck {
     if (members.list().some(({ id, isLearner }) => id === memberID && isLearner)) return;
     if (alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === memberID)) return;
     log.warn('raising the CORRUPT alarm', { 'member-id': idToHex(memberID) });
-    const request = create(AlarmRequestSchema, { memberID, action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT });
-    proposeOwn(member, requestField.alarm, toBinary(AlarmRequestSchema, request), (error) => {
-      if (error !== undefined) log.warn('failed to raise the CORRUPT alarm', { error });
-    });
+    raiseCorrupt(member, memberID, log);
   }
 }
 

@@ -201,14 +201,14 @@ class TxnMethod extends WriteMethod {
     call.state = kept;
     const request = new TxnRequest();
     request.decode(kept, 0, kept.length);
-    if (outcome !== undefined) return this.#answerLasting(call, request, outcome, beganMs);
+    if (outcome !== undefined) return this.#answerWithPermission(call, request, outcome, beganMs);
     if (isNow) return this.#answerLater(call, request, beganMs);
     member.readIndex(
       new PendingRead(call, () => {
         if (this.#isForbidden(call, request)) return;
         const found = this.#reads.runNow(request);
         if (found === undefined) this.#answerLater(call, request, beganMs);
-        else this.#answerLasting(call, request, found, beganMs);
+        else this.#answerWithPermission(call, request, found, beganMs);
       }),
     );
   }
@@ -246,12 +246,12 @@ class TxnMethod extends WriteMethod {
   #answerLater(call: Call, request: TxnRequest, beganMs: number): void {
     this.#reads.runLater(call, request, (outcome) => {
       // Permissions may have changed since the transaction began.
-      if (!this.#isForbidden(call, request)) this.#answerLasting(call, request, outcome, beganMs);
+      if (!this.#isForbidden(call, request)) this.#answerWithPermission(call, request, outcome, beganMs);
     });
   }
 
   /** A large answer stops if its caller loses the permission while it is sent. */
-  #answerLasting(call: Call, request: TxnRequest, outcome: Outcome, beganMs: number): void {
+  #answerWithPermission(call: Call, request: TxnRequest, outcome: Outcome, beganMs: number): void {
     if (!isLarge(outcome)) return this.#answer(call, outcome, beganMs);
     const permission = this.answers.callPermission(call, (caller) => this.#refusal(caller, request));
     if (permission !== undefined) this.#answer(call, outcome, beganMs, permission);

@@ -56,7 +56,7 @@ export class WatchAnswers {
       }
     }
     writeWatchHead(head, this.#header, watcher.id, false);
-    if (batch.isLasting) {
+    if (batch.isRetainable) {
       call.beginMessage(head.at + batch.end - batch.start);
       call.sendPart(head.copy());
       call.sendPart(batch.bytes.subarray(batch.start, batch.end));
@@ -83,7 +83,7 @@ export class WatchAnswers {
       writeWatchHead(head, this.#header, watcher.id, event < batch.encoded);
       call.beginMessage(head.at + end - start);
       call.sendPart(head.copy());
-      call.sendPart(batch.isLasting ? batch.bytes.subarray(start, end) : batch.bytes.slice(start, end));
+      call.sendPart(batch.isRetainable ? batch.bytes.subarray(start, end) : batch.bytes.slice(start, end));
       start = end;
     }
   }

@@ -81,10 +81,10 @@ function pageHandler(page: Page): Handler {
 /** `index-hKE2v40P.js`: the name changes with the content. */
 const hashedName = /-[\w-]{8}\.[a-z]+$/;
 
-const headersOf = (type: string, isLasting: boolean) => ({
+const headersOf = (type: string, isImmutable: boolean) => ({
   ...pageHeaders,
   'Content-Type': type,
-  'Cache-Control': isLasting ? 'public, max-age=31536000, immutable' : 'no-cache',
+  'Cache-Control': isImmutable ? 'public, max-age=31536000, immutable' : 'no-cache',
 });
 
 const wrongMethod = errorResponse(405, 'Method Not Allowed', { Allow: 'GET, HEAD' });

@@ -125,7 +125,7 @@ export class EventBatch {
   }
 
   /** True when the bytes from `start` on are never written to again, so that sinks may keep them. */
-  get isLasting(): boolean {
+  get isRetainable(): boolean {
     return this.#writer.bytes.length > this.#reusedBytesMax;
   }
 
@@ -133,7 +133,7 @@ export class EventBatch {
     this.#kvs.clear();
     this.#places = noPlaces;
     this.#count = this.#encoded = this.#skipped = 0;
-    if (this.isLasting) this.#writer = new Writer(4096);
+    if (this.isRetainable) this.#writer = new Writer(4096);
     if (this.#mains.length > columnsKept) this.#resize(16);
   }
 
@@ -199,7 +199,7 @@ export class EventBatch {
    * of encoded events.
    */
   encode(places: readonly number[], from: number, variant: number): number {
-    const hasThem = this.isLasting ? this.#from <= from : this.#from === from;
+    const hasThem = this.isRetainable ? this.#from <= from : this.#from === from;
     if (this.#places !== places || this.#variant !== variant || !hasThem) this.#begin(places, from, variant);
     this.#encodeTo(places.length, Number.POSITIVE_INFINITY);
     this.#skipped = from === this.#from ? 0 : this.#encodedBefore(places[from] as number);
@@ -227,7 +227,7 @@ export class EventBatch {
   }
 
   #begin(places: readonly number[], from: number, variant: number): void {
-    if (this.isLasting) this.#writer = new Writer(4096);
+    if (this.isRetainable) this.#writer = new Writer(4096);
     this.#writer.at = headRoomBytes;
     this.#encoded = this.#skipped = 0;
     this.#places = places;

@@ -120,7 +120,7 @@ export class EventSender {
       from = first;
       if (!any) continue;
       // A large response is not copied for each watcher. Once it is encoded, sending it to all of them is cheap.
-      const isReady = encodedFrom >= 0 && batch.isLasting;
+      const isReady = encodedFrom >= 0 && batch.isRetainable;
       const isOver = this.#sentBytes > this.#limits.sentBytesMax && !isReady;
       if (isOver && live === 0) return false;
       if (tooMany || isOver || !(live > 0 ? watcher.stream.sink.writable : this.#takesHistory(watcher.stream))) {
@@ -134,7 +134,7 @@ export class EventSender {
       watcher.quiet = false;
       if (live === 0) watcher.next = batch.revision + 1;
       watcher.stream.sink.events(watcher, batch);
-      if (live === 0 || batch.isLasting) this.unread.sent(watcher.stream, batch);
+      if (live === 0 || batch.isRetainable) this.unread.sent(watcher.stream, batch);
     }
     return true;
   }

@@ -15,7 +15,7 @@ export class UnreadResponses {
   sent(stream: WatchStream, batch: EventBatch): void {
     if (stream.sink.writable || stream.watchers.size === 0) return;
     const response = this.#byBuffer.get(batch.bytes) ?? { bytes: batch.end, streams: 0 };
-    if (batch.isLasting) this.#byBuffer.set(batch.bytes, response);
+    if (batch.isRetainable) this.#byBuffer.set(batch.bytes, response);
     if (response.streams++ === 0) this.bytes += response.bytes;
     const responses = this.#byStream.get(stream) ?? [];
     responses.push(response);

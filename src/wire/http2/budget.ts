@@ -4,7 +4,7 @@
  * Every known HTTP/2 flood consists of frames that cost the sender little and advance no call. Each such frame costs a
  * token, and each frame that advances a call earns some. A peer that runs out of tokens loses its connection.
  */
-export class Budget {
+export class TokenBucket {
   #tokens: number;
   #filledMs: number;
 

@@ -6,7 +6,7 @@
  *
  * Rule: waiting is never penalised. Canceling a call late, or after its request, costs nothing.
  */
-import { Budget } from './budget.js';
+import { TokenBucket } from './budget.js';
 
 const idleFramesMax = 10_000;
 const idleFramesPerSecond = 1_000;
@@ -36,15 +36,15 @@ export const offence = {
 } as const;
 
 export class FloodGuard {
-  readonly #idleFrames: Budget;
-  readonly #resets: Budget;
+  readonly #idleFrames: TokenBucket;
+  readonly #resets: TokenBucket;
   /** Calls opened and ended since idle frames were last charged. */
   #steps = 0;
   #unsentLeft = 0;
 
   constructor(nowMs: number) {
-    this.#idleFrames = new Budget(idleFramesMax, idleFramesPerSecond, nowMs);
-    this.#resets = new Budget(resetsMax, resetsPerSecond, nowMs, resetsFirst);
+    this.#idleFrames = new TokenBucket(idleFramesMax, idleFramesPerSecond, nowMs);
+    this.#resets = new TokenBucket(resetsMax, resetsPerSecond, nowMs, resetsFirst);
   }
 
   callBegun(): void {

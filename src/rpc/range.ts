@@ -3,6 +3,7 @@
  * confirmed. A range that is too large for one turn continues as a `LargeResponse`.
  */
 
+import { answerBytesMax } from '../apply/outcome.js';
 import { requestField } from '../apply/request-field.js';
 import { beginRequest } from '../apply/request-span.js';
 import type { Bytes } from '../base/bytes.js';
@@ -17,12 +18,19 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { writeRangeEnd, writeRangeKv } from '../wire/messages/kv-responses.js';
 import { decodeFailure } from '../wire/proto/failure.js';
-import { type Answers, refuse, refuseMalformed } from './answers.js';
+import { type Answers, refuse, refuseMalformed, refuseTooLarge } from './answers.js';
 import type { FairShares } from './clients/fair-shares.js';
-import { sendLargeRange, wholeBytesMax, wholeKeysMax } from './large-range.js';
-import { LargeResponse, LargeResponseMethod } from './large-response.js';
+import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
 import { PendingRead } from './pending-read.js';
 import { validateRange } from './validate.js';
+
+/** A range is answered within its turn if it exceeds neither of these limits. */
+const wholeKeysMax = 4000;
+const wholeBytesMax = 1 << 17;
+
+const planKeys = 8000;
+/** Parts of 64 KiB that one slice may send: half a millisecond of copying out of the value store. */
+const partsPerSlice = 2;
 
 export interface RangeParts {
   readonly answers: Answers;
@@ -159,4 +167,45 @@ function isPlainGet(request: RangeRequest): boolean {
     request.minCreateRevision === 0 &&
     request.maxCreateRevision === 0
   );
+}
+
+/**
+ * Plans the range of an open cursor in slices, and then sends it in parts, as fast as the client reads. The response
+ * starts with its length, so that is computed before the first value is read. Only one part is in memory at a time. The
+ * response's header has `revision`.
+ */
+function* sendLargeRange(call: Call, cursor: RangeCursor, answers: Answers, revision: number): ResponseSlices {
+  cursor.hold();
+  try {
+    do {
+      yield;
+      if (cursor.lost) return 'compacted';
+    } while (!cursor.planned && !cursor.plan(planKeys));
+    const writer = answers.begin(revision);
+    answers.header.write(writer);
+    const length = writer.at + cursor.bodyBytes;
+    if (length > answerBytesMax) return void refuseTooLarge(call, length);
+    call.beginMessage(length);
+    call.sendPart(writer.bytes.slice(0, writer.at));
+    return yield* sendParts(call, cursor);
+  } finally {
+    cursor.close();
+  }
+}
+
+function* sendParts(call: Call, cursor: RangeCursor): ResponseSlices {
+  for (let count = 0; ; count++) {
+    if (count % partsPerSlice === 0 || !call.writable) yield* untilWritable(call);
+    const part = call.takePart();
+    let filled = 0;
+    while (!cursor.lost) {
+      filled = cursor.fill(part, filled, part.length);
+      if (filled === part.length || cursor.done) break;
+      // Values may lie so far apart that one part takes several slices.
+      yield;
+    }
+    if (cursor.lost) return 'compacted';
+    if (filled > 0) call.sendPart(filled === part.length ? part : part.subarray(0, filled));
+    if (cursor.done) return void call.end();
+  }
 }

@@ -7,8 +7,10 @@
  * (Cormen et al, "Introduction to Algorithms", chapters 13 and 14.3), filled in the order of roles and permissions.
  * Source: `pkg/adt/interval_tree.go` in etcd.
  */
+
 import { compareBytes } from '../base/bytes.js';
-import { compareEnds, type KeyRange } from './key-range.js';
+import { compareEnds } from '../base/range-ends.js';
+import type { KeyRange } from './key-range.js';
 
 const left = 0;
 const right = 1;

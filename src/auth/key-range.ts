@@ -1,6 +1,6 @@
 /** A range of keys, as permissions and requests name it. */
 
-import { type Bytes, compareBytes, noBytes } from '../base/bytes.js';
+import { type Bytes, noBytes } from '../base/bytes.js';
 import { endOfKey } from '../base/range-ends.js';
 
 /** The keys from `start` up to, but not including, `end`. Without an end, all keys from `start` on. */
@@ -18,9 +18,3 @@ export function keyRangeOf(key: Bytes, rangeEnd: Bytes): KeyRange {
 }
 
 export const isOpen = (rangeEnd: Bytes): boolean => rangeEnd.length === 1 && rangeEnd[0] === 0;
-
-/** Orders ends of ranges: an open range ends after all others. */
-export function compareEnds(a: Bytes | undefined, b: Bytes | undefined): number {
-  if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined);
-  return compareBytes(a, b);
-}

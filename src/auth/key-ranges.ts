@@ -6,9 +6,11 @@
  *
  * A range is in the set if a single merged range covers it, so one binary search answers every question.
  */
+
 import { type Bytes, compareBytes } from '../base/bytes.js';
+import { compareEnds } from '../base/range-ends.js';
 import { BackwardRanges } from './backward-ranges.js';
-import { compareEnds, type KeyRange } from './key-range.js';
+import type { KeyRange } from './key-range.js';
 
 export class KeyRanges {
   readonly #granted: readonly KeyRange[];

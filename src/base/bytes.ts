@@ -73,3 +73,33 @@ export function utf8Into(text: string, room: Bytes): number {
 export function text(bytes: Bytes): string {
   return decoder.decode(bytes);
 }
+
+/** Big-endian. */
+export function readUint32(bytes: Bytes, at: number): number {
+  return (
+    (((bytes[at] as number) << 24) |
+      ((bytes[at + 1] as number) << 16) |
+      ((bytes[at + 2] as number) << 8) |
+      (bytes[at + 3] as number)) >>>
+    0
+  );
+}
+
+/** Writes a safe integer, big-endian. */
+export function writeUint64(into: Bytes, at: number, value: number): void {
+  const high = Math.floor(value / 0x1_0000_0000);
+  into[at] = high >>> 24;
+  into[at + 1] = high >>> 16;
+  into[at + 2] = high >>> 8;
+  into[at + 3] = high;
+  into[at + 4] = value >>> 24;
+  into[at + 5] = value >>> 16;
+  into[at + 6] = value >>> 8;
+  into[at + 7] = value;
+}
+
+/** Copies a column of numbers into a longer one, which it returns. */
+export function grown<T extends Int32Array | Uint32Array | Float64Array>(from: T, into: T): T {
+  into.set(from);
+  return into;
+}

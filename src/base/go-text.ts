@@ -107,7 +107,7 @@ export function parseBoolean(text: string): boolean | undefined {
   return Object.hasOwn(booleans, text) ? booleans[text] : undefined;
 }
 
-const escapes: Readonly<Record<string, string>> = {
+export const goEscapes: Readonly<Record<string, string>> = {
   '\u0007': '\\a',
   '\b': '\\b',
   '\f': '\\f',
@@ -128,7 +128,7 @@ export function quote(text: string): string {
 }
 
 /** One character as an escape of Go: `\n`, `\x1b`, `\u202e`. */
-export const escapeOf = (char: string): string => escapes[char] ?? codeEscape(char.codePointAt(0) as number);
+export const escapeOf = (char: string): string => goEscapes[char] ?? codeEscape(char.codePointAt(0) as number);
 
 function codeEscape(code: number): string {
   if (code < 0x80) return byteEscape(code);
@@ -198,3 +198,13 @@ export function printBytes(bytes: number): string {
 
 /** Go rounds half to even. */
 const nearestInteger = (value: number): number => (value % 2 === 0.5 ? Math.floor(value) : Math.round(value));
+
+/** Like Go's `path.Clean` for a rooted path: removes `.`, `..`, repeated slashes and a slash at the end. */
+export function cleanPath(path: string): string {
+  const parts: string[] = [];
+  for (const part of path.split('/')) {
+    if (part === '..') parts.pop();
+    else if (part !== '' && part !== '.') parts.push(part);
+  }
+  return `/${parts.join('/')}`;
+}

@@ -1,5 +1,5 @@
 /** Where ranges of keys end: at the first key that is no longer in them. */
-import type { Bytes } from './bytes.js';
+import { type Bytes, compareBytes } from './bytes.js';
 
 /** The end of the range that contains only `key`. */
 export function endOfKey(key: Bytes): Bytes {
@@ -19,3 +19,9 @@ export function endOfPrefix(prefix: Bytes): Bytes | undefined {
 
 /** The same as requests write it: a range without an end has one zero byte there. */
 export const rangeEndOfPrefix = (prefix: Bytes): Bytes => endOfPrefix(prefix) ?? Uint8Array.of(0);
+
+/** Orders ends of ranges: an open range ends after all others. */
+export function compareEnds(a: Bytes | undefined, b: Bytes | undefined): number {
+  if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined);
+  return compareBytes(a, b);
+}

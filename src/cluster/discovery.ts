@@ -7,7 +7,7 @@
  * Each member reads these keys, registers itself and waits until there are enough. The cluster consists of those that
  * registered first, so all members come to the same result. The keys and the errors are etcd's.
  */
-import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
+import { cleanPath, type Parsed, parsed, quote, refused } from '../base/go-text.js';
 import { idToHex } from '../base/ids.js';
 import { memberIdOf } from './ids.js';
 import { initialMembers } from './initial.js';
@@ -21,16 +21,6 @@ export interface RegistryKeys {
 export function registryKeys(token: string): RegistryKeys {
   const registry = cleanPath(`/_etcd/registry/${token}`);
   return { size: `${registry}/_config/size`, members: `${registry}/members/` };
-}
-
-/** Like Go's `path.Clean`, which etcd applies to the token. For example, a token may be a URL. */
-function cleanPath(path: string): string {
-  const parts: string[] = [];
-  for (const part of path.split('/')) {
-    if (part === '..') parts.pop();
-    else if (part !== '' && part !== '.') parts.push(part);
-  }
-  return `/${parts.join('/')}`;
 }
 
 export interface Registrant {

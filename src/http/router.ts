@@ -1,6 +1,8 @@
 /** Chooses the endpoint for a path. Paths that are not clean are redirected, by the rules of Go's `ServeMux`. */
+
 import { type Port, routeDemands } from '../auth/demands.js';
 import { check } from '../base/check.js';
+import { cleanPath } from '../base/go-text.js';
 import { bodiless, type Serve, whole } from './exchange.js';
 import { type Handler, type HttpHead, type HttpResponse, methodNotAllowed, notFound } from './message.js';
 
@@ -24,7 +26,7 @@ export function router(routes: Routes): Serve {
     const isOld = oldApi.test(exchange.head.path);
     // In the Go of etcd 3.4, escaped slashes and dots meant the same as others.
     const path = isOld ? exchange.head.path : (exchange.head.escapedPath ?? exchange.head.path);
-    const asked = method === 'CONNECT' ? path : cleanPath(path);
+    const asked = method === 'CONNECT' ? path : cleanUrlPath(path);
     const meant = lackingSlash.has(asked) ? `${asked}/` : asked;
     if (meant === path) return (serveOf(path) ?? unmatched)(exchange);
     const { status, text } = isOld ? moved : temporarily;
@@ -61,15 +63,10 @@ export function onlyGet(handler: Handler): Handler {
 }
 
 /** Removes `.`, `..` and repeated slashes, but keeps a slash at the end. */
-function cleanPath(path: string): string {
+function cleanUrlPath(path: string): string {
   if (!unclean.test(path)) return path;
-  const names: string[] = [];
-  for (const name of path.split('/')) {
-    if (name === '..') names.pop();
-    else if (name !== '' && name !== '.') names.push(name);
-  }
-  const slash = path.endsWith('/') && names.length > 0 ? '/' : '';
-  return `/${names.join('/')}${slash}`;
+  const clean = cleanPath(path);
+  return path.endsWith('/') && clean !== '/' ? `${clean}/` : clean;
 }
 
 function redirect(request: HttpHead, path: string, status: number, text: string): HttpResponse {

@@ -5,7 +5,7 @@
  * are linked, so that all its keys are found when it ends. The space of detached keys is reclaimed when the arena is
  * full.
  */
-import { type Bytes, compareBytes } from '../base/bytes.js';
+import { type Bytes, compareBytes, grown } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { hashBytes } from '../base/hash.js';
 import { sortedIndexes } from '../base/merge-sort.js';
@@ -290,9 +290,4 @@ export class AttachedKeys {
     this.#arenaEnd = end;
     this.#deadBytes = 0;
   }
-}
-
-function grown<T extends Int32Array | Uint32Array | Float64Array>(from: T, into: T): T {
-  into.set(from);
-  return into;
 }

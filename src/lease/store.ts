@@ -10,7 +10,7 @@
  *
  * Invariant: a lease leaves the store only through `revoke`. The passing of time removes nothing.
  */
-import { type Bytes, noBytes } from '../base/bytes.js';
+import { type Bytes, grown, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { mixHash } from '../base/hash.js';
 import { type LeaseId, noLease } from '../base/ids.js';
@@ -273,13 +273,7 @@ export class LeaseStore implements LeaseAttachments {
     const ids = new BigInt64Array(capacity);
     ids.set(this.#ids);
     this.#ids = ids;
-    this.#ttlSeconds = grown(this.#ttlSeconds, capacity);
-    this.#remainingSeconds = grown(this.#remainingSeconds, capacity);
+    this.#ttlSeconds = grown(this.#ttlSeconds, new Float64Array(capacity));
+    this.#remainingSeconds = grown(this.#remainingSeconds, new Float64Array(capacity));
   }
-}
-
-function grown(from: Float64Array<ArrayBuffer>, capacity: number): Float64Array<ArrayBuffer> {
-  const into = new Float64Array(capacity);
-  into.set(from);
-  return into;
 }

@@ -2,7 +2,9 @@
  * Revisions as keys of etcd's `key` bucket: main in 8 bytes, `_`, sub in 8 bytes, all big-endian. A tombstone ends with
  * `t`.
  */
+
 import type { Bytes } from '../base/bytes.js';
+import { readUint32, writeUint64 } from '../base/bytes.js';
 import { check } from '../base/check.js';
 
 export const revisionBytes = 17;
@@ -68,21 +70,4 @@ export class RevisionKey {
 
 function readUint64(bytes: Bytes, at: number): number {
   return readUint32(bytes, at) * 0x1_0000_0000 + readUint32(bytes, at + 4);
-}
-
-function readUint32(bytes: Bytes, at: number): number {
-  const [a, b, c, d] = [bytes[at] as number, bytes[at + 1] as number, bytes[at + 2] as number, bytes[at + 3] as number];
-  return a * 0x100_0000 + ((b << 16) | (c << 8) | d);
-}
-
-function writeUint64(into: Bytes, at: number, value: number): void {
-  const high = Math.floor(value / 0x1_0000_0000);
-  into[at] = high >>> 24;
-  into[at + 1] = high >>> 16;
-  into[at + 2] = high >>> 8;
-  into[at + 3] = high;
-  into[at + 4] = value >>> 24;
-  into[at + 5] = value >>> 16;
-  into[at + 6] = value >>> 8;
-  into[at + 7] = value;
 }

@@ -1,4 +1,5 @@
 /** `grpc.health.v1.Health`: whether the server as a whole is serving. It has no status for single services. */
+
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';
@@ -12,7 +13,8 @@ import {
 import { errors } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
-import { decodeFailure, unaryRefusal } from '../wire/proto/failure.js';
+import { decodeFailure } from '../wire/proto/failure.js';
+import { refuseMalformed } from './answers.js';
 import type { DefragListener } from './maintenance.js';
 
 function encode(status: Status): Bytes {
@@ -86,7 +88,8 @@ export class Health implements DefragListener {
     return {
       kind: 'unary',
       message: (call, bytes, start, end) => {
-        if (!decodeGenerated(HealthListRequestSchema, bytes, start, end).ok) return refuseMalformed(call);
+        if (!decodeGenerated(HealthListRequestSchema, bytes, start, end).ok)
+          return refuseMalformed(call, decodeFailure.malformed);
         const statuses = { '': { status: this.#status } };
         call.reply(toBinary(HealthListResponseSchema, create(HealthListResponseSchema, { statuses })));
       },
@@ -99,7 +102,7 @@ export class Health implements DefragListener {
       message: (call, bytes, start, end) => {
         const service = serviceOf(bytes, start, end);
         if (service === '') call.reply(this.#encodedStatus());
-        else if (service === undefined) refuseMalformed(call);
+        else if (service === undefined) refuseMalformed(call, decodeFailure.malformed);
         else call.fail(errors.unknownHealthService.code, errors.unknownHealthService.text);
       },
     };
@@ -113,7 +116,7 @@ export class Health implements DefragListener {
       message: (call, bytes, start, end) => {
         const service = serviceOf(bytes, start, end);
         if (service === undefined) {
-          refuseMalformed(call);
+          refuseMalformed(call, decodeFailure.malformed);
         } else if (service === '') {
           this.#watchers.add(call);
           call.send(this.#encodedStatus());
@@ -124,9 +127,4 @@ export class Health implements DefragListener {
       canceled: (call) => this.#watchers.delete(call),
     };
   }
-}
-
-function refuseMalformed(call: Call): void {
-  const { code, text } = unaryRefusal(decodeFailure.malformed);
-  call.fail(code, text);
 }

@@ -7,6 +7,7 @@
 
 import { rangeStreamAttributes } from '../apply/kind-attributes.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
+import { endOfKey } from '../base/range-ends.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import { sliceCost, type Work } from '../base/work.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
@@ -124,7 +125,7 @@ class RangeStream {
         if (cursor.lost) return 'compacted';
         if (!cursor.done) yield;
       }
-      const next = more ? after(lastKey(chunk.bytes, from, chunk.at)) : noBytes;
+      const next = more ? endOfKey(lastKey(chunk.bytes, from, chunk.at)) : noBytes;
       if (last) {
         const left = yield* this.#countFrom(next);
         if (typeof left === 'string') return left;
@@ -222,11 +223,4 @@ function lastKey(bytes: Bytes, start: number, end: number): Bytes {
     else reader.skip(tag);
   }
   return keyOfKeyValue(last) ?? noBytes;
-}
-
-/** The smallest key after `key`. */
-function after(key: Bytes): Bytes {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }

@@ -1,4 +1,4 @@
-/** Writes words and numbers as text, without making a string of the whole. */
+/** Words and numbers as ASCII bytes, without making a string of the whole. */
 import { type Bytes, utf8 } from '../base/bytes.js';
 import type { Writer } from './proto/writer.js';
 
@@ -52,4 +52,11 @@ export class AsciiLiteral {
     for (let i = 0; i < own.length; i++) bytes[at + i] = own[i] as number;
     out.at = at + own.length;
   }
+}
+
+/** The value of a hexadecimal digit, or -1. */
+export function hexDigit(byte: number): number {
+  if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
+  const letter = byte | 0x20;
+  return letter >= 0x61 && letter <= 0x66 ? letter - 0x57 : -1;
 }

@@ -1,8 +1,9 @@
 /** Code shared by the key endpoints. Each endpoint shows only the keys that its caller may read. */
 
-import { compareEnds, type KeyRange } from '../../auth/key-range.js';
+import type { KeyRange } from '../../auth/key-range.js';
 import { compareBytes } from '../../base/bytes.js';
 import type { JsonOut } from '../../base/json.js';
+import { compareEnds } from '../../base/range-ends.js';
 import type { TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
 import type { LeaseStore } from '../../lease/store.js';

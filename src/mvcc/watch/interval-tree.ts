@@ -5,8 +5,10 @@
  * skips subtrees that end too early. Priorities are hashes of a counter, so the tree is balanced as if they were
  * random, and has the same shape on each run.
  */
+
 import { type Bytes, compareBytes } from '../../base/bytes.js';
 import { mixHash } from '../../base/hash.js';
+import { compareEnds } from '../../base/range-ends.js';
 import type { WatcherGroup } from './watcher.js';
 
 class Node {
@@ -81,11 +83,6 @@ function stab(node: Node | undefined, key: Bytes, into: WatcherGroup[], count: n
 
 function isBefore(key: Bytes, end: Bytes | undefined): boolean {
   return end === undefined || compareBytes(key, end) < 0;
-}
-
-function compareEnds(a: Bytes | undefined, b: Bytes | undefined): number {
-  if (a === undefined || b === undefined) return (a === undefined ? 1 : 0) - (b === undefined ? 1 : 0);
-  return compareBytes(a, b);
 }
 
 function compareRanges(keyA: Bytes, endA: Bytes | undefined, keyB: Bytes, endB: Bytes | undefined): number {

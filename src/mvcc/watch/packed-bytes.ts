@@ -2,7 +2,9 @@
  * Byte arrays that are packed into chunks and identified by number. A revision may have a million events, and as many
  * objects would fill the heap.
  */
+
 import type { Bytes } from '../../base/bytes.js';
+import { grown } from '../../base/bytes.js';
 
 const chunkBytes = 64 * 1024;
 /** Longer arrays get a chunk of their own. */
@@ -68,20 +70,13 @@ export class PackedBytes {
   #note(chunk: number, start: number, end: number): number {
     const at = this.#count++;
     if (at === this.#starts.length) {
-      this.#chunkOf = grown(this.#chunkOf);
-      this.#starts = grown(this.#starts);
-      this.#ends = grown(this.#ends);
+      this.#chunkOf = grown(this.#chunkOf, new Uint32Array(2 * this.#chunkOf.length));
+      this.#starts = grown(this.#starts, new Uint32Array(2 * this.#starts.length));
+      this.#ends = grown(this.#ends, new Uint32Array(2 * this.#ends.length));
     }
     this.#chunkOf[at] = chunk;
     this.#starts[at] = start;
     this.#ends[at] = end;
     return at;
   }
-}
-
-/** A copy of the column with twice the length. */
-function grown(column: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
-  const longer = new Uint32Array(2 * column.length);
-  longer.set(column);
-  return longer;
 }

@@ -3,8 +3,7 @@
  *
  * A length prefix is not trusted: memory grows with the bytes received, not with the length that was announced.
  */
-import { type Bytes, noBytes } from '../../base/bytes.js';
-import { readUint32 } from '../http2/protocol.js';
+import { type Bytes, noBytes, readUint32 } from '../../base/bytes.js';
 import { messagePrefixBytes } from './messages.js';
 
 /** A message counts as large once this much of it has arrived. */

@@ -7,9 +7,10 @@
  *
  * Invariant: `heldBytes` is the sum over all inboxes; `#loanedBytes` is the sum over all streams that are `lent`.
  */
+
 import type { Bytes } from '../../base/bytes.js';
+import { readUint32 } from '../../base/bytes.js';
 import type { Connection } from '../http2/connection.js';
-import { readUint32 } from '../http2/protocol.js';
 import { Stream } from '../http2/stream.js';
 import { Inbox, type InboxPool } from './inbox.js';
 import { messagePrefixBytes } from './messages.js';

@@ -1,5 +1,7 @@
 /** gRPC status on the wire: `grpc-message` and `grpc-timeout`. Source: grpc/grpc `doc/PROTOCOL-HTTP2.md`. */
+
 import { text, utf8 } from '../../base/bytes.js';
+import { goEscapes } from '../../base/go-text.js';
 
 const plainText = /^[ -$&-~]*$/;
 
@@ -57,24 +59,12 @@ export function encodeTimeout(timeoutMs: number): string {
   return `${Math.min(99_999_999, Math.ceil(timeoutMs / 1000))}S`;
 }
 
-const escapes: Readonly<Record<string, string>> = {
-  '"': '\\"',
-  '\\': '\\\\',
-  '\x07': '\\a',
-  '\b': '\\b',
-  '\f': '\\f',
-  '\n': '\\n',
-  '\r': '\\r',
-  '\t': '\\t',
-  '\v': '\\v',
-};
-
 /** Quotes a header value like Go's `%q`. */
 export function quote(latin1: string): string {
   let quoted = '';
   for (const letter of latin1) {
     const code = letter.charCodeAt(0);
-    if (escapes[letter] !== undefined) quoted += escapes[letter];
+    if (goEscapes[letter] !== undefined) quoted += goEscapes[letter];
     else quoted += code >= 0x20 && code < 0x7f ? letter : `\\x${code.toString(16).padStart(2, '0')}`;
   }
   return `"${quoted}"`;

@@ -6,7 +6,9 @@
  * Lines must end with both characters. Other servers read a lone line feed differently, which has been used to smuggle
  * requests past them. Source: RFC 9112, section 7.1.
  */
+
 import type { Bytes } from '../../base/bytes.js';
+import { hexDigit } from '../ascii.js';
 
 const carriageReturn = 0x0d;
 const lineFeed = 0x0a;
@@ -98,10 +100,4 @@ export class ChunkedBody {
     else if (colon > 0) this.trailers[line.slice(0, colon).toLowerCase()] = line.slice(colon + 1).trim();
     else this.fault = 'malformed MIME header line';
   }
-}
-
-function hexDigit(byte: number): number {
-  if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
-  const letter = byte | 0x20;
-  return letter >= 0x61 && letter <= 0x66 ? letter - 0x57 : -1;
 }

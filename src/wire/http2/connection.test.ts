@@ -1,7 +1,8 @@
 // Proves: chunks may be split anywhere, garbage never throws, and each violation gets its error from RFC 9113.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Bytes, concatBytes, text, utf8 } from '../../base/bytes.js';
+import { type Bytes, concatBytes, readUint32, text, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
 import { rawFrame, readFrames, settingBytes, uint32Bytes } from '../fixtures/raw-frames.js';
@@ -10,7 +11,7 @@ import type { HeaderBlock } from './hpack-decoder.js';
 import { HpackEncoder } from './hpack-encoder.js';
 import { connectionDefaults } from './limits.js';
 import { ChunkPool } from './output.js';
-import { errorCode, flag, frameType, preface, readUint32, settingId } from './protocol.js';
+import { errorCode, flag, frameType, preface, settingId } from './protocol.js';
 import { Stream } from './stream.js';
 import type { StreamEvents } from './stream-events.js';
 

@@ -7,7 +7,7 @@
  * Errors of the peer are handled as in RFC 9113, section 5.4: a stream error resets the stream, and a connection error
  * sends GOAWAY and ends everything. Nothing that the peer sends may cause an exception.
  */
-import { type Bytes, utf8 } from '../../base/bytes.js';
+import { type Bytes, readUint32, utf8 } from '../../base/bytes.js';
 import { Drain } from './drain.js';
 import { EndedByPeer } from './ended-by-peer.js';
 import { FloodGuard, offence } from './flood-guard.js';
@@ -18,16 +18,7 @@ import type { HeaderBlock } from './hpack-decoder.js';
 import type { ConnectionLimits } from './limits.js';
 import type { ChunkPool } from './output.js';
 import { Pings } from './pings.js';
-import {
-  errorCode,
-  flag,
-  frameHeaderBytes,
-  frameType,
-  preface,
-  readUint31,
-  readUint32,
-  windowBytesDefault,
-} from './protocol.js';
+import { errorCode, flag, frameHeaderBytes, frameType, preface, readUint31, windowBytesDefault } from './protocol.js';
 import { ReceiveWindow } from './receive-window.js';
 import { Sender } from './sender.js';
 import { ownSettings, PeerSettings } from './settings.js';

@@ -7,7 +7,9 @@
  *     | length: 24 bits | type 8 | flags 8 | stream id: 31 | payload   |
  *     +-----------------+--------+---------+---------------+===========+
  */
+
 import type { Bytes } from '../../base/bytes.js';
+import { readUint32 } from '../../base/bytes.js';
 
 export const frameType = {
   data: 0,
@@ -69,16 +71,6 @@ export const preface: Bytes = Uint8Array.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'
 
 export function readUint31(bytes: Bytes, at: number): number {
   return readUint32(bytes, at) & 0x7fff_ffff;
-}
-
-export function readUint32(bytes: Bytes, at: number): number {
-  return (
-    (((bytes[at] as number) << 24) |
-      ((bytes[at + 1] as number) << 16) |
-      ((bytes[at + 2] as number) << 8) |
-      (bytes[at + 3] as number)) >>>
-    0
-  );
 }
 
 export function writeUint32(bytes: Bytes, at: number, value: number): void {

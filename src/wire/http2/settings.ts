@@ -1,7 +1,9 @@
 /** The settings that both sides send at the start of a connection, and may change later (RFC 9113, 6.5). */
+
 import type { Bytes } from '../../base/bytes.js';
+import { readUint32 } from '../../base/bytes.js';
 import type { ConnectionLimits } from './limits.js';
-import { errorCode, frameBytesMax, readUint32, settingId, windowBytesDefault, windowBytesMax } from './protocol.js';
+import { errorCode, frameBytesMax, settingId, windowBytesDefault, windowBytesMax } from './protocol.js';
 import type { Sender } from './sender.js';
 import type { Stream } from './stream.js';
 import type { Streams } from './streams.js';

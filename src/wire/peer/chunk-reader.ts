@@ -4,7 +4,7 @@
  * A piece that lies within one chunk is returned in place, as an offset in that chunk. Only a piece that spans several
  * chunks is copied. Memory grows with the bytes received, not with the length that was announced.
  */
-import { type Bytes, noBytes } from '../../base/bytes.js';
+import { type Bytes, noBytes, readUint32 } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 
 const firstHeldBytes = 256;
@@ -91,9 +91,4 @@ export function readUint64(bytes: Bytes, at: number): number {
   const high = readUint32(bytes, at);
   if (high >= 0x20_0000) return Number.MAX_SAFE_INTEGER;
   return high * 0x1_0000_0000 + readUint32(bytes, at + 4);
-}
-
-function readUint32(bytes: Bytes, at: number): number {
-  const [a, b, c, d] = [bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]] as [number, number, number, number];
-  return ((a << 24) | (b << 16) | (c << 8) | d) >>> 0;
 }

@@ -4,7 +4,9 @@
  * A link heartbeat is a heartbeat message without sender and recipient. It only shows that the connection is alive, so
  * it is not passed on.
  */
+
 import type { Bytes } from '../../base/bytes.js';
+import { writeUint64 as writeUint64At } from '../../base/bytes.js';
 import { noMember } from '../../base/ids.js';
 import type { Writer } from '../proto/writer.js';
 import { decodeMessage, messageSize, writeMessage } from '../raftpb/codec.js';
@@ -22,14 +24,8 @@ const lengthBytes = 8;
 
 export function writeUint64(to: Writer, value: number): void {
   to.reserve(lengthBytes);
-  const { bytes, at } = to;
-  const high = Math.floor(value / 0x1_0000_0000);
-  for (let i = 0; i < 4; i++) {
-    const shift = 24 - 8 * i;
-    bytes[at + i] = high >>> shift;
-    bytes[at + 4 + i] = value >>> shift;
-  }
-  to.at = at + lengthBytes;
+  writeUint64At(to.bytes, to.at, value);
+  to.at += lengthBytes;
 }
 
 /** Encodes the messages of a stream. */

@@ -4,7 +4,9 @@
  * Peer streams arrive as such responses. An object and an event per chunk would be noticeable at their message rate, so
  * pieces of the body are returned in place, as `bytes[start, end)` of what was received.
  */
+
 import { type Bytes, concatBytes, noBytes, text } from '../../base/bytes.js';
+import { hexDigit } from '../ascii.js';
 
 export interface ResponseHead {
   readonly status: number;
@@ -171,10 +173,4 @@ function parseHead(head: string): ResponseHead | undefined {
     if (colon > 0) headers.set(line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim());
   }
   return { status: Number(status), headers };
-}
-
-function hexDigit(byte: number): number {
-  if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
-  const letter = byte | 0x20;
-  return letter >= 0x61 && letter <= 0x66 ? letter - 0x57 : -1;
 }

@@ -1,13 +1,21 @@
-// Proves: tasks run when due, a few per turn, rest as long as they ask, wake early, and may remove or wake themselves
+// Proves: tasks run when due, a few per turn, rest as long as they ask, wake early, and may cancel or wake themselves
 // during a step.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type BackgroundTask, type Slices, type Task, TaskQueue, untilWoken } from './task-queue.js';
+import { type Slices, type Task, TaskQueue, untilWoken } from './task-queue.js';
+
+/** Starts a task that is due at once, and whose every slice is `step`, which returns its rest. */
+function repeat(taskQueue: TaskQueue, step: (nowMs: number) => number): Task {
+  function* slices(): Slices {
+    for (let restMs = 0; ; ) restMs = step(yield restMs);
+  }
+  return taskQueue.start(slices());
+}
 
 test('a task rests as long as it asked', () => {
   const taskQueue = new TaskQueue();
   const ran: number[] = [];
-  taskQueue.wake({ step: (now) => ran.push(now) && 10 });
+  repeat(taskQueue, (now) => ran.push(now) && 10);
   equal(taskQueue.run(100), 10);
   equal(taskQueue.run(105), 5);
   equal(taskQueue.run(110), 10);
@@ -19,17 +27,14 @@ test('a task that asks for Infinity runs again only when woken', () => {
   let runs = 0;
   let told = 0;
   taskQueue.onWake(() => told++);
-  const task = {
-    step: () => {
-      runs++;
-      return Number.POSITIVE_INFINITY;
-    },
-  };
-  taskQueue.wake(task);
+  const task = repeat(taskQueue, () => {
+    runs++;
+    return untilWoken;
+  });
   equal(taskQueue.run(0), Number.POSITIVE_INFINITY);
   equal(taskQueue.run(1000), Number.POSITIVE_INFINITY);
   equal(runs, 1);
-  taskQueue.wake(task);
+  task.wake();
   taskQueue.run(1001);
   equal(runs, 2);
   equal(told, 2);
@@ -39,11 +44,9 @@ test('many tasks alternate, and one turn runs only some of them', () => {
   const taskQueue = new TaskQueue();
   const ran = Array.from({ length: 10 }, () => 0);
   for (const at of ran.keys())
-    taskQueue.wake({
-      step: () => {
-        ran[at] = (ran[at] as number) + 1;
-        return 0;
-      },
+    repeat(taskQueue, () => {
+      ran[at] = (ran[at] as number) + 1;
+      return 0;
     });
   for (let turn = 1; turn <= 50; turn++) {
     const before = ran.reduce((sum, runs) => sum + runs, 0);
@@ -56,35 +59,29 @@ test('many tasks alternate, and one turn runs only some of them', () => {
   );
 });
 
-test('a step may wake or remove its own task', () => {
+test('a step may wake or cancel its own task', () => {
   const taskQueue = new TaskQueue();
   let runs = 0;
-  const waker: BackgroundTask = {
-    step: () => {
-      if (++runs < 3) taskQueue.wake(waker);
-      return Number.POSITIVE_INFINITY;
-    },
-  };
-  taskQueue.wake(waker);
+  const waker: Task = repeat(taskQueue, () => {
+    if (++runs < 3) waker.wake();
+    return untilWoken;
+  });
   equal(taskQueue.run(5), Number.POSITIVE_INFINITY);
-  const remover: BackgroundTask = {
-    step: () => {
-      taskQueue.remove(remover);
-      return 0;
-    },
-  };
-  taskQueue.wake(remover);
+  equal(runs, 3);
+  const canceler: Task = repeat(taskQueue, () => {
+    canceler.cancel();
+    return 0;
+  });
   equal(taskQueue.run(6), Number.POSITIVE_INFINITY);
 });
 
-test('adding a task that rests asks for no turn', () => {
+test('a task that rests for some time is not idle', () => {
   const queue = new TaskQueue();
-  const task = { step: () => 50 };
   let turns = 0;
   queue.onWake(() => turns++);
-  queue.add(task);
+  const task = repeat(queue, () => 50);
   queue.run(0);
-  queue.add(task);
+  task.wakeIfIdle();
   deepEqual([turns, queue.run(10)], [1, 40]);
 });
 

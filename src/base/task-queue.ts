@@ -21,15 +21,8 @@ export type Slices<T = void> = Generator<number | undefined, T, number>;
 /** The rest that only `Task.wake` ends. */
 export const untilWoken = Number.POSITIVE_INFINITY;
 
-/** What the queue runs. A step returns how many milliseconds the task rests: 0 for no rest, or `untilWoken`. */
-export interface BackgroundTask {
-  /** The client that it works for. It must not change. Undefined for the member's own work. */
-  readonly usage?: Usage | undefined;
-  step(nowMs: number): number;
-}
-
 /** A generator that `TaskQueue.start` has started. Waking or canceling it after its end does nothing. */
-export class Task implements BackgroundTask {
+export class Task {
   readonly #queue: TaskQueue;
   readonly #slices: Slices;
   #isRunning = false;
@@ -38,6 +31,7 @@ export class Task implements BackgroundTask {
   constructor(
     queue: TaskQueue,
     slices: Slices,
+    /** The client that it works for. Undefined for the member's own work. */
     readonly usage: Usage | undefined,
   ) {
     this.#queue = queue;
@@ -49,6 +43,11 @@ export class Task implements BackgroundTask {
     if (!this.#hasEnded) this.#queue.wake(this);
   }
 
+  /** Wakes it only if it rests `untilWoken`. */
+  wakeIfIdle(): void {
+    if (!this.#queue.has(this)) this.wake();
+  }
+
   /** Runs its `finally` blocks: now, or at its next `yield` if its own slice has caused this call. */
   cancel(): void {
     this.#hasEnded = true;
@@ -56,6 +55,7 @@ export class Task implements BackgroundTask {
     if (!this.#isRunning) this.#slices.return();
   }
 
+  /** Runs one slice, and returns the rest after it. */
   step(nowMs: number): number {
     this.#isRunning = true;
     const step = this.#slices.next(nowMs);
@@ -72,10 +72,10 @@ const slicesPerTurn = 4;
 const contendedTurnMs = 0.5;
 
 /** The tasks of one owner, with the time of each one's next step. The one that has waited longest is first. */
-type Tasks = Map<BackgroundTask, number>;
+type Tasks = Map<Task, number>;
 
 /** The slices of a turn, each with its task unless that may run again. */
-type Stepped = (BackgroundTask | undefined)[];
+type Stepped = (Task | undefined)[];
 
 export class TaskQueue {
   /** Set while more than one client is active. */
@@ -116,20 +116,20 @@ export class TaskQueue {
     this.start(slices(), usage);
   }
 
-  /** Adds a task, or wakes it if it is resting. */
-  wake(task: BackgroundTask, dueMs = 0): void {
+  /** `wake`, `has` and `remove` are for `Task`. */
+  wake(task: Task, dueMs = 0): void {
     const { usage } = task;
     if (usage !== undefined && !this.#ofClients.has(usage)) this.#ofClients.set(usage, new Map());
     this.#tasksOf(usage)?.set(task, dueMs);
     this.#onWake();
   }
 
-  /** Adds a task, but does not end its rest. */
-  add(task: BackgroundTask): void {
-    if (this.#tasksOf(task.usage)?.has(task) !== true) this.wake(task);
+  /** Whether the task is due, or will be without being woken. */
+  has(task: Task): boolean {
+    return this.#tasksOf(task.usage)?.has(task) === true;
   }
 
-  remove(task: BackgroundTask): void {
+  remove(task: Task): void {
     const { usage } = task;
     const tasks = this.#tasksOf(usage);
     tasks?.delete(task);

@@ -6,12 +6,13 @@ import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { noLease } from '../base/ids.js';
 import { type Fields, silentLogger } from '../base/logger.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { finish as finishWork } from '../base/work.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Store } from '../mvcc/store.js';
 import { hashKv } from '../mvcc/store-hashes.js';
-import { CompactionTask } from './compaction.js';
+import { compactions } from './compaction.js';
 
 function stage() {
   const finished: unknown[] = [];
@@ -43,7 +44,7 @@ for (const { keys, valueBytes, putsPerTurn } of [
   test(`the data in use stays bounded under ${putsPerTurn} puts of ${valueBytes} bytes a turn`, () => {
     const { store, put } = stage();
     // The clock stands still, so no pause between batches ever ends.
-    const task = new CompactionTask(store, store.counters, { nowMs: () => 0, wallMs: () => 0 });
+    const task = new TaskQueue().start(compactions(store, store.counters, { nowMs: () => 0, wallMs: () => 0 }));
     const value = new Uint8Array(valueBytes);
     for (let key = 0; key < keys; key++) put(key, value);
     const liveBytes = store.values.sizeInUseBytes();

@@ -1,7 +1,7 @@
 /** Runs compactions in slices, and measures each slice and the whole. */
 
 import type { MvccCounters } from '../base/counters.js';
-import type { BackgroundTask } from '../base/task-queue.js';
+import { type Slices, untilWoken } from '../base/task-queue.js';
 import type { Store } from '../mvcc/store.js';
 
 export interface Clock {
@@ -12,35 +12,26 @@ export interface Clock {
 /** While compaction is behind, a turn runs up to this many of its slices: about 7 MiB of values, or 32,000 keys. */
 const slicesPerTurnMax = 32;
 
-export class CompactionTask implements BackgroundTask {
+/** Must be woken when a compaction is scheduled, and when it falls behind. */
+export function* compactions({ compactor }: Store, counters: MvccCounters, clock: Clock): Slices {
   /** Start of the running compaction. Undefined if there is none. */
-  #sinceMs: number | undefined;
-
-  constructor(
-    readonly store: Store,
-    readonly counters: MvccCounters,
-    readonly clock: Clock,
-  ) {}
-
-  step(nowMs: number): number {
-    const { compactor } = this.store;
-    if (compactor.nextStepAtMs <= nowMs || compactor.isBehind) this.#slice(nowMs);
-    for (let slices = 1; slices < slicesPerTurnMax && compactor.isBehind; slices++) this.#slice(this.clock.nowMs());
-    if (compactor.isBehind) return 0;
-    return compactor.idle ? Number.POSITIVE_INFINITY : Math.max(0, compactor.nextStepAtMs - nowMs);
-  }
-
-  #slice(nowMs: number): void {
-    const { counters, clock } = this;
-    const { compactor } = this.store;
-    this.#sinceMs ??= nowMs;
+  let sinceMs: number | undefined;
+  const slice = (nowMs: number) => {
+    sinceMs ??= nowMs;
     // Read before the step, because the step may end this phase of the compaction.
     const pauseMs = compactor.isInIndex ? counters.indexCompactionPauseMs : counters.compactionPauseMs;
     compactor.step(nowMs);
     pauseMs.observe(clock.nowMs() - nowMs);
     if (!compactor.idle) return;
-    counters.compactionTotalMs.observe(clock.nowMs() - this.#sinceMs);
+    counters.compactionTotalMs.observe(clock.nowMs() - sinceMs);
     counters.lastCompactionSeconds = Math.floor(clock.wallMs() / 1000);
-    this.#sinceMs = undefined;
+    sinceMs = undefined;
+  };
+  for (let restMs = untilWoken; ; ) {
+    const nowMs: number = yield restMs;
+    if (compactor.nextStepAtMs <= nowMs || compactor.isBehind) slice(nowMs);
+    for (let slices = 1; slices < slicesPerTurnMax && compactor.isBehind; slices++) slice(clock.nowMs());
+    if (compactor.isBehind) restMs = 0;
+    else restMs = compactor.idle ? untilWoken : Math.max(0, compactor.nextStepAtMs - nowMs);
   }
 }

@@ -23,6 +23,11 @@ function stage(tasks: Record<string, Omit<PeriodicTask, 'run'>>) {
   return { member, restoring, boundary, scheduler, followers, tick };
 }
 
+function* later(act: () => void) {
+  yield;
+  act();
+}
+
 test('tasks run in their order, each at its own interval', () => {
   const { tick } = stage({ slow: { everyMs: 200 }, each: {}, never: { everyMs: 0 }, neither: { everyMs: -1 } });
   deepEqual([tick(), tick(), tick(), tick()], ['each', 'slow each', 'each', 'slow each']);
@@ -42,14 +47,14 @@ test('a task that halts the member is the last one to run', () => {
   let steps = 0;
   scheduler.add({ run: () => boundary.halt() });
   scheduler.add({ run: () => steps++ });
-  scheduler.longTasks.wake({ step: () => steps++ });
+  scheduler.longTasks.start(later(() => steps++));
   deepEqual([tick(), tick(), scheduler.work(), steps], ['first', '', Number.POSITIVE_INFINITY, 0]);
 });
 
 test('long tasks wait for the end of a restore', () => {
   const { scheduler, followers } = stage({});
   let steps = 0;
-  scheduler.longTasks.wake({ step: () => ++steps });
+  scheduler.longTasks.start(later(() => steps++));
   followers[0]?.began();
   scheduler.work();
   equal(steps, 0);

@@ -10,7 +10,7 @@
  */
 
 import type { Passwords } from '../auth/passwords.js';
-import type { BackgroundTask } from '../base/task-queue.js';
+import { type Slices, type Task, untilWoken } from '../base/task-queue.js';
 import { plainHandler } from '../http/http2.js';
 import { Gateway } from '../http/json/gateway.js';
 import { countMethods } from '../http/metrics/grpc-metrics.js';
@@ -28,7 +28,7 @@ import { createGrpcServer, type GrpcServer, type GrpcServerOptions } from '../wi
 import type { Method, Services } from '../wire/grpc/service.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import type { Message } from '../wire/raftpb/types.js';
-import { CompactionTask } from './compaction.js';
+import { compactions } from './compaction.js';
 import { type EndpointOptions, type Endpoints, endpointsOf, type ProcessView } from './endpoints.js';
 import { MemberProbe } from './member-probe.js';
 import { periodicTasks } from './periodic-tasks.js';
@@ -71,8 +71,8 @@ export class Server {
   readonly http: Endpoints;
   readonly scheduler: Scheduler;
   readonly recorder: Recorder;
-  readonly #compaction: CompactionTask;
-  readonly #catchUp: BackgroundTask;
+  readonly #compaction: Task;
+  readonly #catchUp: Task;
   readonly #slowRequests: SlowRequests;
 
   constructor(options: ServerOptions, parts: ServerParts) {
@@ -114,19 +114,21 @@ export class Server {
     const { httpApart, bodyBytesMax } = options;
     const plain = httpApart ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };
     this.grpc = createGrpcServer(methods, { ...plain, ...calls });
-    this.#compaction = new CompactionTask(assembled.store, assembled.counters.mvcc, world);
-    this.#catchUp = { step: () => this.#catchUpWatchers() };
-    assembled.hub.onBehind = () => taskQueue.wake(this.#catchUp);
+    this.#compaction = taskQueue.start(compactions(assembled.store, assembled.counters.mvcc, world));
+    this.#catchUp = taskQueue.start(this.#catchUpWatchers());
+    assembled.hub.onBehind = () => this.#catchUp.wake();
     const timed = { gateway: this.gateway, recorder, probe, v2Writes: this.http.v2Writes };
     for (const task of periodicTasks(assembled, this.services, timed)) this.scheduler.add(task);
   }
 
-  #catchUpWatchers(): number {
+  *#catchUpWatchers(): Slices {
     const { hub, member } = this.assembled;
-    const beganMs = member.nowMs();
-    const isBehind = hub.catchUp();
-    if (hub.servedClient !== undefined) hub.servedClient.workMs += member.nowMs() - beganMs;
-    return isBehind ? 0 : Number.POSITIVE_INFINITY;
+    for (let isBehind = false; ; ) {
+      yield isBehind ? 0 : untilWoken;
+      const beganMs = member.nowMs();
+      isBehind = hub.catchUp();
+      if (hub.servedClient !== undefined) hub.servedClient.workMs += member.nowMs() - beganMs;
+    }
   }
 
   /** Starts the member, which applies what is left in its log. */
@@ -165,9 +167,9 @@ export class Server {
     if (!restoring.active) shares.endTurn();
     member.endTurn();
     resources.endTurn();
-    if (hub.isBehind) this.scheduler.longTasks.wake(this.#catchUp);
-    if (store.compactor.isBehind) this.scheduler.longTasks.wake(this.#compaction);
-    else if (!store.compactor.idle) this.scheduler.longTasks.add(this.#compaction);
+    if (hub.isBehind) this.#catchUp.wake();
+    if (store.compactor.isBehind) this.#compaction.wake();
+    else if (!store.compactor.idle) this.#compaction.wakeIfIdle();
     return this.scheduler.longTasks.busy || shares.hasWork || member.isApplying || restoring.wantsStep;
   }
 

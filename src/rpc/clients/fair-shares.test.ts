@@ -77,8 +77,12 @@ test("500 tasks of one client get no more slices than another's one, or the memb
   const queue = new TaskQueue();
   const stepped: string[] = [];
   const [loud, quiet] = [new Usage('loud'), new Usage('quiet')];
+  function* named(name: string) {
+    yield;
+    for (;;) yield void stepped.push(name);
+  }
   for (const usage of [...Array<Usage>(500).fill(loud), quiet, undefined])
-    queue.wake({ usage, step: () => 0 * stepped.push(usage?.name ?? 'own') });
+    queue.start(named(usage?.name ?? 'own'), usage);
   queue.run(0);
   deepEqual(stepped.slice(0, 3), ['own', 'loud', 'quiet']);
 });

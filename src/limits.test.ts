@@ -44,7 +44,7 @@ const limits: Readonly<Record<string, number>> = {
   'total size of a role': constant('src/rpc/auth-limits', 'grantedBytesMax'),
   'queued password checks': constant('src/host/bcrypt-passwords', 'waitingMax'),
   'peer URLs': constant('src/member/proposals/conf-change-proposals', 'memberBytesMax'),
-  learners: Number(options.maxLearners.fallback),
+  learners: Number(options.learnersMax.fallback),
   '`--election-timeout`': constant('src/cli/server/validation/validate', 'electionTimeoutMsMax'),
   'v2 store size': constant('src/v2/store', 'defaultBytesMax'),
   'v2 key depth': constant('src/v2/node', 'levelsMax'),

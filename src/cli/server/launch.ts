@@ -194,9 +194,9 @@ function warnAboutToken(config: Config, log: LineLogger, error: string): void {
 
 function warnAboutCluster(config: Config, log: LineLogger, error: string): void {
   log.warn('failed to start', { error });
-  const own = config.initialAdvertisePeerUrls.map((url) => `${config.name}=${url}`).join(',');
+  const own = config.advertisePeerUrls.map((url) => `${config.name}=${url}`).join(',');
   if (config.initialCluster === own) log.warn('forgot to set --initial-cluster?');
-  if (config.initialAdvertisePeerUrls.join() === 'http://localhost:2380') {
+  if (config.advertisePeerUrls.join() === 'http://localhost:2380') {
     log.warn('forgot to set --initial-advertise-peer-urls?');
   }
   if (config.initialCluster === own && config.discoveryEndpoints.length === 0) {

@@ -11,11 +11,11 @@ const own = new Set([
   ...Object.keys({ ...backup, ...recovery, ...replacement, ...proxy }),
   'discovery',
   'discoveryProxy',
-  'diskReserveBytes',
+  'reserveBytes',
   'memoryLimitBytes',
   'snapshotSendRateMegabytes',
   'auditLogPath',
-  'enableV2',
+  'servesV2',
   'ui',
 ]);
 /** Options that etcd takes from the file only. Here they are flags too. */

@@ -28,7 +28,7 @@ test('every encoding and line end', () => {
 });
 
 test('values, merges and spellings of keys', () => {
-  expect('max-wals: 0x_10\nmax-txn-ops: 010\nname: 1:30', { maxWals: 16, maxTxnOps: 8, name: '1:30' });
+  expect('max-wals: 0x_10\nmax-txn-ops: 010\nname: 1:30', { walsMax: 16, maxTxnOps: 8, name: '1:30' });
   expect('quota-backend-bytes: 9223372036854775807', { quotaBackendBytes: 2 ** 63 });
   expect('name: a\n<<: [{name: b}, {name: c}]', { name: 'b' });
   expect('Name: b\nNAME: a', { name: 'b' });

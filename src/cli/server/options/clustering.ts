@@ -6,7 +6,7 @@ import { boolean, duration, int, oneOf, someOf, text, uniqueTexts, urls } from '
 const discovery = (key: string) => `discovery-config.client.${key}`;
 
 export const clustering = {
-  initialAdvertisePeerUrls: option(
+  advertisePeerUrls: option(
     'initial-advertise-peer-urls',
     ['http://localhost:2380'],
     urls,
@@ -174,5 +174,5 @@ export const clustering = {
     ),
     'Accepted and ignored; "write-only" always applies. Deprecated.',
   ),
-  maxLearners: option('max-learners', 1, int, 'Maximum number of learners in the cluster.'),
+  learnersMax: option('max-learners', 1, int, 'Maximum number of learners in the cluster.'),
 };

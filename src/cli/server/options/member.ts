@@ -14,21 +14,21 @@ export const member = {
     'Separate directory for the write-ahead log. By default it is in the data directory.',
   ),
   snapshotCount: option('snapshot-count', 10000, uint64, 'Number of applied entries after which a snapshot is taken.'),
-  snapshotCatchupEntries: option(
+  catchUpEntries: option(
     'snapshot-catchup-entries',
     5000,
     uint64,
     'Entries to keep after a snapshot, so that a slow follower can catch up without one.',
   ),
-  maxSnapshots: option(
+  snapshotsMax: option(
     'max-snapshots',
     5,
     uint,
     'Maximum number of snapshot files to keep; 0 keeps all. Deprecated since 3.6.',
   ),
-  maxWals: option('max-wals', 5, uint, 'Maximum number of log files to keep; 0 keeps all.'),
-  heartbeatIntervalMs: option('heartbeat-interval', 100, uint, 'Interval between leader heartbeats, in milliseconds.'),
-  electionTimeoutMs: option(
+  walsMax: option('max-wals', 5, uint, 'Maximum number of log files to keep; 0 keeps all.'),
+  heartbeatMs: option('heartbeat-interval', 100, uint, 'Interval between leader heartbeats, in milliseconds.'),
+  electionMs: option(
     'election-timeout',
     1000,
     uint,
@@ -71,7 +71,7 @@ export const member = {
     int64,
     'Memory limit used to size buffers and cap the data. 0 uses the limit of the cgroup or machine, and a negative number lets the data grow without a limit.',
   ),
-  diskReserveBytes: option(
+  reserveBytes: option(
     'disk-reserve-bytes',
     0,
     int64,
@@ -83,13 +83,13 @@ export const member = {
     text,
     'Accepted for compatibility. Has no effect, because Quorate does not use bbolt.',
   ),
-  backendBatchIntervalMs: option(
+  commitIntervalMs: option(
     'backend-batch-interval',
     0,
     duration,
     'Interval between commits to the value store. 0 means 100ms. Slow commits extend it to about 1s.',
   ),
-  backendBatchLimit: option(
+  commitEntries: option(
     'backend-batch-limit',
     0,
     int,
@@ -121,7 +121,7 @@ export const member = {
     duration,
     'Time to wait for a ping reply before closing the connection. 0 disables the timeout.',
   ),
-  socketReusePort: option(
+  reusePort: option(
     'socket-reuse-port',
     false,
     boolean,
@@ -153,7 +153,7 @@ export const member = {
     duration,
     'Time to wait for a write to a peer before closing the connection. At least 5s.',
   ),
-  enableV2: option('enable-v2', false, boolean, "Serve etcd's legacy v2 API under /v2/."),
+  servesV2: option('enable-v2', false, boolean, "Serve etcd's legacy v2 API under /v2/."),
   enableGrpcGateway: option('enable-grpc-gateway', true, boolean, 'Serve the JSON gateway under /v3/.'),
   ui: option(
     'ui',

@@ -43,26 +43,26 @@ const gate = (flag: string, name: FeatureName): OldOption => old(flag, boolean, 
 
 export const oldOptions: readonly OldOption[] = [
   graduated('backendBboltFreelistType'),
-  graduated('bootstrapDefragThresholdMegabytes'),
-  graduated('compactHashCheckTimeMs'),
+  graduated('defragThresholdMegabytes'),
+  graduated('compactHashCheckMs'),
   graduated('compactionBatchLimit'),
-  graduated('compactionSleepIntervalMs'),
-  graduated('corruptCheckTimeMs'),
+  graduated('compactionSleepMs'),
+  graduated('corruptCheckMs'),
   graduated('distributedTracingAddress'),
   graduated('distributedTracingInstanceId'),
   graduated('distributedTracingSamplingRate'),
   graduated('distributedTracingServiceName'),
-  graduated('downgradeCheckTimeMs'),
+  graduated('downgradeCheckMs'),
   graduated('enableDistributedTracing'),
   graduated('memoryMlock'),
   graduated('peerSkipClientSanVerification'),
   {
-    ...graduated('snapshotCatchupEntries'),
+    ...graduated('catchUpEntries'),
     fileKeys: ['experimental-snapshot-catch-up-entries', 'experimental-snapshot-catchup-entries'],
   },
-  graduated('warningApplyDurationMs'),
-  graduated('warningUnaryRequestDurationMs', (ms) => ms || undefined),
-  graduated('watchProgressNotifyIntervalMs'),
+  graduated('warningApplyMs'),
+  graduated('warningUnaryMs', (ms) => ms || undefined),
+  graduated('progressNotifyMs'),
   gate('experimental-compact-hash-check-enabled', 'CompactHashCheck'),
   gate('experimental-enable-lease-checkpoint', 'LeaseCheckpoint'),
   gate('experimental-enable-lease-checkpoint-persist', 'LeaseCheckpointPersist'),
@@ -77,8 +77,8 @@ export const oldOptions: readonly OldOption[] = [
   old('experimental-enable-v2v3', text, {
     kind: 'none',
     why: 'the v2 API is not emulated on v3 keys',
-    refusal: (prefix, { enableV2 }) =>
-      prefix === '' || !enableV2
+    refusal: (prefix, { servesV2 }) =>
+      prefix === '' || !servesV2
         ? undefined
         : 'v2 clients would see an empty store instead of their keys. Copy those keys to a v2 store and remove the option, or turn off --enable-v2',
   }),

@@ -47,13 +47,13 @@ export const logging = {
     text,
     'Record writes, administration and failed logins in this file, or on stdout. Rotation follows --log-rotation-config-json.',
   ),
-  warningApplyDurationMs: option(
+  warningApplyMs: option(
     'warning-apply-duration',
     100,
     duration,
     'Log a warning if applying a request takes longer than this.',
   ),
-  warningUnaryRequestDurationMs: option(
+  warningUnaryMs: option(
     'warning-unary-request-duration',
     requestDefaults.warningUnaryMs,
     duration,
@@ -90,13 +90,13 @@ export const tracing = {
 };
 
 export const features = {
-  corruptCheckTimeMs: option(
+  corruptCheckMs: option(
     'corrupt-check-time',
     0,
     duration,
     'Interval between consistency checks of all members. 0 turns them off.',
   ),
-  compactHashCheckTimeMs: option(
+  compactHashCheckMs: option(
     'compact-hash-check-time',
     60000,
     duration,
@@ -108,25 +108,25 @@ export const features = {
     int,
     'Maximum number of revisions removed per compaction batch. 0 means 1000.',
   ),
-  compactionSleepIntervalMs: option(
+  compactionSleepMs: option(
     'compaction-sleep-interval',
     0,
     duration,
     'Pause between compaction batches. 0 means 10ms.',
   ),
-  watchProgressNotifyIntervalMs: option(
+  progressNotifyMs: option(
     'watch-progress-notify-interval',
     0,
     duration,
     'Interval between watch progress notifications. 0 means 10m, and the minimum is 100ms.',
   ),
-  downgradeCheckTimeMs: option(
+  downgradeCheckMs: option(
     'downgrade-check-time',
     5000,
     duration,
     'Interval between downgrade status checks. 0 turns them off.',
   ),
-  bootstrapDefragThresholdMegabytes: option(
+  defragThresholdMegabytes: option(
     'bootstrap-defrag-threshold-megabytes',
     0,
     uint,
@@ -148,7 +148,7 @@ export const recovery = {
     ownDuration,
     'Pause between background scrubs of all files. 0 turns them off.',
   ),
-  hashCheckIntervalMs: option(
+  hashCheckMs: option(
     'hash-check-interval',
     60_000,
     ownDuration,
@@ -160,7 +160,7 @@ export const recovery = {
     boolean,
     'Use a simpler, slower key index. A workaround for crashes in the default index.',
   ),
-  skipEntries: option(
+  skippedEntries: option(
     'skip-entries',
     none,
     entryMarks,

@@ -5,11 +5,8 @@ import { silentLogger } from '../../../base/logger.js';
 import { defaultConfig } from '../options.js';
 import { localAddressOf } from './local-address.js';
 
-const chosen = (initialAdvertisePeerUrls: readonly string[], on = true) =>
-  localAddressOf(
-    { ...defaultConfig(), initialAdvertisePeerUrls, featureGates: { SetMemberLocalAddr: on } },
-    silentLogger,
-  );
+const chosen = (advertisePeerUrls: readonly string[], on = true) =>
+  localAddressOf({ ...defaultConfig(), advertisePeerUrls, featureGates: { SetMemberLocalAddr: on } }, silentLogger);
 
 test('loopback addresses and names do not count', () => {
   const unsuitable = ['http://127.0.0.1:1', 'http://[::1]:1', 'http://0.0.0.0:1', 'http://m1:1', 'unix://a'];

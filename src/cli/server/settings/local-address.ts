@@ -13,9 +13,9 @@ import type { Config } from '../options.js';
 /** Returns the first advertised address that peers can reach, or undefined to let the system choose. */
 export function localAddressOf(config: Config, log: Logger): string | undefined {
   if (!featureEnabled(config.featureGates, 'SetMemberLocalAddr')) return undefined;
-  const urls = { 'advertise-peer-urls': config.initialAdvertisePeerUrls };
+  const urls = { 'advertise-peer-urls': config.advertisePeerUrls };
   log.info('searching for a suitable member local address in AdvertisePeerURLs', urls);
-  const address = config.initialAdvertisePeerUrls.map(reachableAddressIn).find(Boolean);
+  const address = config.advertisePeerUrls.map(reachableAddressIn).find(Boolean);
   if (address === undefined)
     log.warn('unable to set a member local address due to lack of suitable local addresses', urls);
   else log.info('setting member local address', { LocalAddr: address });

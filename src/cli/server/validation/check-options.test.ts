@@ -23,8 +23,8 @@ const corrupt = 'experimental-initial-corrupt-check';
 
 test('an old flag, variable and key mean the same', () => {
   const expected = {
-    watchProgressNotifyIntervalMs: 5000,
-    snapshotCatchupEntries: 7,
+    progressNotifyMs: 5000,
+    catchUpEntries: 7,
     featureGates: { InitialCorruptCheck: true },
   };
   expect({ args: [`--${corrupt}`, `-${progress}`, '5s', '--experimental-snapshot-catchup-entries=7'] }, expected);
@@ -64,11 +64,8 @@ test('one warning names all old options, each in the form in which it was given'
 });
 
 test('an old and a new name may agree, but not disagree', () => {
-  expect(
-    { args: [`--${progress}=1m`, '--watch-progress-notify-interval=60s'] },
-    { watchProgressNotifyIntervalMs: 60_000 },
-  );
-  expect({ args: [`--${progress}=1s`, `--${progress}=2s`] }, { watchProgressNotifyIntervalMs: 2000 });
+  expect({ args: [`--${progress}=1m`, '--watch-progress-notify-interval=60s'] }, { progressNotifyMs: 60_000 });
+  expect({ args: [`--${progress}=1s`, `--${progress}=2s`] }, { progressNotifyMs: 2000 });
   expectProblems(
     { args: [`--${progress}=5s`], environment: { ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL: '1s' } },
     /^--experimental-watch-progress-notify-interval=5s conflicts with ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL=1s/,
@@ -109,10 +106,10 @@ test('what cannot be ignored safely is refused', () => {
     { args: ['--experimental-enable-v2v3=/a', '--enable-v2'] },
     /v2v3=\/a is not supported: .* empty store/,
   );
-  expect({ args: ['--experimental-enable-v2v3=/a'] }, { enableV2: false });
+  expect({ args: ['--experimental-enable-v2v3=/a'] }, { servesV2: false });
   expect(
     { args: ['--experimental-enable-v2v3=', '--enable-v2', '--experimental-memory-mlock=false'] },
-    { enableV2: true },
+    { servesV2: true },
   );
   expectProblems({ args: ['--experimental-memory-mlock'] }, /set by --experimental-memory-mlock\) is not supported/);
   expectProblems(
@@ -127,7 +124,7 @@ test('reuse-port is used where Node has it, and is a warning elsewhere', { skip:
   const versions = { '20.19.0': false, '22.11.0': false, '22.12.0': true, '23.0.0': false, '24.0.1': true };
   for (const [nodeVersion, isUsed] of Object.entries(versions)) {
     const given = { file: 'socket-options: {reuse-port: true}', nodeVersion };
-    expect(given, { socketReusePort: isUsed });
+    expect(given, { reusePort: isUsed });
     equal(
       checkOptions(given).notes.some((note) => note.startsWith('--socket-reuse-port is ignored')),
       !isUsed,

@@ -22,7 +22,7 @@ export function raiseRaftTimeouts(config: Config, notes: Note[]): Config {
  */
 export function derive(config: Config, defaultHost: string | undefined, notes: Note[]): Config {
   const advertised = advertise(config, defaultHost, notes);
-  const named = { ...nameInitialCluster(advertised), electionTimeoutMs: wholeHeartbeats(config) };
+  const named = { ...nameInitialCluster(advertised), electionMs: wholeHeartbeats(config) };
   if (named.dataDir !== '') return named;
   const dataDir = `${named.name}.etcd`;
   notes.push({ level: 'warn', msg: "'data-dir' was empty; using default", fields: { 'data-dir': dataDir } });
@@ -30,8 +30,7 @@ export function derive(config: Config, defaultHost: string | undefined, notes: N
 }
 
 /** Rounds the election timeout down to whole heartbeats, which is the unit that Raft counts in. */
-const wholeHeartbeats = ({ electionTimeoutMs, heartbeatIntervalMs }: Config): number =>
-  electionTimeoutMs - (electionTimeoutMs % heartbeatIntervalMs);
+const wholeHeartbeats = ({ electionMs, heartbeatMs }: Config): number => electionMs - (electionMs % heartbeatMs);
 
 /**
  * Replaces `localhost` in the advertised URLs if this member listens on all addresses, because other machines cannot
@@ -44,23 +43,16 @@ function advertise(config: Config, host: string | undefined, notes: Note[]): Con
     const port = portIfAnyAddress(listening[0]);
     return port !== undefined && urls.join() === fallback.join() ? [`http://${host}:${port}`] : urls;
   };
-  const initialAdvertisePeerUrls = replace(
-    config.initialAdvertisePeerUrls,
-    defaults.initialAdvertisePeerUrls,
-    config.listenPeerUrls,
-  );
+  const advertisePeerUrls = replace(config.advertisePeerUrls, defaults.advertisePeerUrls, config.listenPeerUrls);
   const advertiseClientUrls = replace(
     config.advertiseClientUrls,
     defaults.advertiseClientUrls,
     config.listenClientUrls,
   );
-  if (
-    initialAdvertisePeerUrls === config.initialAdvertisePeerUrls &&
-    advertiseClientUrls === config.advertiseClientUrls
-  )
+  if (advertisePeerUrls === config.advertisePeerUrls && advertiseClientUrls === config.advertiseClientUrls)
     return config;
   notes.push({ level: 'info', msg: 'detected default host for advertise', fields: { host } });
-  return { ...config, initialAdvertisePeerUrls, advertiseClientUrls };
+  return { ...config, advertisePeerUrls, advertiseClientUrls };
 }
 
 function portIfAnyAddress(url: string | undefined): string | undefined {
@@ -74,5 +66,5 @@ function nameInitialCluster(config: Config): Config {
   const defaults = defaultConfig();
   if (config.name === defaults.name || config.initialCluster !== defaults.initialCluster) return config;
   const name = config.name === '' ? defaults.name : config.name;
-  return { ...config, initialCluster: config.initialAdvertisePeerUrls.map((url) => `${name}=${url}`).join(',') };
+  return { ...config, initialCluster: config.advertisePeerUrls.map((url) => `${name}=${url}`).join(',') };
 }

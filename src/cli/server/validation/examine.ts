@@ -182,8 +182,8 @@ function checkConfig(inputs: Inputs, config: Config, { given, keys, loaded }: Re
   const possible = disableUnsupportedOptions(config, inputs, derived);
   if (found.problems.length === 0) {
     const settled = derive(possible, inputs.defaultHost, derived);
-    const warningUnaryRequestDurationMs = settled.warningUnaryRequestDurationMs || 300;
-    found.settled = { config: { ...settled, warningUnaryRequestDurationMs }, origins: given.origins, derived };
+    const warningUnaryMs = settled.warningUnaryMs || 300;
+    found.settled = { config: { ...settled, warningUnaryMs }, origins: given.origins, derived };
   }
   found.notes.push(...derived);
 }

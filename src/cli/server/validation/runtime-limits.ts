@@ -28,12 +28,12 @@ export function disableUnsupportedOptions(
   notes: Note[],
 ): Config {
   const isSupported = reusingPlatforms.includes(platform);
-  if (!config.socketReusePort || (isSupported && canReusePorts(nodeVersion))) return config;
+  if (!config.reusePort || (isSupported && canReusePorts(nodeVersion))) return config;
   const reason = isSupported
     ? `it needs Node 22.12 or newer, and this is Node ${nodeVersion}`
     : `Node does not support it on ${platform}`;
   notes.push({ level: 'warn', msg: '--socket-reuse-port is ignored, so the ports must be free', fields: { reason } });
-  return { ...config, socketReusePort: false };
+  return { ...config, reusePort: false };
 }
 
 const reusingPlatforms: readonly string[] = ['linux', 'freebsd', 'sunos', 'aix'];

@@ -19,7 +19,7 @@ test('without any settings, the defaults apply', () => {
   equal(config.dataDir, 'default.etcd');
   equal(config.initialCluster, 'default=http://localhost:2380');
   deepEqual(config.listenClientUrls, ['http://localhost:2379']);
-  equal(config.electionTimeoutMs, 1000);
+  equal(config.electionMs, 1000);
   equal(config.grpcKeepaliveIntervalMs, 7_200_000);
 });
 
@@ -76,7 +76,7 @@ test('a member that listens on all addresses advertises the default host', () =>
     nodeVersion: '20.19.0',
   });
   const config = running(outcome);
-  deepEqual(config.initialAdvertisePeerUrls, ['http://10.0.0.7:9']);
+  deepEqual(config.advertisePeerUrls, ['http://10.0.0.7:9']);
   equal(config.initialCluster, 'a=http://10.0.0.7:9');
   deepEqual(config.advertiseClientUrls, ['http://localhost:2379']);
 });
@@ -94,8 +94,8 @@ test('the configuration file replaces flags and environment', () => {
   const config = running(outcome);
   equal(config.name, 'f');
   equal(config.grpcKeepaliveTimeoutMs, 1500);
-  equal(config.electionTimeoutMs, 1000);
-  equal(config.heartbeatIntervalMs, 100);
+  equal(config.electionMs, 1000);
+  equal(config.heartbeatMs, 100);
   deepEqual(config.logOutputs, ['stdout']);
   equal(config.socketReuseAddress, true);
   deepEqual(config.featureGates, { LeaseCheckpoint: true });

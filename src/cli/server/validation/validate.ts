@@ -52,9 +52,9 @@ function* bindFaults(config: Config, notes: Note[]): Faults {
 }
 
 function* advertiseFaults(config: Config): Faults {
-  const peers = hostless(config.initialAdvertisePeerUrls);
+  const peers = hostless(config.advertisePeerUrls);
   if (peers !== undefined) {
-    const urls = quote(config.initialAdvertisePeerUrls.join(','));
+    const urls = quote(config.advertisePeerUrls.join(','));
     yield `--initial-advertise-peer-urls ${urls} must be "host:port" (${peers})`;
   }
   const clients = hostless(config.advertiseClientUrls);
@@ -82,7 +82,7 @@ function* bootstrapFaults(config: Config): Faults {
     yield '--discovery-endpoints must not contain empty endpoints';
 }
 
-function* timingFaults({ heartbeatIntervalMs: heartbeat, electionTimeoutMs: election }: Config): Faults {
+function* timingFaults({ heartbeatMs: heartbeat, electionMs: election }: Config): Faults {
   if (heartbeat === 0) yield '--heartbeat-interval must be >0 (set to 0ms)';
   if (election === 0) yield '--election-timeout must be >0 (set to 0ms)';
   else if (heartbeatsPerElectionMin * heartbeat > election)
@@ -116,8 +116,8 @@ function* featureFaults(config: Config, notes: Note[]): Faults {
   if (checkpoints && !persisted) notes.push({ level: 'warn', msg: unpersisted });
   if (persisted && !checkpoints)
     yield 'enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint';
-  if (config.compactHashCheckTimeMs <= 0)
-    yield `--compact-hash-check-time must be >0 (set to ${printDuration(config.compactHashCheckTimeMs)})`;
+  if (config.compactHashCheckMs <= 0)
+    yield `--compact-hash-check-time must be >0 (set to ${printDuration(config.compactHashCheckMs)})`;
 }
 
 const tlsVersions: readonly string[] = ['', 'TLS1.2', 'TLS1.3'];

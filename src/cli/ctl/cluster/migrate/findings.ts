@@ -62,7 +62,7 @@ export const needsUpgrade = ({ version, members }: Cluster): boolean =>
   members.length > 1 && isOlder(version, joinedVersionMin);
 
 /** The member's flags that affect the conversion on first start, or undefined if they are unknown. */
-type Flags = { readonly enableV2: boolean; readonly forceNewCluster: boolean } | undefined;
+type Flags = { readonly servesV2: boolean; readonly forceNewCluster: boolean } | undefined;
 
 export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   const { members, version = '', downgradeTo } = cluster;
@@ -100,7 +100,7 @@ export function v2Findings({ hasV2Data, members }: Cluster, flags: Flags): Findi
     const text = `${found}, which only a single-member cluster can carry over.`;
     return [obstacle(text, 'The members cannot migrate one by one. The steps below stop the cluster.', leave)];
   }
-  if (flags?.enableV2 === false)
+  if (flags?.servesV2 === false)
     return [obstacle(`${found}, and --enable-v2 is not set.`, 'Add --enable-v2 to carry them over.', leave)];
   return [note(`${found}. Starting with --enable-v2 carries them over, but they cannot be exported back to etcd.`)];
 }

@@ -1,5 +1,5 @@
 /** The options of `startMember`, and their validation. Each error is one line that names the option. */
-import type { BackupOptions } from '../backup/options.js';
+import { type BackupOptions, backupFaults, type S3Options } from '../backup/options.js';
 import { quote } from '../base/go-text.js';
 import { type Logger, silentLogger } from '../base/logger.js';
 import { type ClientLogger, loggerOf } from '../client/log.js';
@@ -10,7 +10,6 @@ import type { SrvDiscovery } from './bootstrap/discovery/by-srv.js';
 import type { TokenDiscovery } from './bootstrap/discovery/by-token.js';
 import type { Discovery } from './bootstrap/discovery/discovery.js';
 import type { UrlDiscovery } from './bootstrap/discovery/url-registry.js';
-import { backupFault } from './embed-backup.js';
 import { authAdvice, findMisplaced } from './embed-misplaced.js';
 import { warnOfMistakes } from './embed-warnings.js';
 
@@ -70,9 +69,10 @@ export interface EmbedOptions {
 }
 
 type Fault = string | undefined;
+type Check = (value: unknown) => Fault;
 
 /** A validator for each option, which returns an error message for an invalid value. */
-const faults: Readonly<Record<keyof EmbedOptions, (value: unknown) => Fault>> = {
+const faults: Readonly<Record<keyof EmbedOptions, Check>> = {
   dir: textFault,
   listenClientUrls: (value) => (value === '' ? mustBe('at least one URL', value) : urlsFault(value)),
   name: textFault,
@@ -84,8 +84,8 @@ const faults: Readonly<Record<keyof EmbedOptions, (value: unknown) => Fault>> = 
     value === 'new' || value === 'existing' ? undefined : mustBe('"new" or "existing"', value),
   initialClusterToken: (value) => (typeof value === 'number' ? undefined : textFault(value)),
   authToken: textFault,
-  isBackground: flag,
-  backup: (value) => backupFault(value, { text: textFault, flag, number: numberFault, settings: settingsFault }),
+  isBackground: booleanFault,
+  backup: backupFault,
   tls: tlsFault,
   peerTls: tlsFault,
   log: logFault,
@@ -175,7 +175,7 @@ function urlsFault(value: unknown): Fault {
   return bad === undefined || value === '' ? undefined : mustBe('a URL such as "http://127.0.0.1:2379"', bad);
 }
 
-function flag(value: unknown): Fault {
+function booleanFault(value: unknown): Fault {
   return typeof value === 'boolean' ? undefined : mustBe('a boolean', value);
 }
 
@@ -200,25 +200,25 @@ const listFault = (value: unknown): Fault =>
 const versionFault = (value: unknown): Fault =>
   value === 'TLSv1.2' || value === 'TLSv1.3' ? undefined : mustBe('"TLSv1.2" or "TLSv1.3"', value);
 
-const tlsFaults: Readonly<Record<keyof TlsSettings, (value: unknown) => Fault>> = {
+const tlsFaults: Readonly<Record<keyof TlsSettings, Check>> = {
   cert: textOrBytes,
   key: textOrBytes,
   ca: textOrBytes,
-  requestCert: flag,
+  requestCert: booleanFault,
   crl: textOrBytes,
   allowedCommonNames: listFault,
   allowedHosts: listFault,
   clientCert: textOrBytes,
   clientKey: textOrBytes,
-  skipAddressCheck: flag,
-  isSelfSigned: flag,
+  skipAddressCheck: booleanFault,
+  isSelfSigned: booleanFault,
   cipherSuites: listFault,
   minVersion: versionFault,
   maxVersion: versionFault,
 };
 
 type DiscoverySetting = keyof TokenDiscovery | keyof SrvDiscovery | keyof UrlDiscovery;
-const discoveryFaults: Readonly<Record<DiscoverySetting, (value: unknown) => Fault>> = {
+const discoveryFaults: Readonly<Record<DiscoverySetting, Check>> = {
   srv: textFault,
   srvName: textFault,
   url: textFault,
@@ -236,6 +236,37 @@ const discoveryFaults: Readonly<Record<DiscoverySetting, (value: unknown) => Fau
   keepaliveTimeoutMs: numberFault,
 };
 
+const s3Faults: Readonly<Record<keyof S3Options, Check>> = {
+  endpoint: textFault,
+  region: textFault,
+  addressingStyle: textFault,
+  caFile: textFault,
+  credentialsFile: textFault,
+  sse: textFault,
+  sseKmsKeyId: textFault,
+  partBytes: numberFault,
+};
+
+const backupTypeFaults: Readonly<Record<keyof BackupOptions, Check>> = {
+  to: textFault,
+  intervalMs: numberFault,
+  snapshotIntervalMs: numberFault,
+  retentionMs: numberFault,
+  verifyIntervalMs: numberFault,
+  encryptionKeyFile: textFault,
+  allowUnencrypted: booleanFault,
+  compressAboveBytes: numberFault,
+  s3: (value) => settingsFault(value, s3Faults),
+};
+
+function backupFault(value: unknown): Fault {
+  const fault = settingsFault(value, backupTypeFaults);
+  if (fault !== undefined) return fault;
+  const options = value as Partial<BackupOptions>;
+  const [first] = backupFaults({ ...options, to: options.to ?? '' });
+  return first?.join(': ');
+}
+
 function tlsFault(value: unknown): Fault {
   return settingsFault(value, tlsFaults);
 }
@@ -249,7 +280,7 @@ function discoveryFault(value: unknown): Fault {
 }
 
 /** Validates the fields of a nested option. */
-function settingsFault(value: unknown, faultOf: Readonly<Record<string, (value: unknown) => Fault>>): Fault {
+function settingsFault(value: unknown, faultOf: Readonly<Record<string, Check>>): Fault {
   if (typeof value !== 'object' || value === null) return objectFault(value);
   for (const [name, setting] of Object.entries(value)) {
     if (!Object.hasOwn(faultOf, name)) return `it has no setting ${quote(name)}`;

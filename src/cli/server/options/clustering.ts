@@ -1,5 +1,6 @@
 /** Clustering options: members, discovery, and automatic compaction. */
 
+import { memberDefaults } from '../../../member/options.js';
 import { inFlagsOnly, none, option } from './option.js';
 import { boolean, duration, int, oneOf, someOf, text, uniqueTexts, urls } from './value-types.js';
 
@@ -143,13 +144,13 @@ export const clustering = {
   discoverySrvName: option('discovery-srv-name', '', text, 'Suffix of the SRV service name to query.'),
   strictReconfigCheck: option(
     'strict-reconfig-check',
-    true,
+    memberDefaults.strictReconfigCheck,
     boolean,
     'Refuse membership changes that would lose the quorum.',
   ),
   preVote: option(
     'pre-vote',
-    true,
+    memberDefaults.preVote,
     boolean,
     'Check whether an election could be won before starting it, so that a returning member does not disrupt the leader.',
   ),
@@ -174,5 +175,5 @@ export const clustering = {
     ),
     'Accepted and ignored; "write-only" always applies. Deprecated.',
   ),
-  learnersMax: option('max-learners', 1, int, 'Maximum number of learners in the cluster.'),
+  learnersMax: option('max-learners', memberDefaults.learnersMax, int, 'Maximum number of learners in the cluster.'),
 };

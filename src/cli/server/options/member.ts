@@ -1,5 +1,5 @@
 /** Options of a single member: files, limits and sockets. */
-import { requestDefaults } from '../../../member/options.js';
+import { memberDefaults, requestDefaults } from '../../../member/options.js';
 import type { FeatureGates } from '../feature-gates.js';
 import { none, option } from './option.js';
 import { boolean, duration, features, int, int64, text, uint, uint32, uint64, urls, wordOf } from './value-types.js';
@@ -13,10 +13,15 @@ export const member = {
     text,
     'Separate directory for the write-ahead log. By default it is in the data directory.',
   ),
-  snapshotCount: option('snapshot-count', 10000, uint64, 'Number of applied entries after which a snapshot is taken.'),
+  snapshotCount: option(
+    'snapshot-count',
+    memberDefaults.snapshotCount,
+    uint64,
+    'Number of applied entries after which a snapshot is taken.',
+  ),
   catchUpEntries: option(
     'snapshot-catchup-entries',
-    5000,
+    memberDefaults.catchUpEntries,
     uint64,
     'Entries to keep after a snapshot, so that a slow follower can catch up without one.',
   ),
@@ -27,16 +32,21 @@ export const member = {
     'Maximum number of snapshot files to keep; 0 keeps all. Deprecated since 3.6.',
   ),
   walsMax: option('max-wals', 5, uint, 'Maximum number of log files to keep; 0 keeps all.'),
-  heartbeatMs: option('heartbeat-interval', 100, uint, 'Interval between leader heartbeats, in milliseconds.'),
+  heartbeatMs: option(
+    'heartbeat-interval',
+    memberDefaults.heartbeatMs,
+    uint,
+    'Interval between leader heartbeats, in milliseconds.',
+  ),
   electionMs: option(
     'election-timeout',
-    1000,
+    memberDefaults.electionMs,
     uint,
     'Milliseconds without a heartbeat after which a follower starts an election.',
   ),
   initialElectionTickAdvance: option(
     'initial-election-tick-advance',
-    true,
+    memberDefaults.initialElectionTickAdvance,
     boolean,
     'Shorten the first election timeout after startup.',
   ),
@@ -96,7 +106,12 @@ export const member = {
     'Maximum number of operations before written values are committed to the value store. 0 means 10000.',
   ),
   maxTxnOps: option('max-txn-ops', requestDefaults.maxTxnOps, uint, 'Maximum number of operations in a transaction.'),
-  maxRequestBytes: option('max-request-bytes', 1572864, uint, 'Maximum size of a client request in bytes.'),
+  maxRequestBytes: option(
+    'max-request-bytes',
+    memberDefaults.maxRequestBytes,
+    uint,
+    'Maximum size of a client request in bytes.',
+  ),
   maxConcurrentStreams: option(
     'max-concurrent-streams',
     4294967295,

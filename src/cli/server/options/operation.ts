@@ -1,5 +1,5 @@
 /** Operational options: metrics, logs, traces, background tasks, and unsafe flags. */
-import { requestDefaults } from '../../../member/options.js';
+import { memberDefaults, requestDefaults } from '../../../member/options.js';
 import { none, option } from './option.js';
 import { boolean, duration, entryMarks, int, ownDuration, text, uint, uniqueTexts, urls } from './value-types.js';
 
@@ -49,7 +49,7 @@ export const logging = {
   ),
   warningApplyMs: option(
     'warning-apply-duration',
-    100,
+    memberDefaults.warningApplyMs,
     duration,
     'Log a warning if applying a request takes longer than this.',
   ),
@@ -122,7 +122,7 @@ export const features = {
   ),
   downgradeCheckMs: option(
     'downgrade-check-time',
-    5000,
+    memberDefaults.downgradeCheckMs,
     duration,
     'Interval between downgrade status checks. 0 turns them off.',
   ),
@@ -138,19 +138,19 @@ export const features = {
 export const recovery = {
   autoRepair: option(
     'auto-repair',
-    true,
+    memberDefaults.autoRepair,
     boolean,
     'Rebuild this member from its peers if its files are damaged or its data differs from a majority.',
   ),
   scrubIntervalMs: option(
     'scrub-interval',
-    3_600_000,
+    memberDefaults.scrubIntervalMs,
     ownDuration,
     'Pause between background scrubs of all files. 0 turns them off.',
   ),
   hashCheckMs: option(
     'hash-check-interval',
-    60_000,
+    memberDefaults.hashCheckMs,
     ownDuration,
     'Interval at which this member compares its data with its peers for automatic repair. 0 disables the check.',
   ),

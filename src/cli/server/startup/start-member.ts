@@ -22,7 +22,7 @@ import { sourceLine } from '../../bundle-lines.js';
 import { type Origins, settingsOf } from '../config-file/config-text.js';
 import { type FeatureName, featureEnabled, featureGates, featureNames } from '../feature-gates.js';
 import type { RunningMember } from '../launch.js';
-import type { Config } from '../options.js';
+import { type Config, type OptionName, options } from '../options.js';
 import { autoCompactionOf } from '../settings/auto-compaction.js';
 import { backupOf } from '../settings/backup.js';
 import { discoveryOf } from '../settings/discovery.js';
@@ -52,6 +52,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const tracing = tracingOf(config, log);
   const audit = auditFileOf(config, log);
   const settings: HostOptions = {
+    ...pick(config, 'forceNewCluster', 'reusePort', 'maxTxnOps', 'warningUnaryMs'),
     audit: audit?.write,
     member: {
       ...memberOptions(config),
@@ -69,42 +70,25 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       state:
         config.initialClusterState === 'existing' || existsSync(restoreMarkerIn(config.dataDir)) ? 'existing' : 'new',
     }),
-    forceNewCluster: config.forceNewCluster,
     localAddress,
     peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
     snapshotBytesPerSecond: config.snapshotSendRateMegabytes * 1e6 || undefined,
     isQuotaDefault: !origins.has('quotaBackendBytes'),
     quotaKnown: (bytes) => logQuota(config.quotaBackendBytes || (Number.isFinite(bytes) ? 0 : -1), log),
-    reusePort: config.reusePort,
     backup: backupOf(config),
     replacement: replacementOf(config, tls.client, log),
     initialCorruptCheck: featureEnabled(config.featureGates, 'InitialCorruptCheck'),
     disk: {
-      walDir: config.walDir,
-      unsafeNoFsync: config.unsafeNoFsync,
+      ...pick(config, 'walDir', 'unsafeNoFsync', 'walsMax', 'snapshotsMax', 'reserveBytes', 'defragThresholdMegabytes'),
       cacheBytes: valueCacheBytes,
-      walsMax: config.walsMax,
-      snapshotsMax: config.snapshotsMax,
-      reserveBytes: config.reserveBytes,
-      defragThresholdMegabytes: config.defragThresholdMegabytes,
     },
     beforeOpen() {
       log.info('starting an etcd server', startFields(config, localAddress));
       noteIgnoredToken(config, log);
     },
-    urls: {
-      dataDir: config.dataDir,
-      advertisePeerUrls: config.advertisePeerUrls,
-      listenPeerUrls: config.listenPeerUrls,
-      advertiseClientUrls: config.advertiseClientUrls,
-      listenClientUrls: config.listenClientUrls,
-      listenMetricsUrls: config.listenMetricsUrls,
-      listenClientHttpUrls: config.listenClientHttpUrls,
-    },
+    urls: config,
     tls,
-    maxTxnOps: config.maxTxnOps,
     progressNotifyMs: config.progressNotifyMs || requestDefaults.progressNotifyMs,
-    warningUnaryMs: config.warningUnaryMs,
     grpc: {
       ...grpcLimits(config),
       ...memoryPlanOf(sizes).grpc,
@@ -176,8 +160,6 @@ async function profilerOf({ enablePprof, logLevel }: Config) {
   });
 }
 
-const defaultTokenSeconds = 300;
-
 function bcryptCostOf(given: number, log: Logger): number {
   const { min, max, default: fallback } = bcryptCosts;
   if (given >= min && given <= max) return given;
@@ -221,50 +203,47 @@ const grpcGoMinTimeMs = 5 * 60 * 1000;
 /** etcd's `defaultLeaseCheckpointInterval`, which no flag changes. */
 const leaseCheckpointMs = 5 * 60 * 1000;
 
-function memberOptions(config: Config) {
+/** An option of the table that has the name of a member's option sets it. */
+type SharedName = keyof Config & keyof typeof memberDefaults;
+const sharedNames = Object.keys(memberDefaults).filter((name): name is SharedName => name in options);
+
+/** As in etcd, 0 stands for the default of these. */
+const defaultedNames = [
+  'warningApplyMs',
+  'snapshotCount',
+  'catchUpEntries',
+  'commitIntervalMs',
+  'commitEntries',
+  'compactionBatchLimit',
+  'compactionSleepMs',
+] as const;
+
+export function memberOptions(config: Config): HostOptions['member'] {
   const on = (name: FeatureName) => featureEnabled(config.featureGates, name);
   const autoCompaction = autoCompactionOf(config);
   if (!autoCompaction.ok) throw new Error(autoCompaction.why);
+  const given = pick(config, 'name', ...sharedNames);
+  for (const name of defaultedNames) given[name] ||= memberDefaults[name];
   return {
     ...memberDefaults,
-    name: config.name,
+    ...given,
     clientUrls: config.advertiseClientUrls,
-    heartbeatMs: config.heartbeatMs,
-    electionMs: config.electionMs,
-    preVote: config.preVote,
-    initialElectionTickAdvance: config.initialElectionTickAdvance,
-    maxRequestBytes: config.maxRequestBytes,
-    warningApplyMs: config.warningApplyMs || memberDefaults.warningApplyMs,
-    learnersMax: config.learnersMax,
-    strictReconfigCheck: config.strictReconfigCheck,
-    downgradeCheckMs: config.downgradeCheckMs,
     quotaBytes: quotaBytesOf(config.quotaBackendBytes),
-    snapshotCount: config.snapshotCount || memberDefaults.snapshotCount,
-    catchUpEntries: config.catchUpEntries || memberDefaults.catchUpEntries,
-    commitIntervalMs: config.commitIntervalMs || memberDefaults.commitIntervalMs,
     // Keep to an explicitly configured commit interval, unless the disk is slow.
     commitShareMax: config.commitIntervalMs ? 0.1 : memberDefaults.commitShareMax,
     // Commit at least as often as snapshots are due, because a snapshot requires a commit.
-    commitEntries: Math.min(
-      config.commitEntries || memberDefaults.commitEntries,
-      config.snapshotCount || memberDefaults.snapshotCount,
-    ),
-    compactionBatchLimit: config.compactionBatchLimit || memberDefaults.compactionBatchLimit,
+    commitEntries: Math.min(given.commitEntries, given.snapshotCount),
     autoCompaction: autoCompaction.value,
-    compactionSleepMs: config.compactionSleepMs || memberDefaults.compactionSleepMs,
     fastLeaseKeepAlive: on('FastLeaseKeepAlive'),
     leaseCheckpointMs: on('LeaseCheckpoint') ? leaseCheckpointMs : 0,
     leaseCheckpointPersist: on('LeaseCheckpointPersist'),
-    corruptCheckMs: config.corruptCheckMs,
     compactHashCheckMs: on('CompactHashCheck') ? config.compactHashCheckMs : 0,
     stopServingOnDefrag: on('StopGRPCServiceOnDefrag'),
-    tokenLifetimeMs: (config.authTokenTtlSeconds || defaultTokenSeconds) * 1000,
+    tokenLifetimeMs: config.authTokenTtlSeconds * 1000 || memberDefaults.tokenLifetimeMs,
     usersByCertificate: config.clientCertAuth,
-    plainIndex: config.plainIndex,
-    autoRepair: config.autoRepair,
-    hashCheckMs: config.hashCheckMs,
-    scrubIntervalMs: config.scrubIntervalMs,
-    servesV2: config.servesV2,
-    skippedEntries: config.skippedEntries,
   };
+}
+
+function pick<Name extends OptionName>(config: Config, ...names: Name[]): { [Each in Name]: Config[Each] } {
+  return Object.fromEntries(names.map((name) => [name, config[name]])) as Pick<Config, Name>;
 }

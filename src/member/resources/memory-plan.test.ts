@@ -1,7 +1,8 @@
 // Proves: buffers and caches shrink with the memory limit, never exceed their defaults, and still take a whole request.
+import { grpcDefaults } from '../../wire/grpc/server.js';
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { memoryPlanOf, sizesFor } from './memory-plan.js';
+import { fullPlan, memoryPlanOf, sizesFor } from './memory-plan.js';
 
 const mib = 2 ** 20;
 const requestBytes = 1.5 * mib;
@@ -25,4 +26,8 @@ test('a higher --max-request-bytes keeps the buffers large enough', () => {
   ok(grpc.loanBytesMax >= 20 * mib);
   ok(bufferScale < 1);
   equal(sizesFor(256 * mib, 100 * mib).bufferScale, 1);
+});
+
+test('the full sizes for gRPC are the defaults of its server', () => {
+  deepEqual({ ...grpcDefaults, ...fullPlan.grpc }, grpcDefaults);
 });

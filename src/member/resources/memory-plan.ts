@@ -4,7 +4,6 @@
  * What clients can make grow gets a share of the memory limit, and follows that limit when it changes. Buffers and
  * caches have a full size, and `sizesFor` shrinks them once, at the start, where memory is short.
  */
-import { grpcDefaults } from '../../wire/grpc/server.js';
 
 const mib = 2 ** 20;
 /** Node, the code and the smallest buffers. */
@@ -65,10 +64,11 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
     waitingRequestBytes: buffer(64 * mib),
     /** JSON requests that have not arrived completely. */
     incompleteJsonBytes: buffer(256 * mib),
+    /** The limits of `wire/grpc/server.ts` for incomplete requests and unread responses. */
     grpc: {
-      loanBytesMax: buffer(grpcDefaults.loanBytesMax),
-      heldBytesMax: buffer(grpcDefaults.heldBytesMax),
-      heldTotalBytesMax: buffer(grpcDefaults.heldTotalBytesMax),
+      loanBytesMax: buffer(64 * mib),
+      heldBytesMax: buffer(256 * mib),
+      heldTotalBytesMax: buffer(512 * mib),
     },
     /** Each thread uses about 10 MB. */
     passwordThreads: 16 * bufferScale,

@@ -1,16 +1,16 @@
 /** Starts the member described by the options, and exits as etcd does. `quorate.ts` lists the exit codes. */
 
 import { readdirSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import { isBug } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
-import type { Fields, Logger } from '../../base/logger.js';
+import { changeLevel, type Fields, type Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
 import { removeEmptyMemberDir, takeDataDir } from '../../disk/data-dir.js';
 import { DiscoveryFailed } from '../../host/bootstrap/discovery/joining.js';
 import { ListenerFault } from '../../host/listener-fault.js';
-import { handleLogSignals } from '../../host/logging/log-signals.js';
 import type { LineLogger } from '../../host/logging/logger.js';
 import { type LogSettings, openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError, exitWithPanic } from '../../host/process/crash.js';
@@ -20,7 +20,6 @@ import { DiskFailure } from '../../wire/wal/disk.js';
 import type { Origins } from './config-file/config-text.js';
 import type { Config } from './options.js';
 import { defaultLogSettings } from './settings/log-settings.js';
-import { fileAdvice } from './startup/file-advice.js';
 import type { Note } from './validation/note.js';
 import type { StartDecision } from './validation/server-config.js';
 
@@ -202,4 +201,24 @@ function warnAboutCluster(config: Config, log: LineLogger, error: string): void 
   if (config.initialCluster === own && config.discoveryEndpoints.length === 0) {
     log.warn('V3 discovery settings (i.e., --discovery-token, --discovery-endpoints) are not set');
   }
+}
+
+/** SIGUSR2 toggles debug logging, even while the member cannot serve. SIGHUP reopens the log files, for logrotate. */
+function handleLogSignals(log: LineLogger): void {
+  const usual = log.level === 'debug' ? 'info' : log.level;
+  process.on('SIGUSR2', () => changeLevel(log, log.debugEnabled ? usual : 'debug', 'SIGUSR2'));
+  // SIGHUP still stops the server if there is no log file, or in a terminal, where it means that the terminal was
+  // closed.
+  if (log.writesFile && !isatty(0)) process.on('SIGHUP', () => log.reopen());
+}
+
+/** Suggests a fix for a full disk or a permission error, as an extra log field. */
+export function fileAdvice(error: string, dataDir: string): { readonly 'what-to-do'?: string } {
+  if (/no space left|quota exceeded/i.test(error))
+    return { 'what-to-do': `free up space on the disk of ${dataDir}, and restart: no acknowledged write is lost` };
+  if (/permission denied|not permitted/i.test(error))
+    return {
+      'what-to-do': `make the server's user the owner of all files in ${dataDir}; see docs/how-to/recovery.md`,
+    };
+  return {};
 }

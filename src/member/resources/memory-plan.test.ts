@@ -1,7 +1,8 @@
 // Proves: buffers and caches shrink with the memory limit, never exceed their defaults, and still take a whole request.
-import { grpcDefaults } from '../../wire/grpc/server.js';
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { grpcDefaults } from '../../wire/grpc/server.js';
 import { fullPlan, memoryPlanOf, sizesFor } from './memory-plan.js';
 
 const mib = 2 ** 20;

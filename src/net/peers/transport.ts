@@ -13,9 +13,10 @@ import type { Http1Exchange } from '../http1/exchange.js';
 import { Peer } from './peer.js';
 import { PeerHttp } from './peer-http.js';
 import type { PeerSetup } from './peer-setup.js';
-import type { PeerAddress } from './peer-url.js';
+import { PeerStatus } from './peer-status.js';
+import { type PeerAddress, UrlPicker } from './peer-url.js';
+import { Pipeline } from './pipeline.js';
 import { RaftEndpoints } from './raft-endpoints.js';
-import { Remote } from './remote.js';
 
 /** Maximum number of remotes. Anyone who knows the cluster's id can claim to be a member. */
 const remotesMax = 32;
@@ -137,5 +138,25 @@ export class PeerTransport implements Peers {
     this.#peers.clear();
     this.#remotes.clear();
     this.#http.close();
+  }
+}
+
+/** A member that is not in our membership yet. Messages to it are posted. */
+class Remote {
+  readonly #status: PeerStatus;
+  readonly #pipeline: Pipeline;
+
+  constructor(setup: PeerSetup, http: PeerHttp, id: MemberId, urls: readonly string[]) {
+    this.#status = new PeerStatus(id, setup.log, setup.counters.of(idToHex(id)));
+    this.#pipeline = new Pipeline(setup, this.#status, new UrlPicker(urls), http);
+  }
+
+  send(message: Message): void {
+    if (!this.#pipeline.send(message)) this.#status.count.sendFailures++;
+  }
+
+  stop(): void {
+    this.#status.forget();
+    this.#pipeline.stop();
   }
 }

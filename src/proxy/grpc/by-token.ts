@@ -1,6 +1,7 @@
 /** Reference-counted state, shared by clients with the same token. */
-import type { Caller } from '../../client/caller.js';
-import { TokenCaller } from './token-caller.js';
+
+import type { Init, Method } from '../../base/message-table.js';
+import type { Caller, CallOptions, Stream, StreamEvents } from '../../client/caller.js';
 
 export interface Shared {
   readonly isUnused: boolean;
@@ -43,5 +44,32 @@ export class ByToken<Value extends Shared> {
 
   close(): void {
     for (const value of this.#values.values()) value.close();
+  }
+}
+
+/** Calls the cluster with a client's token. */
+class TokenCaller implements Caller {
+  readonly #caller: Caller;
+  readonly #token: string;
+
+  constructor(caller: Caller, token: string) {
+    this.#caller = caller;
+    this.#token = token;
+  }
+
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Init<Request>,
+    options?: CallOptions,
+  ): Promise<Response> {
+    return this.#caller.call(method, request, { ...options, token: this.#token });
+  }
+
+  open<Request, Response>(
+    method: Method<Request, Response>,
+    events: StreamEvents<Response>,
+    options?: CallOptions,
+  ): Stream<Request> {
+    return this.#caller.open(method, events, { ...options, token: this.#token });
   }
 }

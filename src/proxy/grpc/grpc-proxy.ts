@@ -17,6 +17,7 @@ import type { Serve } from '../../http/exchange.js';
 import { plainHandler } from '../../http/http2.js';
 import { Gateway } from '../../http/json/gateway.js';
 import { countMethods, grpcFamilies } from '../../http/metrics/grpc-metrics.js';
+import { areaFamilies, type Rows } from '../../http/metrics/metric-rows.js';
 import type { Family } from '../../http/metrics/metrics-text.js';
 import { type Routes, router } from '../../http/router.js';
 import type { NetAddress } from '../../net/address.js';
@@ -30,7 +31,7 @@ import { tlsWarnings } from '../../net/tls/tls-warnings.js';
 import { Turn } from '../../net/turn.js';
 import { createGrpcServer, type GrpcServerOptions, grpcDefaults } from '../../wire/grpc/server.js';
 import type { SlowCall } from '../../wire/grpc/slow-calls.js';
-import { proxyFamilies } from './metrics.js';
+import type { RangeCache } from './cache/range-cache.js';
 import { pageRoutes } from './pages.js';
 import { Registration, type RegistrationOptions } from './registration.js';
 import { type ProxyServices, proxyServices, type ServiceOptions } from './services.js';
@@ -176,3 +177,28 @@ function logCall(log: Logger, { call, stage, tookMs, requestBytes, answerBytes, 
     ...(error !== '' && { error }),
   });
 }
+
+const watchRows: Rows<WatchStats> = [
+  [
+    'etcd_grpc_proxy_watchers_coalescing_total',
+    'gauge',
+    'joinedWatchers',
+    'Total number of current watchers coalescing',
+  ],
+  ['etcd_grpc_proxy_events_coalescing_total', 'counter', 'joinedResponses', 'Total number of events coalescing'],
+  ['quorate_grpc_proxy_watchers', 'gauge', 'watchers', 'Number of client watches.'],
+  ['quorate_grpc_proxy_upstream_watchers', 'gauge', 'feeds', 'Number of upstream watches.'],
+  ['quorate_grpc_proxy_window_bytes', 'gauge', 'windowBytes', 'Memory used by events that clients may still need.'],
+];
+
+const cacheRows: Rows<RangeCache> = [
+  ['etcd_grpc_proxy_cache_keys_total', 'gauge', 'size', 'Total number of keys/ranges cached'],
+  ['etcd_grpc_proxy_cache_hits_total', 'gauge', 'hits', 'Total number of cache hits'],
+  ['etcd_grpc_proxy_cache_misses_total', 'gauge', 'misses', 'Total number of cache misses'],
+];
+
+/** The proxy's metrics: etcd's, plus our own. */
+const proxyFamilies = (watches: WatchStats, cache: RangeCache): readonly Family[] => [
+  ...areaFamilies(watches, watchRows),
+  ...areaFamilies(cache, cacheRows),
+];

@@ -1,15 +1,18 @@
 /** The proxy's gRPC methods. Those without special handling are forwarded unchanged. */
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import { RangeRequest } from '../../gen/api.js';
 import { Auth, Cluster, KV, Lease, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
 import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
-import type { Method, Services } from '../../wire/grpc/service.js';
+import type { Call, Method, Services } from '../../wire/grpc/service.js';
+import { RangeRequest as QuickRangeRequest } from '../../wire/messages/kv-requests.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { decode, encode } from '../../wire/proto/table-codec.js';
 import { CachedMethod } from './cache/cached-method.js';
 import { RangeCache } from './cache/range-cache.js';
 import { isKvPath } from './cache/touched-spans.js';
 import { type ForwardedMethod, Forwarding } from './forwarding.js';
 import { JoiningKeepAliveMethod } from './lease/keep-alive-method.js';
-import { linearized } from './linearized-range.js';
 import { NamespaceMapping } from './mapping.js';
 import { listBehindProxy, memberListMethod } from './member-list.js';
 import { Namespace } from './namespace.js';
@@ -101,3 +104,26 @@ const forwardedMethods: readonly ForwardedMethod[] = [KV, Lease, Cluster, Mainte
     kind: desc.methodKind === 'unary' ? 'unary' : 'serverStream',
     isLongLived: longLivedMethods.has(desc.name),
   }));
+
+const request = new QuickRangeRequest();
+
+/**
+ * `--experimental-serializable-ordering`: a read never returns older state than an earlier read, whichever member
+ * answers.
+ *
+ * The proxy guarantees this by making every read linearizable. (etcd's proxy compares revisions instead, and asks other
+ * members until one is recent enough.)
+ */
+function linearized(inner: Method): Method {
+  return {
+    kind: inner.kind,
+    message(call: Call, bytes: Bytes, start: number, end: number) {
+      const isRead = request.decode(bytes, start, end) === decodeFailure.none;
+      if (!isRead || !request.serializable) return inner.message(call, bytes, start, end);
+      const asked = encode(RangeRequest, { ...decode(RangeRequest, bytes, start, end), serializable: false });
+      inner.message(call, asked, 0, asked.length);
+    },
+    canceled: (call) => inner.canceled?.(call),
+    drained: (call) => inner.drained?.(call),
+  };
+}

@@ -1,8 +1,17 @@
 /** `quoratectl member` */
 import { quote } from '../../../base/go-text.js';
 import { idToHex } from '../../../base/ids.js';
+import type { JsonOut } from '../../../base/json.js';
+import type { Table } from '../../../base/message-table.js';
 import { parseMemberUrls } from '../../../base/urls.js';
-import { clusterService, type MemberListResponse } from '../../../gen/api.js';
+import {
+  clusterService,
+  ResponseHeader as headerTable,
+  type Member,
+  type MemberListResponse,
+  Member as memberTable,
+  type ResponseHeader,
+} from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { on, text } from '../../flags.js';
 import { consistencyFlag, isSerializable } from '../consistency.js';
@@ -10,8 +19,9 @@ import { badArguments, exitCode, Failure } from '../failure.js';
 import { field, headerFields, idField, textField } from '../fields.js';
 import { groups } from '../groups.js';
 import { memberId } from '../ids.js';
+import { messageJson } from '../message-json.js';
+import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { memberFormats } from './member-formats.js';
 
 /** Formats an ID padded to 16 characters, as etcdctl does. */
 const shownId = (id = 0n): string => idToHex(id).padStart(16);
@@ -146,3 +156,33 @@ export const memberCommand: Command = {
     ),
   ],
 };
+
+interface AboutMembers {
+  readonly header?: ResponseHeader | undefined;
+  readonly member?: Member | undefined;
+  readonly members: readonly Member[];
+}
+
+/** Formats membership responses as JSON or protobuf. With `--hex`, IDs in JSON are hexadecimal, as in etcdctl. */
+function memberFormats<T extends AboutMembers>(
+  table: Table<T>,
+  response: T,
+  isHex: boolean,
+): Pick<Printable, 'json' | 'protobuf'> {
+  const formats = messageFormats(table, response);
+  return isHex ? { ...formats, json: () => hexJson(response) } : formats;
+}
+
+function hexJson({ header, member, members }: AboutMembers): JsonOut {
+  return {
+    header: header && {
+      ...messageJson(headerTable, header),
+      cluster_id: idToHex(header.clusterId),
+      member_id: idToHex(header.memberId),
+    },
+    member: member && memberJson(member),
+    members: members.map(memberJson),
+  };
+}
+
+const memberJson = (member: Member): JsonOut => ({ ...messageJson(memberTable, member), ID: idToHex(member.ID) });

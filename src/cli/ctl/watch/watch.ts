@@ -1,7 +1,8 @@
 /** `quoratectl watch` */
 import { noBytes } from '../../../base/bytes.js';
 import { quote, quoteBytes } from '../../../base/go-text.js';
-import type { WatchResponse } from '../../../gen/api.js';
+import type { JsonOut } from '../../../base/json.js';
+import { Event, EventEventType, type KeyValue, ResponseHeader, WatchResponse } from '../../../gen/api.js';
 import { errors } from '../../../wire/errors.js';
 import { readFlags } from '../../command-flags.js';
 import type { Command, CommandFlag, FlagValues } from '../../command-tree.js';
@@ -9,14 +10,17 @@ import { int, on } from '../../flags.js';
 import { runChild } from '../child.js';
 import { decodeFlags, pairStyleOf } from '../data/kubernetes.js';
 import { badArguments, errorText, exitCode, Failure, invalidInput } from '../failure.js';
+import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
+import { type PairStyle, pairText } from '../kv/pair-text.js';
 import { wordsOf } from '../kv/words.js';
+import { messageJson } from '../message-json.js';
+import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { readLine } from '../stdin.js';
 import { keysFromEnvironment, type WatchArguments, watchArguments } from './arguments.js';
 import { ResponseWatch } from './response-watch.js';
-import { formatWatch, typeOf } from './watch-output.js';
 
 const watchFlags: readonly CommandFlag[] = [
   { ...on('interactive', 'Interactive mode'), short: 'i' },
@@ -128,4 +132,37 @@ async function obey(
   } catch (cause) {
     return refuse(` ${line} (${errorText(cause)})`);
   }
+}
+
+/** Formats watch responses. */
+const typeOf = ({ type }: Event): 'PUT' | 'DELETE' => (type === EventEventType.PUT ? 'PUT' : 'DELETE');
+
+function formatWatch(response: WatchResponse, style: PairStyle): Printable {
+  const { header, events, compactRevision, canceled, created, cancelReason } = response;
+  const eventsJson = () => events.map((event): JsonOut => messageJson(Event, event));
+  return {
+    simple: () =>
+      events.map((event) => [
+        `${typeOf(event)}\n`,
+        event.prevKv === undefined ? '' : pairText(event.prevKv, style),
+        pairText(event.kv as KeyValue, style),
+      ]),
+    fields: () => [
+      headerFields(header, style.isHex),
+      ...events.map((event) => [
+        field('Type', typeOf(event)),
+        event.prevKv === undefined ? '' : pairFields('Prev', event.prevKv, style.isHex),
+        pairFields('', event.kv as KeyValue, style.isHex),
+      ]),
+    ],
+    ...messageFormats(WatchResponse, { ...response, watchId: 0, cancelReason: '' }),
+    json: () => ({
+      Header: header && messageJson(ResponseHeader, header),
+      Events: events.length === 0 ? null : eventsJson(),
+      CompactRevision: compactRevision,
+      Canceled: canceled,
+      Created: created,
+      CancelReason: cancelReason,
+    }),
+  };
 }

@@ -7,10 +7,9 @@ import type { Call, Method } from '../../../wire/grpc/service.js';
 import { LeaseKeepAliveRequest } from '../../../wire/messages/lease-keep-alive.js';
 import { decodeFailure, streamRefusal } from '../../../wire/proto/failure.js';
 import { encode } from '../../../wire/proto/table-codec.js';
-import { ByToken } from '../by-token.js';
+import { ByToken, type Shared } from '../by-token.js';
 import { tokenOf } from '../identity.js';
-import type { Renewer } from './renewals.js';
-import { SharedRenewals } from './shared-renewals.js';
+import { Renewals, type Renewer } from './renewals.js';
 
 /** A client is paused when it has more pending requests than this. */
 const waitingMax = 1_000;
@@ -115,5 +114,39 @@ export class JoiningKeepAliveMethod implements Method {
 
   close(): void {
     this.#shared.close();
+  }
+}
+
+const streamsMax = 8;
+/** How long idle upstream streams stay open. Many clients open a new stream for each renewal. */
+const idleMs = 30_000;
+
+/**
+ * Spreads the renewals for one token over a small pool of streams. Each stream costs the cluster resources, but on a
+ * single stream one slow renewal would delay all the others.
+ */
+class SharedRenewals implements Shared {
+  readonly #streams: readonly Renewals[];
+  /** Number of streams that clients have open. */
+  clients = 0;
+  #usedMs = performance.now();
+  isUnused = false;
+
+  constructor(caller: Caller) {
+    this.#streams = Array.from({ length: streamsMax }, () => new Renewals(caller));
+  }
+
+  renew(id: bigint, renewer: Renewer): void {
+    this.#streams[Number(BigInt.asUintN(32, id) % BigInt(streamsMax))]?.renew(id, renewer);
+  }
+
+  tick(nowMs: number): void {
+    for (const stream of this.#streams) stream.tick(nowMs);
+    if (this.clients > 0) this.#usedMs = nowMs;
+    this.isUnused = nowMs - this.#usedMs > idleMs;
+  }
+
+  close(): void {
+    for (const stream of this.#streams) stream.close();
   }
 }

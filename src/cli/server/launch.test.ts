@@ -1,7 +1,7 @@
 // Proves: a member that cannot use its files says what to do, and says nothing of the kind about other faults.
 import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { fileAdvice } from './file-advice.js';
+import { fileAdvice } from './launch.js';
 
 test('a full disk and missing permission have a way out', () => {
   const adviceOn = (error: string) => fileAdvice(error, '/data')['what-to-do'] ?? '';

@@ -68,7 +68,7 @@ export type Serving =
   | { readonly grpc?: undefined; readonly http1: Http1Server };
 
 /** A listening address. If a plaintext and a TLS URL share it, each connection's first byte selects between them. */
-interface Door {
+interface Binding {
   isPlain: boolean;
   handshakes: Handshakes | undefined;
 }
@@ -90,9 +90,9 @@ export class Listener {
   readonly #pool = new ChunkPool();
   readonly #servers = new Set<Server>();
   /** The listening sockets, by address. */
-  readonly #doors = new Map<string, Door>();
+  readonly #bindings = new Map<string, Binding>();
   /** Connections that wait for `serve`. */
-  readonly #held = new Map<Socket, Door>();
+  readonly #held = new Map<Socket, Binding>();
   readonly #firstBytes = new FirstBytes();
   readonly #sockets = new Set<MachineSocket<ServerCall>>();
   /** The position in the connection list at which the next tick continues. */
@@ -118,7 +118,7 @@ export class Listener {
     if (this.#serving !== undefined) this.#dismiss(this.#serving);
     this.#serving = serving;
     this.#refusesGrpc = false;
-    for (const [socket, door] of this.#held) this.#begin(socket, door);
+    for (const [socket, binding] of this.#held) this.#begin(socket, binding);
     this.#held.clear();
   }
 
@@ -148,7 +148,7 @@ export class Listener {
   /** Number of open connections in any state. */
   get connections(): number {
     let begun = this.#held.size + this.#firstBytes.size;
-    for (const { handshakes } of this.#doors.values()) begun += handshakes?.size ?? 0;
+    for (const { handshakes } of this.#bindings.values()) begun += handshakes?.size ?? 0;
     return begun + this.#sockets.size + this.#http1Sockets.size;
   }
 
@@ -168,17 +168,18 @@ export class Listener {
     const address = await resolveAddress(addressOfUrl(url));
     const handshakes = isSecure(url) ? this.#handshakesFor(address, tls) : undefined;
     if (handshakes === undefined && tls !== undefined) this.#options.warnings?.ignored(url, tls);
-    const other = this.#doors.get(addressKey(address));
+    const other = this.#bindings.get(addressKey(address));
     if (other !== undefined && (handshakes === undefined ? !other.isPlain : other.handshakes === undefined)) {
       other.isPlain = true;
       other.handshakes ??= handshakes;
       return isWildcard(address.host) ? { ...address, host: '' } : address;
     }
-    const door: Door = { isPlain: handshakes === undefined, handshakes };
+    const binding: Binding = { isPlain: handshakes === undefined, handshakes };
     // Only plain sockets use the shared read buffer, because Node's TLS layer does its own reading.
-    const accepted = (socket: Socket) => this.#arrived(door.handshakes === undefined ? takeOver(socket) : socket, door);
+    const accepted = (socket: Socket) =>
+      this.#arrived(binding.handshakes === undefined ? takeOver(socket) : socket, binding);
     const bound = await bind(address, accepted, this.#options);
-    this.#doors.set(addressKey(bound.address), door);
+    this.#bindings.set(addressKey(bound.address), binding);
     this.#servers.add(bound.server);
     return bound.address;
   }
@@ -199,17 +200,17 @@ export class Listener {
     );
   }
 
-  #arrived(socket: Socket, door: Door): void {
+  #arrived(socket: Socket, binding: Binding): void {
     this.#options.connections?.admit(socket);
     if (socket.destroyed) return;
     this.#ticker.wake();
-    if (this.#serving !== undefined) return this.#begin(socket, door);
-    this.#held.set(socket, door);
+    if (this.#serving !== undefined) return this.#begin(socket, binding);
+    this.#held.set(socket, binding);
     socket.on('error', () => socket.destroy());
     socket.on('close', () => this.#held.delete(socket));
   }
 
-  #begin(socket: Socket, { isPlain, handshakes }: Door): void {
+  #begin(socket: Socket, { isPlain, handshakes }: Binding): void {
     if (handshakes === undefined) return this.#accept(socket);
     if (!isPlain) return handshakes.begin(socket);
     const acceptedMs = this.nowMs();
@@ -291,7 +292,7 @@ export class Listener {
     for (const server of this.#servers) server.close();
     this.#servers.clear();
     for (const socket of this.#held.keys()) socket.destroy();
-    for (const { handshakes } of this.#doors.values()) handshakes?.close();
+    for (const { handshakes } of this.#bindings.values()) handshakes?.close();
     this.#firstBytes.close();
     for (const { machine } of this.#sockets) machine?.drain();
     this.#ticker.wake();

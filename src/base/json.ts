@@ -83,3 +83,7 @@ function withQuotedIntegers(text: string): string {
   }
   return quoted + text.slice(copied);
 }
+
+/** A field of parsed JSON. Undefined if `json` is not an object. */
+export const fieldOf = (json: unknown, name: string): unknown =>
+  typeof json === 'object' && json !== null ? Reflect.get(json, name) : undefined;

@@ -1,4 +1,5 @@
 /** How far a member has come with repairing its data, as it tells at `/quorate/repair`. `docs/how-to/repair.md` has the phases. */
+import { fieldOf } from '../base/json.js';
 import type { AdviceKind } from './advice.js';
 
 export const repairAdvice = {
@@ -21,8 +22,6 @@ export type RepairProgress = {
 
 /** Takes the parsed answer. Undefined unless a repair is under way. */
 export function repairIn(answer: unknown): RepairProgress | undefined {
-  const fieldOf = (json: unknown, name: string): unknown =>
-    typeof json === 'object' && json !== null ? Reflect.get(json, name) : undefined;
   const [phase, detail, received, failure, free] = ['phase', 'detail', 'receivedBytes', 'failure', 'freeBytes'].map(
     (name) => fieldOf(fieldOf(answer, 'repair'), name),
   );

@@ -5,7 +5,7 @@
 
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
-import { jsonText, parseJson } from '../../base/json.js';
+import { fieldOf, jsonText, parseJson } from '../../base/json.js';
 import { getRequest, type PeerAnswer, type Peers } from '../peers/peers.js';
 import type { Replica } from '../replica.js';
 
@@ -37,8 +37,5 @@ export function askLearnerIndex(
 
 const jsonOf = (answer: PeerAnswer | undefined): unknown =>
   answer?.status === 200 ? parseJson(text(answer.body)) : undefined;
-
-const fieldOf = (json: unknown, name: string): unknown =>
-  typeof json === 'object' && json !== null ? Reflect.get(json, name) : undefined;
 
 const numberOf = (value: unknown): number | undefined => (typeof value === 'number' ? value : undefined);

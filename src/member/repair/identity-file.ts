@@ -10,13 +10,15 @@
  *
  * Rule: if the file can be read, no vote or acknowledgement has left this member with a later term or vote than it has.
  */
+
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { type ClusterId, idFromHex, idToHex, type MemberId } from '../../base/ids.js';
+import { fieldOf } from '../../base/json.js';
 import { type Member, memberJson, membersOfJson } from '../../cluster/member.js';
 import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
 import { sectorBytes } from '../../wire/wal/format.js';
 import { decodeLine, encodeLine, readSmallFile } from './checked-line.js';
-import { countOf, fieldOf, stringField } from './status.js';
+import { countOf, stringField } from './status.js';
 
 export interface StoredIdentity {
   readonly memberId: MemberId;

@@ -3,10 +3,11 @@
  * `member/conflict` while the member's history conflicts with a peer's.
  */
 
+import { fieldOf } from '../../base/json.js';
 import type { Disk } from '../../wire/wal/disk.js';
 import { decodeLine, encodeLine, readSmallFile } from './checked-line.js';
 import { type Conflict, markIn } from './history.js';
-import { countOf, type Damage, damageOf, fieldOf, stringField } from './status.js';
+import { countOf, type Damage, damageOf, stringField } from './status.js';
 
 const asideStages = ['none', 'begun', 'done'] as const;
 

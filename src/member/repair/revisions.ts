@@ -8,10 +8,10 @@
 import { type Bytes, concatBytes, uint64Bytes, uint64Of, utf8 } from '../../base/bytes.js';
 import { crc32c } from '../../base/crc32c.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
-import { jsonText } from '../../base/json.js';
+import { fieldOf, jsonText } from '../../base/json.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import type { Peers } from '../peers/peers.js';
-import { countOf, fieldOf } from './status.js';
+import { countOf } from './status.js';
 
 export const revisionsPath = '/quorate/revisions';
 /** An answer ends with the row that passes this size. */

@@ -1,4 +1,5 @@
 /** What was damaged, and how far its repair has come. `docs/how-to/repair.md` describes the phases. */
+import { fieldOf } from '../../base/json.js';
 
 /**
  * `values`: a value file or the catalog. `log`: a segment of the log, or entries that the member has acknowledged are
@@ -47,9 +48,6 @@ export function waitingStatus({ cause, path, error }: Damage, votes: boolean): R
   const none = { detail: '', failure: '', freeBytes: 0, receivedBytes: 0, beganAtMs: 0, endedAtMs: 0, setAside: '' };
   return { cause, path, error, phase: 'waiting', votes, ...none };
 }
-
-export const fieldOf = (json: unknown, name: string): unknown =>
-  typeof json === 'object' && json !== null ? Reflect.get(json, name) : undefined;
 
 export function stringField(json: unknown, name: string): string {
   const value = fieldOf(json, name);

@@ -2,7 +2,7 @@
 
 import { text } from '../../base/bytes.js';
 import { type ClusterId, idToHex, type MemberId, noMember } from '../../base/ids.js';
-import { type JsonOut, jsonText, parseJson } from '../../base/json.js';
+import { fieldOf, type JsonOut, jsonText, parseJson } from '../../base/json.js';
 import { type Member, memberJson, membersOfJson } from '../../cluster/member.js';
 import { isHealthy } from '../../diagnosis/membership.js';
 import { repairIn } from '../../diagnosis/repair.js';
@@ -10,7 +10,7 @@ import type { WalMetadata } from '../../wire/wal/records.js';
 import { askEach, getRequest, type PeerAnswer, type Peers } from '../peers/peers.js';
 import { type HistoryMark, type HistoryVerdict, historyVerdicts } from './history.js';
 import type { StoredIdentity } from './identity-file.js';
-import { countOf, fieldOf, type RepairStatus, repairOf } from './status.js';
+import { countOf, type RepairStatus, repairOf } from './status.js';
 
 export const repairPath = '/quorate/repair';
 /** Has a `HistoryMark` in JSON. The report then says whether the member has that history. */

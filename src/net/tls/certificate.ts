@@ -7,9 +7,11 @@
  *
  * Keys are ECDSA on P-256. Source: RFC 5280 for the structure, X.690 for the encoding (DER).
  */
+
 import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { type Bytes, concatBytes, plainBytes, utf8 } from '../../base/bytes.js';
 import { ipBytes, parseIp } from '../../base/ip.js';
+import { tag as universalTag } from './x509/der.js';
 
 export interface CertificateOptions {
   readonly commonName?: string;
@@ -72,16 +74,8 @@ export class KeyedCertificate {
 export const selfSigned = (options: CertificateOptions): KeyedCertificate => new KeyedCertificate(options);
 
 const tag = {
-  boolean: 0x01,
-  integer: 0x02,
-  bitString: 0x03,
-  octetString: 0x04,
-  objectId: 0x06,
+  ...universalTag,
   utf8String: 0x0c,
-  utcTime: 0x17,
-  generalizedTime: 0x18,
-  sequence: 0x30,
-  set: 0x31,
   // Context-specific tags: their meaning depends on the structure around them (certificate, host name or key
   // identifier).
   version: 0xa0,

@@ -1,16 +1,13 @@
 /** Paths and parameters of URLs, escaped as Go does, so that `--debug` prints the same commands as `etcdctl`. */
+import { cleanPath as goCleanPath } from '../../../base/go-text.js';
 
 const escapeAll = (text: string, chars: RegExp): string =>
   text.replace(chars, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
 
 /** Removes `.`, `..` and empty parts, but keeps a slash at the end: `a//b/../c/` is `/a/c/`. */
 export function cleanPath(path: string): string {
-  const parts: string[] = [];
-  for (const part of path.split('/')) {
-    if (part === '..') parts.pop();
-    else if (part !== '' && part !== '.') parts.push(part);
-  }
-  return parts.length === 0 ? '/' : `/${parts.join('/')}${path.endsWith('/') ? '/' : ''}`;
+  const clean = goCleanPath(path);
+  return clean !== '/' && path.endsWith('/') ? `${clean}/` : clean;
 }
 
 export const escapePath = (path: string): string => escapeAll(encodeURI(path), /[?#!'()*]/g);

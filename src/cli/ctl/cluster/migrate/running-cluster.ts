@@ -1,7 +1,7 @@
 /** Examines a running cluster for `migrate check`, using read-only requests. */
 
 import { faultText } from '../../../../base/fault.js';
-import { parseJson } from '../../../../base/json.js';
+import { fieldOf, parseJson } from '../../../../base/json.js';
 import { silentLogger } from '../../../../base/logger.js';
 import { shellCommand } from '../../../../base/shell-word.js';
 import { minClusterVersion } from '../../../../base/version.js';
@@ -112,7 +112,7 @@ async function pagesOf(session: Session, member: MemberInfo): Promise<Pages> {
     const version = await page('/version');
     if (version.status !== 200) throw new Error(`/version returned status ${version.status}`);
     const metric = await fetchMetrics(session, member.endpoint, timeoutMs);
-    const decided = fieldOf(version, 'etcdcluster');
+    const decided = valueAt(version, 'etcdcluster');
     return {
       member,
       isQuorate: metric('quorate_heap_used_bytes') !== undefined,
@@ -127,20 +127,16 @@ async function pagesOf(session: Session, member: MemberInfo): Promise<Pages> {
   }
 }
 
-function fieldOf({ body }: HttpReply, ...path: string[]): unknown {
-  const child = (value: unknown, name: string) =>
-    typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined;
-  return path.reduce<unknown>(child, parseJson(body));
-}
+const valueAt = ({ body }: HttpReply, ...path: string[]): unknown => path.reduce<unknown>(fieldOf, parseJson(body));
 
 async function v2DataAt(page: (path: string) => Promise<HttpReply>): Promise<Pages['v2']> {
   const keys = await page('/v2/keys/');
   if (keys.status === 404) return 'hidden';
   // The v2 API asks for a password only if it has users.
-  if (keys.status === 401 || fieldOf(keys, 'node', 'nodes') !== undefined) return 'some';
+  if (keys.status === 401 || valueAt(keys, 'node', 'nodes') !== undefined) return 'some';
   if (keys.status !== 200) throw new Error(`/v2/keys/ returned status ${keys.status}`);
   const users = await page('/v2/auth/users');
-  const listed = fieldOf(users, 'users');
+  const listed = valueAt(users, 'users');
   if (users.status === 401 || (Array.isArray(listed) && listed.length > 0)) return 'some';
   // Listings leave out keys that begin with an underscore, and deleted keys may still be in the log.
   return Number(keys.headers['x-etcd-index']) > 0 ? 'hidden' : 'none';

@@ -710,6 +710,12 @@ export const suites = [
     proves: 'what a real kube-apiserver stores is shown as kubectl shows it, and Secrets only on demand',
   },
   {
+    name: 'dashboard-layout',
+    args: nodeTest('tests/browser/hard-data.test.js'),
+    needs: ['chromium'],
+    proves: 'no text overlaps or overflows with long names, seven members and Chinese, also on a phone',
+  },
+  {
     name: 'dashboard',
     args: ['tests/browser/dashboard/run.js'],
     needs: ['chromium'],

@@ -6,12 +6,12 @@
  */
 import { writeFileSync } from 'node:fs';
 import { advice, durationParts, filled } from '../dist/diagnosis/advice.js';
-import { summaries } from '../dist/diagnosis/summaries.js';
+import { detailedAdvice } from '../dist/diagnosis/detailed-advice.js';
 import { alertThresholds, thresholds } from '../dist/diagnosis/thresholds.js';
 import { alertsPageOf } from './docs/alerts-page.js';
 
 const limits = { ...thresholds, ...alertThresholds };
-const wording = { ...advice, ...summaries };
+const wording = { ...advice, ...detailedAdvice };
 
 const instance = '{{ $labels.instance }}';
 const job = '{{ $labels.job }}';

@@ -13,10 +13,7 @@ test('names lose what they share, and only if one is too long', () => {
   deepEqual(shortNames(['12-31', '130-207'].map(onAws), 13), ['10-0-12-31', '10-0-130-207']);
   deepEqual(shortNames([onAws('12-31')], 13), ['ip-10-0-12-31']);
   deepEqual(shortNames(['production-payments-etcd-0', 'production-payments-etcd-1'], 13), ['etcd-0', 'etcd-1']);
-  deepEqual(shortNames(['北京机房第一号生产节点甲', '北京机房第一号生产节点乙'], 13), [
-    '北京机…节点甲',
-    '北京机…节点乙',
-  ]);
+  deepEqual(shortNames(['北京机房第一号生产节点甲', '北京机房第一号生产节点乙'], 13), ['号生产节点甲', '号生产节点乙']);
 });
 
 test('any names fit and stay different', () => {

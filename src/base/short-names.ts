@@ -7,7 +7,8 @@ import { elided, widthOf } from './text-width.js';
  */
 export function shortNames(names: readonly string[], width: number): string[] {
   const fit = (all: readonly string[][]) => all.every((parts) => widthOf(parts.join('')) <= width);
-  let all = names.map((name) => name.split(/(?=[-._])/));
+  // Chinese has no separators, so each of its characters is a part.
+  let all = names.map((name) => name.split(/(?=[-._\p{Script=Han}])/u));
   const share = (at: number) => all.every((parts) => parts.length > 1 && parts.at(at) === all[0]?.at(at));
   if (fit(all)) return [...names];
   // A whole domain goes at once, and a single member keeps as much of its host name as fits.

@@ -1,6 +1,6 @@
 /**
- * What the rules find. Most findings are a row of `advice.ts` with its values, and read the same everywhere. The others
- * have a remedy that depends on the caller, and share only their wording in `summaries.ts`.
+ * What the rules find. Most findings are a row of `advice.ts` with its values. The others carry details that
+ * callers act on, and are worded in `detailed-advice.ts`.
  */
 import type { AdviceKind, Values } from './advice.js';
 import type { Database, MemberState, Members } from './state.js';

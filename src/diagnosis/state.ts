@@ -10,6 +10,8 @@ export interface MemberState {
   readonly id: string;
   /** Its name, or its id if it has none yet. */
   readonly name: string;
+  /** Set if `name` is shortened for display. Commands need this one. */
+  readonly fullName?: string;
   readonly isLearner: boolean;
   readonly isStarted: boolean;
   readonly endpoint: string;

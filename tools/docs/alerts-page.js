@@ -167,5 +167,5 @@ const withPlaceholders = (summary) =>
 const listItem = (line) =>
   `- ${line
     .replace(String(revision), 'REVISION')
-    .replace(/(?<=^|: )(?:quorate[cu]tl|dmesg).*|quoratectl doctor|--[\w-]+/g, '`$&`')
+    .replace(/(?<=^|: )(?:quorate[cu]tl|dmesg|iostat).*|quoratectl doctor|--[\w-]+/g, '`$&`')
     .replace(/docs\/(\S+\.md)/, '[$1](../$1)')}`;

@@ -6,7 +6,7 @@ import { mayBecomeSlow } from '../live/syncs';
 import { newestSecond, newSeconds, record } from '../live/time-series';
 import { fetchJson } from './api';
 import { ApiError } from './errors';
-import { leaderAmong, viewsOf } from './membership';
+import { leaderAmong, shortenNames, viewsOf } from './membership';
 
 /** The latest cluster state, with members sorted by name. */
 export const cluster = signal<Cluster | undefined>(undefined);
@@ -54,10 +54,11 @@ async function poll(): Promise<void> {
     const found = await fetchCluster();
     for (const { id, view } of found.members) if (view !== null) record(id, view);
     newestSecond.value = commonEnd(found);
-    cluster.value = {
-      ...found,
-      members: found.members.map(withGracePeriod).toSorted((a, b) => (a.name < b.name ? -1 : 1)),
-    };
+    const members = found.members
+      .map(withGracePeriod)
+      .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+    shortenNames(members);
+    cluster.value = { ...found, members };
     connectionLoss.value = undefined;
   } catch (cause) {
     if (mustLogIn.value) return;

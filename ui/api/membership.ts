@@ -1,11 +1,35 @@
 /** Derives the voters, the quorum and the leader from a member list. */
+import { signal } from '@preact/signals';
+import { shortNames } from '../../src/base/short-names';
+import { visibleText } from '../../src/base/visible-text';
 import { quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import type { Member, View } from '../../src/http/ui-api/views';
 
 export { quorumOf } from '../../src/diagnosis/state';
 
+type Named = Pick<Member, 'name' | 'id'>;
+
 /** The member's name, or its ID if it has not started yet and so has no name. */
-export const nameOf = ({ name, id }: Pick<Member, 'name' | 'id'>): string => name || id;
+export const fullNameOf = ({ name, id }: Named): string => name || id;
+
+/** The width of the narrowest column that shows a name, in Latin characters. */
+const nameWidth = 14;
+const shortened = signal<Readonly<Record<string, string>>>({});
+
+/** The name to show: without what all members share, if it is long. */
+export const nameOf = (member: Named): string => shortened.value[member.id] ?? visibleText(fullNameOf(member));
+
+export function shortenNames(members: readonly Named[]): void {
+  const named = members.filter(({ name }) => name !== '');
+  const names = shortNames(
+    named.map(({ name }) => visibleText(name)),
+    nameWidth,
+  );
+  const byId = Object.fromEntries(named.map(({ id }, i) => [id, names[i] ?? id]));
+  // Setting the signal redraws all that shows a name.
+  if (JSON.stringify(byId) !== JSON.stringify(shortened.peek())) shortened.value = byId;
+}
+
 export const votersAmong = (members: readonly Member[]): readonly Member[] =>
   members.filter(({ isLearner }) => !isLearner);
 export const viewsOf = (members: readonly Member[]): readonly View[] =>

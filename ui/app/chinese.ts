@@ -308,49 +308,26 @@ export const chinese = {
   'The cluster rejects writes until the data is consistent again.': '在成员重新一致之前，集群拒绝写入。',
   Alarm: '警报',
   'Replace {name} with a new member': '用新成员替换 {name}',
-  'Remove the member.': '移除它。',
-  'Move its data directory aside, add it again, and start it as an existing member.':
-    '移走其数据目录，重新添加，并以现有集群成员的身份启动。',
-  'When it has caught up, disarm the alarm.': '待它追上后，解除告警。',
   'no leader': '无领导者',
-  'No leader. Writes are blocked.': '没有领导者，写入正在等待。',
-  'An election is in progress. It usually takes 1 to 2 s.': '成员正在选举新的领导者，需要 1 到 2 秒。',
   'Time without a leader': '无领导者时长',
   'typically 1 to 2 s': '通常 1 到 2 秒',
   'Start {names}': '启动 {names}',
   'Wait 10 s': '等待 10 秒',
   'Restore connectivity between the members': '让成员能够互相连接',
-  'On its host, check that it is running:': '在它的机器上查看是否在运行：',
-  'If it is, check from another member that it is reachable:': '如果在运行，其他成员必须能连接到它。从其中一个执行：',
-  'Once {needed} members can reach each other, they elect a leader within 2 s. No acknowledged write is lost.':
-    '只要 {needed} 个成员互通，2 秒内就会产生领导者。已应答的内容不会丢失。',
-  'The election needs no action. Pending writes complete when it ends.': '选举会自行结束，随后执行等待中的写入。',
-  'If there is still no leader, check that each member can reach the others:':
-    '仍然没有？每个成员都必须能连接到其他成员：',
   'no space': '空间已满',
   'Out of space. Writes are rejected.': '空间已满，写入被拒绝。',
-  'Reads and deletes still work. Compacting the history frees space.': '读取照常，键可以删除。旧历史可以清除。',
   'of a {quota} quota': '配额 {quota}',
   'Reclaim space from old revisions': '释放旧历史占用的空间',
-  'Compact up to the current revision.': '清除此前的历史。',
-  'Defragment the members, one at a time.': '逐个成员归还空间。',
-  'Disarm the alarm to accept writes again.': '重新接受写入。',
   'To prevent a recurrence, start the members with --auto-compaction-retention=1h.':
     '为避免再次发生，请用 --auto-compaction-retention=1h 启动成员。',
   '{names} unreachable': '{names} 无应答',
   'No response from {names}.': '{names} 没有应答。',
   'Reads and writes continue. {n} more can fail.': '读写照常。还可容忍 {n} 个故障。',
-  'Reads and writes continue, but one more failure will stop them.': '读写照常，但已没有余量：再有一个故障就会停止。',
-  'If its disk is lost, replace it with a new member:': '磁盘已丢失？请用新成员替换它：',
   '{name} behind': '{name} 落后',
   '{name} is far behind.': '{name} 严重落后。',
-  'Writes continue at full speed, but with one replica fewer.': '写入速度不受影响，但少了一份副本。',
   '{name} is behind by': '{name} 落后',
   writes: '次写入',
   'Check the disk and network of {name}': '为 {name} 提供跟得上的磁盘和网络',
-  'Check what else is using its disk:': '查看还有什么在使用它的磁盘：',
-  'It takes {ms} ms to respond. Check what else is using its disk:':
-    '它需要 {ms} 毫秒应答。查看还有什么在使用它的磁盘：',
   'Do not stop another member until it has caught up.': '在它追上之前，不要停止其他成员。',
   'nearly full': '空间将满',
   'Nearly out of space.': '空间即将用尽。',
@@ -403,14 +380,10 @@ export const chinese = {
   'Compared at revision {n}.': '在修订版 {n} 处比较。',
   'The members have different data.': '各成员的数据不一致。',
   'data mismatch': '数据不一致',
-  'Clients can read different values from different members.': '客户端会从不同成员读到不同的值。',
   'Data compared at revision': '比较数据的修订版',
   'hashes differ': '哈希不一致',
   'Find the member with the correct data': '找出数据正确的成员',
-  'There is no majority. Save a snapshot of each member:': '没有多数成员一致。请保存每个成员的数据：',
   'Compare their hashes:': '查看哪些成员不同：',
-  'Then replace the other members, one at a time.': '然后逐个用全新成员替换其余成员。',
-  'Confirm the mismatch:': '自行核对：',
   isolated: '被隔离',
   '{name} cannot reach any other member.': '{name} 无法连接任何其他成员。',
   'It cannot accept writes. If the other members can reach each other, they continue without it.':
@@ -422,9 +395,6 @@ export const chinese = {
   'no quorum': '无法定人数',
   'No quorum. Writes are blocked.': '未达法定人数，写入等待中。',
   'Members responding: {up} of {all}. A quorum needs {needed}.': '{all} 个成员中有 {up} 个应答，需要 {needed} 个。',
-  'Out of space in {time}.': '空间将在 {time} 后用尽。',
-  'The estimate is based on the last 30 s. Once the quota is reached, all writes are rejected.':
-    '按最近 30 秒的速度推算。达到配额后，所有写入都会被拒绝。',
   '{name}: slow disk': '{name}：磁盘慢',
   'The disk of {name} is slow.': '{name} 的磁盘很慢。',
   'Every write has to wait for it.': '每次写入都要等待它。',
@@ -432,10 +402,7 @@ export const chinese = {
     '写入速度取决于其他成员的磁盘。如果其中一个故障，每次写入都要等待它。',
   'should be below 10 ms': '应低于 10 毫秒',
   'Give {name} a faster disk': '为 {name} 更换足够快的磁盘',
-  'On its host, check what else is using the disk:': '在它的机器上查看还有什么在使用磁盘：',
   'In the meantime, transfer leadership:': '在此之前，让其他成员担任领导者：',
-  'Give each member a dedicated SSD. Network storage has latency spikes.':
-    '成员需要独立的 SSD。网络磁盘会有变慢的时候。',
   'A quorum needs {quorum} of {n} members. {spare} more can fail.':
     '{n} 个成员中 {quorum} 个构成法定人数，因此现在还可有 {spare} 个故障。',
   'A quorum needs {quorum} of {n} members, but only {up} can be reached from this member.':
@@ -764,7 +731,6 @@ export const chinese = {
   'Not verified for': '未验证时长',
   'No leader is known to {names}.': '{names} 找不到领导者。',
   'The other members still accept writes.': '其他成员上的写入照常进行。',
-  'From its host, check that it can reach the leader:': '它必须能连通领导者。在它的机器上：',
   'Old revisions': '旧修订版本',
   'A member needs space for a second copy of its database. Writes are rejected when the disk is full.':
     '成员需要能再容纳一份数据库的空间。磁盘写满后，写入会被拒绝。',
@@ -803,4 +769,102 @@ export const chinese = {
   'The previous version is not available.': '上一个版本未知。',
   'Loading leases': '正在读取租约',
   'Loading leases: {done} of {all}': '正在读取租约：{done} / {all}',
+  'The members belong to different clusters: {groups}.': '成员属于不同的集群：{groups}。',
+  'This happens when only some members are restored from a backup, or started with a new token.':
+    '只有部分成员从备份恢复，或用新的令牌启动时，就会这样。',
+  'Before you delete any data, find out which members have the data that you want to keep: see docs/how-to/recovery.md':
+    '删除任何数据之前，先查明哪些成员有要保留的数据：见 docs/how-to/recovery.md',
+  '{name} is running, but belongs to another cluster.': '{name} 在运行，但属于另一个集群。',
+  'Replace it:': '替换它：',
+  'Move its data directory aside, and keep it until you are sure that nothing is missing. Then:':
+    '把它的数据目录移开，确认没有数据丢失之前请保留。然后：',
+  'Start it with --initial-cluster-state=existing': '用 --initial-cluster-state=existing 启动它',
+  'Start the missing members.': '启动缺失的成员。',
+  'If their disks are lost, see docs/how-to/recovery.md.': '如果它们的磁盘已丢失，见 docs/how-to/recovery.md。',
+  '{up} of {all} voting members are responding: one more failure will block writes.':
+    '{all} 个投票成员中有 {up} 个在响应：再有一个故障，写入就会停止。',
+  '{name} was added, but has never started.': '{name} 已添加，但从未启动。',
+  'Start it, or remove it:': '启动它，或移除它：',
+  '{name} is running, but is not serving clients at {endpoint}.': '{name} 在运行，但没有在 {endpoint} 为客户端服务。',
+  'If it has just started, wait. Otherwise, check its log.': '如果它刚启动，请等待。否则查看它的日志。',
+  'Keep its data until you know the cause: it may have changes that the others have lost.':
+    '查明原因之前请保留它的数据：它可能有其他成员已丢失的变更。',
+  '{name} is running, but the TLS handshake at {endpoint} fails: {fault}.':
+    '{name} 在运行，但 {endpoint} 的 TLS 握手失败：{fault}。',
+  'Check its certificate, and your --cacert, --cert and --key.': '检查它的证书，以及你的 --cacert、--cert 和 --key。',
+  '{name} is running, but did not verify your password in time, so its state is unknown.':
+    '{name} 在运行，但未能及时验证你的密码，因此状态未知。',
+  'Retry with a longer timeout:': '用更长的超时重试：',
+  'Logins are slow on a busy machine, and with a high --bcrypt-cost.': '机器繁忙或 --bcrypt-cost 较高时，登录会很慢。',
+  'Start it. If it stops again, check its log.': '启动它。如果它再次停止，请查看它的日志。',
+  'Check its host, network and log. Test it from the host of another member:':
+    '检查它的主机、网络和日志。从另一个成员的主机上测试：',
+  'Only if its disk is lost:': '仅当它的磁盘已丢失时：',
+  'Check that the members can reach each other at their peer URLs:': '检查成员之间能否通过对等 URL 互相访问：',
+  'Was it restored from a backup while {others} kept their data? Clients can read different values from different members.':
+    '它是否从备份恢复过，而 {others} 保留了原有数据？客户端可能从不同成员读到不同的值。',
+  'First look for changes that only {name} has:': '先查找只有 {name} 才有的变更：',
+  'Members that agree: {groups}. Clients can read different values from different members.':
+    '数据一致的成员：{groups}。客户端可能从不同成员读到不同的值。',
+  'Compare their values:': '比较它们的值：',
+  'Replace the members with incorrect data: see docs/how-to/recovery.md':
+    '替换数据有误的成员：见 docs/how-to/recovery.md',
+  'The data of {names} could not be compared: {fault}.': '无法比较 {names} 的数据：{fault}。',
+  'Run as root:': '以 root 身份运行：',
+  'Save a snapshot of each member first. The one that differs may hold writes that the others lack.':
+    '先为每个成员保存快照。不一致的那个可能有其他成员缺少的写入。',
+  'Then replace the members with incorrect data: see docs/how-to/recovery.md':
+    '然后替换数据有误的成员：见 docs/how-to/recovery.md',
+  'Accept writes again:': '恢复写入：',
+  'The database of {name} is full. Reads and deletes still work. Compacting the history frees space.':
+    '{name} 的数据库已满。读取和删除仍可进行。压缩历史可以释放空间。',
+  'First delete keys that you no longer need, or raise --quota-backend-bytes on all members. Compaction frees only old revisions.':
+    '先删除不再需要的键，或在所有成员上调高 --quota-backend-bytes。压缩只释放旧的修订版本。',
+  'Deleting raises the revision, so check again for an updated command.':
+    '删除会使修订版本增加，请重新查看更新后的命令。',
+  'The database of {name} is using {sizeBytes} of {quotaBytes}. Once the quota is reached, all writes are rejected.':
+    '{name} 的数据库已用 {sizeBytes}，配额为 {quotaBytes}。达到配额后，所有写入都会被拒绝。',
+  'If that is not enough, delete keys that you no longer need and repeat these steps, or raise --quota-backend-bytes on all members.':
+    '如果还不够，请删除不再需要的键并重复这些步骤，或在所有成员上调高 --quota-backend-bytes。',
+  'Out of space in {leftSeconds}.': '{leftSeconds}后空间将用尽。',
+  'The database of {name} is using {sizeBytes} of {quotaBytes}. The estimate is based on the last 30 s. Once the quota is reached, all writes are rejected.':
+    '{name} 的数据库已用 {sizeBytes}，配额为 {quotaBytes}。这是根据最近 30 秒估算的。达到配额后，所有写入都会被拒绝。',
+  'It has {n} entries left to apply.': '它还有 {n} 个条目未应用。',
+  'It is receiving a snapshot.': '它正在接收快照。',
+  '{name} took {n} ms to respond.': '{name} 用了 {n} ms 才响应。',
+  'A WAL sync takes {n} ms.': '一次 WAL 同步需要 {n} ms。',
+  'Check what else is using the disk, or move the data to a faster one:':
+    '检查还有什么在使用磁盘，或把数据移到更快的磁盘：',
+  '{n} writes are pending on {name}, and none is reaching its disk.': '{name} 上有 {n} 个写入在等待，都没有落盘。',
+  '1 write is pending on {name}, and none is reaching its disk.': '{name} 上有 1 个写入在等待，没有落盘。',
+  'If the disk is idle, check that this member and the leader can reach each other at their peer URLs.':
+    '如果磁盘空闲，请检查该成员与领导者能否通过对等 URL 互相访问。',
+  'Writes are blocked until the election ends. It usually takes 1 to 2 s.': '选举结束前无法写入。通常需要 1 到 2 秒。',
+  'Services and their instances': '服务及其实例',
+  'The source and the destination must not overlap.': '源和目标不能重叠。',
+  'No such key exists.': '没有这样的键。',
+  'Keys: {n}, in one transaction.': '共 {n} 个键，在一个事务中完成。',
+  'Keys: {n}, in several transactions. This is not atomic.': '共 {n} 个键，分多个事务完成。这不是原子操作。',
+  'Nothing is overwritten.': '不会覆盖任何键。',
+  'Keys to overwrite: {n}.': '将覆盖 {n} 个键。',
+  Overwrite: '覆盖',
+  Rename: '重命名',
+  'Keys done: {n}.': '已完成 {n} 个键。',
+  'You can safely do it again.': '可以安全地再做一次。',
+  'This does not fit one transaction. Nothing was changed. Use the command instead.':
+    '一个事务放不下。没有任何改动。请改用命令。',
+  'Other clients are changing these keys. Nothing was changed.': '其他客户端正在修改这些键。没有任何改动。',
+  'Keys left, because other clients changed them or they are too large: {n}.':
+    '还剩 {n} 个键，因为其他客户端修改了它们，或它们太大。',
+  'this key': '这个键',
+  'all keys with this prefix': '带此前缀的所有键',
+  'Copy or rename keys': '复制或重命名键',
+  'Copy or rename…': '复制或重命名…',
+  'Keys keep their leases, but not their history. No write of another client is lost.':
+    '键保留租约，但不保留历史。其他客户端的写入不会丢失。',
+  Preview: '预览',
+  Action: '操作',
+  Source: '源',
+  Scope: '范围',
+  Destination: '目标',
 } as const;

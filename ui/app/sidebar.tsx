@@ -1,5 +1,6 @@
 /** The sidebar: cluster status, navigation and the current user. */
 import { cluster, ownMember } from '../api/cluster';
+import { nameOf } from '../api/membership';
 import { verdict } from '../live/facts';
 import { overlay } from './command-palette';
 import { Logo } from './logo';
@@ -36,8 +37,8 @@ export function Sidebar() {
         ))}
       </nav>
       <div class="foot">
-        <span>
-          {t('Connected to {name}', { name: ownMember.value?.name || '–' })}
+        <span title={ownMember.value?.name}>
+          {t('Connected to {name}', { name: ownMember.value ? nameOf(ownMember.value) : '–' })}
           {user !== '' && `, ${user}`}
         </span>
         <div>

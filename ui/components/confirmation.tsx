@@ -28,9 +28,21 @@ export interface Confirmation {
   readonly isDanger?: boolean;
   /** The form's input fields. */
   readonly fields?: readonly Field[];
-  /** Performs the action, and throws if it fails. A string result is shown to the user. */
+  /** Performs the action, and throws if it fails. A string result is shown to the user, and so is a `Review`. */
   run(form: FormData, running: Operation): Promise<unknown>;
 }
+
+/** A second step: what the action would do, and how to carry it out. Editing the form discards it. */
+export interface Review {
+  readonly text: string;
+  readonly items: readonly string[];
+  readonly label: string;
+  readonly isDanger: boolean;
+  run(running: Operation): Promise<string>;
+}
+
+const isReview = (result: unknown): result is Review =>
+  typeof result === 'object' && result !== null && 'run' in result;
 
 export interface Operation {
   /** Aborts when the user presses Stop or closes the dialog. */
@@ -59,6 +71,12 @@ export const ConfirmationDialog = () => current.value && <ConfirmationForm {...c
 function useAction(run: Confirmation['run']) {
   const [done, setDone] = useState('');
   const [progress, setProgress] = useState('');
+  const [review, setReview] = useState<Review | undefined>(undefined);
+  const edits = useRef(0);
+  const edited = () => {
+    edits.current++;
+    setReview(undefined);
+  };
   const stopping = useRef<AbortController | undefined>(undefined);
   const stop = () => stopping.current?.abort();
   useEffect(() => stop, []);
@@ -66,9 +84,11 @@ function useAction(run: Confirmation['run']) {
     if (done !== '') return close();
     stopping.current = new AbortController();
     const stopped = stopping.current.signal;
+    const [running, editsBefore] = [{ stopped, setProgress }, edits.current];
     try {
-      const message = await run(form, { stopped, setProgress });
-      if (typeof message === 'string') setDone(message);
+      const result = await (review?.run(running).finally(() => setReview(undefined)) ?? run(form, running));
+      if (typeof result === 'string') setDone(result);
+      else if (isReview(result)) setReview(edits.current === editsBefore ? result : undefined);
       else if (!stopped.aborted) close();
     } catch (cause) {
       if (!(cause instanceof DOMException && stopped.aborted)) throw cause;
@@ -77,24 +97,42 @@ function useAction(run: Confirmation['run']) {
       setProgress('');
     }
   });
-  return { ...submission, done, progress, stop };
+  return { ...submission, done, progress, stop, review, edited };
 }
 
 function ConfirmationForm({ title, consequence, command, label, isDanger = false, fields = [], run }: Confirmation) {
-  const { refusal, isSending, submit, done, progress, stop } = useAction(run);
+  const { refusal, isSending, submit, done, progress, stop, review, edited } = useAction(run);
   const form = useRef<HTMLFormElement>(null);
   const [filled, setFilled] = useState(new FormData());
   const readForm = () => setFilled(new FormData(form.current ?? undefined));
   useLayoutEffect(readForm, []);
   return (
     <Dialog name={title} onClose={close}>
-      <form class="inside" ref={form} onSubmit={submit} onInput={readForm}>
+      <form
+        class="inside"
+        ref={form}
+        onSubmit={submit}
+        onInput={() => {
+          readForm();
+          edited();
+        }}
+      >
         <h2>{title}</h2>
         <p data-danger={isDanger}>{consequence}</p>
         {fields.map((field) => (
           <FormField key={field.name} field={field} />
         ))}
         <Command text={typeof command === 'string' ? command : command(filled)} />
+        {review !== undefined && (
+          <div class="review" role="status">
+            <p data-danger={review.isDanger}>{review.text}</p>
+            <ul class="mono">
+              {review.items.map((item) => (
+                <li key={item}>{item}</li>
+              ))}
+            </ul>
+          </div>
+        )}
         {refusal !== '' && (
           <p class="bad" role="alert">
             {t('The request failed.')} <code>{refusal}</code>
@@ -108,8 +146,8 @@ function ConfirmationForm({ title, consequence, command, label, isDanger = false
             {progress !== '' ? t('Stop') : done === '' ? t('Cancel') : t('Close')}
           </button>
           {done === '' && (
-            <button type="submit" class={isDanger ? 'danger' : 'main'} aria-disabled={isSending}>
-              {label}
+            <button type="submit" class={(review?.isDanger ?? isDanger) ? 'danger' : 'main'} aria-disabled={isSending}>
+              {review?.label ?? label}
             </button>
           )}
         </div>

@@ -2,8 +2,8 @@
 import { useState } from 'preact/hooks';
 import type { MemberReports, Setting } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
-import { nameOf } from '../api/membership';
 import { t } from '../app/texts';
+import { MemberName } from '../components/member-link';
 import { Refusal } from '../slow/slow';
 
 /** Options that are expected to differ between members. */
@@ -49,7 +49,7 @@ export function Configuration() {
                 <td />
                 {reporting.map((member) => (
                   <th key={member.id} scope="col">
-                    {nameOf(member)}
+                    <MemberName member={member} />
                   </th>
                 ))}
               </tr>

@@ -2,7 +2,7 @@
  * The browser's replacement for `src/cli/ctl/connect.ts`: the commands call this member through its JSON gateway, as
  * the user who is logged in.
  */
-import type { FieldKind, Init, Method, Table } from '../../src/base/message-table';
+import type { Init, Method } from '../../src/base/message-table';
 import { badArguments } from '../../src/cli/ctl/failure';
 import type { Session } from '../../src/cli/ctl/session';
 import type { Caller } from '../../src/client/caller';
@@ -10,9 +10,9 @@ import { EtcdError } from '../../src/client/errors';
 import { AlarmRequestAlarmAction } from '../../src/gen/api';
 import { grpcCode } from '../../src/wire/grpc/service';
 import { fetchJson } from '../api/api';
-import { fromBase64, toBase64 } from '../api/bytes';
 import { canChange } from '../api/can-change';
 import { errorMessage } from '../api/errors';
+import { type Json, jsonOf, messageIn } from '../api/gateway-json';
 import { running } from './node-shims';
 
 const prefix = '/etcdserverpb.';
@@ -99,54 +99,5 @@ export const identityOf = () => Promise.resolve({});
 
 export const contextSettings = (): ReadonlyMap<string, string> => new Map();
 
-type Json = { readonly [name: string]: unknown };
-
 /** Whether an alarm request only reads. The same method also disarms alarms. */
 const isQuestion = (request: Json): boolean => request.action === AlarmRequestAlarmAction.GET;
-
-/** Converts a request to JSON. The gateway accepts the codec tables' field names unchanged. */
-function jsonOf<T>(table: Table<T>, message: Init<T>): Json {
-  const values = message as Json;
-  const own = (value: unknown, of: Table<unknown> | undefined): unknown => {
-    if (Array.isArray(value)) return value.map((item) => own(item, of));
-    if (value instanceof Uint8Array) return toBase64(value);
-    if (typeof value === 'bigint') return String(value);
-    return of === undefined || value === undefined ? value : jsonOf(of, value as Init<unknown>);
-  };
-  return Object.fromEntries(table.fields().map(([name, , , , of]) => [name, own(values[name], of)]));
-}
-
-/** Decodes a gateway response, which uses snake_case names and omits zero values. */
-function messageIn<T>(table: Table<T>, json: Json): T {
-  const values = new Map(Object.entries(json).map(([name, value]) => [camelCase(name), value]));
-  const fields = table.fields().map(([name, , kind, label, of]) => {
-    const value = values.get(name);
-    const one = (item: unknown) => (of === undefined ? valueIn(kind, item) : messageIn(of, item as Json));
-    if (label === 'list') return [name, ((value as readonly unknown[] | undefined) ?? []).map(one)];
-    if (value === undefined && (label === 'optional' || of !== undefined)) return [name, undefined];
-    return [name, one(value)];
-  });
-  return Object.fromEntries(fields) as T;
-}
-
-const camelCase = (name: string): string => name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
-
-/** Enum values, which the gateway sends by name. */
-const enums: Readonly<Record<string, number>> = { WRITE: 1, READWRITE: 2, DELETE: 1, NOSPACE: 1, CORRUPT: 2 };
-
-function valueIn(kind: FieldKind, value: unknown): unknown {
-  switch (kind) {
-    case 'int':
-    case 'count':
-      return typeof value === 'string' && !/^-?\d+$/.test(value) ? (enums[value] ?? 0) : Number(value ?? 0);
-    case 'id':
-    case 'uid':
-      return BigInt(String(value ?? 0));
-    case 'bytes':
-      return fromBase64(String(value ?? ''));
-    case 'bool':
-      return value === true;
-    default:
-      return value ?? '';
-  }
-}

@@ -61,7 +61,7 @@ test('a file in another encoding, or one that was cut within a character, is ref
 });
 
 test('a line that is no pair is named', () => {
-  const broken = ['a=1', 'null', '[]', '{"key":"a"}', '{"key":"","value":""}', '{"key":"a","value":1}'];
+  const broken = ['a=1', 'null', '[1]', '{"key":"a"}', '{"key":"","value":""}', '{"key":"a","value":1}'];
   for (const line of [...broken, '{"key":"a","value64":"%"}'])
     throws(() => pairsIn(utf8(`${lines[0]}\n${line}\n`)), /Line 2 is not .* Nothing was imported/, line);
 });

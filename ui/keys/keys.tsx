@@ -14,6 +14,7 @@ import { keyFilter } from './filter';
 import { History } from './history';
 import { importDialog } from './import-dialog';
 import { openAt, openKey, showNewest } from './open-key';
+import { relocateDialog } from './relocate-dialog';
 import { RevisionSlider } from './revision-slider';
 import { Search } from './search';
 import { Tree } from './tree';
@@ -54,6 +55,9 @@ export function Keys() {
           <>
             <button type="button" class="plain" onClick={() => showConfirmation(importDialog())}>
               {t('Import…')}
+            </button>
+            <button type="button" class="plain" onClick={() => showConfirmation(relocateDialog(path))}>
+              {t('Copy or rename…')}
             </button>
             <button type="button" onClick={() => setIsNew(true)}>
               {t('New key…')}

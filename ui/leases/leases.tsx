@@ -1,6 +1,8 @@
 /** The leases page, with the holders and waiters of locks. */
+import { Fragment } from 'preact';
 import { useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/shell-word';
+import { visibleText } from '../../src/base/visible-text';
 import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { canChange } from '../api/can-change';
@@ -12,7 +14,7 @@ import { Command } from '../components/command';
 import { showConfirmation } from '../components/confirmation';
 import { whole } from '../components/format';
 import { agoOf } from '../keys/value-text';
-import { type Contender, readWaitLists, type WaitList } from './locks';
+import { type Contender, type Coordination, readCoordination, type Service, type WaitList } from './locks';
 import { type Lease, type LeaseList, leasesMax, readLeases, secondsLeft } from './store';
 
 /** How many keys are listed per lease. The rest are shown as a count. */
@@ -25,7 +27,7 @@ export function Leases() {
   const [part, setPart] = useState('');
   const [progress, setProgress] = useState<readonly [done: number, all: number]>([0, 0]);
   const read = async () => ({ ...(await readLeases(part, (done, count) => setProgress([done, count]))), part });
-  const [all, locks] = [usePolled(read, part), usePolled(readWaitLists)];
+  const [all, locks] = [usePolled(read, part), usePolled(readCoordination)];
   const end: End = ({ id, name, consequence }) =>
     showConfirmation({
       title: t('Revoke the lease of {name}?', { name }),
@@ -39,7 +41,7 @@ export function Leases() {
         locks.refresh();
       },
     });
-  const { lists = [], isAll = true } = locks.data ?? {};
+  const { lists = [], services = [], clients, isAll = true } = locks.data ?? {};
   const refusal = all.error || locks.error;
   return (
     <div class="page leases">
@@ -66,13 +68,14 @@ export function Leases() {
           <table>
             <tbody>
               {lists.map((list) => (
-                <WaitListRow key={list.name} list={list} end={end} />
+                <WaitListRow key={list.name} list={list} clients={clients} end={end} />
               ))}
             </tbody>
           </table>
           {!isAll && <p class="quiet">{t('Only some of them are shown.')}</p>}
         </section>
       )}
+      {services.length > 0 && <Services services={services} />}
       {all.data?.part === part ? (
         <All found={all.data} isFiltered={part !== ''} end={end} />
       ) : (
@@ -91,7 +94,17 @@ function Reading({ done, all }: { done: number; all: number }) {
   );
 }
 
-function WaitListRow({ list: { name, holders, waiting, more, items }, end }: { list: WaitList; end: End }) {
+interface WaitListProps {
+  readonly list: WaitList;
+  readonly clients: Coordination['clients'] | undefined;
+  readonly end: End;
+}
+
+function WaitListRow({ list: { name, holders, waiting, more, items }, clients, end }: WaitListProps) {
+  const clientOf = ({ lease }: Contender) => {
+    const { user = '', address = '' } = clients?.get(lease) ?? {};
+    return visibleText([user, address].filter(Boolean).join(' @ '));
+  };
   const consequence = t(
     'The lock passes to the next waiter without the consent of its holder. If the holder is still running, both may briefly do the same work.',
   );
@@ -99,17 +112,20 @@ function WaitListRow({ list: { name, holders, waiting, more, items }, end }: { l
   return (
     <tr>
       <th scope="row" class="mono">
-        {name}
+        {visibleText(name)}
       </th>
       <td>
         <div class="queue">
           {holders.map((contender) => (
-            <b key={contender.since}>
-              <Who {...contender} />
-            </b>
+            <Fragment key={contender.since}>
+              <b>
+                <Who {...contender} />
+              </b>
+              {clientOf(contender) !== '' && <span class="client">{clientOf(contender)}</span>}
+            </Fragment>
           ))}
           {waiting.map((contender) => (
-            <span key={contender.since}>
+            <span key={contender.since} title={clientOf(contender)}>
               <Who {...contender} />
             </span>
           ))}
@@ -125,6 +141,35 @@ function WaitListRow({ list: { name, holders, waiting, more, items }, end }: { l
         )}
       </td>
     </tr>
+  );
+}
+
+function Services({ services }: { services: readonly Service[] }) {
+  return (
+    <section>
+      <h2>{t('Services and their instances')}</h2>
+      <table>
+        <tbody>
+          {services.map(({ name, instances, more }) => (
+            <tr key={name}>
+              <th scope="row" class="mono">
+                {visibleText(name)}
+              </th>
+              <td>
+                <div class="queue">
+                  {instances.map(({ address, metadata }, at) => (
+                    <span key={at} title={metadata === null ? undefined : visibleText(JSON.stringify(metadata))}>
+                      <bdi>{visibleText(address)}</bdi>
+                    </span>
+                  ))}
+                  {more > 0 && t('{n} more', { n: whole(more) })}
+                </div>
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
   );
 }
 

@@ -1,11 +1,14 @@
 /**
  * The holders and waiters of locks, elections and queues. The oldest key holds a lock, and the others wait in order.
+ * Also the instances of services.
  */
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
-import type { Locks } from '../../src/http/ui-api/views';
+import { type Holder, holdersIn, instanceOf, type ServiceInstance } from '../../src/diagnosis/holders';
+import type { LeaseClient, Locks, MemberReports } from '../../src/http/ui-api/views';
 import { encodingOf } from '../../src/kubernetes/encoding';
+import { isRoot } from '../api/access';
 import { fetchJson } from '../api/api';
-import { bytesOf, fromBase64, shownKey, toBase64 } from '../api/bytes';
+import { bytesOf, fromBase64, shownKey, textOf, toBase64 } from '../api/bytes';
 import { hexOf } from '../api/ids';
 import { inParallel } from './in-parallel';
 
@@ -33,8 +36,26 @@ const listsMax = 50;
 const contendersMax = 7;
 const lettersMax = 60;
 
-export async function readWaitLists(): Promise<{ readonly lists: readonly WaitList[]; readonly isAll: boolean }> {
-  const { locks, queues, isAll } = await fetchJson<Locks>(`quorate/locks?limit=${listsMax}`);
+export interface Service {
+  readonly name: string;
+  readonly instances: readonly ServiceInstance[];
+  /** The number of keys that are not listed. */
+  readonly more: number;
+}
+
+export interface Coordination {
+  readonly lists: readonly WaitList[];
+  readonly services: readonly Service[];
+  /** The clients behind the contenders, by lease. Only root can see them. */
+  readonly clients: ReadonlyMap<string, Holder>;
+  readonly isAll: boolean;
+}
+
+const instancesMax = 20;
+const leasesMax = 200;
+
+export async function readCoordination(): Promise<Coordination> {
+  const { locks, queues, services, isAll } = await fetchJson<Locks>(`quorate/locks?limit=${listsMax}`);
   const lockLists = await inParallel(locks, async (name): Promise<WaitList> => {
     const { contenders, more } = await contendersIn(`${name}/`);
     return { name, holders: contenders.slice(0, 1), waiting: contenders.slice(1), more };
@@ -44,8 +65,22 @@ export async function readWaitLists(): Promise<{ readonly lists: readonly WaitLi
     const { count = '0' } = await rangeOf(`${name}/ready/`, { count_only: true });
     return { name, holders: contenders, waiting: [], more, items: Number(count) };
   });
-  const lists = [...lockLists, ...queueLists];
-  return { lists: lists.filter(({ holders }) => holders.length > 0), isAll };
+  const lists = [...lockLists, ...queueLists].filter(({ holders }) => holders.length > 0);
+  return { lists, services: await inParallel(services, readService), clients: await clientsOf(lists), isAll };
+}
+
+async function clientsOf(lists: readonly WaitList[]): Promise<ReadonlyMap<string, Holder>> {
+  const contenders = [...lists.flatMap(({ holders }) => holders), ...lists.flatMap(({ waiting }) => waiting)];
+  const ids = [...new Set(contenders.map(({ lease }) => lease))].slice(0, leasesMax);
+  if (ids.length === 0 || !isRoot.value) return new Map();
+  return holdersIn((await fetchJson<MemberReports<LeaseClient>>(`quorate/lease-clients?ids=${ids.join()}`)).members);
+}
+
+async function readService(name: string): Promise<Service> {
+  const { kvs = [], count = '0' } = await rangeOf(`${name}/`, { limit: instancesMax });
+  const textIn = (encoded = '') => textOf(fromBase64(encoded)) ?? '';
+  const instances = kvs.flatMap(({ key, value }) => instanceOf(textIn(key), textIn(value)) ?? []);
+  return { name, instances, more: Number(count) - kvs.length };
 }
 
 async function contendersIn(folder: string) {

@@ -8,7 +8,7 @@ import { type ClusterState, namesOf } from '../../src/diagnosis/state';
 import { thresholds } from '../../src/diagnosis/thresholds';
 import { quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import type { Cluster, Member, Row } from '../../src/http/ui-api/views';
-import { fullestOf } from '../api/membership';
+import { fullestOf, nameOf } from '../api/membership';
 import { t } from '../app/texts';
 import { duration, short, size, whole, withMs } from '../components/format';
 import { rowOf } from './time-series';
@@ -60,7 +60,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
     },
     {
       name: t('Leader'),
-      value: leader?.name || '–',
+      value: leader === undefined ? '–' : nameOf(leader),
       limit: '',
       isBad: leader === undefined,
       about: t('The cluster cannot accept writes without a leader.'),

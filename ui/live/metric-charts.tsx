@@ -3,6 +3,7 @@ import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { Row } from '../../src/http/ui-api/views';
 import { cluster, leader } from '../api/cluster';
+import { nameOf } from '../api/membership';
 import { t } from '../app/texts';
 import { clock, rate, withMs } from '../components/format';
 import { Chart, type Line, type Tone } from './chart';
@@ -16,8 +17,9 @@ const reloadMs = 6000;
 /** The value at the cursor, or the newest. */
 const valueIn = (row: Row): number | null => row[cursorIndex.value ?? secondsShown - 1] ?? null;
 
-const inMs = (value: number): string => `${value} ms`;
-const perSecond = (value: number): string => (value >= 1000 ? `${value / 1000} k/s` : `${value}/s`);
+const inMs = (value: number): string => (value >= 1000 ? `${value / 1000} s` : `${value} ms`);
+const perSecond = (value: number): string =>
+  value >= 1e6 ? `${value / 1e6} M/s` : value >= 1000 ? `${value / 1000} k/s` : `${value}/s`;
 
 export function MetricCharts() {
   const shown = period.value;
@@ -123,8 +125,14 @@ function Disks() {
         ))}
       </div>
       <div class="readout">
-        {members.map(({ id, name }, at) => (
-          <Readout key={id} tone={leads(id) ? 'lead' : 'soft'} name={name} value={withMs(valueIn(rows[at] ?? []))} />
+        {members.map((member, at) => (
+          <Readout
+            key={member.id}
+            tone={leads(member.id) ? 'lead' : 'soft'}
+            name={nameOf(member)}
+            title={member.name}
+            value={withMs(valueIn(rows[at] ?? []))}
+          />
         ))}
       </div>
     </div>
@@ -133,15 +141,18 @@ function Disks() {
 
 interface ReadoutProps {
   readonly name: string;
+  readonly title?: string;
   readonly value: string;
   readonly tone: Tone | undefined;
   readonly onChoose?: () => void;
 }
 
-function Readout({ name, value, tone, onChoose }: ReadoutProps) {
+function Readout({ name, title, value, tone, onChoose }: ReadoutProps) {
   const inside = (
     <>
-      <span>{name}</span>
+      <span class="cut" title={title}>
+        {name}
+      </span>
       <b>{value}</b>
     </>
   );

@@ -4,7 +4,7 @@ import { groupedBy } from '../../src/diagnosis/groups';
 import type { ClusterState, MemberState } from '../../src/diagnosis/state';
 import type { Expirations } from '../../src/diagnosis/vitals';
 import type { Cluster, Member, Row } from '../../src/http/ui-api/views';
-import { nameOf, viewsOf } from '../api/membership';
+import { fullNameOf, nameOf, viewsOf } from '../api/membership';
 import { slowSyncOf } from './syncs';
 import { newestSecond, rowOf } from './time-series';
 
@@ -41,6 +41,7 @@ function memberState(member: Member, leader: Member | undefined): MemberState {
   const known = {
     id,
     name: nameOf(member),
+    fullName: fullNameOf(member),
     isLearner,
     isStarted: name !== '',
     endpoint: clientUrls[0] ?? '',

@@ -92,7 +92,7 @@ test('the leader is that of the highest term', () => {
 test('a silent member is named, with how many more may fail', () => {
   const found = assess([up(1), up(2), silent(3)]);
   deepEqual([found.severity, found.title, found.remedy?.title], ['warn', 'No response from m3.', 'Start m3']);
-  match(found.text, /one more failure will stop them/);
+  match(found.text, /one more failure will block writes/);
   ok(commandsOf(found).includes('curl http://m3:2380/version'));
   match(assess([...three, up(4), silent(5)]).text, /1 more can fail/);
   match(assess([...three, learner(silent(4))]).text, /1 more can fail/);
@@ -119,7 +119,7 @@ test('a member that reaches no other is cut off, unless it hears a leader', () =
 test('the only voter is not cut off when its learners are silent', () => {
   const found = assess([up(1), learner(silent(2)), learner(silent(3))]);
   equal(found.severity, 'warn');
-  match(found.text, /Reads and writes continue/);
+  match(found.text, /^1 of 1 voting members are responding/);
 });
 
 test('the member whose data differ from those of a majority is replaced', () => {
@@ -176,12 +176,12 @@ test('a disk is slow after two slow seconds, and a slow leader hands over to a v
 
 test('writes wait for a slow disk if there is no quorum without it', () => {
   for (const members of [[up(1, slow)], [up(1), up(2, slow)], [up(1, slow), learner(up(2))]])
-    equal(assess(members).text, 'Every write has to wait for it.');
+    equal(assess(members).text, 'A WAL sync takes 300 ms. Every write has to wait for it.');
   for (const members of [
     [up(1), up(2, slow), up(3)],
     [up(1), learner(up(2, slow))],
   ])
-    match(assess(members).text, /^Writes are not slowed/);
+    match(assess(members).text, / Writes are not slowed/);
 });
 
 test('a follower is behind if it lacks more than 5,000 entries or needs a snapshot', () => {

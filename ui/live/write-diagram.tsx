@@ -3,6 +3,7 @@
  * commit. A mask reveals it from left to right as an animation.
  */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { widthOf } from '../../src/base/text-width';
 import { cluster, leader } from '../api/cluster';
 import { t } from '../app/texts';
 import { duration, ms } from '../components/format';
@@ -10,7 +11,9 @@ import { type Lane, type Timeline, timelineOf } from './write-timeline';
 
 /** These two widths must match `base.css`, so that the diagram lines up with the charts. */
 const namesWidth = 144;
-const readoutWidth = 152;
+const readoutWidth = 176;
+/** Longer names get a smaller font. */
+const largeNameWidth = 9;
 const pitch = 70;
 const firstLane = 58;
 const barHeight = 22;
@@ -44,7 +47,7 @@ export function WriteDiagram() {
           {isExplained ? t('Hide explanation') : t('Explain')}
         </button>
       </div>
-      <div class="picture" ref={box}>
+      <div class="picture" ref={box} data-long={now.lanes.some(({ name }) => widthOf(name) > largeNameWidth)}>
         <Drawing timeline={shown} width={width} onSwept={() => setDrawn(now)} />
         {now.lanes.map((lane, at) => (
           <div
@@ -54,7 +57,9 @@ export function WriteDiagram() {
             style={{ top: `${yOf(at) - pitch / 2}px`, height: `${pitch}px` }}
           >
             <div class="who">
-              <b>{lane.name}</b>
+              <b class="cut" title={lane.fullName}>
+                {lane.name}
+              </b>
               <span>{lane.role}</span>
             </div>
             <div class="readout">
@@ -101,7 +106,7 @@ interface DrawingProps {
 
 function Drawing({ timeline, width, onSwept }: DrawingProps) {
   const { lanes, endMs, stepMs, committedMs, quorum, voters, leaderAt } = timeline;
-  const [left, right] = width < 620 ? [12, 12] : [namesWidth, readoutWidth];
+  const [left, right] = width < 620 ? [12, 28] : [namesWidth, readoutWidth];
   const x = (timeMs: number) => left + (Math.min(timeMs, endMs) / endMs) * (width - left - right);
   const height = yOf(lanes.length - 1) + 48;
   const marks = Array.from({ length: Math.round(endMs / stepMs) + 1 }, (_, i) => i * stepMs);
@@ -137,7 +142,7 @@ function Drawing({ timeline, width, onSwept }: DrawingProps) {
             <rect
               class="ghost"
               x={x(bar.fromMs)}
-              width={widthOf(bar, x)}
+              width={barWidthOf(bar, x)}
               y={yOf(at) - barHeight / 2}
               height={barHeight}
             />
@@ -156,11 +161,11 @@ function Drawing({ timeline, width, onSwept }: DrawingProps) {
                 <rect
                   class={`bar ${as}`}
                   x={x(bar.fromMs)}
-                  width={widthOf(bar, x)}
+                  width={barWidthOf(bar, x)}
                   y={yOf(at) - barHeight / 2}
                   height={barHeight}
                 />
-                {widthOf(bar, x) > bar.text.length * letterWidth + 12 && (
+                {barWidthOf(bar, x) > widthOf(bar.text) * letterWidth + 12 && (
                   <text class={`inside ${as}`} x={x(bar.fromMs) + 8} y={yOf(at) + 4}>
                     {bar.text}
                   </text>
@@ -175,7 +180,7 @@ function Drawing({ timeline, width, onSwept }: DrawingProps) {
   );
 }
 
-const widthOf = ({ fromMs, toMs }: { fromMs: number; toMs: number }, x: (timeMs: number) => number) =>
+const barWidthOf = ({ fromMs, toMs }: { fromMs: number; toMs: number }, x: (timeMs: number) => number) =>
   Math.max(3, x(toMs) - x(fromMs));
 
 interface MessagesProps {

@@ -10,7 +10,7 @@
 
 import { isLagging } from '../../src/diagnosis/speed';
 import type { Cluster, Follower, Member } from '../../src/http/ui-api/views';
-import { quorumOf, votersAmong } from '../api/membership';
+import { nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
 import { duration, ms, whole, withMs } from '../components/format';
 import { progressOf } from './state';
@@ -25,6 +25,7 @@ export interface Bar {
 export interface Lane {
   readonly id: string;
   readonly name: string;
+  readonly fullName: string;
   readonly role: string;
   readonly as: 'leader' | 'follower' | 'slow' | 'gone';
   /** The member's status and a detail, shown to the right of its lane. */
@@ -73,7 +74,13 @@ export function timelineOf({ members }: Cluster, leader: Member | undefined): Ti
 
 function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): Lane {
   const { id, name, isLearner, state, view } = member;
-  const shared = { id, name: name || id.slice(0, 8), bar: undefined, answeredMs: undefined };
+  const shared = {
+    id,
+    name: name ? nameOf(member) : id.slice(0, 8),
+    fullName: name || id,
+    bar: undefined,
+    answeredMs: undefined,
+  };
   const disk = lastOf(id, 'syncP50')?.value;
   if (state === 'silent') return { ...shared, role: t('unknown'), as: 'gone', readout: [t('Not responding'), ''] };
   if (id === leader?.id) {

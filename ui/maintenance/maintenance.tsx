@@ -11,6 +11,7 @@ import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { type Confirmation, showConfirmation } from '../components/confirmation';
 import { size, whole } from '../components/format';
+import { MemberName } from '../components/member-link';
 import { hasQuorum } from '../live/facts';
 import { backup } from './backup';
 import { ContinuousBackup } from './continuous-backup';
@@ -39,7 +40,9 @@ export function Maintenance() {
       <ul class="files">
         {members.map((member) => (
           <li key={member.id}>
-            <b>{nameOf(member)}</b>
+            <b>
+              <MemberName member={member} />
+            </b>
             {member.view === null ? <span class="quiet">–</span> : <File {...member.view} />}
           </li>
         ))}
@@ -98,7 +101,7 @@ function File({ sizeBytes, inUseBytes, quotaBytes }: View) {
 
 function actions(): readonly Action[] {
   const revision = ownMember.value?.view?.revision ?? 0;
-  const name = ownMember.value?.name ?? '';
+  const name = ownMember.value === undefined ? '' : nameOf(ownMember.value);
   const alarms = cluster.value?.alarms ?? [];
   return [
     {

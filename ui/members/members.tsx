@@ -1,17 +1,18 @@
 /** The members page: one column per member for easy comparison, and membership actions. */
 import { useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/shell-word';
+import { visibleText } from '../../src/base/visible-text';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage } from '../api/access';
 import { fetchJson } from '../api/api';
 import { cluster, leader } from '../api/cluster';
 import { decimalOf } from '../api/ids';
-import { nameOf, quorumOf, votersAmong } from '../api/membership';
+import { fullNameOf, nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { type Confirmation, showConfirmation } from '../components/confirmation';
 import { size, whole, withMs } from '../components/format';
-import { MemberLink } from '../components/member-link';
+import { MemberLink, MemberName } from '../components/member-link';
 import { useSubmission } from '../components/submission';
 import { Events } from '../events/events';
 import { isSilent } from '../live/findings/presentation';
@@ -26,7 +27,9 @@ function facts(): readonly Fact[] {
     const n = lagText(followerOf(member), leader.value);
     return n === '–' ? n : t('{n} writes', { n });
   };
+  const isShortened = cluster.value?.members.some((member) => nameOf(member) !== fullNameOf(member));
   return [
+    ...(isShortened ? [[t('Name'), (member) => visibleText(fullNameOf(member)), true] satisfies Fact] : []),
     [t('Role'), (member) => roleOf(member)],
     [t('Behind the leader'), behind],
     [t('Response time'), (member) => withMs(followerOf(member)?.answerP50 ?? null)],
@@ -77,13 +80,13 @@ export function Members() {
         </span>
       </header>
       <div class="scroll">
-        <table class="sheet">
+        <table class="sheet members">
           <thead>
             <tr>
               <td />
               {members.map((member) => (
                 <th key={member.id} scope="col" data-leads={member.id === leader.value?.id}>
-                  {nameOf(member)}
+                  <MemberName member={member} />
                 </th>
               ))}
             </tr>
@@ -153,7 +156,7 @@ function actionsFor(member: Member): readonly Confirmation[] {
       run: () => fetchJson('v3/maintenance/transfer-leadership', { targetID: decimalOf(id) }),
     });
   found.push({
-    title: t('Remove {name} from the cluster?', { name }),
+    title: t('Remove {name} from the cluster?', { name: visibleText(fullNameOf(member)) }),
     consequence: `${afterRemoval(member)} ${t('{name} will shut down, and its data directory cannot be reused.', { name })}`,
     command: shellCommand('quoratectl member remove', id),
     label: t('Remove {name}', { name }),

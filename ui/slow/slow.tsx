@@ -2,14 +2,14 @@
 import { visibleText } from '../../src/base/visible-text';
 import type { SlowRequest } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
-import { nameOf } from '../api/membership';
 import { t } from '../app/texts';
 import { clock, ms, withMs } from '../components/format';
+import { MemberName } from '../components/member-link';
 
 export function Slow() {
   const { members = [], refusal } = useMemberReports<SlowRequest>('slow');
   const rows = members
-    .flatMap((member) => (member.told ?? []).map((request) => ({ member: nameOf(member), ...request })))
+    .flatMap((member) => (member.told ?? []).map((request) => ({ member, ...request })))
     .toSorted((a, b) => b.endedMs - a.endedMs);
   const longest = Math.max(1, ...rows.map(({ tookMs }) => tookMs));
   return (
@@ -37,7 +37,9 @@ export function Slow() {
               {rows.map((row, at) => (
                 <tr key={`${row.endedMs} ${at}`}>
                   <td>{clock(row.endedMs / 1000)}</td>
-                  <td>{row.member}</td>
+                  <td>
+                    <MemberName member={row.member} />
+                  </td>
                   <td>{visibleText(row.client ?? '')}</td>
                   <td>
                     <b>{row.operation}</b> <code>{aboutOf(row)}</code>

@@ -45,7 +45,7 @@ export function SizesByPrefix() {
             {data?.prefixes.map((row) => (
               <tr key={row.prefixBase64}>
                 <td>
-                  {row.prefix.endsWith('/') && row.prefix !== current?.prefix ? (
+                  {/[/:]$/.test(row.prefix) && row.prefix !== current?.prefix ? (
                     <button type="button" class="prefix" onClick={() => setOpened([...opened, row])}>
                       {row.prefix}
                     </button>

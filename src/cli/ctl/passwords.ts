@@ -5,7 +5,8 @@ import { readPassword } from '../../host/credentials/password-file.js';
 import { badArguments } from './failure.js';
 import type { Session } from './session.js';
 
-type Speaker = Pick<Session, 'output'>;
+/** Where warnings go. */
+export type Speaker = Pick<Session, 'output'>;
 
 /** Returns the password unchanged, but warns of a space at its end, which is easy to paste and hard to see. */
 export function checkedPassword({ output }: Speaker, password: string, subject = 'the password'): string {

@@ -195,7 +195,7 @@ export const pages = {
     const gone = old === 'm1' ? 'm3' : old;
     given.cluster.say(`kill ${gone}`);
     await page.getByRole('heading', { name: `No response from ${gone}.` }).waitFor();
-    await page.getByText('one more failure will stop them.').waitFor();
+    await page.getByText('one more failure will block writes.').waitFor();
     await picture(page, given.shots, 'trouble');
     given.cluster.say(`restart ${gone}`);
     await page.getByRole('heading', { name: /^Healthy/ }).waitFor();

@@ -1,33 +1,9 @@
-/** Findings whose wording is shared with `quoratectl`. */
-import {
-  type Advice,
-  type AdviceKind,
-  advice,
-  filled,
-  shownValues,
-  stepsOf,
-  type Values,
-} from '../../../src/diagnosis/advice';
+/** The headlines of the findings that are a row of `advice.ts`. */
+import { type AdviceKind, shownValues } from '../../../src/diagnosis/advice';
 import type { Advised } from '../../../src/diagnosis/finding';
 import { type Text, t } from '../../app/texts';
 import { duration, size } from '../../components/format';
-import type { Note, Verdict } from './presentation';
-
-const shown = ({ values }: Advised): Values => shownValues(values, { size, duration });
-
-export function noteOf(finding: Advised): Note {
-  const words: Advice<Text> = advice[finding.kind];
-  const { title, text } = words;
-  const values = shown(finding);
-  return {
-    title: t(title, values),
-    text: text === undefined ? '' : t(text, values),
-    steps: stepsOf(words, finding.values).map((step) => ({
-      text: step.text === undefined ? '' : t(step.text, values),
-      ...(step.command !== undefined && { command: filled(step.command, values) }),
-    })),
-  };
-}
+import { asVerdict, noteOf, type Verdict } from './presentation';
 
 interface Headline {
   readonly short: Text;
@@ -105,17 +81,15 @@ const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
 export function advisedVerdict(finding: Advised): Verdict | undefined {
   const headline = headlines[finding.kind];
   if (headline === undefined) return undefined;
-  const [{ title, text, steps }, values] = [noteOf(finding), shown(finding)];
+  const values = shownValues(finding.values, { size, duration });
   const [name, value, about] = headline.keyMetric;
   const [amount = '–', unit = ''] = String(values[value]).split(' ');
   // A self-repair does not affect clients.
   const affectsClients = finding.level === 'broken' && !finding.kind.startsWith('repair');
-  return {
+  return asVerdict(noteOf(finding), {
     severity: affectsClients ? 'bad' : 'warn',
     short: t(headline.short, values),
-    title,
-    text,
     keyMetric: [t(name), amount, unit, about === undefined ? '' : t(about, values)],
-    remedy: { title: t(headline.todo, values), steps },
-  };
+    todo: t(headline.todo, values),
+  });
 }

@@ -1,11 +1,11 @@
 /** The types with which the dashboard presents the findings of `src/diagnosis/` and their remedies. */
 
-import { shellCommand } from '../../../src/base/shell-word';
-import type { Detailed, Details } from '../../../src/diagnosis/finding';
-import type { MemberState } from '../../../src/diagnosis/state';
+import type { Detailed, Details, Finding } from '../../../src/diagnosis/finding';
+import { wordingOf } from '../../../src/diagnosis/wording';
 import type { Cluster, Member } from '../../../src/http/ui-api/views';
 import { nameOf } from '../../api/membership';
 import { t } from '../../app/texts';
+import { duration, size } from '../../components/format';
 
 export interface Step {
   readonly text: string;
@@ -59,15 +59,20 @@ export type FindingPresenter<Kind extends keyof Details> = (
 export const listed = (members: readonly Member[]): string => members.map(nameOf).join(', ');
 export const isSilent = ({ state }: Member): boolean => state === 'silent';
 
-type Reachable = Pick<MemberState, 'peerUrls'> | undefined;
+/** The finding in the words that `doctor` uses too. */
+export const noteOf = (finding: Finding): Note => wordingOf(finding, { say: t, size, duration });
 
-export function reachabilityCommand(member: Reachable): string {
-  const url = member?.peerUrls[0] ?? '';
-  const tls = url.startsWith('https:') ? ' --cacert PEER_CA_FILE --cert PEER_CERT_FILE --key PEER_KEY_FILE' : '';
-  return shellCommand(`curl${tls}`, `${url}/version`);
+/** What the dashboard adds to a finding's words to make it the verdict. */
+export interface Headline extends Pick<Verdict, 'severity' | 'short' | 'keyMetric'>, Pick<Remedy, 'page' | 'after'> {
+  /** The title of the remedy. */
+  readonly todo: string;
+  /** A sentence and steps that need what only the dashboard knows, such as who leads. */
+  readonly impact?: string;
+  readonly moreSteps?: readonly Step[];
 }
 
-export const startSteps = (member: Reachable): readonly Step[] => [
-  { text: t('On its host, check that it is running:'), command: "pgrep -af 'quorate|etcd'" },
-  { text: t('If it is, check from another member that it is reachable:'), command: reachabilityCommand(member) },
-];
+export function asVerdict({ title, text, steps }: Note, headline: Headline): Verdict {
+  const { severity, short, keyMetric, todo, impact = '', moreSteps = [], ...links } = headline;
+  const remedy = { title: todo, steps: [...steps, ...moreSteps], ...links };
+  return { severity, short, keyMetric, title, text: `${text} ${impact}`.trim(), remedy };
+}

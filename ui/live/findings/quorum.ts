@@ -1,20 +1,11 @@
 /** Findings about unresponsive members and the quorum. */
 
-import { shellCommand } from '../../../src/base/shell-word';
-import { namesOf } from '../../../src/diagnosis/state';
-import { summaries } from '../../../src/diagnosis/summaries';
+import { detailedAdvice } from '../../../src/diagnosis/detailed-advice';
+import { reachabilityCommand } from '../../../src/diagnosis/wording';
 import type { Cluster, Member } from '../../../src/http/ui-api/views';
 import { nameOf, quorumOf, votersAmong } from '../../api/membership';
 import { t } from '../../app/texts';
-import {
-  type Facts,
-  type FindingPresenter,
-  isSilent,
-  listed,
-  reachabilityCommand,
-  startSteps,
-  type Verdict,
-} from './presentation';
+import { asVerdict, type Facts, type FindingPresenter, isSilent, listed, noteOf, type Verdict } from './presentation';
 
 /**
  * The verdict when no peer responds. A member cannot tell whether it is partitioned or its peers are down, so both are
@@ -58,97 +49,57 @@ export function lacksQuorum(facts: Seen): boolean {
   return !hearsLeader(facts) && voters.filter((member) => !isSilent(member)).length < quorumOf(voters.length);
 }
 
-export const noQuorum: FindingPresenter<'noQuorum'> = ({ up, voters, needed }, facts) => {
+export const noQuorum: FindingPresenter<'noQuorum'> = (finding, facts) => {
   if (hearsLeader(facts)) return undefined;
   const { cluster } = facts;
-  const silent = votersAmong(cluster.members).filter(isSilent);
   return (
-    cutOff(cluster) ?? {
+    cutOff(cluster) ??
+    asVerdict(noteOf(finding), {
       severity: 'bad',
       short: t('no quorum'),
-      title: t(summaries.noQuorum.title),
-      text: t(summaries.noQuorum.text, { up, all: voters, needed }),
       keyMetric: membersUp(cluster.members),
-      remedy: {
-        title: t('Start {names}', { names: listed(silent) }),
-        steps: [
-          ...startSteps(silent[0]),
-          {
-            text: t(
-              'Once {needed} members can reach each other, they elect a leader within 2 s. No acknowledged write is lost.',
-              { needed },
-            ),
-          },
-        ],
-      },
-    }
+      todo: t('Start {names}', { names: listed(votersAmong(cluster.members).filter(isSilent)) }),
+    })
   );
 };
 
-export const noLeader: FindingPresenter<'noLeader'> = ({ members }, facts) => {
+export const noLeader: FindingPresenter<'noLeader'> = (finding, facts) => {
   const { cluster, leader, leaderlessSeconds } = facts;
   if (lacksQuorum(facts)) return undefined;
-  if (leader !== undefined)
-    return {
-      severity: 'warn',
-      short: t('no leader'),
-      title: t(summaries.noLeader.title, { names: namesOf(members) }),
-      text: t('The other members still accept writes.'),
-      keyMetric: membersUp(cluster.members),
-      remedy: {
-        title: t('Restore connectivity between the members'),
-        steps: [
-          { text: t('From its host, check that it can reach the leader:'), command: reachabilityCommand(leader) },
-        ],
-      },
-    };
-  return {
+  const [short, todo] = [t('no leader'), t('Restore connectivity between the members')];
+  if (leader !== undefined) {
+    const impact = t('The other members still accept writes.');
+    return asVerdict(noteOf(finding), { severity: 'warn', short, impact, keyMetric: membersUp(cluster.members), todo });
+  }
+  return asVerdict(noteOf(finding), {
     severity: 'bad',
-    short: t('no leader'),
-    title: t('No leader. Writes are blocked.'),
-    text: t('An election is in progress. It usually takes 1 to 2 s.'),
+    short,
+    impact: t('Writes are blocked until the election ends. It usually takes 1 to 2 s.'),
     keyMetric: [t('Time without a leader'), leaderlessSeconds.toFixed(0), 's', t('typically 1 to 2 s')],
-    remedy: {
-      title: leaderlessSeconds < 10 ? t('Wait 10 s') : t('Restore connectivity between the members'),
-      steps: [
-        { text: t('The election needs no action. Pending writes complete when it ends.') },
-        {
-          text: t('If there is still no leader, check that each member can reach the others:'),
-          command: reachabilityCommand(cluster.members[0]),
-        },
-      ],
-    },
-  };
+    todo: leaderlessSeconds < 10 ? t('Wait 10 s') : todo,
+  });
 };
 
-/** Reports all unresponsive members in one verdict. */
-export const silentMember: FindingPresenter<'silent' | 'neverStarted'> = (_, facts) => {
+/** Reports all unresponsive members in one verdict. Its steps are those of the first. */
+export const silentMember: FindingPresenter<'silent' | 'neverStarted'> = (finding, facts) => {
   const { cluster } = facts;
   const silent = cluster.members.filter((member) => isSilent(member) && member.repair === undefined);
-  const [first] = silent;
-  if (first === undefined || lacksQuorum(facts)) return undefined;
+  if (silent.length === 0 || lacksQuorum(facts)) return undefined;
+  const names = listed(silent);
   const voters = votersAmong(cluster.members);
-  const spare = voters.filter((member) => !isSilent(member)).length - quorumOf(voters.length);
-  return {
+  const [up, all] = [voters.filter((member) => !isSilent(member)).length, voters.length];
+  const spare = up - quorumOf(all);
+  const note = noteOf(finding);
+  return asVerdict(silent.length > 1 ? { ...note, title: t(detailedAdvice.silent.title, { names }) } : note, {
     severity: 'warn',
-    short: t('{names} unreachable', { names: listed(silent) }),
-    title: t(summaries.silent.title, { names: listed(silent) }),
-    text:
+    short: t('{names} unreachable', { names }),
+    impact:
       spare > 0
         ? t('Reads and writes continue. {n} more can fail.', { n: spare })
-        : t('Reads and writes continue, but one more failure will stop them.'),
+        : t(detailedAdvice.noSpare.title, { up, all }),
     keyMetric: membersUp(cluster.members),
-    remedy: {
-      title: t('Start {names}', { names: listed(silent) }),
-      steps: [
-        ...startSteps(first),
-        {
-          text: t('If its disk is lost, replace it with a new member:'),
-          command: shellCommand('quoratectl member remove', first.id),
-        },
-      ],
-    },
-  };
+    todo: t('Start {names}', { names }),
+  });
 };
 
 const membersUp = (members: readonly Member[]): Verdict['keyMetric'] => [

@@ -1,62 +1,36 @@
 /** Findings about a database that has reached its quota, or soon will. */
 
-import { shellCommand } from '../../../src/base/shell-word';
-import { summaries } from '../../../src/diagnosis/summaries';
 import { quotaUsedBytesOf } from '../../../src/diagnosis/vitals';
 import { fullestOf } from '../../api/membership';
 import { t } from '../../app/texts';
 import { duration, size, sizeParts } from '../../components/format';
-import type { FindingPresenter, Remedy, Step, Verdict } from './presentation';
+import { asVerdict, type FindingPresenter, type Headline, noteOf } from './presentation';
 
-export const noSpace: FindingPresenter<'noSpace'> = ({ revision }, { cluster }) => {
+export const noSpace: FindingPresenter<'noSpace'> = (finding, { cluster }) => {
   const fullest = fullestOf(cluster.members);
-  return {
-    severity: 'bad',
-    short: t('no space'),
-    title: t(summaries.noSpace.title),
-    text: t(summaries.noSpace.text),
-    keyMetric: spaceUsed(fullest ? quotaUsedBytesOf(fullest) : 0, fullest?.quotaBytes ?? 0),
-    remedy: freeing(revision, {
-      text: t('Disarm the alarm to accept writes again.'),
-      command: 'quoratectl alarm disarm',
-    }),
-  };
+  const used = { sizeBytes: fullest ? quotaUsedBytesOf(fullest) : 0, quotaBytes: fullest?.quotaBytes ?? 0 };
+  return asVerdict(noteOf(finding), { severity: 'bad', short: t('no space'), ...freeing(used) });
 };
 
-export const nearlyFull: FindingPresenter<'nearlyFull'> = ({ sizeBytes, quotaBytes, revision }) => ({
-  severity: 'warn',
-  short: t('nearly full'),
-  title: t(summaries.nearlyFull.title),
-  text: t(summaries.nearlyFull.text),
-  keyMetric: spaceUsed(sizeBytes, quotaBytes),
-  remedy: freeing(revision),
-});
+export const nearlyFull: FindingPresenter<'nearlyFull'> = (finding) =>
+  asVerdict(noteOf(finding), { severity: 'warn', short: t('nearly full'), ...freeing(finding) });
 
-export const filling: FindingPresenter<'filling'> = ({ seconds, sizeBytes, quotaBytes, revision }) => {
-  const time = duration(seconds);
-  return {
+export const filling: FindingPresenter<'filling'> = (finding) =>
+  asVerdict(noteOf(finding), {
     severity: 'warn',
-    short: t('full in {time}', { time }),
-    title: t(summaries.filling.title, { time }),
-    text: t(summaries.filling.text),
-    keyMetric: spaceUsed(sizeBytes, quotaBytes),
-    remedy: freeing(revision),
-  };
-};
+    short: t('full in {time}', { time: duration(finding.seconds) }),
+    ...freeing(finding),
+  });
 
-const spaceUsed = (sizeBytes: number, quotaBytes: number): Verdict['keyMetric'] => [
-  t('Space used'),
-  ...sizeParts(sizeBytes),
-  quotaBytes > 0 ? t('of a {quota} quota', { quota: size(quotaBytes) }) : '',
-];
+type Usage = { readonly sizeBytes: number; readonly quotaBytes: number };
 
-const freeing = (revision: number, ...afterwards: readonly Step[]): Remedy => ({
-  title: t('Reclaim space from old revisions'),
-  page: 'maintenance',
-  steps: [
-    { text: t('Compact up to the current revision.'), command: shellCommand('quoratectl compaction', revision) },
-    { text: t('Defragment the members, one at a time.'), command: 'quoratectl defrag --cluster' },
-    ...afterwards,
+const freeing = ({ sizeBytes, quotaBytes }: Usage): Omit<Headline, 'severity' | 'short'> => ({
+  keyMetric: [
+    t('Space used'),
+    ...sizeParts(sizeBytes),
+    quotaBytes > 0 ? t('of a {quota} quota', { quota: size(quotaBytes) }) : '',
   ],
+  todo: t('Reclaim space from old revisions'),
+  page: 'maintenance',
   after: t('To prevent a recurrence, start the members with --auto-compaction-retention=1h.'),
 });

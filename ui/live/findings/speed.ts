@@ -2,14 +2,14 @@
 
 import { shellCommand } from '../../../src/base/shell-word';
 import { namesOf } from '../../../src/diagnosis/state';
-import { summaries } from '../../../src/diagnosis/summaries';
 import type { Follower, Member } from '../../../src/http/ui-api/views';
 import { quorumOf, votersAmong } from '../../api/membership';
 import { t } from '../../app/texts';
 import { ms, whole } from '../../components/format';
-import { type FindingPresenter, isSilent } from './presentation';
+import { asVerdict, type FindingPresenter, isSilent, noteOf } from './presentation';
 
-export const slowDisk: FindingPresenter<'slowDisk'> = ({ members }, { cluster, leader }) => {
+export const slowDisk: FindingPresenter<'slowDisk'> = (finding, { cluster, leader }) => {
+  const { members } = finding;
   const member = members.find(({ id }) => id === leader?.id) ?? members[0];
   if (member === undefined) return undefined;
   const [name, leads] = [namesOf(members), member.id === leader?.id];
@@ -17,54 +17,28 @@ export const slowDisk: FindingPresenter<'slowDisk'> = ({ members }, { cluster, l
   const other = cluster.members.find((each) => !isSlow(each) && !each.isLearner && !isSilent(each));
   const voters = votersAmong(cluster.members);
   const isNeededForQuorum = voters.filter((each) => !isSlow(each)).length < quorumOf(voters.length);
-  return {
+  const handOver = leads && other && shellCommand('quoratectl move-leader', other.id, { endpoints: member.endpoint });
+  return asVerdict(noteOf(finding), {
     severity: 'warn',
     short: t('{name}: slow disk', { name }),
-    title: t(summaries.slowDisk.title, { name }),
-    text: isNeededForQuorum
+    impact: isNeededForQuorum
       ? t('Every write has to wait for it.')
       : t('Writes are not slowed yet. If another member fails, every write may have to wait for this disk.'),
     keyMetric: [t('Disk sync'), ms(member.syncMs ?? null), 'ms', t('should be below 10 ms')],
-    remedy: {
-      title: t('Give {name} a faster disk', { name }),
-      steps: [
-        { text: t('On its host, check what else is using the disk:'), command: 'iostat -x 1' },
-        ...(leads && other !== undefined
-          ? [
-              {
-                text: t('In the meantime, transfer leadership:'),
-                command: shellCommand('quoratectl move-leader', other.id, { endpoints: member.endpoint }),
-              },
-            ]
-          : []),
-        { text: t('Give each member a dedicated SSD. Network storage has latency spikes.') },
-      ],
-    },
-  };
+    todo: t('Give {name} a faster disk', { name }),
+    moreSteps: handOver ? [{ text: t('In the meantime, transfer leadership:'), command: handOver }] : [],
+  });
 };
 
-export const lagging: FindingPresenter<'lagging'> = ({ member: { id, name } }, { leader }) => {
-  const last = leader?.view?.followers.find((each) => each.id === id);
-  return {
+export const lagging: FindingPresenter<'lagging'> = (finding, { leader }) => {
+  const { id, name } = finding.member;
+  const follower = leader?.view?.followers.find((each) => each.id === id);
+  return asVerdict(noteOf(finding), {
     severity: 'warn',
     short: t('{name} behind', { name }),
-    title: t(summaries.lagging.title, { name }),
-    text: t('Writes continue at full speed, but with one replica fewer.'),
-    keyMetric: [t('{name} is behind by', { name }), lagText(last, leader), '', t('writes')],
-    remedy: {
-      title: t('Check the disk and network of {name}', { name }),
-      steps: [
-        {
-          text:
-            last?.answerP50 == null
-              ? t('Check what else is using its disk:')
-              : t('It takes {ms} ms to respond. Check what else is using its disk:', { ms: ms(last.answerP50) }),
-          command: 'iostat -x 1',
-        },
-        { text: t('Do not stop another member until it has caught up.') },
-      ],
-    },
-  };
+    keyMetric: [t('{name} is behind by', { name }), lagText(follower, leader), '', t('writes')],
+    todo: t('Check the disk and network of {name}', { name }),
+  });
 };
 
 /** How many writes a follower is behind, according to the leader. */

@@ -126,12 +126,16 @@ test('alarms come with the way out', () => {
     finding?.text,
     'Out of space. Writes are rejected. The database of m1 is full. Reads and deletes still work. Compacting the history frees space.',
   );
-  const commands = ['quoratectl compaction 100', 'quoratectl defrag --cluster', 'quoratectl alarm disarm'];
+  const commands = [
+    'Compact the history: quoratectl compaction 100',
+    'Reclaim the space: quoratectl defrag --cluster',
+    'Accept writes again: quoratectl alarm disarm',
+  ];
   deepEqual(finding?.remedy, commands);
   // A compaction does not help against live data.
   const [full] = findingsIn(member(1, { errors: ['memberID:1  alarm:NOSPACE '], dbSizeInUse: 1.99e9 }));
   match(full?.remedy[0] ?? '', /^First delete keys that you no longer need, or raise --quota-backend-bytes/);
-  match(full?.remedy[1] ?? '', /^After deleting, run quoratectl doctor again/);
+  match(full?.remedy[1] ?? '', /^Deleting raises the revision/);
   deepEqual(full?.remedy.slice(2), commands);
 });
 

@@ -7,8 +7,7 @@ import { savedText } from '../../../base/saved-text.js';
 import type { Permission } from '../../../client/admin/auth.js';
 import { keyBytesMax } from '../../../wire/bolt/format.js';
 import { badArguments } from '../failure.js';
-import { readPasswordFile } from '../passwords.js';
-import type { Session } from '../session.js';
+import { readPasswordFile, type Speaker } from '../passwords.js';
 
 export interface DesiredRole {
   readonly name: string;
@@ -23,7 +22,7 @@ export interface DesiredUser {
 }
 
 export function readUsersFile(
-  session: Session,
+  session: Speaker,
   path: string,
 ): { readonly roles: DesiredRole[]; readonly users: DesiredUser[] } {
   try {
@@ -46,7 +45,7 @@ export function readUsersFile(
 /** bcrypt's limit, which servers enforce when a password is set. */
 const passwordBytesMax = 72;
 
-export function readNewPassword(session: Session, path: string): string {
+export function readNewPassword(session: Speaker, path: string): string {
   const password = readPasswordFile(session, path);
   if (Buffer.byteLength(password) > passwordBytesMax)
     throw badArguments(`${path}: the password is longer than ${passwordBytesMax} bytes`);
@@ -77,7 +76,7 @@ function permissionOf(value: unknown): Permission {
   throw new Error('a permission needs either a key or a prefix');
 }
 
-function userOf(session: Session, value: unknown, folder: string): DesiredUser {
+function userOf(session: Speaker, value: unknown, folder: string): DesiredUser {
   const { name, roles, passwordFile } = fieldsOf(value, 'a user', ['name', 'roles', 'passwordFile']);
   return {
     name: nameOf(name, 'the name of a user'),

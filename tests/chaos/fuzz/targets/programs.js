@@ -118,7 +118,7 @@ const usersFile = texts(usersFiles, (content) => {
   if (paths.filter((path) => path && typeof path === 'string').length > known.length - 1) return false;
   if (paths.some((path) => path && typeof path === 'string' && path !== 'P')) return false;
   const file = known.join(`"passwordFile":${JSON.stringify(passwordFile)}`);
-  const { roles, users } = readUsersFile(asFile('users.json', utf8(file)));
+  const { roles, users } = readUsersFile({ output: { out() {}, err() {} } }, asFile('users.json', utf8(file)));
   const names = ['root', ...roles.map(({ name }) => name)];
   equal(new Set(names).size, names.length);
   ok(

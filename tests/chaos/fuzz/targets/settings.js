@@ -8,7 +8,7 @@ import { parseIp, parseSubnet, printIp } from '../../../../dist/base/ip.js';
 import { savedText } from '../../../../dist/base/saved-text.js';
 import { parseUrls } from '../../../../dist/base/urls.js';
 import { readFlags } from '../../../../dist/cli/command-flags.js';
-import { readPairs } from '../../../../dist/cli/ctl/data/pair-file.js';
+import { InvalidRecord, PairReader } from '../../../../dist/cli/ctl/data/pair-file.js';
 import { pairLine } from '../../../../dist/cli/ctl/data/pair-line.js';
 import { textLines } from '../../../../dist/cli/ctl/data/text-lines.js';
 import { Failure } from '../../../../dist/cli/ctl/failure.js';
@@ -182,6 +182,19 @@ const pairLines = [
   '{"key64":"4A==","value64":"","lease":"7"}',
   '{"header":{},"kvs":[{"key":"YQ==","mod_revision":2,"value":"Yg=="}]}',
 ];
+
+/** @param {string} file */
+function readPairs(file) {
+  const reader = new PairReader();
+  try {
+    const pairs = file.split('\n').flatMap((line) => [...reader.add(line)]);
+    reader.end();
+    return pairs;
+  } catch (cause) {
+    if (cause instanceof InvalidRecord) return undefined;
+    throw cause;
+  }
+}
 
 /** @type {Target} A pair that was imported is exported as a line that means the same. */
 const importLines = {

@@ -1,0 +1,45 @@
+/** The dialog that copies or renames a key or a prefix. */
+import { shellCommand } from '../../src/base/shell-word';
+import type { Relocation } from '../../src/cli/ctl/data/relocation';
+import { typedKey } from '../api/bytes';
+import { t } from '../app/texts';
+import { type Confirmation, textIn } from '../components/confirmation';
+import { refresh } from './entries';
+
+const jobIn = (form: FormData): Relocation => ({
+  kind: form.get('kind') === 'move' ? 'move' : 'copy',
+  from: typedKey(textIn(form, 'from')),
+  to: typedKey(textIn(form, 'to')),
+  isPrefix: form.get('scope') === 'prefix',
+});
+
+/** `from` is the selected key, as it is shown. It may be empty. */
+export function relocateDialog(from: string): Confirmation {
+  const scopes = [
+    ['key', t('this key')],
+    ['prefix', t('all keys with this prefix')],
+  ] as const;
+  return {
+    title: t('Copy or rename keys'),
+    consequence: t('Keys keep their leases, but not their history. No write of another client is lost.'),
+    command(form) {
+      const { kind, from, to, isPrefix } = jobIn(form);
+      return shellCommand(kind === 'move' ? 'quoratectl mv' : 'quoratectl cp', { prefix: isPrefix }, from, to);
+    },
+    label: t('Preview'),
+    fields: [
+      {
+        name: 'kind',
+        label: t('Action'),
+        options: [
+          ['copy', t('Copy')],
+          ['move', t('Rename')],
+        ],
+      },
+      { name: 'from', label: t('Source'), value: from },
+      { name: 'scope', label: t('Scope'), options: from === '' ? scopes.toReversed() : scopes },
+      { name: 'to', label: t('Destination'), value: from },
+    ],
+    run: async (form, running) => (await import('./relocate')).reviewOf(jobIn(form), running, () => void refresh()),
+  };
+}

@@ -606,3 +606,18 @@ test('the size on disk is that of the files, including those that a view holds',
   ok(store.diskBytes < store.sizeBytes() / 5);
   await store.close();
 });
+
+test('after a failed replacement, no file is closed twice', async () => {
+  const store = openSmall(newFolder());
+  await rejects(
+    store.replace(() => onFatal(new Error('the swap failed'))),
+    /the swap failed/,
+  );
+  // The lowest free descriptors are those that the store has just closed.
+  const others = [1, 2, 3].map(() => openSync(join(newFolder(), 'other'), 'w'));
+  await store.close();
+  for (const descriptor of others) {
+    equal(writeSync(descriptor, 'x'), 1);
+    closeSync(descriptor);
+  }
+});

@@ -104,6 +104,8 @@ export class StoredValues implements ValueStore {
   readonly #counters: DiskCounters;
   readonly #held: HeldFiles;
   #content: Content;
+  /** The files that a failed `replace` has left in `#content`. They belong to `#held`, which closes them. */
+  #replaced: ValueFiles | undefined;
   #cache: BlockCache;
   #writer: BlockWriter;
   #scanBuffer = noBytes;
@@ -385,7 +387,7 @@ export class StoredValues implements ValueStore {
     const { catalog, valueFiles } = this.#content;
     this.#held.closeViews();
     catalog.close();
-    valueFiles.close();
+    if (valueFiles !== this.#replaced) valueFiles.close();
   }
 
   /**
@@ -398,10 +400,12 @@ export class StoredValues implements ValueStore {
     if (!canMoveOpenFiles()) this.#held.giveUpAll();
     this.#held.unnamed();
     this.#held.add(valueFiles.all, (valueFile) => valueFile.close());
+    this.#replaced = valueFiles;
     if (this.#held.anyView) this.#afterViews.push(() => catalog.close());
     else catalog.close();
     swap();
     this.#content = this.#open();
+    this.#replaced = undefined;
     this.#cache = new BlockCache(this.io, this.#cacheBytes);
     this.#writer = this.#newWriter();
     this.#resume();

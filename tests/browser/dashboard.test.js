@@ -74,3 +74,14 @@ test('characters that would reverse text are shown as escapes, and survive an ed
     equal(await page.getByRole('textbox', { name: 'Value' }).inputValue(), 'a\u202eb');
   });
 });
+
+test('the console runs commands of quoratectl', async () => {
+  await visit('console', async (page) => {
+    await page.getByRole('textbox').fill('put typed/key 1\nls typed');
+    await page.keyboard.press('Enter');
+    await page
+      .getByRole('log')
+      .filter({ hasText: /OK.*NAME.*typed\/key/s })
+      .waitFor();
+  });
+});

@@ -78,6 +78,9 @@ class GatewayCaller implements Caller {
     throw new EtcdError(grpcCode.unimplemented, 'this command is not available in the browser: use quoratectl');
   }
 
+  /** The page has logged in already. */
+  async logIn(): Promise<void> {}
+
   close(): void {}
 }
 

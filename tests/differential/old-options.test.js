@@ -59,7 +59,12 @@ for (const version of versions) {
         const ours = checkOptions({ args: [`--${flag}=${probe}`] }).problems.find((why) =>
           /^invalid (boolean )?value/.test(why),
         );
-        equal(ours, code === 0 ? undefined : stderr.split('\n')[0], `--${flag}=${probe}`);
+        // What is expected follows etcd's text, in parentheses.
+        equal(
+          ours?.replace(/ \(expected .*\)$/, ''),
+          code === 0 ? undefined : stderr.split('\n')[0],
+          `--${flag}=${probe}`,
+        );
       }
   });
 

@@ -78,7 +78,8 @@ function judge(stderr, toTheEnd) {
       caller: _caller,
       stacktrace: _stack,
       logger: _logger,
-      'did-you-mean': _hint,
+      'did-you-mean': _meant,
+      hint: _hint,
       'other-errors': _others,
       ...fields
     } = JSON.parse(line);

@@ -42,7 +42,8 @@ function said(text) {
     const [, level, ofBolt, message] = logged.exec(line) ?? [];
     // An error is logged with the calls that led to it.
     isTrace = level === 'error' || (isTrace && level === undefined && !line.startsWith('Error:'));
-    if (level === undefined && !isTrace) err.push(line);
+    // A hint follows etcdutl's own text.
+    if (level === undefined && !isTrace && !line.startsWith('Hint: ')) err.push(line);
     if (level !== undefined && ofBolt === undefined && message !== resolved) log.push(`${level} ${message}`);
   }
   return { err: err.join('\n'), log };

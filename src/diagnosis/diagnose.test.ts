@@ -108,6 +108,14 @@ test('a compaction is missing if many old revisions are kept and nobody drops th
   equal(found(1e6, { compactRevision: 50 }), '', 'it may have been compacted just before the start');
 });
 
+test('once the space has been freed, only the alarm is left to disarm', () => {
+  const hasRoom = (compactRevision: number) => {
+    const members = [member(1, { database: database(1e6), revision: 100, vitals: { compactRevision } })];
+    return diagnose({ now, members, alarms: [{ member: '1', alarm: 'NOSPACE' }] }).some((found) => 'hasRoom' in found);
+  };
+  deepEqual([hasRoom(99), hasRoom(100)], [false, true]);
+});
+
 test('the alarm NOSPACE is blamed on the disk if the database is far from its quota', () => {
   const alarmed = (sizeBytes: number) =>
     kinds([{ database: database(sizeBytes), vitals: disk(0, GiB) }], { alarms: [{ member: '1', alarm: 'NOSPACE' }] });

@@ -30,8 +30,11 @@ export interface Details {
   notCompared: { readonly members: Members; readonly fault: string };
   /** The member of an alarm may have been removed. */
   corrupt: { readonly id: string; readonly member: MemberState | undefined };
-  /** `isLiveData`: it is the data in use that fills the quota, so defragmenting alone does not help. */
-  noSpace: { readonly name: string; readonly revision: number; readonly isLiveData: boolean };
+  /**
+   * `isLiveData`: it is the data in use that fills the quota, so defragmenting alone does not help. `hasRoom`: the history
+   * is compacted and every member has space again, so only the alarm is left.
+   */
+  noSpace: { readonly name: string; readonly revision: number; readonly isLiveData: boolean; readonly hasRoom?: true };
   nearlyFull: OfMember & Database & { readonly revision: number };
   filling: OfMember & Database & { readonly revision: number; readonly seconds: number };
   lagging: OfMember;

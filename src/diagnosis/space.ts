@@ -77,7 +77,10 @@ function alarmFinding(id: string, members: Members, revision: number): Finding {
     ({ database }) =>
       database && quotaShareOf({ ...database, sizeBytes: database.inUseBytes }) >= thresholds.quotaShare,
   );
-  return { kind: 'noSpace', level: 'broken', name: member?.name ?? id, revision, isLiveData };
+  const isCompacted = members.some(({ vitals }) => (vitals?.compactRevision ?? 0) >= revision);
+  const hasRoom = isCompacted && shares.length === members.length && Math.max(...shares) < thresholds.quotaShare;
+  const found = { kind: 'noSpace', level: 'broken', name: member?.name ?? id, revision, isLiveData } as const;
+  return hasRoom ? { ...found, hasRoom } : found;
 }
 
 /** All members have about the same amount of data, so only the worst is named. */

@@ -109,7 +109,13 @@ function valuesOf(found: Detailed): Values {
     case 'corrupt':
       return { name: found.member?.name ?? found.id };
     case 'noSpace':
-      return { name: found.name, revision: String(found.revision), isLiveData: Number(found.isLiveData) };
+      return {
+        name: found.name,
+        revision: String(found.revision),
+        isLiveData: Number(found.isLiveData),
+        hasRoom: Number(found.hasRoom === true),
+        isFull: Number(found.hasRoom !== true),
+      };
     case 'nearlyFull':
     case 'filling': {
       const { member, sizeBytes, quotaBytes, revision } = found;

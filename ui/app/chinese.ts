@@ -815,6 +815,8 @@ export const chinese = {
     '先为每个成员保存快照。不一致的那个可能有其他成员缺少的写入。',
   'Then replace the members with incorrect data: see docs/how-to/recovery.md':
     '然后替换数据有误的成员：见 docs/how-to/recovery.md',
+  'Enough space has been freed since then, but the alarm does not end by itself.':
+    '此后已释放了足够的空间，但告警不会自动解除。',
   'Accept writes again:': '恢复写入：',
   'The database of {name} is full. Reads and deletes still work. Compacting the history frees space.':
     '{name} 的数据库已满。读取和删除仍可进行。压缩历史可以释放空间。',

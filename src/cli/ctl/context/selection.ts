@@ -25,8 +25,10 @@ const readOnly =
 /** Returns the flag values that the context adds to those that were given. */
 export function contextSettings(session: Session): ReadonlyMap<string, string> {
   if (session.isGiven('endpoints') || session.isGiven('discovery-srv')) {
+    const flag = session.isGiven('endpoints') ? 'endpoints' : 'discovery-srv';
+    const names = `--${flag} or ETCDCTL_${flag.toUpperCase().replace('-', '_')}`;
     if (session.text('context') !== '')
-      session.output.err('Warning: the context is not used, because a flag or a variable gives other endpoints.\n');
+      session.output.err(`Warning: the context is not used, because ${names} gives other endpoints.\n`);
     return new Map();
   }
   // Scripts that were written for etcdctl expect its default endpoint.

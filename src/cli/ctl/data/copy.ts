@@ -37,6 +37,7 @@ It uses one transaction if it can. Otherwise it goes key by key, and says so.`,
     on('prefix', 'treat both arguments as prefixes'),
     on('dry-run', 'print what would be overwritten without making changes'),
     on('overwrite', 'replace keys that exist at the destination'),
+    on('overwrite-older', 'where a key exists in both places, keep the value that was written last'),
     on('atomic', 'fail instead of using more than one transaction'),
   ],
   run: inSession((session) => relocate(session, jobOf(session, kind))),
@@ -49,14 +50,15 @@ const faults = {
   empty: 'the source and the destination must not be empty',
   same: 'the source and the destination are the same',
   nested:
-    'one prefix begins with the other. If they are folders, end both with a slash. Otherwise go through a third prefix',
+    'one prefix begins with the other, so the keys would land among their sources. Go through a third prefix, or add a slash that is missing',
 } as const;
 
 function jobOf(session: Session, kind: Relocation['kind']): Relocation {
   const [from, to, ...rest] = session.args.map(argumentBytes);
   if (from === undefined || to === undefined || rest.length > 0)
     throw badArguments(`${words[kind].name} takes a source and a destination`);
-  const job = { kind, from, to, isPrefix: session.isOn('prefix') };
+  const job = { kind, from, to, isPrefix: session.isOn('prefix'), keepsNewer: session.isOn('overwrite-older') };
+  if (job.keepsNewer && session.isOn('overwrite')) throw badArguments('choose --overwrite or --overwrite-older');
   const fault = relocationFault(job);
   if (fault !== undefined) throw badArguments(faults[fault]);
   if (job.isPrefix && endsWithSlash(from) !== endsWithSlash(to))
@@ -78,10 +80,11 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
         ? `no key begins with ${visibleText(job.from)}`
         : `the key ${visibleText(job.from)} does not exist. To ${verb} a folder, add --prefix`,
     );
-  if (session.isOn('dry-run')) return session.print(previewOf(plan, verb, session.isOn('overwrite')));
-  if (plan.replaced.length > 0 && !session.isOn('overwrite'))
+  const mayOverwrite = session.isOn('overwrite') || job.keepsNewer === true;
+  if (session.isOn('dry-run')) return session.print(previewOf(plan, verb, mayOverwrite));
+  if (plan.replaced.length > 0 && !mayOverwrite)
     throw failure(
-      `this would overwrite ${countText(plan.replaced.length, 'key')}:\n${keyLines(plan.replaced.map(({ key }) => visibleText(key)))}Nothing was changed. To replace them, add --overwrite.`,
+      `this would overwrite ${countText(plan.replaced.length, 'key')}:\n${keyLines(plan.replaced.map(replacedText))}Nothing was changed. To replace them, add --overwrite.${plan.replaced.some(({ isNewer }) => isNewer) ? ' To keep the newer values, add --overwrite-older instead.' : ''}`,
     );
   const run = new RelocationRun(job, plan);
   const signal = interruptSignal();
@@ -109,9 +112,12 @@ const refusals = {
 function previewOf({ keys, replaced, fitsOneTxn }: Plan, verb: string, mayOverwrite: boolean): string {
   const how = fitsOneTxn ? 'in one transaction' : 'in several transactions, not atomically';
   const need = replaced.length > 0 && !mayOverwrite ? ', which needs --overwrite' : '';
-  const lines = replaced.map(({ key }) => `overwrite ${visibleText(key)}\n`).join('');
+  const lines = replaced.map((each) => `overwrite ${replacedText(each)}\n`).join('');
   return `${lines}would ${verb} ${countText(keys, 'key')} ${how}, and overwrite ${replaced.length}${need}\n`;
 }
+
+const replacedText = ({ key, isNewer }: Plan['replaced'][number]): string =>
+  isNewer ? `${visibleText(key)} (newer than its source)` : visibleText(key);
 
 const linesMax = 20;
 
@@ -126,7 +132,7 @@ function leftoverText({ left, skipped }: Extract<Outcome, { kind: 'inSteps' }>, 
   const head = kind === 'move' ? `left under ${visibleText(from)}` : 'not copied';
   const busy =
     left > skipped.length
-      ? 'Clients are still writing to these keys. When they have stopped, run it again with --overwrite.'
+      ? 'Clients are still writing to these keys. When they have stopped, run it again with --overwrite-older.'
       : '';
   return `${countText(left, 'key')} ${left === 1 ? 'was' : 'were'} ${head}\n${lines}${busy}`.trimEnd();
 }

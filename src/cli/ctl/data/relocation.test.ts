@@ -190,3 +190,15 @@ test('prefixes that contain each other are refused', () => {
     ['nested', 'nested', 'same', 'empty', undefined, undefined],
   );
 });
+
+test('with `keepsNewer`, the later of two writes survives a move, in one transaction or in steps', () => {
+  for (const keys of [3, 200]) {
+    const model = filled(keys);
+    model.put('b/0', 'older');
+    model.put('a/0', 'later at the source');
+    model.put('b/1', 'later at the destination', 2n);
+    runAlone(model, { ...jobOf('move'), keepsNewer: true });
+    const { 0: first, 1: second } = model.under('b/');
+    deepEqual([model.under('a/'), first, second], [{}, 'later at the source 0', 'later at the destination 2']);
+  }
+});

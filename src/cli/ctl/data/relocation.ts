@@ -3,7 +3,8 @@
  * their results, so `quoratectl`, the dashboard and a seeded test all run the same decisions.
  *
  * Invariants, whatever other clients write meanwhile:
- * - A source key is deleted only by the transaction that puts its current value at the destination.
+ * - A source key is deleted only by the transaction that puts its current value at the destination, or with
+ *   `keepsNewer` by one that finds a later value there.
  * - A destination key is replaced only if the user has seen that version in the plan, if this run wrote it, or if it
  *   already has the same value and lease.
  */
@@ -25,6 +26,8 @@ export interface Relocation {
   readonly from: Bytes;
   readonly to: Bytes;
   readonly isPrefix: boolean;
+  /** A destination key that was written after its source keeps its value and lease. A move still deletes that source. */
+  readonly keepsNewer?: boolean;
 }
 
 /** The errors after which a transaction is known to have changed nothing, and a different one may succeed. */
@@ -34,7 +37,7 @@ export type Steps<T> = Generator<Init<TxnRequest>, T, TxnResponse | Refusal>;
 export interface Plan {
   readonly keys: number;
   /** The destination keys that have another value or lease. */
-  readonly replaced: readonly Pick<KeyValue, 'key' | 'modRevision'>[];
+  readonly replaced: readonly (Pick<KeyValue, 'key' | 'modRevision'> & { readonly isNewer: boolean })[];
   /** Whether it fits one transaction on a server with the default limits. */
   readonly fitsOneTxn: boolean;
 }
@@ -86,7 +89,7 @@ export function* planOf(job: Relocation): Steps<Plan> {
     for (const item of page.items) {
       bytes += bytesOf(item);
       if (item.existing !== undefined && !isCopied(item))
-        replaced.push({ key: item.key, modRevision: item.existing.modRevision });
+        replaced.push({ key: item.key, modRevision: item.existing.modRevision, isNewer: isNewer(item) });
     }
     next = page.next;
   }
@@ -191,6 +194,14 @@ export class RelocationRun {
 const isCopied = ({ source, existing }: Item): boolean =>
   existing !== undefined && existing.lease === source.lease && equalBytes(existing.value, source.value);
 
+const isNewer = ({ source, existing }: Item): boolean => (existing?.modRevision ?? 0) > source.modRevision;
+
+/** Lets the item carry what its destination has, so that writing it changes nothing there. */
+const withNewer = (item: Item): Item =>
+  item.existing !== undefined && isNewer(item)
+    ? { ...item, source: { ...item.source, value: item.existing.value, lease: item.existing.lease } }
+    : item;
+
 const bytesOf = ({ source, key }: Item): number => 64 + 2 * (source.key.length + key.length) + source.value.length;
 const revisionOf = ({ header }: TxnResponse): number => header?.revision ?? 0;
 
@@ -260,7 +271,8 @@ function* readPage(job: Relocation, { key, limit }: Cursor): Steps<Page> {
   const { kvs = [], more = false } = result.responses[0]?.responseRange ?? {};
   const placed = kvs.map((source) => ({ source, key: concatBytes([job.to, source.key.subarray(job.from.length)]) }));
   const existing = yield* lookUp(placed.map(({ key }) => key));
-  const items = placed.map((item, i) => ({ ...item, existing: existing[i] }));
+  const found = placed.map((item, i) => ({ ...item, existing: existing[i] }));
+  const items = job.keepsNewer === true ? found.map(withNewer) : found;
   const last = more ? kvs.at(-1) : undefined;
   const fitting = Math.floor((items.length * txnBytesMax) / items.reduce((bytes, item) => bytes + bytesOf(item), 1));
   const next = last && { key: endOfKey(last.key), limit: Math.max(1, Math.min(fitting, 4 * limit, pageKeysMax)) };

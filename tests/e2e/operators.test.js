@@ -81,7 +81,7 @@ for (const program of ['quorate', 'etcd']) {
     await etcd.put('new/7', 'precious');
     const refused = await ctl('mv', '--prefix', 'app/small/', 'new/');
     deepEqual([refused.code, (await etcd.get('new/7')).text()], [1, 'precious']);
-    match(refused.stderr, /would overwrite 1 key:\n {2}new\/7\n/);
+    match(refused.stderr, /would overwrite 1 key:\n {2}new\/7 \(newer than its source\)\n/);
     match(
       (await ctl('mv', '--prefix', 'app/small/', 'new/', '--overwrite')).stdout,
       /^renamed 126 keys in one transaction/,

@@ -8,7 +8,8 @@ import { kinds, programOf } from '../discovery/member.js';
 export async function endAlike(lines, plain = (text) => text) {
   const endOf = async (kind, line) => {
     const { code, stdout, stderr } = await run(commandOf(programOf(kind), ...line));
-    const said = stderr.replace(/^\{.*\n/gm, '').trim();
+    // A hint follows etcd's own text.
+    const said = stderr.replace(/^(\{|Hint: ).*\n/gm, '').trim();
     return [code, ...[stdout.trim(), said].map((text) => plain(text).replaceAll('quorate', 'etcd'))];
   };
   await Promise.all(

@@ -188,12 +188,13 @@ const growingLog = {
     const reader = new SegmentReader(checksum);
     reader.open(input, input.length, true);
     while (reader.next()) {
+      let record;
       try {
-        records.next();
+        record = records.next();
       } catch (cause) {
         throw new Error('an intact record is refused', { cause });
       }
-      same(records.bytes.subarray(records.start, records.end), input.subarray(reader.dataStart, reader.dataEnd));
+      same(record.bytes.subarray(record.dataStart, record.dataEnd), input.subarray(reader.dataStart, reader.dataEnd));
     }
     if (reader.end?.kind === 'clean') return true;
     records.next();

@@ -15,14 +15,15 @@ import { pageOf } from '../values/entry-table.js';
 import { encodeHeader, frameHeaderBytes, headerBytes, sealFrame } from '../values/manifest-format.js';
 import type { StoredValues } from '../values/stored-values.js';
 import type { StoredView } from '../values/stored-view.js';
+import { chunkBytes, takeChunkBuffer } from './chunk-buffers.js';
 
-const chunkBytes = 512 << 10;
 /** Databases below this size are sent in etcd's format, in a single request. */
 const plainBytesMin = 32 << 20;
 
 export interface Chunk {
   readonly name: string;
   readonly offset: number;
+  /** The reader may release this buffer when it has sent the chunk. */
   readonly bytes: Bytes;
 }
 
@@ -71,7 +72,7 @@ export class ExportedFiles {
     yield { name: 'catalog', offset: 0, bytes: encodeHeader({ salt: 0, syncedBytes: catalogBytes }) };
     const { index: length = 0 } = this.lengths;
     for (let offset = 0; offset < length; offset += chunkBytes) {
-      const bytes = new Uint8Array(Math.min(chunkBytes, length - offset));
+      const bytes = takeChunkBuffer(Math.min(chunkBytes, length - offset)).fill(0);
       this.#checkOpen();
       // Ignore read errors, because the receiver validates the index and can rebuild it.
       await this.#index?.read(bytes, offset).catch(() => {});
@@ -87,10 +88,11 @@ export class ExportedFiles {
       const ranges = offset === 0 ? index.dictionaryCopies : [];
       do ranges.push({ offset: index.offsetOf(number), end: valueFile.endOf(number++) });
       while (number < blocks && valueFile.endOf(number) - offset <= this.#io.scaled(chunkBytes));
-      const chunk = viewed(new Uint8Array(valueFile.endOf(number - 1) - offset));
+      const chunk = viewed(takeChunkBuffer(valueFile.endOf(number - 1) - offset));
       try {
         this.#checkOpen();
-        await valueFile.file.read(chunk.bytes, offset);
+        // After a short read, the rest of the buffer could hold intact blocks of another chunk.
+        chunk.bytes.fill(0, await valueFile.file.read(chunk.bytes, offset));
         this.#checkOpen();
         const bad = ranges.find((range) => !isIntact(chunk, range.offset - offset, range.end - offset));
         if (bad !== undefined) throw damagedBytes(path, bad.offset, bad.end);

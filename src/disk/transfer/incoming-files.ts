@@ -46,6 +46,8 @@ const instances = new WeakMap<Io, Map<string, IncomingFiles>>();
 export class IncomingFiles implements FileIntake {
   #transfer: { readonly token: string; readonly lengths: FileLengths } | undefined;
   #last: Promise<unknown> = Promise.resolve();
+  /** The sync that runs while the next chunks are written. If it fails, it removes its file and fails the transfer. */
+  #syncing: Promise<void> = Promise.resolve();
   #usedMs: number;
 
   static in(io: Io, snapFolder: string): IncomingFiles {
@@ -76,7 +78,7 @@ export class IncomingFiles implements FileIntake {
       const entries = Object.entries(lengths);
       if (!entries.every(([name, length]) => validName.test(name) && isSize(length)))
         throw new Error('invalid list of files');
-      this.#transfer = undefined;
+      await this.#endTransfer();
       const present = await this.#keepOnly(lengths);
       // Installing the snapshot copies the last value file, or all of them if hard links are unsupported.
       const copied = (await this.#canLink()) ? entries.filter(([name]) => name.endsWith('.values')).slice(-1) : entries;
@@ -122,25 +124,41 @@ export class IncomingFiles implements FileIntake {
   }
 
   write(place: ChunkPosition, bytes: Bytes): Promise<void> {
-    return this.#withFile(place, async (file) => {
-      await writeFully(file, bytes, place.offset);
-      if ((place.offset % syncBytes) + bytes.length >= syncBytes) await file.sync();
+    return this.#inOrder(async () => {
+      await this.#withFile(place, (file) => writeFully(file, bytes, place.offset));
+      const intervalBytes = this.io.scaled(syncBytes);
+      if ((place.offset % intervalBytes) + bytes.length < intervalBytes) return;
+      await this.#syncing;
+      this.#syncing = this.#use(place.name, (file) => file.sync());
+      this.#syncing.catch(() => {});
     });
   }
 
   has(place: ChunkPosition, length: number, hash: string): Promise<boolean> {
-    return this.#withFile(place, async (file) => {
-      const bytes = new Uint8Array(Math.min(length, chunkBytesMax));
-      return hashOfChunk(bytes.subarray(0, await file.read(bytes, place.offset))) === hash;
-    });
+    return this.#inOrder(() =>
+      this.#withFile(place, async (file) => {
+        const bytes = new Uint8Array(Math.min(length, chunkBytesMax));
+        return hashOfChunk(bytes.subarray(0, await file.read(bytes, place.offset))) === hash;
+      }),
+    );
   }
 
-  #withFile<T>({ token, name, offset }: ChunkPosition, use: (file: OpenFile) => Promise<T>): Promise<T> {
-    return this.#inOrder(async () => {
-      if (!Object.hasOwn(this.#lengthsOf(token), name) || !isSize(offset)) throw new Error('invalid chunk');
-      reportProgress();
-      return this.#use(name, use);
-    });
+  async #withFile<T>({ token, name, offset }: ChunkPosition, use: (file: OpenFile) => Promise<T>): Promise<T> {
+    if (!Object.hasOwn(this.#lengthsOf(token), name) || !isSize(offset)) throw new Error('invalid chunk');
+    reportProgress();
+    try {
+      return await this.#use(name, use);
+    } catch (cause) {
+      // If a failed sync has removed the file, the sender needs to hear of that failure.
+      await this.#syncing;
+      throw cause;
+    }
+  }
+
+  async #endTransfer(): Promise<void> {
+    this.#transfer = undefined;
+    await this.#syncing.catch(() => {});
+    this.#syncing = Promise.resolve();
   }
 
   async #use<T>(name: string, use: (file: OpenFile) => Promise<T>): Promise<T> {
@@ -165,7 +183,9 @@ export class IncomingFiles implements FileIntake {
   /** Completes the transfer once all chunks are confirmed. `move` renames the folder to its final name. */
   take(token: string, move: (folder: string) => Promise<void>): Promise<void> {
     return this.#inOrder(async () => {
-      for (const name of Object.keys(this.#lengthsOf(token))) await this.#use(name, (file) => file.sync());
+      const names = Object.keys(this.#lengthsOf(token));
+      await this.#syncing;
+      for (const name of names) await this.#use(name, (file) => file.sync());
       this.#transfer = undefined;
       await move(this.folder);
     });
@@ -179,8 +199,8 @@ export class IncomingFiles implements FileIntake {
   }
 
   remove(): Promise<void> {
-    return this.#inOrder(() => {
-      this.#transfer = undefined;
+    return this.#inOrder(async () => {
+      await this.#endTransfer();
       return this.io.remove(this.folder);
     });
   }

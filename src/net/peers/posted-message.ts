@@ -1,5 +1,5 @@
 /** Collects the body of a posted message. */
-import { type Bytes, concatBytes } from '../../base/bytes.js';
+import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import type { Receiver } from '../../http/exchange.js';
 import { bodyTooLarge } from './peer-http.js';
 
@@ -14,17 +14,25 @@ export interface Outcomes {
 
 export class PostedMessage implements Receiver {
   readonly #outcomes: Outcomes;
+  /** The body is `#room[0, #inRoom)`, followed by the pieces. */
+  readonly #room: Bytes;
+  #inRoom = 0;
   readonly #pieces: Bytes[] = [];
   #length = 0;
 
-  constructor(outcomes: Outcomes) {
+  /** A body that fits into `room` is collected there, and needs no other memory. */
+  constructor(outcomes: Outcomes, room = noBytes) {
     this.#outcomes = outcomes;
+    this.#room = room;
   }
 
   data(bytes: Bytes, start: number, end: number): void {
     const wasTooLarge = this.#isTooLarge;
     this.#length += end - start;
-    if (!this.#isTooLarge) this.#pieces.push(bytes.slice(start, end));
+    if (this.#length <= this.#room.length) {
+      this.#room.set(bytes.subarray(start, end), this.#inRoom);
+      this.#inRoom = this.#length;
+    } else if (!this.#isTooLarge) this.#pieces.push(bytes.slice(start, end));
     else if (!wasTooLarge) this.#outcomes.failed(bodyTooLarge, true);
   }
 
@@ -33,7 +41,8 @@ export class PostedMessage implements Receiver {
   }
 
   received(): void {
-    this.#outcomes.read(concatBytes(this.#pieces));
+    const first = this.#room.subarray(0, this.#inRoom);
+    this.#outcomes.read(this.#pieces.length === 0 ? first : concatBytes([first, ...this.#pieces]));
   }
 
   brokenOff(reason: string): void {

@@ -1,9 +1,10 @@
-// Proves: a value that is larger than the largest request between peers passes a file transfer.
-import { deepEqual } from 'node:assert/strict';
+// Proves: a value that is larger than the largest request between peers passes a file transfer, and many small ones pass
+// in a few buffers.
+import { deepEqual, ok } from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { noBytes, text } from '../../base/bytes.js';
 import { checksum } from '../../disk/checksum.js';
 import { ExportedFiles } from '../../disk/transfer/exported-files.js';
@@ -12,14 +13,16 @@ import { committed, openStoredValues } from '../../disk/values/stored-values.js'
 import { answerPeer } from '../../sim/machine/peer-process.js';
 import { type FileLink, receiveFiles, sendFiles } from './snapshot-files.js';
 
-test('a value of 65 MiB passes a file transfer', async (t) => {
+/** Checks that the first file arrives intact, and returns the number of buffers in which chunks were sent. */
+async function transfer(t: TestContext, count: number, valueBytes: number): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-transfer-'));
   const onFatal = (cause: unknown) => Promise.reject(cause);
   const values = openStoredValues(join(folder, 'values'), { onFatal });
   t.after(() => values.close().then(() => rmSync(folder, { recursive: true })));
-  values.append(2, 0, false, new Uint8Array(65 << 20).fill(7));
+  for (let i = 0; i < count; i++) values.append(2 + i, 0, false, new Uint8Array(valueBytes).fill(7 + i));
   await committed(values);
   const intake = IncomingFiles.in(values.io, folder);
+  const buffers = new Set<ArrayBufferLike>();
   const post: FileLink['post'] = (path, headers, body = noBytes) =>
     new Promise((resolve, reject) =>
       answerPeer(
@@ -29,7 +32,10 @@ test('a value of 65 MiB passes a file transfer', async (t) => {
       ),
     );
   await sendFiles(ExportedFiles.of(values, join(folder, 'index'), onFatal) as ExportedFiles, {
-    post,
+    post(path, headers, body = noBytes) {
+      buffers.add(body.buffer);
+      return post(path, headers, body);
+    },
     pace: async () => {},
   });
   const path = values.files?.all[0]?.path ?? '';
@@ -38,4 +44,14 @@ test('a value of 65 MiB passes a file transfer', async (t) => {
     [received.length, checksum(received, 0, received.length, 0)],
     [sent.length, checksum(sent, 0, sent.length, 0)],
   );
+  return buffers.size;
+}
+
+test('a value of 65 MiB passes a file transfer', async (t) => {
+  await transfer(t, 1, 65 << 20);
+});
+
+test('more than a hundred chunks share a few buffers', async (t) => {
+  const buffers = await transfer(t, 20_000, 3000);
+  ok(buffers < 50, `${buffers} buffers`);
 });

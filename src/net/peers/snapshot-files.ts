@@ -8,6 +8,7 @@
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
 import { checksum } from '../../disk/checksum.js';
+import { chunkBytes, releaseChunkBuffer, takeChunkBuffer } from '../../disk/transfer/chunk-buffers.js';
 import type { Chunk, ExportedFiles } from '../../disk/transfer/exported-files.js';
 import { type FileIntake, type FileLengths, hashOfChunk } from '../../disk/transfer/incoming-files.js';
 import type { Exchange, Receiver } from '../../http/exchange.js';
@@ -35,14 +36,13 @@ export function receiveFiles(exchange: Exchange, intake: FileIntake): Receiver {
     return true;
   };
   const refuse = (why: string) => exchange.answer(errorResponse(500, why, { Connection: 'close' }));
-  return new PostedMessage({
-    read: (body) =>
-      handle(body).then(
-        (result) => exchange.answer(jsonResponse(JSON.stringify(result))),
-        (cause) => refuse(faultText(cause)),
-      ),
-    failed: refuse,
-  });
+  const room = takeChunkBuffer(chunkBytes);
+  const answer = (result: unknown) => {
+    releaseChunkBuffer(room);
+    exchange.answer(jsonResponse(JSON.stringify(result)));
+  };
+  const read = (body: Bytes) => handle(body).then(answer, (cause) => refuse(faultText(cause)));
+  return new PostedMessage({ read, failed: refuse }, room);
 }
 
 const sumOf = (bytes: Bytes): string => checksum(bytes, 0, bytes.length, 0).toString(16);
@@ -70,7 +70,10 @@ export async function sendFiles(files: ExportedFiles, { post, pace }: FileLink):
   // The parallel senders share one generator, so a failure in one stops them all.
   const chunks = files.chunks();
   const lane = async () => {
-    for await (const chunk of chunks) await send(chunk);
+    for await (const chunk of chunks) {
+      await send(chunk);
+      releaseChunkBuffer(chunk.bytes);
+    }
   };
   await Promise.all(Array.from({ length: inFlightMax }, lane));
   return token;

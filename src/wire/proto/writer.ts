@@ -74,16 +74,13 @@ export class Writer {
     this.reserve(varint64Size(lo >>> 0, hi >>> 0));
     const bytes = this.bytes;
     let at = this.at;
-    let low = lo >>> 0;
-    let high = hi >>> 0;
-    while (high !== 0) {
+    // The halves stay signed. With unsigned ones, V8 compiles and discards this function again and again.
+    let low = lo | 0;
+    let high = hi | 0;
+    while (high !== 0 || (low & ~0x7f) !== 0) {
       bytes[at++] = (low & 0x7f) | 0x80;
-      low = ((low >>> 7) | (high << 25)) >>> 0;
+      low = (low >>> 7) | (high << 25);
       high >>>= 7;
-    }
-    while (low > 0x7f) {
-      bytes[at++] = (low & 0x7f) | 0x80;
-      low >>>= 7;
     }
     bytes[at++] = low;
     this.at = at;

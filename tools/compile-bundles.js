@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
+import v8 from 'node:v8';
 import { compiledCodePath, openBundle } from '../dist/cli/bundle.js';
 import { connect } from '../dist/client/index.js';
 
@@ -17,6 +17,9 @@ const log = join(dir, 'log');
 const any = 'http://127.0.0.1:0';
 const urls = ['listen-client-urls', 'advertise-client-urls', 'listen-peer-urls', 'initial-advertise-peer-urls'];
 const flags = [`--data-dir=${join(dir, 'data')}`, `--log-outputs=${log}`, ...urls.map((name) => `--${name}=${any}`)];
+
+// V8 accepts compiled code only under the flags that it was stored with, so the server must not change them here.
+v8.setFlagsFromString = () => {};
 
 const bundles = new Map(process.argv.slice(2).map((name) => [name, openBundle(name)]));
 const part = (name) => bundles.get(name).run();
@@ -28,9 +31,6 @@ await someRequests(address);
 await someCommands(part('quoratectl'), address);
 await part('quoratectl-v2').run([`--endpoints=${address}`, 'ls'], { out() {}, err() {} });
 
-// The server has changed V8's flags. V8 accepts compiled code only under the flags it was created with.
-setFlagsFromString('--heap-growing-percent=0');
-setFlagsFromString('--parallel-scavenge');
 for (const [name, { script }] of bundles) writeFileSync(compiledCodePath(name), script.createCachedData());
 // On Windows, the caller deletes it, because the member has its files open.
 if (process.platform !== 'win32') rmSync(dir, { recursive: true, force: true });

@@ -44,10 +44,12 @@ test('the bundles exist: `npm run build` makes them, `tsc -b` alone does not', (
 });
 
 test('V8 accepts the compiled code that lies next to the bundles', () => {
-  for (const part of parts) {
-    ok(existsSync(compiledCodePath(part)), part);
-    equal(openBundle(part)?.script.cachedDataRejected, false, part);
-  }
+  const names = [...parts, 'quoratectl', 'quoratectl-v2'];
+  for (const name of names) ok(existsSync(compiledCodePath(name)), name);
+  // This needs a new process, because V8 ignores the stored code for a script that it has compiled already.
+  const opener = JSON.stringify(fileURLToPath(new URL('../bundle/open-bundle.cjs', import.meta.url)));
+  const script = `${JSON.stringify(names)}.filter((name) => require(${opener}).openBundle(name).script.cachedDataRejected).join()`;
+  equal(spawnSync(process.execPath, ['-p', script], { encoding: 'utf8' }).stdout, '\n');
 });
 
 const always = ['quorate.js', 'open-bundle.cjs'];

@@ -1,11 +1,12 @@
 /**
  * The HTTP client for single requests: each has its own connection, and its response is read whole. Callers that stream
- * bodies or keep connections (peers, S3) use the layer below, `http-route.ts`.
+ * bodies or keep connections (peers, S3) use the layer below, `route-agent.ts`.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { anyOf } from '../base/any-of.js';
-import { HttpRoute, type RequestHead, RouteAgent, type RouteOptions } from './http-route.js';
+import { HttpRoute, type RouteOptions } from './http-route.js';
 import { peerAddress } from './peers/peer-url.js';
+import type { RequestHead } from './route-agent.js';
 import { dialErrorText } from './tls/tls-errors.js';
 
 export interface RequestOptions extends RouteOptions {
@@ -33,6 +34,8 @@ export async function request(origin: string, options: HttpRequest): Promise<Htt
   const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
   const signal = timeout === undefined ? options.signal : anyOf(timeout, options.signal);
   try {
+    // Most runs of quoratectl make no HTTP request.
+    const { RouteAgent } = await import('./route-agent.js');
     const route = new HttpRoute(peerAddress(origin), options);
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
       new RouteAgent().open(route, { method, path, headers, signal }, resolve).on('error', reject).end(body),

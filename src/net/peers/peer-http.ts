@@ -2,7 +2,8 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
-import { HttpRoute, RouteAgent } from '../http-route.js';
+import { HttpRoute } from '../http-route.js';
+import { RouteAgent } from '../route-agent.js';
 import type { SecureDialing } from '../tls/secure-dialing.js';
 import { dialErrorText } from '../tls/tls-errors.js';
 import type { PeerAddress } from './peer-url.js';

@@ -5,7 +5,7 @@
 import { isSecretName, withoutCredentials } from '../../../base/redact.js';
 import type { Setting } from '../../../http/ui-api/views.js';
 import type { Option } from '../options/option.js';
-import { anyOption, type Config, defaultConfig, type OptionName, optionNames } from '../options.js';
+import { anyOption, type Config, type OptionName, optionNames } from '../options.js';
 
 interface Line {
   readonly value: string;
@@ -45,7 +45,7 @@ export const settingsOf = (config: Config, origins: Origins): readonly Setting[]
 function lineOf(name: OptionName, config: Config, origins: Origins): Line {
   const option = anyOption(name);
   const value = yamlText(option, config[name]);
-  const isDefault = value === yamlText(option, defaultConfig()[name]);
+  const isDefault = value === yamlText(option, option.fallback);
   const origin = origins.get(name) ?? (isDefault ? 'default' : 'derived from other options');
   return { value: isSecret(option, value) && !isDefault ? '# not shown' : value, origin };
 }

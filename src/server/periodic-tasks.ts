@@ -16,7 +16,6 @@
  *     twice a second       the key index is saved, if enough has changed       disk/saved-index.ts
  *     each second          the file system is asked for its free space         disk/space/member-space.ts
  *     every few seconds    peers are probed, and their streams checked         net/peers/
- *     every 5 s            freed memory is returned to the system              host/process/free-memory.ts
  *     every 30 s           log files that are no longer needed are deleted     disk/
  *     --scrub-interval     the scrub reads the files                           disk/scrub/
  *     with --backup-to     the uploader compares clocks with the peers         backup/member/service.ts

@@ -21,7 +21,7 @@ import type { RunningMember } from '../launch.js';
 import type { Config } from '../options.js';
 import { urlDiscoveryOf } from '../settings/discovery.js';
 import { tlsOf } from '../settings/tls.js';
-import { keepNewObjectsYoung } from './collector.js';
+import { keepNewObjectsYoung } from './engine-tuning.js';
 
 const stopMsMax = 5000;
 

@@ -1,15 +1,8 @@
-/**
- * Tunes V8's garbage collector for a server. V8 reads these flags at each collection, so they can be set while the
- * process runs.
- *
- * A member's heap holds about 20 MB of code, pages and sessions. By default V8 marks it again after every 2 MB that
- * survive, which is about 2,000 puts, and its helper threads take the cores for 4 ms at a time while clients wait.
- */
+/** Tunes V8 for a server. V8 reads these flags each time that it collects or compiles, so they can be set at run time. */
 
 import { availableParallelism } from 'node:os';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { returnFreedMemory } from '../../../host/process/free-memory.js';
 import { limitGarbage } from '../../../host/process/garbage-limit.js';
 
 /** The minimum number of cores at which parallel scavenging saves more time than it costs. */
@@ -17,6 +10,10 @@ const coresForHelpers = 4;
 /** The target size of the young generation, counting both semi-spaces. */
 const youngBytesMax = 8 << 20;
 
+/**
+ * A member's heap holds about 20 MB of code, pages and sessions. By default V8 marks it again after every 2 MB that
+ * survive, which is about 2,000 puts, and its helper threads take the cores for 4 ms at a time while clients wait.
+ */
 export function tuneCollector(limitBytes: () => number, cores = availableParallelism()): void {
   // Start marking when the heap has doubled.
   setFlagsFromString('--heap-growing-percent=100');
@@ -26,7 +23,16 @@ export function tuneCollector(limitBytes: () => number, cores = availableParalle
   if (!process.execArgv.concat(process.env.NODE_OPTIONS ?? []).some((flag) => /semi.space/.test(flag)))
     limitYoungGeneration();
   limitGarbage(limitBytes);
-  returnFreedMemory();
+}
+
+/**
+ * With its defaults, V8 spends a third of a new member's CPU on compiling, on the cores that requests need. So its quick
+ * compiler, Maglev, does not inline functions here, and its thorough one waits ten times as long before it takes one.
+ */
+export function tuneCompilers(): void {
+  // Node uses Maglev from version 24 on. Without it, a function is slow until the thorough compiler has taken it.
+  if (Number.parseInt(process.versions.node, 10) < 24 || 'bun' in process.versions) return;
+  setFlagsFromString('--no-maglev-inlining --invocation-count-for-turbofan=30000');
 }
 
 /**

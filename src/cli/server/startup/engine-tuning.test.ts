@@ -2,7 +2,7 @@
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { getHeapSpaceStatistics } from 'node:v8';
-import { keepNewObjectsYoung } from './collector.js';
+import { keepNewObjectsYoung } from './engine-tuning.js';
 
 const oldBytes = () =>
   getHeapSpaceStatistics().find(({ space_name }) => space_name === 'old_space')?.space_used_size ?? Number.NaN;

@@ -123,6 +123,7 @@ export class MvccCounters {
   sizeBytes = 0;
   sizeInUseBytes = 0;
   compressedBytes = 0;
+  backlogBytes = 0;
   watchStreams = 0;
   watchers = 0;
   slowWatchers = 0;

@@ -57,6 +57,8 @@ export interface ValueStore {
   readonly memoryBytes?: number;
   /** The size of the files as they are stored. `sizeBytes` counts uncompressed bytes. */
   readonly diskBytes?: number;
+  /** The size of the values that have yet to be compressed, and of the dropped rows that still take space. */
+  readonly backlogBytes?: number;
   /** A faster CRC-32C than the core has, for hashing the values. */
   readonly checksum?: Checksum;
   /** Adds a revision, and copies its value. Revisions arrive in ascending order. */

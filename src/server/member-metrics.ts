@@ -30,6 +30,7 @@ export function readMetrics(
   mvcc.sizeBytes = store.values.sizeBytes();
   mvcc.sizeInUseBytes = store.values.sizeInUseBytes();
   mvcc.compressedBytes = store.values.diskBytes ?? mvcc.sizeBytes;
+  mvcc.backlogBytes = store.values.backlogBytes ?? 0;
   mvcc.openReads = store.pins.size;
   mvcc.watchStreams = hub.streams;
   mvcc.watchers = hub.watchers;

@@ -50,6 +50,14 @@ test('a defragmentation without room fails, before or during its copy', async (t
   ok(store.sizeBytes() < 72 * valueBytes);
 });
 
+test('the backlog counts dropped rows until their space is reclaimed', async (t) => {
+  const { store, world, defragment } = await sparseStore(t, 10);
+  ok(store.backlogBytes >= 10 * valueBytes, `${store.backlogBytes}`);
+  world.free = () => 1e9;
+  await defragment();
+  ok(store.backlogBytes < 2 * valueBytes, `${store.backlogBytes}`);
+});
+
 test('a collection that nobody has asked for is reported once, and tried again later', async (t) => {
   const { store, world } = await sparseStore(t, 60);
   // A collection begins only when no commit is waiting.

@@ -23,7 +23,7 @@ import { type DiskReserve, isDiskFull } from '../space/room.js';
 import type { Catalog } from './catalog.js';
 import { type Changes, markOf } from './changes.js';
 import { collect, eachDroppedSince, pickRun, pickSparsest, type RunRules, type Source } from './collect.js';
-import { restMsOf, shareOf } from './debt.js';
+import { type Debt, restMsOf, shareOf } from './debt.js';
 import type { HeldFiles } from './held-files.js';
 import type { RecodeSource, RecodeTask } from './recode.js';
 import { Recoder } from './recoder.js';
@@ -234,15 +234,20 @@ export class Collector {
     return io.nowMs() - this.#written.atMs < idleMs;
   }
 
-  #share(): number {
-    const { valueFiles, fileBytes, freeBytes, compression, isCrowded } = this.#parts;
+  get debt(): Debt {
+    const { valueFiles, compression } = this.#parts;
     const debt = { deadBytes: 0, liveBytes: 0, plainBytes: 0 };
     for (const file of valueFiles.all) {
       debt.deadBytes += file.droppedBytes;
       debt.liveBytes += file.plainBytes - file.droppedBytes;
       if (compression === 'all' && !file.isCompressed && !file.isRecoded) debt.plainBytes += file.length;
     }
-    return isCrowded() ? 1 : shareOf(debt, { fileBytes, freeBytes: freeBytes() });
+    return debt;
+  }
+
+  #share(): number {
+    const { fileBytes, freeBytes, isCrowded } = this.#parts;
+    return isCrowded() ? 1 : shareOf(this.debt, { fileBytes, freeBytes: freeBytes() });
   }
 
   /** If the disk has no room for the best run, it is the file that needs the least. */

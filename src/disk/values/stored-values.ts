@@ -345,6 +345,11 @@ export class StoredValues implements ValueStore {
     );
   }
 
+  get backlogBytes(): number {
+    const { deadBytes, plainBytes } = this.#content.collector.debt;
+    return deadBytes + plainBytes;
+  }
+
   /** The size of finished blocks that are not written yet. */
   get unwrittenBytes(): number {
     return this.#content.changes.bytes;

@@ -37,13 +37,13 @@ export function peeringFamilies(
   return [
     {
       name: peerMetrics.unlistedUrls,
-      help: "1 if the member list has none of the peer URLs in this member's flags.",
+      help: "1 if none of the peer URLs that this member is configured to advertise is in the cluster's member list.",
       type: 'gauge',
       samples: () => (own && hasStalePeerUrls(own, advertised) ? [[{ urls: advertised.join() }, 1]] : []),
     },
     {
       name: peerMetrics.rejectedCertificate,
-      help: "1 if the last connection to a peer failed because of the peer's certificate, or this member's own.",
+      help: '1 if the last connection to a peer failed because a certificate was rejected. The label certificate says whose: peer or own.',
       type: 'gauge',
       *samples() {
         for (const [peer, { rejectedCertificate: certificate }] of peers)

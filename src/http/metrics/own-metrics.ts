@@ -19,19 +19,29 @@ const serverRows: Rows<ServerCounters> = [
     'stateBudgetBytes',
     'Memory that keys, revisions, leases, users and the v2 store may take; 0 for no limit.',
   ],
-  ['quorate_memory_pressure', 'gauge', 'memoryPressure', '0: enough memory for the data, 1: warning, 2: low, 3: full.'],
-  ['quorate_disk_pressure', 'gauge', 'diskPressure', '0: enough disk space, 1: warning, 2: low, 3: full.'],
+  [
+    'quorate_memory_pressure',
+    'gauge',
+    'memoryPressure',
+    'How short the member is of memory for its data. 0: enough memory, 1: warning, 2: low, 3: full.',
+  ],
+  [
+    'quorate_disk_pressure',
+    'gauge',
+    'diskPressure',
+    'How short the member is of disk space. 0: enough space, 1: warning, 2: low, 3: full.',
+  ],
   [
     'quorate_growth_refused',
     'gauge',
     'refusesGrowth',
-    '1 while new keys are refused because no quorum has room, otherwise 0.',
+    '1 while new keys are refused because too few members have enough memory and disk space, otherwise 0.',
   ],
   [
     'quorate_clients_sent_away',
     'gauge',
     'sendsClientsAway',
-    '1 while a full disk keeps this member from taking clients.',
+    '1 while this member refuses clients because its disk is full, otherwise 0.',
   ],
   [
     'quorate_quota_unlimited',
@@ -39,9 +49,14 @@ const serverRows: Rows<ServerCounters> = [
     'hasNoQuota',
     '1 if no quota is set, in which case etcd_server_quota_backend_bytes is an estimate.',
   ],
-  ['quorate_data_unconfirmed', 'gauge', 'isCopy', '1 while data that was copied from a peer awaits a hash comparison.'],
-  ['quorate_disk_wait_seconds', 'gauge', 'diskWaitSeconds', 'Age of the oldest unfinished write to the log.'],
-  ['quorate_turns_total', 'counter', 'turns', 'Turns of the event loop in which the member had something to do.'],
+  [
+    'quorate_data_unconfirmed',
+    'gauge',
+    'isCopy',
+    '1 while this member has a database from a peer that no hash comparison has confirmed yet, otherwise 0.',
+  ],
+  ['quorate_disk_wait_seconds', 'gauge', 'diskWaitSeconds', 'Age of the oldest unfinished write to the WAL.'],
+  ['quorate_turns_total', 'counter', 'turns', 'Iterations of the event loop in which the member had something to do.'],
   [
     'quorate_batch_proposals',
     'histogram',
@@ -74,7 +89,12 @@ const diskRows: Rows<DiskCounters> = [
     'availableBytes',
     'Free space on the file system, excluding the disk reserve.',
   ],
-  ['quorate_disk_reserved_bytes', 'gauge', 'reservedBytes', 'Space that the member reserves for a full disk.'],
+  [
+    'quorate_disk_reserved_bytes',
+    'gauge',
+    'reservedBytes',
+    'Disk space that the member has reserved, so that it can still delete data when the disk is full.',
+  ],
   ['quorate_disk_set_aside_bytes', 'gauge', 'setAsideBytes', 'Space taken by quarantined files.'],
   ['quorate_scrub_read_bytes_total', 'counter', 'scrubbedBytes', 'Bytes that the scrub has read and checked.'],
   ['quorate_scrub_damaged_files_total', 'counter', 'damagedFiles', 'Damaged files that the scrub has found.'],
@@ -88,6 +108,12 @@ const diskRows: Rows<DiskCounters> = [
 
 const mvccRows: Rows<MvccCounters> = [
   ['quorate_db_compressed_size_bytes', 'gauge', 'compressedBytes', 'Size of the value files and the catalog on disk.'],
+  [
+    'quorate_db_backlog_bytes',
+    'gauge',
+    'backlogBytes',
+    'Size of the values that are not compressed yet, and of compacted revisions that still take disk space.',
+  ],
   ['quorate_quota_used_bytes', 'gauge', 'sizeInUseBytes', 'The part of the database that counts against the quota.'],
   ['quorate_compaction_running', 'gauge', 'compactionRunning', '1 while a compaction removes revisions, otherwise 0.'],
   ['quorate_hash_mismatches_total', 'counter', 'hashMismatches', 'Confirmed differences between the data of members.'],

@@ -96,7 +96,7 @@ export function processFamilies(stats: ProcessStats): readonly Family[] {
     },
     {
       name: 'quorate_server_node_version',
-      help: "Which Node.js version server is running with. 1 for 'server_node_version' label with current version.",
+      help: 'Always 1. The label server_node_version gives the version of Node.js that runs the member.',
       type: 'gauge',
       samples: () => [[{ server_node_version: stats.nodeVersion }, 1]],
     },

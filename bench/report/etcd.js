@@ -17,6 +17,7 @@ import { leaderFirst } from './measure.js';
 /** @import { Scenario } from './scenarios.js' */
 
 export const login = 'bench:secret';
+const commonFlags = ['--log-level=error', `--quota-backend-bytes=${32 * 2 ** 30}`];
 
 /**
  * @param {string} name
@@ -47,8 +48,10 @@ async function start(scope, { members, cloud, secured, load }, command) {
   const url = (port) => `${secured ? 'https' : 'http'}://127.0.0.1:${port}`;
   const cluster = reached.slice(members).map((port, i) => `m${i}=${url(port)}`);
   const processes = [];
+  const dirs = [];
   for (let i = 0; i < members; i++) {
     const dir = cloud ? await slowDisk(scope) : tempDir(scope);
+    dirs.push(dir);
     const child = new TestProcess([
       ...command,
       ...(isV2 ? ['--enable-v2'] : []),
@@ -60,8 +63,7 @@ async function start(scope, { members, cloud, secured, load }, command) {
       `--initial-advertise-peer-urls=${url(reached[members + i])}`,
       `--listen-metrics-urls=http://127.0.0.1:${metricsPorts[i]}`,
       `--initial-cluster=${cluster.join()}`,
-      '--log-level=error',
-      '--quota-backend-bytes=8589934592',
+      ...commonFlags,
       ...(certificates ? tlsFlags(certificates, `m${i}`) : []),
     ]);
     defer(scope, () => child.stop('SIGKILL'));
@@ -78,10 +80,40 @@ async function start(scope, { members, cloud, secured, load }, command) {
   );
   const endpoints = leaderFirst(reached.slice(0, members), await Promise.all(leads));
   processes.push(...processes.splice(0, (await Promise.all(leads)).indexOf(true)));
-  if (!certificates) return { endpoints, processes, flags: [] };
+  const backlogBytes = async () => {
+    const pages = await Promise.all(metricsPorts.map((port) => pageOf(port, '/metrics', 10_000)));
+    return Math.max(...pages.map((page) => Number(/^quorate_db_backlog_bytes (.+)$/m.exec(page)?.[1] ?? 0)));
+  };
+  const first = {
+    dataDir: join(dirs[0] ?? '', 'data'),
+    addLearner: () => addLearner(scope, command, url(clientPorts[0]), cluster),
+  };
+  if (!certificates) return { endpoints, processes, flags: [], backlogBytes, first };
   const ca = certificates.path('authority.crt');
   await enableUsers(`--endpoints=${url(clientPorts[0])}`, `--cacert=${ca}`);
-  return { endpoints, processes, flags: [`--ca=${ca}`, `--user=${login}`] };
+  return { endpoints, processes, flags: [`--ca=${ca}`, `--user=${login}`], backlogBytes };
+}
+
+/** @type {(scope: Scope, command: Command, endpoint: string, cluster: readonly string[]) => Promise<string>} */
+async function addLearner(scope, command, endpoint, cluster) {
+  const [url, peerUrl] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
+  await outputOf(
+    commandOf('etcdctl', `--endpoints=${endpoint}`, 'member', 'add', 'new', '--learner', `--peer-urls=${peerUrl}`),
+  );
+  const child = new TestProcess([
+    ...command,
+    '--name=new',
+    `--data-dir=${join(tempDir(scope), 'data')}`,
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+    `--listen-peer-urls=${peerUrl}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+    `--initial-cluster=${cluster},new=${peerUrl}`,
+    '--initial-cluster-state=existing',
+    ...commonFlags,
+  ]);
+  defer(scope, () => child.stop('SIGKILL'));
+  return url;
 }
 
 /**

@@ -2,13 +2,15 @@
 /** Runs one scenario on one system, with fresh servers. */
 
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { outputOf, TestProcess } from '../../tests/harness/processes.js';
 import { commandOf } from '../../tests/harness/programs.js';
 import { defer } from '../../tests/harness/scope.js';
 import { generate } from '../load.js';
 import { runApiServerBenchmark } from './apiserver.js';
+import { afterFilling } from './large-database.js';
+import { cpuMicrosOf, memoryOf, numberIn } from './processes.js';
+import { measureStart } from './starts.js';
 
 /** @import { Command } from '../../tests/harness/programs.js' */
 /** @import { Scope } from '../../tests/harness/scope.js' */
@@ -18,11 +20,18 @@ import { runApiServerBenchmark } from './apiserver.js';
  * @typedef {object} System
  * @property {string} name
  * @property {string} [version]
- * @property {number} [warmupFactor]
+ * @property {number} [warmupSeconds] Replaces the scenario's, for a system without background work to wait for.
+ * @property {(name: 'etcd' | 'etcdctl') => Command} [released] The program as users install it.
  * @property {() => Command} generator
  * @property {(scope: Scope, scenario: Scenario) => Promise<Running>} start
  *
- * @typedef {{ endpoints: string[], processes: TestProcess[], flags: string[] }} Running `flags` are for the generator.
+ * @typedef {object} Running
+ * @property {string[]} endpoints
+ * @property {TestProcess[]} processes
+ * @property {string[]} flags For the generator.
+ * @property {() => Promise<number>} [backlogBytes] The background work that is left, on the member that has most.
+ * @property {{ dataDir: string, addLearner: () => Promise<string> }} [first] `addLearner` returns a client URL.
+ *
  * @typedef {{ seconds: number, warmup: number }} Timing
  *
  * @typedef {object} Figures
@@ -30,7 +39,7 @@ import { runApiServerBenchmark } from './apiserver.js';
  * @property {number} [p50Ms]
  * @property {number} [p99Ms]
  * @property {number} [cpuMicros] Of all members for one operation. If they are idle, of one member in a second.
- * @property {number} memoryMiB Resident, of one member.
+ * @property {number} [memoryMiB] Resident, of one member.
  * @property {number} [anonymousMiB] The part of that which is not mapped from files.
  * @property {number} [mainThreadMicros] Of the leader for one operation.
  * @property {number} [clientMicros] Of the generator for one operation.
@@ -38,9 +47,16 @@ import { runApiServerBenchmark } from './apiserver.js';
  * @property {number} [calls] System calls that read or write, of one member for one operation.
  * @property {number} [switches] How often a thread of one member goes to sleep for one operation.
  * @property {number} [diskBytes] Written by one member for one operation.
+ * @property {number} [catchUpSeconds] Spent on postponed background work. `rate` and `cpuMicros` include it.
+ * @property {number} [joinSeconds]
+ * @property {number} [historyMiB] The size of a data directory before a compaction.
+ * @property {number} [compactedMiB] The same after a compaction and a defragmentation.
  */
 
 const busyLoops = 4;
+/** The backlog changes in steps of one value file, so it may grow by this much in a steady state. */
+const backlogStepBytes = 64 * 2 ** 20;
+const unsteadySecondsMax = 20;
 
 /**
  * Orders the endpoints, so that each system gets the same share of clients at its leader.
@@ -66,27 +82,68 @@ export async function measure(system, scenario, timing) {
   /** @type {Scope} */
   const scope = { after: (release) => releases.push(release) };
   try {
+    if (scenario.start !== undefined) return await measureStart(scope, system, scenario.start);
     const running = await system.start(scope, scenario);
     if (scenario.atFollower) running.endpoints.reverse();
     if (scenario.tool !== undefined) return await underTool(running, scenario.tool);
+    const seconds = Math.max(timing.seconds, scenario.secondsMin ?? 0);
+    const warmup = Math.max(timing.warmup, system.warmupSeconds ?? scenario.warmupSecondsMin ?? 0);
     if (scenario.apiServer !== undefined) {
-      const rate = await runApiServerBenchmark(running.endpoints.join(), scenario.apiServer, timing.seconds);
+      const rate = await runApiServerBenchmark(running.endpoints.join(), scenario.apiServer, seconds);
       return { rate, ...memoryOf(running.processes) };
     }
-    const seconds = Math.max(timing.seconds, scenario.secondsMin ?? 0);
-    const warmup = timing.warmup * Math.max(scenario.warmupFactor ?? 1, system.warmupFactor ?? 1);
-    if (scenario.load === undefined) return await idle(running, { ...timing, warmup });
-    if (!scenario.busy) return await underLoad(system, running, scenario.load, { seconds, warmup });
-    await underLoad(system, running, scenario.load, { seconds: warmup, warmup: 0 });
-    for (let i = 0; i < busyLoops; i++) {
-      const loop = new TestProcess(['sh', '-c', 'while :; do :; done']);
-      defer(scope, () => loop.stop('SIGKILL'));
+    const { load, warmupTotal: total, busy } = scenario;
+    if (load === undefined) return await idle(running, { seconds, warmup });
+    if (scenario.thenJoin) {
+      await underLoad(system, running, load, timing);
+      return await afterFilling(running);
     }
-    return await underLoad(system, running, scenario.load, { ...timing, warmup: 1 });
+    if (busy || total !== undefined)
+      await underLoad(system, running, { ...load, ...(total && { total }) }, { seconds: warmup, warmup: 0 });
+    if (busy) startBusyLoops(scope);
+    if (load.total !== undefined) return await underLoad(system, running, load, timing);
+    return await inSteadyState(system, running, load, { seconds, warmup: busy ? 1 : warmup });
   } finally {
     for (const release of releases) await release();
     // Otherwise what one system has left unwritten would slow down the next.
     spawnSync('sync');
+  }
+}
+
+/** @param {Scope} scope */
+function startBusyLoops(scope) {
+  for (let i = 0; i < busyLoops; i++) {
+    const loop = new TestProcess(['sh', '-c', 'while :; do :; done']);
+    defer(scope, () => loop.stop('SIGKILL'));
+  }
+}
+
+/**
+ * Repeats the measurement on the same servers until they postpone no background work past its end. If writes keep
+ * outrunning that work, the time and the CPU that it takes to catch up count as part of the measurement.
+ *
+ * @type {typeof underLoad}
+ */
+async function inSteadyState(system, running, load, { seconds, warmup }) {
+  const { backlogBytes, processes } = running;
+  // A load with a pace has its own compactions, and cannot run twice on the same keys.
+  if (backlogBytes === undefined || load.pace) return underLoad(system, running, load, { seconds, warmup });
+  for (let spent = seconds; ; spent += seconds, warmup = 1) {
+    const [before, figures] = await Promise.all([
+      sleep(warmup * 1000).then(backlogBytes),
+      underLoad(system, running, load, { seconds, warmup }),
+    ]);
+    const isSteady = async () => (await backlogBytes()) - before <= backlogStepBytes;
+    if (await isSteady()) return figures;
+    if (spent < unsteadySecondsMax) continue;
+
+    const [beganMs, cpuBefore] = [performance.now(), cpuMicrosOf(processes)];
+    do await sleep(200);
+    while (!(await isSteady()));
+    const catchUpSeconds = (performance.now() - beganMs) / 1000;
+    const operations = (figures.rate ?? 0) * seconds;
+    const cpuMicros = (figures.cpuMicros ?? 0) + (cpuMicrosOf(processes) - cpuBefore) / operations;
+    return { ...figures, rate: operations / (seconds + catchUpSeconds), cpuMicros, catchUpSeconds };
   }
 }
 
@@ -100,7 +157,8 @@ export async function measure(system, scenario, timing) {
 async function underLoad(system, { endpoints, processes, flags }, load, { seconds, warmup }) {
   const servers = endpoints.map((endpoint, i) => ({ endpoint, process: processes[i] }));
   /** @param {object} options */
-  const run = (options) => generate(servers, { ...load, ...options }, [...system.generator(), ...flags]);
+  const run = (options) =>
+    generate(servers, { ...load, realistic: true, ...options }, [...system.generator(), ...flags]);
   if (load.work === 'get') await run({ work: 'fill', total: load.keys ?? 0, writesPerSecond: 0 });
   const emulators = emulatorPids();
   const result = await run({ seconds, warmup, ...(emulators.length > 0 && { emulators }) });
@@ -161,35 +219,4 @@ async function idle({ processes }, { seconds, warmup }) {
     cpuMicros: (cpuMicrosOf(processes) - before) / seconds / processes.length,
     ...memoryOf(processes),
   };
-}
-
-/**
- * The scheduler's own count, because the 10 ms steps of `stat` are too coarse for an idle process.
- *
- * @param {readonly TestProcess[]} processes
- */
-function cpuMicrosOf(processes) {
-  let nanos = 0;
-  for (const { pid } of processes)
-    for (const task of readdirSync(`/proc/${pid}/task`))
-      nanos += numberIn(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'), /^(\d+)/);
-  return nanos / 1000;
-}
-
-/** @param {readonly TestProcess[]} processes */
-function memoryOf(processes) {
-  const statuses = processes.map(({ pid }) => readFileSync(`/proc/${pid}/status`, 'utf8'));
-  /** @param {RegExp} line */
-  const mean = (line) => statuses.reduce((sum, status) => sum + numberIn(status, line), 0) / 1024 / statuses.length;
-  return { memoryMiB: mean(/VmRSS:\s+(\d+)/), anonymousMiB: mean(/RssAnon:\s+(\d+)/) };
-}
-
-/**
- * @param {string} text
- * @param {RegExp} pattern
- */
-function numberIn(text, pattern) {
-  const found = Number(pattern.exec(text)?.[1]);
-  if (Number.isNaN(found)) throw new Error(`no number for ${pattern} in:\n${text}`);
-  return found;
 }

@@ -18,7 +18,7 @@ import { reported as scenarios } from './scenarios.js';
 const recordPath = join(root, 'bench', 'report', 'recorded.json');
 const documents = ['README.md', 'docs/reference/performance.md'].map((path) => join(root, path));
 const chartPath = join(root, 'docs', 'images', 'performance.svg');
-const headlines = ['3-put-3k', '1-apiserver-write', '3-get', '3-put-one', '1-put-many'];
+const headlines = ['3-put-3k', '3-get', '3-put-one', '3-tool-put', '1-put-100k'];
 /** With enough clients to keep a member's cores busy. */
 const saturating = ['3-put-3k', '3-put-many', '3-get', '1-put-many', '1-get'];
 const itemized = ['3-put-3k', '3-put-one', '3-get', '3-kubernetes', '3-cloud', '3-cloud-one'];
@@ -58,12 +58,15 @@ function sectionsOf(run) {
   const { rounds, seconds, warmup } = run.timing;
   /** @type {(scenario: Scenario, ...figures: (keyof Figures)[]) => string[]} */
   const compared = ({ id }, ...figures) => figures.map((figure) => comparison(run.figures[id] ?? {}, figure));
+  /** @type {(id: string, figure: keyof Figures, unit?: number) => string} */
+  const of = (id, figure, unit) => comparison(run.figures[id] ?? {}, figure, unit);
   /** @param {number} size */
   const cluster = (size) =>
     table(
       ['work', 'requests/s', 'p50, ms', 'p99, ms', 'CPU, µs', 'main thread, µs', 'anonymous, MiB', 'resident, MiB'],
       scenarios
         .filter(({ members, load, tool, apiServer }) => members === size && (load ?? tool ?? apiServer))
+        .filter(({ thenJoin }) => !thenJoin)
         .map((each) => [
           each.title,
           ...compared(each, 'rate', 'p50Ms', 'p99Ms', 'cpuMicros'),
@@ -75,17 +78,26 @@ function sectionsOf(run) {
     method: [
       `The machine has ${run.hardware}, which servers and clients share.`,
       `It ran etcd ${etcd}, ZooKeeper ${zookeeper}, Consul ${consul}, and Quorate on Node ${node}.`,
-      `Each figure is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`} of ${seconds} s,`,
-      `on new servers that were warmed up for ${warmup} s unless the row says "fresh".`,
-      'Idle servers, single clients and ZooKeeper get a longer warm-up.',
+      `Each figure is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`}, each on new servers.`,
+      `Unless its name or the list below says otherwise, a row is measured for ${seconds} s after a warm-up of ${warmup} s.`,
     ].join(' '),
     three: cluster(3),
     one: cluster(1),
     idle: table(
       ['cluster', 'CPU, µs a second', 'anonymous, MiB', 'resident, MiB'],
       scenarios
-        .filter(({ load, tool, apiServer }) => !(load ?? tool ?? apiServer))
+        .filter(({ load, tool, apiServer, start }) => !(load ?? tool ?? apiServer ?? start))
         .map((each) => [titleOf(each), ...compared(each, 'cpuMicros', 'anonymousMiB', 'memoryMiB')]),
+    ),
+    starts: table(
+      ['program', 'CPU, ms', 'anonymous, MiB'],
+      scenarios
+        .filter(({ start }) => start)
+        .map((each) => [each.title, of(each.id, 'cpuMicros', 1000), of(each.id, 'anonymousMiB')]),
+    ),
+    large: table(
+      ['a new member joins in, s', 'disk with history, MiB', 'disk after a compaction, MiB'],
+      [[of('1-join', 'joinSeconds'), of('1-join', 'historyMiB'), of('1-join', 'compactedMiB')]],
     ),
     rivals: table(
       ['work', 'system', 'requests/s', 'p50, ms', 'p99, ms', 'CPU, µs', 'memory, MiB'],
@@ -120,12 +132,22 @@ function sectionsOf(run) {
         .filter(({ id }) => itemized.includes(id))
         .map((each) => [each.title, ...compared(each, 'calls', 'switches', 'clientMicros', 'emulatorMicros')]),
     ),
-    headlines: table(
-      [`Quorate / etcd ${etcd} (ratio)`, 'requests/s', 'resident memory of a member, MiB'],
-      scenarios
-        .filter(({ id }) => headlines.includes(id) || id === worstOf(run))
-        .map((each) => [titleOf(each), ...compared(each, 'rate', 'memoryMiB')]),
-    ),
+    headlines:
+      [
+        `Quorate on Node ${node} and etcd ${etcd} each shared two cores with etcd's Go client, and [each figure](docs/reference/performance.md) is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`}.`,
+        'Except in the fresh row, a load has differing values, is measured for 20 s after a warm-up, and pays for all the compression that it causes.\n\n',
+      ].join(' ') +
+      table(
+        ['work', 'measure', 'Quorate / etcd (ratio)', 'resident memory of a member, MiB'],
+        [
+          ...scenarios
+            .filter(({ id }) => headlines.includes(id))
+            .map((each) => [titleOf(each), 'requests/s', ...compared(each, 'rate', 'memoryMiB')]),
+          ['three members: idle', 'CPU of one, ms/s', of('3-idle', 'cpuMicros', 1000), of('3-idle', 'memoryMiB')],
+          ['1.2 GB of values, with their history', 'disk, MiB', of('1-join', 'historyMiB'), ''],
+          ['the same values after a compaction', 'disk, MiB', of('1-join', 'compactedMiB'), ''],
+        ],
+      ),
   };
 }
 
@@ -141,14 +163,6 @@ function rivalsOf(run, { id }) {
   });
 }
 
-/** @type {(run: Run) => string | undefined} The scenario with the lowest ratio of rates, of those that have no fixed rate. */
-function worstOf({ figures }) {
-  /** @param {Scenario} scenario */
-  const ratioOf = ({ id }) => Number(figures[id]?.quorate?.rate) / Number(figures[id]?.etcd?.rate);
-  return scenarios.filter((each) => !each.load?.pace && ratioOf(each) > 0).sort((a, b) => ratioOf(a) - ratioOf(b))[0]
-    ?.id;
-}
-
 /** @param {Scenario} scenario */
 function titleOf({ members, title }) {
   return `${members === 1 ? 'one member' : 'three members'}: ${title}`;
@@ -158,10 +172,10 @@ function titleOf({ members, title }) {
  * @param {Record<string, Figures>} systems
  * @param {keyof Figures} figure
  */
-function comparison({ quorate, etcd }, figure) {
+function comparison({ quorate, etcd }, figure, unit = 1) {
   const [ours, theirs] = [quorate?.[figure], etcd?.[figure]];
   if (ours === undefined || theirs === undefined) return '';
-  return `${shown(ours)} / ${shown(theirs)} (${(ours / theirs).toPrecision(2)})`;
+  return `${shown(ours / unit)} / ${shown(theirs / unit)} (${(ours / theirs).toPrecision(2)})`;
 }
 
 /** @param {number | undefined} value */

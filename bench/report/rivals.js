@@ -36,7 +36,7 @@ export async function zooKeeper() {
     name: 'zookeeper',
     version: /\d+\.\d+\.\d+/.exec(version)?.[0] ?? 'unknown',
     // Server and client both compile their code while they run.
-    warmupFactor: 3,
+    warmupSeconds: 12,
     generator: () => ['java', '-cp', classPath, 'ZooKeeperLoad'],
     async start(scope, { members }) {
       const ports = await portsOf(members, ['client', 'quorum', 'election']);
@@ -70,6 +70,7 @@ export async function consul() {
   }
   return {
     name: 'consul',
+    warmupSeconds: 4,
     version: /\d+\.\d+\.\d+/.exec(await outputOf([consulProgram, 'version'], { env: consulEnv }))?.[0] ?? 'unknown',
     generator: () => commandOf('load', '--system=consul'),
     async start(scope, { members }) {

@@ -14,6 +14,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { outputOf } from '../../tests/harness/processes.js';
 import { commandOf, goProgram, nodeProgram, root } from '../../tests/harness/programs.js';
+import { archiveFolder, prepareRelease } from '../../tests/harness/release-artifacts.js';
 import { shippedNode } from '../../tests/harness/shipped.js';
 import { median } from '../load.js';
 import { buildApiServerBenchmarks } from './apiserver.js';
@@ -42,6 +43,7 @@ ${Object.entries(selections)
   --rounds N          how often each scenario runs (3)
   --seconds S         the length of a measurement (4)
   --warmup S          the time under load before it (4)
+  --pace N            operations a second, for the scenarios that have a fixed rate
   --before DIR        also measure the build in this clone
   --node MAJOR        run Quorate on this version of Node
   --out FILE          where the medians go (bench/out/report.json)
@@ -59,11 +61,12 @@ const node = options.node === undefined ? shippedNode() : [nodeProgram(Number(op
 const chosen = options.only.split(',').map((wanted) => {
   const scenario = scenarios.find(({ id }) => id === wanted);
   if (scenario === undefined) refuse(`no scenario ${wanted}`);
-  return scenario;
+  const { load } = scenario;
+  return load?.pace && options.pace ? { ...scenario, load: { ...load, pace: positive('pace') } } : scenario;
 });
 
 // Runs with other options keep their own samples.
-const identity = JSON.stringify([options.only, options.systems, options.before, options.node, timing]);
+const identity = JSON.stringify([options.only, options.systems, options.before, options.node, options.pace, timing]);
 const samplesPath = join(
   root,
   'bench',
@@ -88,7 +91,7 @@ function refuse(why) {
   process.exit(2);
 }
 
-/** @param {'rounds' | 'seconds' | 'warmup'} name */
+/** @param {'rounds' | 'seconds' | 'warmup' | 'pace'} name */
 function positive(name) {
   const value = Number(options[name]);
   return value > 0 && Number.isFinite(value)
@@ -128,6 +131,7 @@ function readOptions() {
         ...mapValues(selections, () => /** @type {const} */ ({ type: 'boolean' })),
         out: { type: 'string', default: join(root, 'bench', 'out', 'report.json') },
         systems: { type: 'string', default: 'etcd,quorate,before,zookeeper,consul' },
+        pace: { type: 'string' },
         before: { type: 'string' },
         node: { type: 'string' },
         rounds: { type: 'string', default: '3' },
@@ -149,8 +153,11 @@ async function chosenSystems() {
   const hasRivals = chosen.some(({ rivals }) => rivals);
   /** @type {Record<string, () => System | Promise<System> | undefined>} */
   const known = {
-    etcd: () => etcdLike('etcd', ({ load }) => commandOf(load?.system === 'v2' ? 'etcd-3.4' : 'etcd')),
-    quorate: () => build('quorate', root),
+    etcd: () => ({
+      ...etcdLike('etcd', ({ load }) => commandOf(load?.system === 'v2' ? 'etcd-3.4' : 'etcd')),
+      released: commandOf,
+    }),
+    quorate: () => ({ ...build('quorate', root), released: (name) => [join(archiveFolder, name)] }),
     before: () => (options.before === undefined ? undefined : build('before', resolve(options.before))),
     zookeeper: () => (hasRivals ? zooKeeper() : undefined),
     consul: () => (hasRivals ? consul() : undefined),
@@ -164,6 +171,7 @@ async function chosenSystems() {
   if (!systems.some(Boolean)) refuse('none of these systems can run these scenarios');
   // A build must not run during a measurement.
   goProgram('load');
+  if (chosen.some(({ start }) => start) && systems.some((system) => system?.name === 'quorate')) prepareRelease();
   if (chosen.some(({ tool }) => tool)) goProgram('benchmark');
   if (chosen.some(({ apiServer }) => apiServer)) await buildApiServerBenchmarks();
   return systems.filter((system) => system !== undefined);
@@ -182,6 +190,7 @@ async function measureAll(systems) {
     for (const scenario of chosen) {
       for (const system of round % 2 === 0 ? systems : [...systems].reverse()) {
         if (['zookeeper', 'consul'].includes(system.name) && !scenario.rivals) continue;
+        if (scenario.start !== undefined && system.released === undefined) continue;
         if ((samples[scenario.id]?.[system.name]?.length ?? 0) > round) continue;
         const label = `${scenario.id.padEnd(15)} ${system.name.padEnd(10)}`;
         try {
@@ -216,7 +225,9 @@ async function measureAll(systems) {
  */
 function medianOf(samples) {
   const columns = /** @type {readonly Record<string, number>[]} */ (/** @type {unknown} */ (samples));
-  const middle = mapValues(columns[0] ?? {}, (_, name) => rounded(median(columns.map((sample) => sample[name] ?? 0))));
+  const middle = mapValues(Object.assign({}, ...columns), (_, name) =>
+    rounded(median(columns.map((sample) => sample[name] ?? 0))),
+  );
   return /** @type {Figures} */ (/** @type {unknown} */ (middle));
 }
 

@@ -12,20 +12,24 @@
  * @property {number} connections
  * @property {number} [valueBytes]
  * @property {number} [keys]
- * @property {number} [total] Operations on a server that has not been warmed up.
+ * @property {number} [total] The number of operations to measure, instead of a time. There is no timed warm-up then.
+ * @property {true} [balanced] Every client has all endpoints, and takes them in turn.
  * @property {number} [writesPerSecond] Puts of 3 KB beside the measured work.
  *
  * @typedef {object} Scenario
  * @property {string} id
  * @property {string} title
  * @property {1 | 3} members
- * @property {Load} [load] Without one, `tool` or `apiServer`, the members are idle.
+ * @property {Load} [load] Without one, `tool`, `apiServer` or `start`, the members are idle.
  * @property {readonly string[]} [tool] The arguments of etcd's own `benchmark` program, which makes the load instead.
  * @property {string} [apiServer] Selects one of the benchmarks in `bench/apiserver`, which makes the load instead.
+ * @property {'restart' | 'version'} [start] Measures how a program of the release starts.
+ * @property {true} [thenJoin] Measures a new member that joins after the load, and then the first member's disk.
  * @property {number} [secondsMin] So that the measurement includes what happens at intervals.
+ * @property {number} [warmupSecondsMin]
+ * @property {number} [warmupTotal] The number of operations before those of `load.total`.
  * @property {true} [onRequest] Runs only if it is named, and is not in the report.
  * @property {true} [atFollower] The first connection goes to a follower instead of the leader.
- * @property {number} [warmupFactor] Lengthens the warm-up, because few requests take long to warm a server up.
  * @property {true} [busy] After the warm-up, four busy loops share the cores.
  * @property {true} [secured] Clients use TLS and log in as a user, and peers use mutual TLS.
  * @property {true} [cloud] A sync takes 1 ms, and so does a round trip between any two processes.
@@ -44,20 +48,48 @@ const gets = { work: 'get', clients: 100, connections: 10, keys: 10_000 };
 const watches = { work: 'watch', clients: 1000, connections: 10 };
 /** @type {Load} */
 const kubernetes = { work: 'kubernetes', clients: 300, connections: 3, keys: 1000, pace: 500 };
+/** @type {Load} */
+const nodeLeases = {
+  work: 'node-leases',
+  clients: 1000,
+  connections: 3,
+  keys: 130_000,
+  pace: 13_000,
+  interval: '1m',
+  watchers: 1,
+};
 const beside = { writesPerSecond: 500 };
-const slow = { warmupFactor: 3 };
+/** Few requests take long to warm a server up. */
+const slow = { warmupSecondsMin: 12 };
+const headline = { secondsMin: 20, warmupSecondsMin: 12 };
 /** V8 shrinks its heap after half a minute. */
-const settled = { warmupFactor: 12 };
+const settled = { secondsMin: 20, warmupSecondsMin: 35 };
+const balanced = /** @type {const} */ ({ balanced: true });
 const crowd = ['--conns=100', '--clients=1000'];
 
 /** @type {(id: string, load: Load) => Scenario} */
-const onRequest = (id, load) => ({ id, members: 1, title: id, load, onRequest: true });
+const onRequest = (id, load) => ({ id, members: id.startsWith('3') ? 3 : 1, title: id, load, onRequest: true });
 
 /** @type {readonly Scenario[]} */
 export const scenarios = [
-  { id: '3-put-3k', members: 3, title: 'put 3 KB, 50 clients', load: put3k, rivals: true },
+  {
+    id: '3-put-3k',
+    members: 3,
+    title: 'put 3 KB, 50 clients',
+    load: put3k,
+    ...headline,
+    warmupSecondsMin: 60,
+    rivals: true,
+  },
   { id: '3-put-3k-busy', members: 3, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
-  { id: '3-put-one', members: 3, title: 'put 256 B, one client at the leader', load: onePut, ...slow, rivals: true },
+  {
+    id: '3-put-one',
+    members: 3,
+    title: 'put 256 B, one client at the leader',
+    load: onePut,
+    ...headline,
+    rivals: true,
+  },
   {
     id: '3-put-follower',
     members: 3,
@@ -67,15 +99,14 @@ export const scenarios = [
     atFollower: true,
   },
   { id: '3-put-many', members: 3, title: 'put 256 B, 1,000 clients', load: manyPuts },
-  { id: '3-get', members: 3, title: 'linearizable get, 100 clients', load: gets, rivals: true },
+  { id: '3-get', members: 3, title: 'linearizable get, 100 clients', load: gets, ...headline, rivals: true },
   { id: '3-get-writes', members: 3, title: 'linearizable get beside writes', load: { ...gets, ...beside } },
   {
     id: '3-kubernetes',
     members: 3,
     title: '500 Kubernetes writes a second',
     load: kubernetes,
-    ...slow,
-    secondsMin: 20,
+    ...headline,
   },
   { id: '3-secured', members: 3, title: 'put 3 KB, with TLS and a user', load: put3k, secured: true },
   { id: '3-cloud', members: 3, title: 'put 3 KB, 1 ms disk and network', load: put3k, cloud: true },
@@ -86,6 +117,27 @@ export const scenarios = [
     load: onePut,
     ...slow,
     cloud: true,
+  },
+  {
+    id: '3-fresh-many',
+    members: 3,
+    title: '30,000 puts of 256 B, 1,000 clients, fresh',
+    load: { ...manyPuts, ...balanced, total: 30_000 },
+  },
+  {
+    id: '3-fresh-busy',
+    members: 3,
+    title: 'put 3 KB, beside four busy loops, after 9,000 puts',
+    load: { ...put3k, ...balanced, total: 9000 },
+    warmupTotal: 9000,
+    busy: true,
+  },
+  {
+    id: '3-fresh-one',
+    members: 3,
+    title: 'put 256 B, one client at all members, after 3,000 puts',
+    load: { ...onePut, ...balanced, total: 3000 },
+    warmupTotal: 3000,
   },
   {
     id: '3-tool-put',
@@ -103,7 +155,13 @@ export const scenarios = [
   { id: '1-put-3k', members: 1, title: 'put 3 KB, 50 clients', load: put3k, rivals: true },
   { id: '1-put-3k-busy', members: 1, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
   { id: '1-put-3k-fresh', members: 1, title: '20,000 puts of 3 KB, fresh', load: { ...put3k, total: 20_000 } },
-  { id: '1-put-100k', members: 1, title: 'put 100 KB, 50 clients', load: { ...put3k, valueBytes: 102_400 } },
+  {
+    id: '1-put-100k',
+    members: 1,
+    title: 'put 100 KB, 50 clients',
+    load: { ...put3k, valueBytes: 102_400 },
+    secondsMin: 20,
+  },
   { id: '1-put-one', members: 1, title: 'put 256 B, one client', load: onePut, ...slow, rivals: true },
   { id: '1-put-many', members: 1, title: 'put 256 B, 1,000 clients', load: manyPuts },
   { id: '1-get', members: 1, title: 'linearizable get, 100 clients', load: gets, rivals: true },
@@ -115,7 +173,12 @@ export const scenarios = [
   },
   { id: '1-watch', members: 1, title: '1,000 watchers: put to event', load: watches },
   { id: '1-watch-writes', members: 1, title: '1,000 watchers beside writes', load: { ...watches, ...beside } },
-  { id: '1-apiserver-write', members: 1, title: "Kubernetes' write benchmark", apiServer: 'Write/DeleteCreate//None' },
+  {
+    id: '1-apiserver-write',
+    members: 1,
+    title: "Kubernetes' write benchmark",
+    apiServer: 'Write/DeleteCreate//None',
+  },
   {
     id: '1-apiserver-list',
     members: 1,
@@ -123,15 +186,17 @@ export const scenarios = [
     apiServer: 'List/RV=$/Cluster/Paginate=1000',
   },
   { id: '1-idle', members: 1, title: 'idle', ...settled },
-  onRequest('1-node-leases', {
-    work: 'node-leases',
-    clients: 1000,
-    connections: 3,
-    keys: 130_000,
-    pace: 13_000,
-    interval: '1m',
-    watchers: 1,
-  }),
+  { id: '1-restart', members: 1, title: 'restart with an empty database', start: 'restart' },
+  { id: '1-version', members: 1, title: '`etcdctl version`', start: 'version' },
+  {
+    id: '1-join',
+    members: 1,
+    title: '1.2 GB in four revisions of each key',
+    load: { ...put3k, work: 'fill', keys: 100_000, total: 400_000 },
+    thenJoin: true,
+  },
+  onRequest('1-node-leases', nodeLeases),
+  onRequest('3-node-leases', nodeLeases),
   onRequest('1-json-put', { ...gets, system: 'json', work: 'put' }),
   onRequest('1-json-get', { ...gets, system: 'json' }),
   onRequest('1-v2-put', { ...gets, system: 'v2', work: 'put' }),

@@ -12,9 +12,9 @@ import { parse } from 'yaml';
 import { kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { outputOf, run, TestProcess } from '../../harness/processes.js';
 import { goProgram } from '../../harness/programs.js';
+import { archiveFolder, copyImageRoot } from '../../harness/release-artifacts.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
-import { archiveFolder, copyImageRoot } from '../release/artifacts.js';
 
 /** @import { Command } from '../../harness/programs.js' */
 /** @import { Scope } from '../../harness/scope.js' */

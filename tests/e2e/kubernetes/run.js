@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { goProgram } from '../../harness/programs.js';
-import { prepareRelease } from '../release/artifacts.js';
+import { prepareRelease } from '../../harness/release-artifacts.js';
 
 const [name = 'kubeadm'] = process.argv.slice(2);
 if (!['kubeadm', 'memory'].includes(name)) {

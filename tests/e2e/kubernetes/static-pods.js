@@ -11,7 +11,7 @@ import { once } from 'node:events';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
-import { imageConfig, imageEnv } from '../release/artifacts.js';
+import { imageConfig, imageEnv } from '../../harness/release-artifacts.js';
 import { sandboxed } from '../release/sandbox.js';
 
 /** @param {string} name */

@@ -5,9 +5,9 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { outputOf, run, TestProcess } from '../../harness/processes.js';
+import { copyImageRoot, imageConfig, imageEnv, imageRoot } from '../../harness/release-artifacts.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
-import { copyImageRoot, imageConfig, imageEnv, imageRoot } from './artifacts.js';
 import { beside, sandboxed } from './sandbox.js';
 
 /** @import { Scope } from '../../harness/scope.js' */

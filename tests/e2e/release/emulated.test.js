@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { hostTarget, targets } from '../../../tools/release/targets.js';
 import { outputOf, TestProcess } from '../../harness/processes.js';
+import { artifact, unpackImage } from '../../harness/release-artifacts.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
-import { artifact, unpackImage } from './artifacts.js';
 
 const { arch, emulator } = targets.find((target) => target !== hostTarget());
 

@@ -10,8 +10,8 @@ import { runNode } from '../../../tools/release/node.js';
 import { nodeVersion, version } from '../../../tools/release/targets.js';
 import { outputOf } from '../../harness/processes.js';
 import { root } from '../../harness/programs.js';
+import { archiveFolder, artifact, buildRelease, imageRoot, releaseFolder } from '../../harness/release-artifacts.js';
 import { tempDir } from '../../harness/scope.js';
-import { archiveFolder, artifact, buildRelease, imageRoot, releaseFolder } from './artifacts.js';
 
 const read = (...path) => readFileSync(join(...path), 'utf8');
 

@@ -7,9 +7,9 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../../../dist/client/index.js';
 import { Certificates } from '../../harness/certificates.js';
+import { imageRoot } from '../../harness/release-artifacts.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
-import { imageRoot } from './artifacts.js';
 import { backupFlags, checkBackups, checkMember, metricOf } from './checks.js';
 import { newVolume, runImage } from './container.js';
 

@@ -9,7 +9,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { goProgram } from '../../harness/programs.js';
-import { debianEtcdPackages, debianRoot, prepareRelease } from './artifacts.js';
+import { debianEtcdPackages, debianRoot, prepareRelease } from '../../harness/release-artifacts.js';
 
 /** @type {Record<string, (() => unknown)[]>} The test files, and what they need from the network. */
 const files = {

@@ -4,9 +4,9 @@ import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { cached } from '../../../tools/release/files.js';
 import { go, goProgram, releaseFolder } from '../../harness/programs.js';
+import { artifact } from '../../harness/release-artifacts.js';
 import { tempDir } from '../../harness/scope.js';
 import { execute } from '../../harness/vm/image.js';
-import { artifact } from '../release/artifacts.js';
 
 /** @import { Scope } from '../../harness/scope.js' */
 

@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { version } from '../../../tools/release/targets.js';
 import { kubernetesPrograms } from '../../harness/kubernetes/programs.js';
+import { artifact } from '../../harness/release-artifacts.js';
 import { filesFolder, guestAddress, hostAddress } from '../../harness/vm/image.js';
 import { VirtualMachine } from '../../harness/vm/machine.js';
-import { artifact } from '../release/artifacts.js';
 import { imageOf } from './inputs.js';
 
 /** @import { Scope } from '../../harness/scope.js' */

@@ -8,8 +8,8 @@ import { readlinkSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { helmFolder, kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { goProgram } from '../../harness/programs.js';
+import { buildRelease, debianEtcdPackages, releaseFolder } from '../../harness/release-artifacts.js';
 import { guestImage } from '../../harness/vm/image.js';
-import { buildRelease, debianEtcdPackages, releaseFolder } from '../release/artifacts.js';
 import { lastReleasedPackage, upstreamUnit } from './inputs.js';
 
 /** @type {Record<string, { go: string[], folders?: (() => string)[], more?: (() => unknown)[] }>} What needs the network. */

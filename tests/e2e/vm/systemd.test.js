@@ -6,9 +6,9 @@ import { after } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shellBlocksOf } from '../../harness/manual.js';
 import { goProgram } from '../../harness/programs.js';
+import { debFile, debianEtcdPackages } from '../../harness/release-artifacts.js';
 import { guestAddress } from '../../harness/vm/image.js';
 import { VirtualMachine } from '../../harness/vm/machine.js';
-import { debFile, debianEtcdPackages } from '../release/artifacts.js';
 import { lastReleasedPackage, upstreamUnit } from './inputs.js';
 import { dataCheck, step, withClient } from './steps.js';
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log"
 	"math/rand"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,17 +30,11 @@ type object struct {
 	revision int64
 }
 
-// newKind makes values that compress about as well as real objects: shared phrases between random IDs.
 func newKind(name string, percent, objects, bytesMin, bytesMax int) *kind {
-	r, phrases := rand.New(rand.NewSource(1)), randomValue(8192)
+	r := rand.New(rand.NewSource(1))
 	values := make([]string, 1000)
 	for i := range values {
-		var value strings.Builder
-		size := bytesMin + r.Intn(bytesMax-bytesMin+1)
-		for value.Len() < size {
-			fmt.Fprintf(&value, "%s%08x", phrases[64*r.Intn(128):][:64], r.Uint32())
-		}
-		values[i] = value.String()[:size]
+		values[i] = objectLike(r, bytesMin+r.Intn(bytesMax-bytesMin+1))
 	}
 	return &kind{prefix: "/registry/" + name + "/", percent: percent, values: values, objects: make([]object, objects)}
 }

@@ -32,6 +32,8 @@ var (
 	keys      = flag.Int("keys", 100000, "key space")
 	valueSize = flag.Int("value-bytes", 256, "size of a value in bytes")
 	valuePool = flag.Int("value-pool", 0, "puts take their values from this many more random bytes, so that they do not compress")
+	realistic = flag.Bool("realistic", false, "every put has another value, which compresses about as well as a Kubernetes object")
+	balanced  = flag.Bool("balanced", false, "each connection's client has all endpoints, and takes them in turn")
 	rangeKeys = flag.Int("range-keys", 1000, "number of keys that a range returns")
 	warmup    = flag.Float64("warmup", 1, "seconds before counting starts")
 	ca        = flag.String("ca", "", "certificate of the authority that signed the server's certificate: connect over TLS")
@@ -65,8 +67,11 @@ func main() {
 	name, password, _ := strings.Cut(*user, ":")
 	pool := make([]*clientv3.Client, *conns)
 	for i := range pool {
-		one := endpoints[i%len(endpoints)]
-		c, err := clientv3.New(clientv3.Config{Endpoints: []string{one}, DialTimeout: 10 * time.Second, TLS: secure, Username: name, Password: password})
+		own := endpoints[i%len(endpoints):][:1]
+		if *balanced {
+			own = endpoints
+		}
+		c, err := clientv3.New(clientv3.Config{Endpoints: own, DialTimeout: 10 * time.Second, TLS: secure, Username: name, Password: password})
 		if err != nil {
 			log.Fatal(err)
 		}
@@ -99,9 +104,10 @@ type call func(client int, r *rand.Rand, n int64) error
 // writeBeside puts at a fixed rate, whether or not earlier puts have been answered.
 func writeBeside(c *clientv3.Client) {
 	const perSecond = 100
-	value := randomValue(3 * 1024)
+	nextValue, r := valuesOf(3*1024), rand.New(rand.NewSource(0))
 	for range time.Tick(time.Second / perSecond) {
 		for range *writeRate / perSecond {
+			value := nextValue(r)
 			go func() {
 				if _, err := c.Put(context.Background(), fmt.Sprintf("beside/%d", rand.Intn(*keys)), value); err != nil {
 					log.Fatal(err)
@@ -135,18 +141,17 @@ func print(r result) {
 func key(n int) string { return fmt.Sprintf("/registry/pods/default/%09d", n) }
 
 func operation() func(c *clientv3.Client, r *rand.Rand, n int64) error {
-	value := randomValue(*valueSize)
+	nextValue := valuesOf(*valueSize)
 	ctx := context.Background()
 	switch *work {
 	case "put":
-		pool := randomValue(*valueSize + *valuePool)
 		return func(c *clientv3.Client, r *rand.Rand, _ int64) error {
-			_, err := c.Put(ctx, key(r.Intn(*keys)), pool[r.Intn(*valuePool+1):][:*valueSize])
+			_, err := c.Put(ctx, key(r.Intn(*keys)), nextValue(r))
 			return err
 		}
 	case "fill":
-		return func(c *clientv3.Client, _ *rand.Rand, n int64) error {
-			_, err := c.Put(ctx, key(int(n)%*keys), value)
+		return func(c *clientv3.Client, r *rand.Rand, n int64) error {
+			_, err := c.Put(ctx, key(int(n)%*keys), nextValue(r))
 			return err
 		}
 	case "get":
@@ -157,7 +162,7 @@ func operation() func(c *clientv3.Client, r *rand.Rand, n int64) error {
 	case "txn":
 		return func(c *clientv3.Client, r *rand.Rand, _ int64) error {
 			k := key(r.Intn(*keys))
-			_, err := c.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(k), ">", -1)).Then(clientv3.OpPut(k, value), clientv3.OpGet(k)).Commit()
+			_, err := c.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(k), ">", -1)).Then(clientv3.OpPut(k, nextValue(r)), clientv3.OpGet(k)).Commit()
 			return err
 		}
 	case "range":
@@ -173,16 +178,10 @@ func operation() func(c *clientv3.Client, r *rand.Rand, n int64) error {
 	return nil
 }
 
-func randomValue(size int) string {
-	bytes := make([]byte, size)
-	rand.New(rand.NewSource(1)).Read(bytes)
-	return string(bytes)
-}
-
 func fillRange(c *clientv3.Client) {
-	value := randomValue(*valueSize)
+	nextValue, r := valuesOf(*valueSize), rand.New(rand.NewSource(0))
 	for i := 0; i < *rangeKeys; i++ {
-		if _, err := c.Put(context.Background(), fmt.Sprintf("range/%06d", i), value); err != nil {
+		if _, err := c.Put(context.Background(), fmt.Sprintf("range/%06d", i), nextValue(r)); err != nil {
 			log.Fatal(err)
 		}
 	}

@@ -3,12 +3,12 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { cached } from '../../../tools/release/files.js';
-import { cacheFolder, hostTarget, version } from '../../../tools/release/targets.js';
-import { root } from '../../harness/programs.js';
-import { tempDir } from '../../harness/scope.js';
+import { cached } from '../../tools/release/files.js';
+import { cacheFolder, hostTarget, version } from '../../tools/release/targets.js';
+import { root } from './programs.js';
+import { tempDir } from './scope.js';
 
-/** @import { Scope } from '../../harness/scope.js' */
+/** @import { Scope } from './scope.js' */
 
 /** `RELEASE=dist/release` tests a release that exists, instead of building one. */
 export const releaseFolder = resolve(process.env.RELEASE ?? join(cacheFolder, 'tested'));

@@ -1,0 +1,43 @@
+// @ts-check
+/** Measures a member that has just been filled: how long a new member takes to join it, and the size of its files. */
+import { spawnSync } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { outputOf } from '../../tests/harness/processes.js';
+import { commandOf } from '../../tests/harness/programs.js';
+import { waitFor } from '../../tests/harness/wait.js';
+import { cpuMicrosOf, numberIn } from './processes.js';
+
+/** @import { Figures, Running } from './measure.js' */
+
+const patience = { timeoutMs: 600_000 };
+/** A member that uses less CPU than this in two seconds has finished its background work. */
+const idleMicros = 200_000;
+
+/** @type {(running: Running) => Promise<Figures>} */
+export async function afterFilling({ endpoints, processes, first }) {
+  if (first === undefined) throw new Error('this system cannot add a member');
+  /** @type {(...words: string[]) => Promise<string>} */
+  const ctl = (...words) =>
+    outputOf(commandOf('etcdctl', `--endpoints=${endpoints}`, '--command-timeout=10m', ...words), patience);
+  const revision = numberIn(await ctl('get', 'none', '-w=json'), /"revision":(\d+)/);
+
+  const url = await first.addLearner();
+  const beganMs = performance.now();
+  const read = { method: 'POST', body: JSON.stringify({ key: btoa('none'), serializable: true, revision }) };
+  await waitFor(
+    'the new member',
+    async () => (await fetch(`${url}/v3/kv/range`, read).catch(() => undefined))?.ok,
+    patience.timeoutMs,
+  );
+  const joinSeconds = (performance.now() - beganMs) / 1000;
+
+  const settledMiB = async () => {
+    for (let before = -idleMicros; cpuMicrosOf(processes) - before >= idleMicros; await sleep(2000))
+      before = cpuMicrosOf(processes);
+    return numberIn(spawnSync('du', ['-sm', first.dataDir], { encoding: 'utf8' }).stdout, /^(\d+)/);
+  };
+  const historyMiB = await settledMiB();
+  await ctl('compact', '--physical', `${revision}`);
+  await ctl('defrag');
+  return { joinSeconds, historyMiB, compactedMiB: await settledMiB() };
+}

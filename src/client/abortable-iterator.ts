@@ -2,7 +2,9 @@ import { anyOf } from '../base/any-of.js';
 import { isClientClosed } from './errors.js';
 
 /**
- * An async generator that can be cancelled at any time. A plain generator cannot be closed while it awaits something.
+ * Wraps an async generator so that it can be closed at any time, whereas a plain generator cannot be closed while it
+ * awaits something. To interrupt such a wait, the wrapper aborts the controller that you pass, so the generator must
+ * reject when that controller's signal aborts.
  *
  *     const left = new AbortController();
  *     return new AbortableIterator(left, generate(left.signal));

@@ -2,11 +2,12 @@
 import { listenForAbort } from './listen-for-abort.js';
 
 /**
- * Settles like `work`, unless `signal` aborts first. Then it rejects immediately with the signal's reason, while `work`
- * continues, and `undo` is called with the result of `work`.
+ * Lets you stop waiting for a write without cancelling it. The returned promise settles like `work`, unless `signal`
+ * aborts first, in which case it rejects immediately with the signal's reason. `work` keeps running, and if it
+ * succeeds, `undo` is called with its result.
  *
- * The cluster may still apply a cancelled write, even after later writes. A write can therefore be undone only after
- * its response has arrived.
+ * Cancelling a write and undoing it right away would be unsafe, because the cluster may still apply the cancelled
+ * write, even after the one that was meant to undo it. That is why `undo` runs only after the response has arrived.
  */
 export function abortable<Result>(
   work: Promise<Result>,

@@ -15,8 +15,8 @@ export interface CallOptions {
   /** Sends the call to this endpoint only, regardless of its health. Default: the client chooses. */
   readonly endpoint?: string | undefined;
   /**
-   * Whether a member without a leader rejects the call or ends the stream, so that the client tries another member.
-   * Default: true, except for calls that a member serves locally, such as serializable reads and status.
+   * If true, a member that has no leader rejects the call or ends the stream, so that the client can try another
+   * member. Default: true, except for calls that a member serves locally, such as serializable reads and status.
    */
   readonly requireLeader?: boolean | undefined;
   /** Uses this token instead of the client's credentials. An empty string sends no token. */
@@ -28,8 +28,8 @@ export interface CallOptions {
 /** The low-level interface through which the client sends gRPC calls. */
 export interface Caller {
   /**
-   * Makes a unary call, and rejects with `EtcdError` on failure. It is retried until the timeout if it is read-only or
-   * is known not to have been applied.
+   * Makes a unary call, and rejects with `EtcdError` on failure. A failed call is retried until the timeout, provided
+   * that it is read-only or is known not to have been applied.
    */
   call<Request, Response>(
     method: Method<Request, Response>,

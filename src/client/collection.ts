@@ -98,8 +98,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Attaches a key to another lease without changing its value. Pass undefined to detach it. Rejects with `keyNotFound`
-   * if the key does not exist.
+   * Attaches a key to another lease without changing its value. Pass undefined as `lease` to detach the key from its
+   * lease. Rejects with `keyNotFound` if the key does not exist.
    *
    *     await etcd.attach('services/web/1', await etcd.lease(10));
    */
@@ -164,9 +164,10 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Yields the current contents of a range, followed by its changes. It yields a `reset` marker, a put for each
-   * existing pair, a `current` marker, and then the changes. It starts over with `reset` if changes were compacted
-   * before they were read, or if the cluster was restored from a backup. `mirror` collects the result in a map.
+   * Yields the current contents of a range, followed by its changes. The first value is a `reset` marker. Next come a
+   * put for each existing pair, a `current` marker that ends those puts, and then the changes as they happen. The
+   * sequence starts over with `reset` if changes were compacted before they were read, or if the cluster was restored
+   * from a backup. If you only want the range in a map, use `mirror` instead.
    *
    * `timeoutMs` applies only until the first `current` marker.
    */
@@ -192,7 +193,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *     await config.ready;
    *     config.get('config/colour')?.text();
    *
-   * `signal` closes the mirror. `timeoutMs` applies only to the wait for `ready`.
+   * Aborting `signal` closes the mirror. `timeoutMs` applies only to the wait for `ready`.
    */
   mirror(keys: Keys, limits: Limits = {}): Mirror<Read> {
     const lastError = () => this.parts.monitor.lastError;

@@ -18,8 +18,9 @@ export interface ConnectOptions
     >,
     EtcdOptions {
   /**
-   * The credentials for all calls. The client logs in automatically, and again when its token expires. A function is
-   * evaluated before each login, so the password or token can be rotated at run time.
+   * The credentials for all calls: `{ user, password }` or `{ token }`. The client logs in automatically, and again
+   * when its token expires. To rotate the password or token at run time, pass a function that returns the credentials.
+   * The client calls it before each login.
    */
   readonly auth?: AuthCredentials | (() => AuthCredentials | Promise<AuthCredentials>) | undefined;
 }
@@ -30,10 +31,10 @@ export interface ConnectOptions
  *
  *     await using etcd = connect('https://a:2379,https://b:2379', { auth: { user, password }, tls: { ca: 'ca.crt' } });
  *
- * With `{ srv: 'example.org' }`, the endpoints are discovered through DNS.
+ * If you pass `{ srv: 'example.org' }` instead of endpoints, the client looks them up in the domain's SRV records.
  *
- * An idle client does not keep the process alive, but open watches and leases do. Throws if an endpoint or certificate
- * is invalid, or if `auth` is incomplete.
+ * An idle client does not keep the process alive, but open watches and leases do. `connect` throws if an endpoint or
+ * certificate is invalid, or if `auth` is incomplete.
  */
 export function connect(endpoints: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
   checkConnectOptions(options);

@@ -27,8 +27,9 @@ export interface ErrorContext extends ErrorOptions {
 /**
  * Failures that the client itself detects:
  *
- * - `outcomeUnknown`: a write may or may not have been applied. Any other error from a single call means that the
- *   write was not applied.
+ * - `outcomeUnknown`: a write may or may not have been applied. Any other error from a single call means that the write
+ *   was not applied, with two exceptions. After `responseExceedsMemory`, the write was applied. A write that you abort
+ *   through its `signal` may also have been applied.
  * - `unreachable`: no endpoint accepted a connection in time, so nothing was sent.
  * - `clientClosed`: the client was closed before or during the call.
  * - `historyReset`: the cluster was restored from a backup or replaced.
@@ -36,7 +37,8 @@ export interface ErrorContext extends ErrorOptions {
 export type ClientErrorName = 'outcomeUnknown' | 'unreachable' | 'clientClosed' | 'historyReset';
 
 /**
- * A failed call, with the gRPC status code and etcd's error text. The message also names the method, key and endpoint.
+ * A failed call, with the gRPC status code and etcd's error text. The error's `message` also names the method, key and
+ * endpoint of the call.
  *
  *     if (cause instanceof EtcdError && cause.is('leaseNotFound')) ...
  */

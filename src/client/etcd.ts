@@ -26,13 +26,13 @@ export interface ClosableCaller extends Caller {
 export interface EtcdOptions {
   /**
    * A prefix that is transparently added to every key, including those of watches and locks, as with
-   * `etcd.namespace(...)`. The permissions in `etcd.auth` are the exception: they use keys without this prefix added.
+   * `etcd.namespace(...)`. The exception is `etcd.auth`, which does not add the prefix to the keys of permissions.
    */
   readonly namespace?: Key | undefined;
   /**
    * Guarantees monotonic reads: a read never returns older state than this client has already seen. Without this
-   * option, a `serializable` read can return older state after a failover. With it, such a read is repeated as a
-   * linearizable one, which needs a leader. Default: false.
+   * option, a `serializable` read can return older state after a failover. With this option, the client detects the
+   * stale result and repeats the read as a linearizable one, which needs a leader. Default: false.
    */
   readonly ordered?: boolean | undefined;
   /** Functions that wrap every call and stream, for example to add headers, metrics or logging. */
@@ -73,7 +73,7 @@ export class Etcd extends Namespace implements AsyncDisposable {
 
   /**
    * Compacts the history before `revision`. The state at that revision remains readable. With `physical`, the call
-   * resolves only when the space can be reused.
+   * resolves only once the old revisions have been removed from storage.
    */
   async compact(revision: number, options: { readonly physical?: boolean } & CallOptions = {}): Promise<void> {
     await this.parts.caller.call(
@@ -88,7 +88,8 @@ export class Etcd extends Namespace implements AsyncDisposable {
    * and expire after their TTL. Revoke the leases and release the locks first, so that other clients do not have to
    * wait.
    *
-   * If a wait for a lock was just cancelled, `close` waits up to a second for the waiter's key to be deleted.
+   * If you have just cancelled a wait for a lock, the client may still be deleting the key that held your place in
+   * line. `close` waits up to a second for that deletion.
    */
   async close(): Promise<void> {
     const { watches, keeper } = this.parts;

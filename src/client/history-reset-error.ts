@@ -4,7 +4,7 @@ import { EtcdError, historyResetText } from './errors.js';
 
 /**
  * The cluster was restored from a backup or replaced. Earlier revisions are no longer valid, so read your data again.
- * `is('historyReset')` returns true.
+ * You can test for this error with `is('historyReset')`.
  */
 export class HistoryResetError extends EtcdError {
   constructor(

@@ -18,15 +18,18 @@ export interface CallRequest {
   /** The gRPC method, such as `Put`. */
   readonly method: string;
   /**
-   * True for a stream, such as the one that all watches share. A stream has no `message`, and an interceptor's `next`
-   * resolves when the stream ends.
+   * True for a stream, such as the one that all watches share. For a stream, `message` is undefined, and the promise
+   * that an interceptor gets from `next` resolves when the stream ends.
    */
   readonly stream: boolean;
-  /** The key of the call, including its namespace: the start of a range, or the first key of a transaction. */
+  /**
+   * The key that the call concerns, including its namespace prefix. For a range, this is the start of the range. For a
+   * transaction, it is the first key.
+   */
   readonly key: string | undefined;
   /** The request message of etcd's API. It may contain values and passwords. */
   readonly message: object | undefined;
-  /** Add entries to send extra headers. */
+  /** The headers of the call. Add entries to send extra headers. */
   readonly headers: Record<string, string>;
   readonly signal: AbortSignal | undefined;
 }
@@ -50,8 +53,8 @@ export type Interceptor = (
 ) => (request: CallRequest) => Promise<CallResponse>;
 
 /**
- * The message that is published on the tracing channel `quorate:client:call`. Subscribers can add to `headers` when
- * they handle the channel's `start` event.
+ * The object that the client publishes for each call on `quorate:client:call`, a tracing channel of
+ * `node:diagnostics_channel`. Subscribers can add to `headers` when they handle the channel's `start` event.
  */
 export interface CallTrace extends CallRequest {
   result?: CallResponse;

@@ -212,7 +212,8 @@ export class Mirror<Value = Uint8Array>
    *     const { revision } = await etcd.put('config/colour', 'green');
    *     await config.reached(revision);
    *
-   * The revision does not have to affect a key in this mirror. Rejects if the mirror ends.
+   * You can pass any revision, even that of a write outside the mirrored range. Rejects if the mirror is closed or
+   * fails.
    */
   async reached(revision: number, limits: Limits = {}): Promise<void> {
     if (this.revision >= revision) return;

@@ -13,7 +13,10 @@ import { Election } from './lock/election.js';
 import { Lock } from './lock/lock.js';
 import { type LockOptions, WaitQueue } from './lock/wait-queue.js';
 
-/** The keys under one prefix, with their transactions, leases, locks and elections. A client is itself a namespace. */
+/**
+ * A view of the keys under one prefix. It also offers transactions, leases, locks and elections. A client is itself a
+ * namespace.
+ */
 export class Namespace extends Collection {
   /** Returns a view that adds `prefix` to every key: `etcd.namespace('app/').get('x')` reads `app/x`. */
   namespace(prefix: Key): Namespace {
@@ -38,8 +41,8 @@ export class Namespace extends Collection {
   }
 
   /**
-   * Runs a callback in software transactional memory: its reads and writes take effect atomically. The callback is run
-   * again after a conflict, so it should have no other side effects.
+   * Runs a callback whose reads and writes take effect atomically (software transactional memory). If another client
+   * makes a conflicting change in the meantime, the callback is run again, so it should have no other side effects.
    *
    *     const accounts = etcd.collection<number>('accounts/');
    *     await etcd.stm(async (stm) => {
@@ -57,8 +60,8 @@ export class Namespace extends Collection {
   }
 
   /**
-   * Grants a lease and keeps it alive until it is revoked or this process exits. Attached keys are deleted at most
-   * `ttlSeconds` after that.
+   * Grants a lease and keeps it alive until it is revoked or this process exits. The attached keys are deleted when the
+   * lease is revoked, or at most `ttlSeconds` after the process exits.
    *
    *     await using lease = await etcd.lease(10);
    *     await etcd.put('services/web/1', address, { lease });
@@ -68,13 +71,14 @@ export class Namespace extends Collection {
   }
 
   /**
-   * Acquires a cluster-wide exclusive lock, waiting if necessary.
+   * Acquires a cluster-wide exclusive lock, waiting if necessary. The call also keeps waiting while the cluster is
+   * unreachable.
    *
    *     await using lock = await etcd.lock('jobs/42', { signal });
    *
    * A lock named `jobs` keeps its keys under `jobs/`, and any key with a lease directly under that prefix counts as a
-   * holder or waiter. For this client, the locks `jobs` and `jobs/42` are independent, but a Go client that locks
-   * `jobs` waits for both. The call keeps waiting while the cluster is unreachable.
+   * holder or waiter. This client treats the locks `jobs` and `jobs/42` as independent. etcd's Go client does not: when
+   * it locks `jobs`, it also waits for the holder of `jobs/42`.
    */
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return new Lock(await new WaitQueue(this, name).wait('', options));
@@ -105,7 +109,8 @@ export class Namespace extends Collection {
   }
 
   /**
-   * Adds a listener for one of the `ClientEvents`. All namespaces of a client share its events.
+   * Adds a listener for one of the client's events: `state`, `connect`, `disconnect`, `connectError`, `retry`, `login`,
+   * `loginError`, `historyReset` or `close`. All namespaces of a client share its events.
    *
    *     etcd.on('disconnect', ({ endpoint, reason }) => console.warn(endpoint, reason));
    */

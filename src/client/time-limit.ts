@@ -8,14 +8,17 @@ import { EtcdError } from './errors.js';
 export interface Limits {
   /** Cancels the wait, which then rejects immediately with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Default: no timeout. */
+  /** How long to wait before rejecting. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
 /** Timeout errors that have not been given a cause yet. */
 const unexplained = new WeakSet<object>();
 
-/** Returns a signal that aborts with the caller's signal, or with `contextDeadlineExceeded` after the timeout. */
+/**
+ * Combines `signal` and `timeoutMs` into one signal. It aborts when `signal` does, or after the timeout. In the latter
+ * case, its reason is the error `contextDeadlineExceeded`.
+ */
 export function signalOf({ signal, timeoutMs = 0 }: Limits): AbortSignal | undefined {
   if (timeoutMs === 0 || timeoutMs > timerMsMax) return signal;
   checkMilliseconds('timeoutMs', timeoutMs);

@@ -51,12 +51,12 @@ const disarming = {
 } as const;
 
 const freeingMemory = [
-  { text: 'Raise the memory limit of its container or service, and restart it.' },
+  { text: "Raise the memory limit of the member's container or service, and restart the member." },
   {
     text: 'Or delete keys. A compaction does not free the keys deleted in the latest revision, so delete or update one more key afterwards.',
   },
   {
-    text: 'If no key is left, disarm any alarm and write a placeholder key:',
+    text: 'If no key is left to delete or update, disarm any alarm and write a placeholder key instead:',
     command: 'quoratectl put compact_rev_key 0',
   },
   {
@@ -69,7 +69,7 @@ const repairing = {
   title: '{name} is repairing its data.',
   steps: [
     { text: 'Wait for it to finish, and do not stop another member.' },
-    { text: 'See its log for what was damaged. {detail}' },
+    { text: "See the member's log for what was damaged. {detail}" },
   ],
 } as const;
 
@@ -147,7 +147,7 @@ export const advice = {
     title: '{name} found damaged data on its disk.',
     text: 'Damaged files since startup: {n}.',
     steps: [
-      { text: 'Its log lists the files and whether they were repaired.' },
+      { text: "The member's log lists the damaged files and whether they were repaired." },
       { text: 'Check the disk, because corruption tends to recur:', command: 'dmesg' },
     ],
   },
@@ -174,20 +174,20 @@ export const advice = {
   memoryHigh: {
     title: '{name} is nearly out of memory.',
     text: 'It is using {usedBytes} of its {limitBytes} limit. It will be killed if it reaches the limit.',
-    steps: [{ text: 'Raise the memory limit of its container or service.' }],
+    steps: [{ text: "Raise the memory limit of the member's container or service." }],
   },
   heapHigh: {
     title: 'The heap of {name} is nearly full.',
     text: 'It is using {usedBytes} of its {limitBytes} limit. It will crash if it reaches the limit.',
     steps: [
-      { text: 'Raise the memory limit of its container or service, and restart it.' },
-      { text: 'If it runs from the npm package, also raise --max-old-space-size in NODE_OPTIONS.' },
+      { text: "Raise the memory limit of the member's container or service, and restart the member." },
+      { text: 'If the member runs from the npm package, also raise --max-old-space-size in NODE_OPTIONS.' },
     ],
   },
   descriptorsHigh: {
     title: '{name} is running out of file descriptors.',
     text: 'It is using {n} of {limit}. Near the limit, it rejects new connections.',
-    steps: [{ text: 'Raise its open file limit, or find the client that is opening so many connections.' }],
+    steps: [{ text: "Raise the member's open file limit, or find the client that is opening so many connections." }],
   },
   backupNeverWorked: {
     title: 'Backups are failing on {name}.',

@@ -106,7 +106,10 @@ export const detailedAdvice = {
     title: 'The members have different data.',
     text: 'Members that agree: {groups}. Clients can read different values from different members.',
     steps: [
-      { text: 'Compare their values:', command: 'quoratectl get KEY --consistency=s --endpoints=URL' },
+      {
+        text: 'Read a key from each member, and compare the values:',
+        command: 'quoratectl get KEY --consistency=s --endpoints=URL',
+      },
       { text: 'Replace the members with incorrect data: see docs/how-to/recovery.md' },
     ],
   },
@@ -121,7 +124,7 @@ export const detailedAdvice = {
     title: memberDiffers,
     text: 'The cluster rejects writes until the data is consistent again.',
     steps: [
-      { text: 'Compare their hashes:', command: 'quoratectl endpoint hashkv --cluster' },
+      { text: 'Compare the hashes of all members:', command: 'quoratectl endpoint hashkv --cluster' },
       { text: 'Save a snapshot of each member first. The one that differs may hold writes that the others lack.' },
       { text: 'Then replace the members with incorrect data: see docs/how-to/recovery.md' },
       disarming,

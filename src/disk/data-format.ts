@@ -1,5 +1,5 @@
 /**
- * The version of a data directory's format, in the file `member/format`. `docs/internals/storage.md` lists the versions.
+ * The version of a data directory's format, in the file `member/format`. `docs/how-to/upgrades.md` lists the versions.
  *
  * Formats 1 and 2 have no such file, and their builds do not look for one. But before they touch anything else, they
  * open `member/lock` as a file. So later formats have a folder of that name.

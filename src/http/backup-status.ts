@@ -55,7 +55,7 @@ export const backupRows: Rows<BackupCounters> = [
     'quorate_backup_clock_differs',
     'gauge',
     'clockDiffers',
-    '1 while this member adds no timestamps to the backup because its clock differs from the others, otherwise 0.',
+    '1 while this member adds no timestamps to the backup because its clock differs from those of the other members, otherwise 0.',
   ],
   ['quorate_backup_failures_total', 'counter', 'failures', 'Failed backup tasks of any kind on this member.'],
 ];

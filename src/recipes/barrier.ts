@@ -15,8 +15,8 @@ import { RestoreListener } from './restore-listener.js';
 /** A barrier, as returned by `barrier`. While one client holds it, the others wait. */
 export interface Barrier {
   /**
-   * Holds the barrier, so that other clients wait. Holding it twice is not an error. With a lease, the barrier is
-   * released automatically if this process dies.
+   * Holds the barrier, so that other clients wait. Holding it twice is not an error. If you pass a lease, the barrier
+   * is released automatically if this process dies.
    */
   hold(options?: { readonly lease?: Lease } & CallOptions): Promise<void>;
   /** Releases the barrier, so that all waiters proceed. */

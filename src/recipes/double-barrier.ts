@@ -45,8 +45,8 @@ export class BarrierEntry extends LockHandle {
   }
 
   /**
-   * Resolves when all participants have left. Rejects with `HistoryResetError` if the cluster was restored after they
-   * entered.
+   * Leaves the barrier, and resolves when all the other participants have left too. Rejects with `HistoryResetError` if
+   * the cluster was restored after they entered.
    */
   async leave(limits: Limits = {}): Promise<void> {
     const restored = this.#restore.signal;

@@ -97,14 +97,16 @@ function rowOf(family) {
 }
 
 /**
- * Lists Quorate's own metrics for the argument `own`, and otherwise those that etcd has too.
+ * Lists Quorate's own metrics for the argument `own`, and otherwise those that etcd has too. The latter are described in
+ * the page, because their help texts are etcd's and do not always say what Quorate measures.
  *
  * @type {(args: string[]) => Table}
  */
 export const metricTable = ([kind]) => ({
-  head: ['name', 'type', 'labels', 'help'],
+  head: ['name', 'type', 'labels', kind === 'own' ? 'help' : 'description'],
   rows: memberFamilies()
     .filter(({ name }) => name.startsWith('quorate_') === (kind === 'own'))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .map(rowOf),
+    .map(rowOf)
+    .map((row) => (kind === 'own' ? row : row.slice(0, -1))),
 });

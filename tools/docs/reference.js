@@ -16,6 +16,7 @@ const client = {
   ],
   chapters: {
     client: 'Connections and errors',
+    'client/channel': 'Connection states and credentials',
     'client/kv': 'Keys and transactions',
     'client/watch': 'Watches',
     'client/lease': 'Leases',

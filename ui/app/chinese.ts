@@ -383,7 +383,7 @@ export const chinese = {
   'Data compared at revision': '比较数据的修订版',
   'hashes differ': '哈希不一致',
   'Find the member with the correct data': '找出数据正确的成员',
-  'Compare their hashes:': '查看哪些成员不同：',
+  'Compare the hashes of all members:': '查看哪些成员不同：',
   isolated: '被隔离',
   '{name} cannot reach any other member.': '{name} 无法连接任何其他成员。',
   'It cannot accept writes. If the other members can reach each other, they continue without it.':
@@ -585,7 +585,7 @@ export const chinese = {
     '可用 {freeBytes}，共 {diskBytes}。写满后，该成员将无法写入。',
   '{name} is repairing its data.': '{name} 正在修复数据。',
   'Wait for it to finish, and do not stop another member.': '请等待，不要停止其他成员。',
-  'See its log for what was damaged. {detail}': '其日志记录了损坏的内容。{detail}',
+  "See the member's log for what was damaged. {detail}": '其日志记录了损坏的内容。{detail}',
   'It is waiting for another member to provide a copy.': '它正在等待其他成员提供副本。',
   'It has received {receivedBytes} of about {totalBytes} from another member.':
     '已从其他成员接收 {receivedBytes}，共约 {totalBytes}。',
@@ -593,12 +593,14 @@ export const chinese = {
   'It has loaded a new copy and is catching up on recent writes.': '已有新副本，正在追赶最新的写入。',
   '{name} found damaged data on its disk.': '{name} 发现磁盘上的数据损坏。',
   'Damaged files since startup: {n}.': '启动以来损坏的文件：{n} 个。',
-  'Its log lists the files and whether they were repaired.': '其日志列出了这些文件，以及是否已修复。',
+  "The member's log lists the damaged files and whether they were repaired.": '其日志列出了这些文件，以及是否已修复。',
   'Check the disk, because corruption tends to recur:': '请检查磁盘，损坏过数据的磁盘往往会再次出错：',
-  'Raise the memory limit of its container or service, and restart it.': '提高其容器或服务的内存上限，然后重启。',
+  "Raise the memory limit of the member's container or service, and restart the member.":
+    '提高其容器或服务的内存上限，然后重启。',
   'Or delete keys. A compaction does not free the keys deleted in the latest revision, so delete or update one more key afterwards.':
     '或者删除键。压缩会保留最新修订版本中删除的键，因此之后请再删除或更新一个键。',
-  'If no key is left, disarm any alarm and write a placeholder key:': '如果已没有任何键，请解除告警并写入一个占位键：',
+  'If no key is left to delete or update, disarm any alarm and write a placeholder key instead:':
+    '如果已没有任何键，请解除告警并写入一个占位键：',
   'New keys are rejected, because the disk of {name} is nearly full.': '{name} 的磁盘即将写满，新键被拒绝。',
   '{freeBytes} of {diskBytes} free. Updates and deletes still work. New keys are accepted again once there is room.':
     '可用 {freeBytes}，共 {diskBytes}。更新和删除仍可进行。空间充足后自动恢复。',
@@ -614,7 +616,7 @@ export const chinese = {
   '{name} is nearly out of memory.': '{name} 的内存即将耗尽。',
   'It is using {usedBytes} of its {limitBytes} limit. It will be killed if it reaches the limit.':
     '已用 {usedBytes}，上限 {limitBytes}。达到上限时，系统会终止它。',
-  'Raise the memory limit of its container or service.': '提高其容器或服务的内存上限。',
+  "Raise the memory limit of the member's container or service.": '提高其容器或服务的内存上限。',
   'The heap of {name} is nearly full.': '{name} 的堆快满了。',
   'It is using {usedBytes} of its {limitBytes} limit. It will crash if it reaches the limit.':
     '已用 {usedBytes}，上限 {limitBytes}。达到上限时，它会崩溃。',
@@ -629,12 +631,12 @@ export const chinese = {
   'Other members, including new ones, look for it at {listed}.': '其他成员（包括新成员）会通过 {listed} 连接它。',
   'If it has moved:': '如果它的地址已变更：',
   'Otherwise, correct its --initial-advertise-peer-urls.': '否则，请更正它的 --initial-advertise-peer-urls。',
-  'If it runs from the npm package, also raise --max-old-space-size in NODE_OPTIONS.':
+  'If the member runs from the npm package, also raise --max-old-space-size in NODE_OPTIONS.':
     '如果它通过 npm 包运行，还需在 NODE_OPTIONS 中调高 --max-old-space-size。',
   '{name} is running out of file descriptors.': '{name} 的文件描述符即将耗尽。',
   'It is using {n} of {limit}. Near the limit, it rejects new connections.':
     '已用 {n} 个，上限 {limit}。接近上限时，它会拒绝连接。',
-  'Raise its open file limit, or find the client that is opening so many connections.':
+  "Raise the member's open file limit, or find the client that is opening so many connections.":
     '提高其打开文件数上限，或找出建立大量连接的客户端。',
   'Backups are failing on {name}.': '{name} 上的备份失败。',
   'No member has a record of a successful backup.': '没有成员知道任何成功的备份。',
@@ -806,7 +808,7 @@ export const chinese = {
   'First look for changes that only {name} has:': '先查找只有 {name} 才有的变更：',
   'Members that agree: {groups}. Clients can read different values from different members.':
     '数据一致的成员：{groups}。客户端可能从不同成员读到不同的值。',
-  'Compare their values:': '比较它们的值：',
+  'Read a key from each member, and compare the values:': '比较它们的值：',
   'Replace the members with incorrect data: see docs/how-to/recovery.md':
     '替换数据有误的成员：见 docs/how-to/recovery.md',
   'The data of {names} could not be compared: {fault}.': '无法比较 {names} 的数据：{fault}。',

@@ -96,8 +96,8 @@ function oldOptionsSection(): string {
   ]);
   return `## Options of etcd 3.4 to 3.6
 
-A command line, environment or file that was written for an older etcd works unchanged. One warning, \`accepted options of an older etcd\`, lists the old options and what replaces each.
-Each old flag also has its variable and its file key, with the same type and unit. If an old and a new name set different values, the member does not start.
+A command line, environment or file that was written for an older etcd works unchanged. One warning, \`accepted options of an older etcd\`, lists the old options that are in use and what replaces each.
+Each old flag can still be set by its environment variable or its key in the configuration file, and keeps its type and unit. If an old and a new name set different values, the member does not start.
 
 ${markdownTable(['old option', 'meaning'], [...oldOptions.map(oldRow), ...values])}
 
@@ -118,8 +118,8 @@ const changedDefaults = [
   ['`--logger`', 'plain text in 3.4', 'JSON, or text with `--log-format=console`'],
   [
     '`auto-compaction-mode` in a file',
-    'empty in 3.4 and 3.5, so that a retention of `"1"` alone compacts nothing',
-    '`periodic`: it keeps one hour',
+    'empty in 3.4 and 3.5, so a file that sets only `auto-compaction-retention: "1"` compacts nothing',
+    '`periodic`, so the same file keeps one hour of history',
   ],
 ];
 

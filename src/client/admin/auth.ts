@@ -109,7 +109,7 @@ export class Auth {
     await this.#caller.call(authService.roleGrantPermission, { name: role, perm }, options);
   }
 
-  /** Revokes a permission. `keys` must match the grant exactly. */
+  /** Revokes a permission. `keys` must be exactly the key or range that was granted. */
   async revokePermission(role: string, keys: Keys, options?: CallOptions): Promise<void> {
     await this.#caller.call(authService.roleRevokePermission, { role, ...spanOf(keys, noBytes) }, options);
   }

@@ -117,7 +117,10 @@ export class Maintenance {
     await this.#caller.call(maintenanceService.alarm, request, options);
   }
 
-  /** Manages a downgrade. `validate` only checks whether the cluster can be downgraded to `version`, such as `3.6`. */
+  /**
+   * Starts (`enable`) or cancels (`cancel`) a downgrade. `validate` only checks whether the cluster can be downgraded
+   * to `version`, such as `3.6`.
+   */
   async downgrade(action: 'validate' | 'enable' | 'cancel', version = '', options?: CallOptions): Promise<void> {
     const { VALIDATE, ENABLE, CANCEL } = DowngradeRequestDowngradeAction;
     const actions = { validate: VALIDATE, enable: ENABLE, cancel: CANCEL };

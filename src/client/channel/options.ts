@@ -20,7 +20,10 @@ export interface ChannelOptions {
    * `endpoints`.
    */
   readonly srv?: string | undefined;
-  /** A suffix for the SRV service names: `etcd-client-ssl-NAME`. */
+  /**
+   * A suffix for the SRV service names, when the endpoints are discovered through DNS. With `prod`, the client looks up
+   * the services `etcd-client-ssl-prod` and `etcd-client-prod`.
+   */
   readonly srvName?: string | undefined;
   /** The resolver for SRV records. Default: the system's name servers. */
   readonly dns?: SrvResolver | undefined;
@@ -52,8 +55,9 @@ export interface ChannelOptions {
   /** How long a call waits for a connection when no endpoint is reachable. Default: 5 seconds. */
   readonly dialTimeoutMs?: number | undefined;
   /**
-   * The timeout of a call, including retries. Default: 10 seconds, because a member takes 7 seconds to report a lost
-   * quorum. The timeout does not apply to streams or to long-running methods such as `Defragment`.
+   * The timeout of a call, including retries. Default: 10 seconds, which leaves time for the 7 seconds that a member
+   * takes to report a lost quorum. The timeout does not apply to streams or to long-running methods such as
+   * `Defragment`.
    */
   readonly requestTimeoutMs?: number | undefined;
   /**
@@ -63,7 +67,10 @@ export interface ChannelOptions {
   readonly keepaliveTimeMs?: number | undefined;
   /** How long to wait for the response to a ping. Default: 5 seconds. */
   readonly keepaliveTimeoutMs?: number | undefined;
-  /** Headers to send with every call, including logins. A function is evaluated for each call. */
+  /**
+   * Headers to send with every call, including logins. If you pass a function that returns the headers, the client runs
+   * it for each call.
+   */
   readonly headers?: CallHeaders | (() => CallHeaders) | undefined;
   /** Default: nothing is logged. */
   readonly log?: Logger | undefined;
@@ -73,7 +80,8 @@ export interface ChannelOptions {
 export interface ClientChannelOptions extends Omit<ChannelOptions, 'tls' | 'log'> {
   /**
    * The client certificate (`cert`, `key`) and the trusted CAs (`ca`), as paths or PEM. Files are reloaded when they
-   * change. A function is evaluated for each new connection. `isSelfSigned` accepts any server certificate.
+   * change. With `isSelfSigned: true`, the client accepts any server certificate. You can also pass a function that
+   * returns these settings. The client calls it for each new connection.
    */
   readonly tls?: TlsSettings | (() => TlsSettings | Promise<TlsSettings>) | undefined;
   /** Receives log messages about connections, retries, logins and restores. Default: nothing is logged. */

@@ -36,9 +36,9 @@ export class Pair<Value = Uint8Array> {
   }
 
   /**
-   * The value: raw bytes, or the decoded value in a collection. It is decoded on first access, so one bad value does
-   * not end a watch or a listing. Throws if it is not JSON, or throws `InvalidValueError` if it fails schema
-   * validation.
+   * The value: raw bytes, or the decoded value in a collection. In a collection, reading this property throws if the
+   * value is not JSON, and throws `InvalidValueError` if it fails schema validation. The value is decoded only when you
+   * first read it, so one bad value does not end a watch or a listing.
    */
   get value(): Value {
     this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };

@@ -68,13 +68,13 @@ export interface PutOptions {
   /** Also returns the previous pair. */
   readonly previous?: boolean | undefined;
   /**
-   * Keeps the current value and changes only the lease. The given value is not sent. The method `attach` does the same,
-   * and takes no value.
+   * Keeps the current value and changes only the lease. The value that you pass to `put` is ignored. The method
+   * `attach` has the same effect, and needs no value.
    */
   readonly ignoreValue?: boolean | undefined;
   /**
-   * Keeps the current lease and changes only the value. Otherwise, a put without `lease` detaches the key from its
-   * lease.
+   * Keeps the current lease and changes only the value. If you set neither this option nor `lease`, a put detaches the
+   * key from its lease.
    */
   readonly ignoreLease?: boolean | undefined;
 }

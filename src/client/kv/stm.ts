@@ -7,9 +7,11 @@ import type { KeyRef, Operation } from './operation.js';
 import type { Txn } from './txn.js';
 
 /**
- * - `serializable`: all reads see one revision, and the commit requires that no key read or written has changed since.
- * - `repeatableReads`: the commit requires that no key has changed since it was read. Keys may be read at different
- *   revisions, so the callback may see an inconsistent state, in which case it is run again.
+ * - `serializable`: all reads see one revision. The transaction commits only if none of the keys that it read or wrote
+ *   has changed since that revision.
+ * - `repeatableReads`: the transaction commits only if each key that it read is unchanged since that read. Keys may be
+ *   read at different revisions, so the callback may see an inconsistent state. In that case, the commit fails and the
+ *   callback is run again.
  */
 export type Isolation = 'serializable' | 'repeatableReads';
 

@@ -59,8 +59,9 @@ export class Lease implements AsyncDisposable {
 
   /**
    * Aborts when the lease has ended or may have ended. If the cluster is unreachable, the signal aborts no later than
-   * the cluster would expire the lease. The reason is a `LeaseEndedError`. Reading this property checks the clock, so
-   * it is accurate even if the process was paused and no timer has fired yet.
+   * the cluster would expire the lease. The reason is a `LeaseEndedError`. Each time you read this property, the client
+   * compares the lease's expiry time with the clock. The signal is therefore up to date even right after the process
+   * was paused, before any timer has fired.
    */
   get signal(): AbortSignal {
     const { signal } = this.#controller;

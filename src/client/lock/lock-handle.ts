@@ -46,8 +46,9 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * A number greater than that of every previous holder. Include it in writes to other systems, and have them reject
-   * tokens below the highest they have seen. A holder that has unknowingly lost the lock then cannot do harm.
+   * A number that is greater than the token of every previous holder. Include it in writes to other systems, and have
+   * them reject tokens below the highest they have seen. A holder that has unknowingly lost the lock then cannot do
+   * harm.
    *
    * The token is a revision, so restoring from a backup lowers it unless you restore with `--bump-revision`.
    */
@@ -56,8 +57,9 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * Aborts when the lock is lost or released. The reason is a `LockEndedError`. Reading this property checks the clock,
-   * so it is accurate even if the process was paused and no timer has fired yet.
+   * Aborts when the lock is lost or released. The reason is a `LockEndedError`. Each time you read this property, the
+   * client compares the expiry time of the lock's lease with the clock. The signal is therefore up to date even right
+   * after the process was paused, before any timer has fired.
    */
   get signal(): AbortSignal {
     if (!this.entry.lease.isAlive) this.#leaseEnded();
@@ -87,9 +89,11 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * Releases the lock to the next waiter. Rejects if the cluster is unreachable. If you supplied your own lease, it
-   * keeps trying, and rejects only when the lease ends or `timeoutMs` elapses. Even then, the next waiter acquires the
-   * lock when the lease ends. Does nothing if the lock is already lost. You can call it again after a failure.
+   * Releases the lock to the next waiter. Does nothing if the lock is already lost.
+   *
+   * Normally, the call rejects if the cluster is unreachable. If you acquired the lock with your own lease, the call
+   * keeps trying instead, and rejects only when that lease ends or `timeoutMs` elapses. After a failure, you can call
+   * `release` again. Even if you do not, the next waiter acquires the lock when the lease ends.
    */
   async release(options?: CallOptions): Promise<void> {
     if (this.#isGone) return;

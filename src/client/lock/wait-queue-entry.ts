@@ -42,7 +42,7 @@ export class WaitQueueEntry {
     return this.untilDeleted(signal);
   }
 
-  /** Deletes the key if it still belongs to this entry. */
+  /** Deletes the key, unless it has already been deleted and created again for another entry. */
   async leave(options?: CallOptions): Promise<void> {
     await this.#keys.txn().if(this.exists).then(this.#keys.at(this.key).delete()).commit(options);
   }

@@ -20,23 +20,28 @@ import { WaitQueueEntry } from './wait-queue-entry.js';
 /** Options for acquiring a lock, or anything else that is held through a key with a lease. */
 export interface LockOptions extends Limits {
   /**
-   * How long the key that represents this holder or waiter remains after its process crashes. Default: 15 seconds. A
-   * process that is paused for longer, for example while the machine sleeps, also loses the key.
+   * The TTL of the lease on the key that represents this holder or waiter. If the process crashes, the key disappears
+   * after this time. A process that is paused for longer than the TTL, for example while the machine sleeps, also loses
+   * the key. Default: 15 seconds.
    */
   readonly ttlSeconds?: number | undefined;
   /** Uses this lease instead of a new one. If the lease ends, the wait rejects with `LockEndedError`. */
   readonly lease?: Lease | undefined;
 }
 
-/** Options of a `WaitQueue` that set the key of an entry, and the keys that the entry waits for. */
+/**
+ * Options for a `WaitQueue`. They determine the key under which a waiter's entry is stored, and which other keys it
+ * waits for.
+ */
 export interface WaitOptions {
   /** The key of the entry. Default: one key per lease. */
   readonly key?: string;
   /** The entry waits for older keys with this prefix. Default: the queue name followed by a slash. */
   readonly prefix?: string;
   /**
-   * Selects the keys under the prefix that belong to this queue. Default: all of them if `key` or `prefix` is set;
-   * otherwise those without another slash, so that `jobs` does not wait for `jobs/42`.
+   * Selects the keys under the prefix that belong to this queue. By default, these are the keys that have no further
+   * slash after the prefix, so that the lock `jobs` does not wait for the lock `jobs/42`. If you set `key` or `prefix`,
+   * the default is all keys under the prefix.
    */
   readonly filter?: (key: string) => boolean;
   /**
@@ -49,8 +54,8 @@ export interface WaitOptions {
 }
 
 /**
- * An entry of a `WaitQueue` that has finished waiting. `leave` also revokes the entry's lease, unless you supplied that
- * lease.
+ * An entry of a `WaitQueue` that has finished waiting. `leave` removes the entry from the queue. It also revokes the
+ * entry's lease, unless you supplied that lease.
  */
 export interface Acquired {
   readonly entry: WaitQueueEntry;
@@ -60,7 +65,8 @@ export interface Acquired {
 }
 
 /**
- * A function that resolves when an entry of a `WaitQueue` may stop waiting. Rejects with the signal's reason on abort.
+ * A custom condition for `WaitQueue.wait`. The function must resolve when `entry` may stop waiting, and must reject
+ * with the signal's reason if `signal` aborts.
  */
 export type WaitCondition = (entry: WaitQueueEntry, signal: AbortSignal) => Promise<void>;
 
@@ -112,7 +118,9 @@ export class WaitQueue {
   }
 
   /**
-   * Resolves when all earlier entries have left, or when `condition` resolves. The entry is removed if the wait fails.
+   * Adds an entry to the queue, with `value` as the value of its key, and resolves when all earlier entries have left.
+   * If you pass `condition`, the call waits for that function to resolve instead. The entry is removed if the wait
+   * fails.
    */
   wait(value: string, options: LockOptions, condition?: WaitCondition): Promise<Acquired> {
     return this.#join(value, options, !this.#failFast, async (acquired, isFirst, ended) => {
@@ -122,7 +130,10 @@ export class WaitQueue {
     });
   }
 
-  /** Acquires without waiting. Resolves to undefined if another entry is ahead. */
+  /**
+   * Adds an entry as `wait` does, but does not wait. If another entry is ahead, it removes the new entry and resolves
+   * to undefined.
+   */
   tryAcquire(value: string, options: LockOptions): Promise<Acquired | undefined> {
     return this.#join(value, options, false, async (acquired, isFirst, ended) => {
       if (isFirst || (await this.#predecessor(acquired.entry, ended)) === undefined) return alive(acquired);

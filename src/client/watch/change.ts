@@ -10,7 +10,8 @@ interface AnyChange<Value> {
   /** The revision of the change. All changes in a transaction share one revision. */
   readonly revision: number;
   /**
-   * Whether this is the watch's last change for this revision. Until then, you have seen only part of a transaction.
+   * Whether this is the last change that the watch delivers for this revision. If it is false, you have so far seen
+   * only part of a transaction.
    */
   readonly isLast: boolean;
   /**

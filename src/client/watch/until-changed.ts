@@ -11,8 +11,9 @@ import type { WatchOptions } from './watch.js';
 
 /**
  * Resolves to the first change to the given keys at or after `options.revision`. Resolves to undefined if a change may
- * have been compacted, or if the cluster was restored from a backup; read the keys again in that case. Rejects with the
- * signal's reason on abort, or if nothing changes within `timeoutMs`.
+ * have been missed, because the history was compacted or the cluster was restored from a backup. Read the keys again in
+ * that case. Rejects with the signal's reason on abort, and with `contextDeadlineExceeded` if nothing changes within
+ * `timeoutMs`.
  */
 export async function untilChanged(keys: Namespace, what: Keys, options: WatchOptions): Promise<Change | undefined> {
   using watch = keys.watch(what, { ...options, signal: signalOf(options), timeoutMs: undefined });
@@ -24,7 +25,10 @@ export async function untilChanged(keys: Namespace, what: Keys, options: WatchOp
   }
 }
 
-/** A key that you have read, for `untilDeleted`. It existed at `revision`. */
+/**
+ * Tells `untilDeleted` which key to wait for. `revision` is the revision at which you read the key and found that it
+ * existed.
+ */
 export interface SeenKey {
   readonly key: Key;
   readonly createRevision: number;

@@ -23,7 +23,10 @@ export interface WatchOptions {
   readonly previous?: boolean | undefined;
   /** Cancels the watch immediately. The iterator throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Fails the watch if it has not started within this time. It does not apply afterwards. Default: no timeout. */
+  /**
+   * Fails the watch if it has not started within this time. The timeout does not apply once the watch has started.
+   * Default: no timeout.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -82,9 +85,10 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
   }
 
   /**
-   * Resolves when your loop has processed all changes up to a revision and asks for the next change. The revision does
-   * not have to affect the watched keys, because the client requests a progress notification. Proxies and etcd before
-   * 3.4.25 and 3.5.8 do not report progress, so set a timeout if you might connect to one.
+   * Resolves when your loop has processed all changes up to a revision and asks for the next change. You can also pass
+   * the revision of a write to other keys, because the client asks the server for a progress notification. Proxies do
+   * not answer that request, and neither do etcd releases before 3.4.25 and 3.5.8. Set a timeout if you might connect
+   * to such a server.
    *
    *     const { revision } = await etcd.put('elsewhere', 'x');
    *     await watch.reached(revision);
@@ -114,7 +118,9 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
       : { value: changeOf(this.#space, reported), done: false };
   }
 
-  /** Closes the watch immediately, without waiting for the server. A pending read completes as done. */
+  /**
+   * Closes the watch immediately, without waiting for the server. A pending call of `next` resolves with `done: true`.
+   */
   close(): void {
     this.#end(undefined);
   }

@@ -28,8 +28,8 @@ export class Fleet<State> {
   }
 
   /**
-   * Reports the state of this machine now, and every 30 seconds by default. Other clients detect its failure within
-   * `ttlSeconds`, regardless of the report interval.
+   * Adds this machine to the fleet, and reports the value that `state` returns: once now, and then every 30 seconds by
+   * default. If the machine fails, other clients notice within `ttlSeconds`, regardless of the report interval.
    */
   async join(id: string, state: () => State | Promise<State>, options: JoinOptions = {}): Promise<Heartbeat<State>> {
     const { everySeconds = 30, ttlSeconds } = options;

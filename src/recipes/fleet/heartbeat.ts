@@ -60,7 +60,10 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
     await reports.put(id, JSON.stringify(report));
   }
 
-  /** Leaves the fleet. If this fails, or the process exits without calling it, the machine appears as silent. */
+  /**
+   * Leaves the fleet. If the call fails, or the process exits without calling `leave`, the machine stays in the fleet
+   * and is listed as silent.
+   */
   leave(limits: Limits = {}): Promise<void> {
     return abortable(this.#leave(), limitOf(this.#parts.reports, limits));
   }

@@ -26,8 +26,8 @@ export class Message<Value> {
   }
 
   /**
-   * Increases with each message. `subscribe({ after: position })` resumes after this message. Restoring the cluster
-   * from a backup can lower the positions.
+   * The position of the message in its topic: a number that increases with each message. `subscribe({ after: position
+   * })` resumes after this message. Restoring the cluster from a backup can lower the positions.
    */
   get position(): number {
     return this.#pair.createRevision;

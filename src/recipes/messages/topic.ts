@@ -36,15 +36,16 @@ export interface TopicOptions {
 /** Options for `Topic.subscribe`. */
 export interface SubscribeOptions {
   /**
-   * Makes the subscription durable: the cluster stores its position under this name, and the next subscription with the
-   * name resumes there. A message is marked as read when you request the next one, which costs one write.
+   * Makes the subscription durable: the cluster stores how far you have read under this name, and the next subscription
+   * with the same name resumes there. A message is marked as read when you request the next one, so the last message
+   * may be delivered again after a crash. Marking costs one write per message.
    */
   readonly name?: string | undefined;
   /** @deprecated Use `name`. */
   readonly as?: string | undefined;
   /**
-   * Starts after the message with this `position`. 0 starts at the oldest message. Default: new messages only. If the
-   * cluster has stored a position for `name`, that position is used instead.
+   * Starts after the message with this `position`. 0 starts at the oldest message. Default: new messages only. This
+   * option is ignored if you also pass `name` and the cluster has already stored a position under that name.
    */
   readonly after?: number | undefined;
   /** Ends the subscription with the signal's reason. */

@@ -28,9 +28,10 @@ export type LeaderCallback = (leadership: Leadership, signal: AbortSignal) => Pr
 const defaultTtlSeconds = 10;
 
 /**
- * Calls `lead` each time this process is elected. Resolves when `options.signal` aborts or the client is closed.
- * Rejects if `lead` rejects while this process is still the leader. If `lead` returns early, the next candidate takes
- * over and this process campaigns again.
+ * Campaigns in the named election, and calls `lead` each time this process is elected. Resolves when `options.signal`
+ * aborts or the client is closed. Rejects if `lead` rejects while this process is still the leader. If `lead` returns
+ * while this process is still the leader, the process resigns, so that the next candidate takes over, and then
+ * campaigns again.
  */
 export async function whileLeading(
   etcd: Namespace,

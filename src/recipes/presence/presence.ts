@@ -24,7 +24,7 @@ import { limitOf } from '../time-limit.js';
 export interface PresenceOptions {
   /** How long the key remains visible after the process dies. Default: 10 seconds. */
   readonly ttlSeconds?: number | undefined;
-  /** Cancels the initial registration. It has no effect afterwards. */
+  /** Cancels the initial registration. Once the process is registered, the signal has no effect. */
   readonly signal?: AbortSignal | undefined;
   /** The timeout of the initial registration. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
@@ -38,9 +38,9 @@ export interface PresenceSpec<Value> extends PresenceOptions {
 
 /** The events that a `Presence` emits when its key disappears and is recreated. */
 export interface PresenceEvents {
-  /** The key is no longer visible, for example because its lease expired. The process is trying to register again. */
+  /** The key is no longer visible, for example because its lease expired. The process is trying to recreate the key. */
   lost: [cause: unknown];
-  /** An attempt to register again failed, and will be retried. */
+  /** An attempt to recreate the key failed, and will be retried. */
   failed: [cause: unknown];
   /** The key is visible again. */
   returned: [];
@@ -80,8 +80,8 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /**
-   * Creates the key, and resolves when other clients can see it, however long that takes. Rejects if the cluster
-   * refuses the write.
+   * Creates the key, and resolves when other clients can see it. While the cluster is unreachable, the call keeps
+   * retrying. Rejects if the cluster refuses the write.
    */
   static async begin<Value>(keys: Namespace, terms: PresenceSpec<Value>): Promise<Presence<Value>> {
     const presence = new Presence(keys, terms);
@@ -100,8 +100,8 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /**
-   * Updates the value. While the key is missing, for example after its lease expired, this resolves immediately, and
-   * the value is published when the key is recreated.
+   * Updates the key's value. If the key is currently missing, for example because its lease expired, the call resolves
+   * immediately, and the new value is written when the key is recreated.
    */
   async set(value: Value, limits: Limits = {}): Promise<void> {
     this.#value = value;

@@ -21,7 +21,10 @@ export interface RosterOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** A live view of registered processes. While the cluster is unreachable, it keeps its last contents. */
+/**
+ * A live view of registered processes, such as the instances of a service or the machines of a fleet. The type
+ * parameter `Item` describes one such process. While the cluster is unreachable, the view keeps its last contents.
+ */
 export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> implements Iterable<Item>, Disposable {
   readonly #items = new Map<string, Item>();
   readonly #keys: Namespace;
@@ -78,7 +81,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
     return this.#items.values();
   }
 
-  /** Resolves as soon as `find` returns a value. `find` is called again after every change. */
+  /** Calls `find` now and after every change to the view, and resolves to the first result that is not undefined. */
   async until<Found>(find: () => Found | undefined, limits: Limits | AbortSignal = {}): Promise<Found> {
     const ended = anyOf(this.#over.signal, limits instanceof AbortSignal ? limits : limitOf(this.#keys, limits));
     for (;;) {

@@ -86,8 +86,9 @@ export class Item<Value = Uint8Array> extends LockHandle {
   }
 
   /**
-   * The value: raw bytes, or the decoded value in a JSON queue. It is decoded on first access, so one bad item does not
-   * end a loop. Throws if it is not JSON, or throws `InvalidValueError` if it fails schema validation.
+   * The value: raw bytes, or the decoded value in a JSON queue. In a JSON queue, reading this property throws if the
+   * value is not JSON, and throws `InvalidValueError` if it fails schema validation. The value is decoded only when you
+   * first read it, so one bad item does not end a loop over `items()`.
    */
   get value(): Value {
     this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };
@@ -113,8 +114,8 @@ export class Item<Value = Uint8Array> extends LockHandle {
    *
    *     await item.done(etcd.at('thumbnails/42').put(result));
    *
-   * The last argument may be `{ signal, timeoutMs }`. They end only the wait for the response, and the transaction may
-   * still be applied: call `done` again to learn the outcome.
+   * The last argument may be `{ signal, timeoutMs }`. An abort or a timeout only stops the wait for the response, so
+   * the transaction may still be applied. Call `done` again to learn the outcome.
    */
   async done(...also: Operation<unknown>[] | [...Operation<unknown>[], Limits]): Promise<void> {
     const last = also.at(-1);

@@ -30,15 +30,18 @@ export interface AddOptions extends Limits {
    * Items with a lower priority number come first. Items with equal priority keep their insertion order. Default: 0.
    */
   readonly priority?: number;
-  /** Delays delivery of the item. The delay is measured by the clocks of the producer and the workers. */
+  /**
+   * Delays delivery of the item. The producer computes the due time from its own clock, and each worker compares that
+   * time with its own clock, so clock skew changes the delay.
+   */
   readonly delayMs?: number;
 }
 
 /** Options for `queue`. */
 export interface QueueOptions {
   /**
-   * Workers wait until this condition is met. After that, the queue stays started. Default: the queue starts
-   * immediately.
+   * Keeps workers from taking items until this condition is met. The queue then starts, and stays started even if the
+   * condition no longer holds. Default: the queue starts immediately.
    */
   readonly startsWhen?: StartCondition | undefined;
 }
@@ -68,8 +71,9 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Adds several items in order. They may need more than one transaction, so a call that fails or is aborted may have
-   * added the first items. An error from the cluster says how many were added.
+   * Adds several items in order. A long list is split over several transactions, so if the call fails or is aborted,
+   * the items at the start of the list may already be in the queue. If the failure is an `EtcdError`, its message says
+   * how many items had been added, if any.
    */
   async addAll(values: Iterable<Written>, options: AddOptions = {}): Promise<void> {
     checkAddOptions(options);
@@ -100,15 +104,16 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Takes the first item, waiting if the queue is empty. No other worker receives it while this process is alive:
+   * Takes the first item, waiting if the queue is empty. No other worker receives the item while this process holds it:
    *
    *     await using item = await jobs.take();
    *     await work(item.text(), { signal: item.signal });
    *     await item.done();
    *
    * Unless you call `done`, the item returns to its position when it is disposed or released, or when this process
-   * dies. Each item is therefore processed at least once. To guard against concurrent processing, use `item.signal`,
-   * `item.held` and `item.fencingToken`.
+   * dies. Each item is therefore processed at least once. A worker that is paused or disconnected can also lose the
+   * item, and may still be working on it when another worker takes it. To guard against that, use `item.signal`,
+   * `item.held` and `item.fencingToken`, as you would with a lock.
    */
   async take(options: LockOptions = {}): Promise<Item<Read>> {
     const signal = signalOf(options);
@@ -125,18 +130,19 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Iterates over items as they become available. This takes fewer calls than `take`, because all items share one
-   * lease.
+   * Iterates over items as they become available. This sends fewer requests than calling `take` repeatedly, because all
+   * items share one lease.
    *
    *     for await (const item of jobs.items({ signal })) {
    *       await work(item.text());
    *       await item.done();
    *     }
    *
-   * If you exit the loop, normally or by an error, an unfinished item is returned to the queue immediately. If you
-   * request the next item instead, the unfinished one is delayed by one second, and by longer after each further
-   * attempt, up to a minute. Call `release` to choose a different delay. After `timeoutMs`, the loop throws, as it does
-   * when `signal` aborts.
+   * An item on which you do not call `done` returns to the queue. If you exit the loop, normally or by an error, the
+   * item is available again immediately. If you continue with the next iteration, the item is delivered again after a
+   * delay. That delay is one second after the item's first attempt, and doubles with each further attempt, up to a
+   * minute. Call `release` to choose a different delay. After `timeoutMs`, the loop throws, as it does when `signal`
+   * aborts.
    */
   items(options: LockOptions = {}): AsyncGenerator<Item<Read>, void, undefined> {
     const left = new AbortController();

@@ -7,8 +7,9 @@ type Deprecated = 'told';
 
 /**
  * - `'manual'`: the queue starts when a client calls `start()`.
- * - `{ size }`: it starts when this many items are ready.
- * - `{ item }`: it starts when an item with this text is ready. In a JSON queue, the text is the item's JSON.
+ * - `{ size }`: it starts when this many items are ready to be taken.
+ * - `{ item }`: it starts when an item whose value is this text is ready to be taken. In a JSON queue, the text is the
+ *   item's JSON.
  */
 export type StartCondition = 'manual' | { readonly size: number } | { readonly item: string } | Deprecated;
 

@@ -21,14 +21,14 @@ export type ScheduleSpec = string | { readonly everySeconds: number };
 export interface ScheduleOptions {
   /**
    * How to handle runs that were missed while no process was running:
-   * - `run` (default): run once, however many were missed. A run whose process dies counts as missed, so the job may
-   *   run twice.
-   * - `skip`: wait for the next scheduled time. The job never runs twice.
+   * - `run` (default): run the job once to catch up, however many runs were missed. A run whose process dies counts as
+   *   missed, so the job may run twice for one scheduled time.
+   * - `skip`: wait for the next scheduled time. The job never runs twice for one scheduled time.
    */
   readonly missed?: 'run' | 'skip' | undefined;
   /** The time zone of a cron expression, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string | undefined;
-  /** How long a failover takes after the active process dies. Default: 10 seconds. */
+  /** How long it takes another process to take over when the one that runs the job dies. Default: 10 seconds. */
   readonly ttlSeconds?: number | undefined;
 }
 
@@ -36,15 +36,15 @@ export interface ScheduleOptions {
 export interface ScheduledRun {
   /** The scheduled time of this run. */
   readonly due: Date;
-  /** Aborts when another process may have taken over. */
+  /** Aborts when another process may have taken over the job. */
   readonly signal: AbortSignal;
 }
 
 /** The events that a `Schedule` emits. */
 export interface ScheduleEvents {
   /**
-   * The job threw, or the cluster rejected a request. The schedule continues after a job error. Without a listener, the
-   * error ends the process.
+   * The job threw, or the cluster rejected a request. If the job threw, later runs still take place. As with any
+   * `error` event, the process ends if there is no listener.
    */
   error: [cause: unknown];
 }
@@ -52,7 +52,7 @@ export interface ScheduleEvents {
 /** The longest wait between clock checks, because the machine may sleep or its clock may be adjusted. */
 const waitMsMax = 60_000;
 
-/** This process's part in running a scheduled job, as returned by `schedule`. */
+/** A handle for a scheduled job in this process, as returned by `schedule`. */
 export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDisposable {
   readonly #keys: Namespace;
   readonly #next: (afterMs: number) => number;
@@ -153,7 +153,8 @@ async function waitUntil(timeMs: number, signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Runs a job on a schedule, in one of the processes that use the same name.
+ * Runs a job on a schedule. If several processes call `schedule` with the same name, they elect one of them to run the
+ * job, and another takes over if that one dies.
  *
  *     await using nightly = schedule(etcd, 'reports', '0 3 * * *', ({ signal }) => makeReports(signal));
  */

@@ -2,7 +2,8 @@
 import type { Instance } from './instance.js';
 
 /**
- * A load-balancing policy. Returns one of the instances, or undefined if none should be used. The list may be empty.
+ * A load-balancing policy: a function that receives a list of instances, which may be empty. It returns one of them, or
+ * undefined if none should be used.
  */
 export type Balance<Metadata = unknown> = <One extends Instance<Metadata>>(
   instances: readonly One[],

@@ -9,7 +9,7 @@ import type { Namespace } from '../../client/index.js';
 import type { Instances } from './instances.js';
 import { service } from './service.js';
 
-/** The subset of `@grpc/grpc-js` that `resolveGrpc` needs. Requires version 1.10 or later. */
+/** The subset of `@grpc/grpc-js` that `resolveGrpc` needs. That package must be version 1.10 or later. */
 export interface GrpcModule {
   readonly Metadata: new () => object;
   readonly experimental: { registerResolver(scheme: string, resolver: GrpcResolverClass): void };
@@ -55,8 +55,8 @@ const roundRobin = { loadBalancingConfig: [{ round_robin: {} }], methodConfig: [
 
 /**
  * Lets `@grpc/grpc-js` find a service by its name, through a target such as `etcd:///payments`. Calls are balanced
- * round-robin, unless the channel sets its own `grpc.service_config`. A gRPC channel follows the instances of its
- * service until the channel is closed.
+ * round-robin, unless the channel sets its own `grpc.service_config`. The channel's list of instances is kept up to
+ * date until the channel is closed.
  */
 export function resolveGrpc(grpc: GrpcModule, etcd: Namespace): void {
   class EtcdResolver implements GrpcResolver {

@@ -23,8 +23,8 @@ export interface UseOptions {
   /** The timeout for finding an instance. It does not apply to the callback. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Whether to retry on another instance after this failure. Return true only if the attempt had no effect, for example
-   * because it could not connect. Default: never.
+   * Called with the error when the callback fails, to decide whether to retry on another instance. Return true only if
+   * the attempt had no effect, for example because it could not connect. Default: no retries.
    */
   readonly retryIf?: ((cause: unknown) => boolean) | undefined;
   /** @deprecated Use `retryIf`. */

@@ -25,8 +25,9 @@ export class Service<Metadata = unknown> {
   }
 
   /**
-   * Registers an instance until `leave` is called or this process exits. It waits for the cluster if necessary, and
-   * registers again automatically if the registration is lost, for example in a network partition.
+   * Registers an instance, which stays registered until you call `leave` on the result or this process exits. If the
+   * cluster is unreachable, the call waits for it. If the registration is lost later, for example in a network
+   * partition, it is restored automatically.
    */
   register(address: string, options: RegisterOptions<Metadata> = {}): Promise<Registration<Metadata>> {
     if (checkedName(address, 'an address') === '')
@@ -51,7 +52,8 @@ export class Service<Metadata = unknown> {
  *     using instances = payments.instances();
  *     await instances.use(({ address }) => fetch(`http://${address}/`));
  *
- * As in the Go client, instances of `payments/admin` are also instances of `payments`.
+ * Service names nest at slashes, as in etcd's Go client: instances of `payments/admin` are also instances of
+ * `payments`.
  */
 export function service<Metadata = unknown>(etcd: Namespace, name: string): Service<Metadata> {
   return new Service(etcd, checkedName(name, 'the name of a service'));

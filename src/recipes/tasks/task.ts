@@ -6,8 +6,8 @@ import { endTasks } from './end-tasks.js';
 import { failure, type Outcome, taskRefs } from './task-keys.js';
 
 /**
- * A task has no result, because its handler threw, it was cancelled, or `maxAttempts` workers died or were disconnected
- * while running it.
+ * The error for a task that has no result. Either its handler threw, or the task was cancelled, or too many workers
+ * (`WorkOptions.maxAttempts`) died or were disconnected while running it.
  */
 export class TaskFailedError extends Error {
   override readonly name = 'TaskFailed';
@@ -40,7 +40,10 @@ export class Task<Result, Progress> {
     this.#resultLease = resultLease;
   }
 
-  /** Resolves to the handler's return value. Rejects with `TaskFailedError` if the handler threw. */
+  /**
+   * Waits until a worker has run the task, and resolves to the return value of the worker's handler function. Rejects
+   * with `TaskFailedError` if the handler threw.
+   */
   async result({ onProgress, ...limits }: ResultOptions<Progress> = {}): Promise<Result> {
     const signal = signalOf(limits);
     const reports = this.#keys.namespace(`reports/${this.id}/`);

@@ -21,7 +21,7 @@ export interface TasksOptions {
 
 /** Options for `Tasks.submit`. */
 export interface SubmitOptions extends Limits {
-  /** Submitting the same ID twice creates only one task. Default: a unique ID. */
+  /** The ID of the task. Submitting the same ID twice creates only one task. Default: a unique ID. */
   readonly id?: string | undefined;
 }
 
@@ -31,7 +31,7 @@ export interface WorkOptions extends PresenceOptions {
   readonly concurrency?: number | undefined;
   /** @deprecated Use `concurrency`. */
   readonly slots?: number | undefined;
-  /** The worker name that operators see. Default: the host name. */
+  /** A name by which operators can recognize this worker. A random suffix is appended to it. Default: the host name. */
   readonly name?: string | undefined;
   /**
    * A task fails once this many workers have died or been disconnected while running it, because the task may be what
@@ -54,7 +54,7 @@ export class Tasks<Input, Result, Progress> {
     this.#resultLease = new RotatingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
   }
 
-  /** Submits a task, and resolves when it is stored. It then runs even if this process exits. */
+  /** Submits a task, and resolves when it is stored. From then on, the task will run even if this process exits. */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Task<Result, Progress>> {
     const id = options.id === undefined ? newId() : checkedName(options.id, 'the id of a task');
     const signal = signalOf(options);

@@ -70,7 +70,7 @@ export const backup = {
     'backup-s3-credentials-file',
     '',
     text,
-    "File in the format of ~/.aws/credentials, which may be replaced at any time. Default: AWS's variables, files and roles.",
+    "File in the format of ~/.aws/credentials, which may be replaced while the member runs. By default, credentials come from AWS's environment variables, configuration files or IAM roles.",
   ),
   backupS3Sse: option(
     'backup-s3-sse',

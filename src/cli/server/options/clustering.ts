@@ -137,7 +137,7 @@ export const clustering = {
     'discovery-fallback',
     'exit',
     oneOf(['exit', 'proxy']),
-    'What to do if the discovered cluster is already full: "exit", or "proxy" (the default with --discovery).',
+    'What to do if the discovered cluster already has all its members: "exit", or "proxy" to run as an HTTP proxy. With --discovery, the default is "proxy".',
     inFlagsOnly,
   ),
   discoverySrv: option('discovery-srv', '', text, 'Domain whose SRV records name the initial members.'),
@@ -164,7 +164,7 @@ export const clustering = {
     'auto-compaction-mode',
     'periodic',
     text,
-    'Unit of the retention: "periodic" (time) or "revision".',
+    'Unit of --auto-compaction-retention: "periodic" (time) or "revision".',
   ),
   v2Deprecation: option(
     'v2-deprecation',

@@ -23,7 +23,7 @@ export const member = {
     'snapshot-catchup-entries',
     memberDefaults.catchUpEntries,
     uint64,
-    'Entries to keep after a snapshot, so that a slow follower can catch up without one.',
+    'Raft log entries to keep after a snapshot, so that a slow follower can catch up without being sent a snapshot.',
   ),
   snapshotsMax: option(
     'max-snapshots',
@@ -31,7 +31,7 @@ export const member = {
     uint,
     'Maximum number of snapshot files to keep; 0 keeps all. Deprecated since 3.6.',
   ),
-  walsMax: option('max-wals', 5, uint, 'Maximum number of log files to keep; 0 keeps all.'),
+  walsMax: option('max-wals', 5, uint, 'Maximum number of WAL files to keep; 0 keeps all.'),
   heartbeatMs: option(
     'heartbeat-interval',
     memberDefaults.heartbeatMs,
@@ -67,7 +67,7 @@ export const member = {
     'quota-backend-bytes',
     0,
     int64,
-    'Database size at which writes are refused. 0 means 2 GiB, a negative number means no limit. A cluster that is created without this flag has no limit.',
+    'Database size at which writes are refused. An explicit 0 means 2 GiB, and a negative number means no limit. A cluster that Quorate creates without this flag has no limit.',
   ),
   snapshotSendRateMegabytes: option(
     'snapshot-send-rate-megabytes',
@@ -79,13 +79,13 @@ export const member = {
     'memory-limit-bytes',
     0,
     int64,
-    'Memory limit used to size buffers and cap the data. 0 uses the limit of the cgroup or machine, and a negative number lets the data grow without a limit.',
+    'Memory limit from which the member derives its buffer sizes and how many keys it can hold. 0 uses the limit of the cgroup or machine, and a negative number lets the data grow without a limit.',
   ),
   reserveBytes: option(
     'disk-reserve-bytes',
     0,
     int64,
-    'Disk space reserved so that data can still be deleted on a full disk. 0 scales it with the data, and a negative number disables it.',
+    'Disk space reserved so that data can still be deleted on a full disk. With 0, the reserve grows with the size of the data. A negative number disables the reserve.',
   ),
   backendBboltFreelistType: option(
     'backend-bbolt-freelist-type',
@@ -97,7 +97,7 @@ export const member = {
     'backend-batch-interval',
     0,
     duration,
-    'Interval between commits to the value store. 0 means 100ms. Slow commits extend it to about 1s.',
+    'Interval between commits to the value store. 0 means 100ms. If commits are slow, the interval grows to about 1s at most.',
   ),
   commitEntries: option(
     'backend-batch-limit',

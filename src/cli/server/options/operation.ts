@@ -39,7 +39,7 @@ export const logging = {
     'log-rotation-config-json',
     '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}',
     text,
-    'Rotation settings: maximum size in MB, age in days, number of old files, local time, compression.',
+    'Log rotation settings: the maximum file size in MB, how many days and how many old files to keep, whether their names use local time, and whether to compress them.',
   ),
   auditLogPath: option(
     'audit-log-path',
@@ -164,7 +164,7 @@ export const recovery = {
     'skip-entries',
     none,
     entryMarks,
-    'Committed entries to skip because they crash every member, as INDEX:CHECKSUM from the crash log. Use the same value on all members.',
+    'Committed entries to skip because applying them crashes every member. Give each as INDEX:CHECKSUM, which the member logs when it crashes. Use the same value on all members.',
   ),
 };
 

@@ -16,7 +16,7 @@ export const proxy = {
     'proxy',
     'off',
     mode,
-    'Forward HTTP requests to the initial cluster instead of joining it: "on", "readonly" (only GET) or "off".',
+    'Run as a proxy that forwards HTTP requests to the members in --initial-cluster, instead of as a member: "on", "readonly" (only GET) or "off".',
   ),
   proxyFailureWaitMs: option(
     'proxy-failure-wait',

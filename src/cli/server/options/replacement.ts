@@ -10,7 +10,7 @@ export const replacement = {
     'replace-lost-member',
     false,
     boolean,
-    'If this member has no data but its cluster is running, remove the old member, join as a learner, and become a voter.',
+    'If this member has no data but its cluster is running, remove its old ID from the cluster, join again as a learner, and become a voter.',
   ),
   requireData: option(
     'require-data',
@@ -24,13 +24,18 @@ export const replacement = {
     boolean,
     'If this member starts with the data of a removed member, quarantine that data and join again. Needs --replace-lost-member.',
   ),
-  replaceUser: option('replace-user', 'root', text, 'User with the root role that performs the replacement.'),
+  replaceUser: option(
+    'replace-user',
+    'root',
+    text,
+    'User that the member logs in as for --replace-lost-member. It needs the root role.',
+  ),
   replacePasswordFile: option('replace-password-file', '', text, 'File with the password for --replace-user.'),
   replaceCertFile: option(
     'replace-cert-file',
     '',
     text,
-    'Client certificate for the replacement. By default --client-cert-file, or else --cert-file.',
+    'Client certificate that the member presents for --replace-lost-member. By default --client-cert-file, or else --cert-file.',
   ),
   replaceKeyFile: option('replace-key-file', '', text, 'Private key for --replace-cert-file.'),
   replaceTrustedCaFile: option(

@@ -127,7 +127,7 @@ export const security = {
     'host-whitelist',
     ['*'],
     hostNames,
-    'Host names that HTTP clients without TLS may use. * allows all.',
+    'Host names that HTTP clients without TLS may send in the Host header. * allows all.',
   ),
 };
 

@@ -13,7 +13,7 @@ import { leaderFirst } from './measure.js';
 
 /** @import { Command } from '../../tests/harness/programs.js' */
 /** @import { Scope } from '../../tests/harness/scope.js' */
-/** @import { Running, System } from './measure.js' */
+/** @import { Learner, Running, System } from './measure.js' */
 /** @import { Scenario } from './scenarios.js' */
 
 export const login = 'bench:secret';
@@ -94,7 +94,7 @@ async function start(scope, { members, cloud, secured, load }, command) {
   return { endpoints, processes, flags: [`--ca=${ca}`, `--user=${login}`], backlogBytes };
 }
 
-/** @type {(scope: Scope, command: Command, endpoint: string, cluster: readonly string[]) => Promise<string>} */
+/** @type {(scope: Scope, command: Command, endpoint: string, cluster: readonly string[]) => Promise<Learner>} */
 async function addLearner(scope, command, endpoint, cluster) {
   const [url, peerUrl] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
   await outputOf(
@@ -113,7 +113,7 @@ async function addLearner(scope, command, endpoint, cluster) {
     ...commonFlags,
   ]);
   defer(scope, () => child.stop('SIGKILL'));
-  return url;
+  return { url, learner: child };
 }
 
 /**

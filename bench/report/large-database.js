@@ -21,14 +21,24 @@ export async function afterFilling({ endpoints, processes, first }) {
     outputOf(commandOf('etcdctl', `--endpoints=${endpoints}`, '--command-timeout=10m', ...words), patience);
   const revision = numberIn(await ctl('get', 'none', '-w=json'), /"revision":(\d+)/);
 
-  const url = await first.addLearner();
+  const { url, learner } = await first.addLearner();
   const beganMs = performance.now();
   const read = { method: 'POST', body: JSON.stringify({ key: btoa('none'), serializable: true, revision }) };
-  await waitFor(
-    'the new member',
-    async () => (await fetch(`${url}/v3/kv/range`, read).catch(() => undefined))?.ok,
-    patience.timeoutMs,
+  const hasJoined = async () => {
+    if (!learner.isRunning) throw new Error(`the new member has stopped: ${learner.tail}`);
+    return (await fetch(`${url}/v3/kv/range`, read).catch(() => undefined))?.ok;
+  };
+  // Without further writes, a new member of etcd 3.7.5 may never become ready after it has received its snapshot.
+  const put = { method: 'POST', body: JSON.stringify({ key: btoa('beside') }) };
+  const writing = setInterval(
+    () =>
+      fetch(`http://${endpoints[0]}/v3/kv/put`, put).then(
+        (answer) => answer.text(),
+        () => {},
+      ),
+    100,
   );
+  await waitFor('the new member', hasJoined, patience.timeoutMs).finally(() => clearInterval(writing));
   const joinSeconds = (performance.now() - beganMs) / 1000;
 
   const settledMiB = async () => {

@@ -30,7 +30,9 @@ import { measureStart } from './starts.js';
  * @property {TestProcess[]} processes
  * @property {string[]} flags For the generator.
  * @property {() => Promise<number>} [backlogBytes] The background work that is left, on the member that has most.
- * @property {{ dataDir: string, addLearner: () => Promise<string> }} [first] `addLearner` returns a client URL.
+ * @property {{ dataDir: string, addLearner: () => Promise<Learner> }} [first]
+ *
+ * @typedef {{ url: string, learner: TestProcess }} Learner
  *
  * @typedef {{ seconds: number, warmup: number }} Timing
  *

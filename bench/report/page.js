@@ -78,7 +78,7 @@ function sectionsOf(run) {
     method: [
       `The machine has ${run.hardware}, which servers and clients share.`,
       `It ran etcd ${etcd}, ZooKeeper ${zookeeper}, Consul ${consul}, and Quorate on Node ${node}.`,
-      `Each figure is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`}, each on new servers.`,
+      `Each figure is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`}, on new servers.`,
       `Unless its name or the list below says otherwise, a row is measured for ${seconds} s after a warm-up of ${warmup} s.`,
     ].join(' '),
     three: cluster(3),

@@ -78,7 +78,8 @@ export const scenarios = [
     title: 'put 3 KB, 50 clients',
     load: put3k,
     ...headline,
-    warmupSecondsMin: 60,
+    // Members first compare their hashes after a minute, and with this much data only hourly from then on.
+    warmupSecondsMin: 80,
     rivals: true,
   },
   { id: '3-put-3k-busy', members: 3, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },

@@ -4,7 +4,7 @@ import type { Details } from './finding.js';
 
 const memberDiffers = 'Data on {name} differs from the rest of the cluster.';
 const fasterDisk = {
-  text: 'Check what else is using the disk, or move the data to a faster one:',
+  text: 'Move the data to a faster disk, or check what else is using this one:',
   command: 'iostat -x 1',
 } as const;
 const retrying = { text: 'Retry with a longer timeout:', command: 'quoratectl doctor --command-timeout=5m' } as const;

@@ -837,8 +837,8 @@ export const chinese = {
   'It is receiving a snapshot.': '它正在接收快照。',
   '{name} took {n} ms to respond.': '{name} 用了 {n} ms 才响应。',
   'A WAL sync takes {n} ms.': '一次 WAL 同步需要 {n} ms。',
-  'Check what else is using the disk, or move the data to a faster one:':
-    '检查还有什么在使用磁盘，或把数据移到更快的磁盘：',
+  'Move the data to a faster disk, or check what else is using this one:':
+    '把数据移到更快的磁盘，或检查还有什么在使用这块磁盘：',
   '{n} writes are pending on {name}, and none is reaching its disk.': '{name} 上有 {n} 个写入在等待，都没有落盘。',
   '1 write is pending on {name}, and none is reaching its disk.': '{name} 上有 1 个写入在等待，没有落盘。',
   'If the disk is idle, check that this member and the leader can reach each other at their peer URLs.':

@@ -9,21 +9,21 @@ export interface RosterEvents<Item> {
   join: [item: Item];
   change: [item: Item];
   leave: [item: Item];
-  /** The view failed, for example because the user lost read permission. */
+  /** The roster failed, for example because the user lost read permission. */
   error: [cause: unknown];
 }
 
 /** Options for a `Roster`, a live view of registered processes. */
 export interface RosterOptions {
-  /** Closes the view. */
+  /** Closes the roster. */
   readonly signal?: AbortSignal | undefined;
-  /** If the view is not ready within this time, it is closed and `ready` rejects. Default: no timeout. */
+  /** If the roster is not ready within this time, it is closed and `ready` rejects. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
 /**
  * A live view of registered processes, such as the instances of a service or the machines of a fleet. The type
- * parameter `Item` describes one such process. While the cluster is unreachable, the view keeps its last contents.
+ * parameter `Item` describes one such process. While the cluster is unreachable, the roster keeps its last contents.
  */
 export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> implements Iterable<Item>, Disposable {
   readonly #items = new Map<string, Item>();
@@ -81,7 +81,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
     return this.#items.values();
   }
 
-  /** Calls `find` now and after every change to the view, and resolves to the first result that is not undefined. */
+  /** Calls `find` now and after every change to the roster, and resolves to the first result that is not undefined. */
   async until<Found>(find: () => Found | undefined, limits: Limits | AbortSignal = {}): Promise<Found> {
     const ended = anyOf(this.#over.signal, limits instanceof AbortSignal ? limits : limitOf(this.#keys, limits));
     for (;;) {
@@ -92,7 +92,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
     }
   }
 
-  /** Stops updating. The view keeps its contents. */
+  /** Stops updating. The roster keeps its contents. */
   close(): void {
     this.#over.abort(closed());
     this.#mirror.close();

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { outputOf, TestProcess } from '../../tests/harness/processes.js';
 import { commandOf } from '../../tests/harness/programs.js';
 import { defer } from '../../tests/harness/scope.js';
+import { waitFor } from '../../tests/harness/wait.js';
 import { generate } from '../load.js';
 import { runApiServerBenchmark } from './apiserver.js';
 import { afterFilling } from './large-database.js';
@@ -140,8 +141,7 @@ async function inSteadyState(system, running, load, { seconds, warmup }) {
     if (spent < unsteadySecondsMax) continue;
 
     const [beganMs, cpuBefore] = [performance.now(), cpuMicrosOf(processes)];
-    do await sleep(200);
-    while (!(await isSteady()));
+    await waitFor('the backlog to shrink', () => sleep(200).then(isSteady));
     const catchUpSeconds = (performance.now() - beganMs) / 1000;
     const operations = (figures.rate ?? 0) * seconds;
     const cpuMicros = (figures.cpuMicros ?? 0) + (cpuMicrosOf(processes) - cpuBefore) / operations;

@@ -114,6 +114,10 @@ test('the command line is parsed as by etcdutl', async () => {
   match((await run('version')).out, /^quorateutl version: 3\.7\.5\nAPI version: 3\.7\n$/);
 });
 
+test('a new command leaves the abbreviations of the others as they were', async () => {
+  match((await run('r', '--help')).out, /quorateutl rollback/);
+});
+
 test('a snapshot file is described', async () => {
   const { path } = snapshotFile('status.db');
   const { out } = await run('snapshot', 'status', path, '-wjson');

@@ -14,6 +14,7 @@ import { dataDirFlag, withDataDir } from './stopped-directory.js';
 export const revertCommand: Command = {
   use: 'revert --data-dir {data dir} --etcd-version {version}',
   short: "Converts a stopped member's data directory for Go etcd in place, unless it is etcd's already",
+  isOwn: true,
   flags: [dataDirFlag, text('etcd-version', 'The version of etcd that will run on it, such as 3.5')],
   run: withRequirements({ flags: ['data-dir', 'etcd-version'], args: 0 }, async (_args, flags, output) => {
     const given = flags.get('etcd-version') ?? '';

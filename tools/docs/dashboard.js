@@ -121,7 +121,7 @@ const rows = [
         [
           [each('etcd_mvcc_db_total_size_in_bytes'), '{{instance}}'],
           [each('etcd_mvcc_db_total_size_in_use_in_bytes'), '{{instance}} in use'],
-          [`min(${each('etcd_server_quota_backend_bytes')})`, 'quota'],
+          [`min(${each('etcd_server_quota_backend_bytes')})`, 'quota, or the estimated limit'],
         ],
       ],
       ['Keys', 'short', [[each('etcd_debugging_mvcc_keys_total'), '{{instance}}']]],

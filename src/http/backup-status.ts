@@ -31,7 +31,7 @@ export const backupRows: Rows<BackupCounters> = [
     'quorate_backup_last_verified_timestamp_seconds',
     'gauge',
     'lastVerifiedSeconds',
-    'Unix time at which the backup was last restored and found equal to the cluster. 0 for never.',
+    'Unix time at which a test restore of the backup last matched the data of the cluster. 0 for never.',
   ],
   [
     'quorate_backup_verify_interval_seconds',

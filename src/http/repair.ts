@@ -34,7 +34,7 @@ export function repairFamilies(progress: RepairFigures | undefined, server?: Ser
     },
     {
       name: 'quorate_repair_phase',
-      help: '1 for the phase that the current repair is in, otherwise 0.',
+      help: '1 if a repair is in the phase that the label names, otherwise 0.',
       type: 'gauge',
       samples: () => phases.map((phase) => [{ phase }, Number(status?.phase === phase)]),
     },

@@ -43,7 +43,7 @@ export function peeringFamilies(
     },
     {
       name: peerMetrics.rejectedCertificate,
-      help: '1 if the last connection to a peer failed because a certificate was rejected. The label certificate says whose: peer or own.',
+      help: '1 if the last connection to a peer failed because a certificate was rejected. The certificate label is peer if the certificate belongs to that peer, and own if it belongs to this member.',
       type: 'gauge',
       *samples() {
         for (const [peer, { rejectedCertificate: certificate }] of peers)

@@ -121,7 +121,7 @@ const mvccRows: Rows<MvccCounters> = [
     'quorate_hash_last_match_timestamp_seconds',
     'gauge',
     'lastHashMatchSeconds',
-    'When a majority last had the same hash as this member; 0 for never.',
+    'Unix time at which a hash comparison last found that a majority has the same data as this member; 0 for never.',
   ],
 ];
 

@@ -2,9 +2,9 @@ import { anyOf } from '../base/any-of.js';
 import { isClientClosed } from './errors.js';
 
 /**
- * Wraps an async generator so that it can be closed at any time, whereas a plain generator cannot be closed while it
- * awaits something. To interrupt such a wait, the wrapper aborts the controller that you pass, so the generator must
- * reject when that controller's signal aborts.
+ * Wraps an async generator so that it can be closed at any time. A plain generator cannot be closed while it awaits a
+ * promise. To interrupt that wait, the wrapper aborts the `AbortController` that you pass to its constructor. Write the
+ * generator so that it throws when that controller's signal aborts.
  *
  *     const left = new AbortController();
  *     return new AbortableIterator(left, generate(left.signal));

@@ -6,8 +6,8 @@ import { listenForAbort } from './listen-for-abort.js';
  * aborts first, in which case it rejects immediately with the signal's reason. `work` keeps running, and if it
  * succeeds, `undo` is called with its result.
  *
- * Cancelling a write and undoing it right away would be unsafe, because the cluster may still apply the cancelled
- * write, even after the one that was meant to undo it. That is why `undo` runs only after the response has arrived.
+ * `undo` runs only after the response to the write has arrived. It would be unsafe to cancel the write and undo it
+ * right away: the cluster may still apply a cancelled write, and could do so after it has applied the undo.
  */
 export function abortable<Result>(
   work: Promise<Result>,

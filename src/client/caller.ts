@@ -40,7 +40,8 @@ export interface Caller {
   /**
    * Opens a stream to one member. The stream ends with its connection and is not reopened, because only the caller
    * knows where to resume. After an `unavailable` error, a new stream may succeed, on another member if necessary. A
-   * stream whose token expires also ends with `unavailable`, and the next stream gets a new token.
+   * stream also ends with `unavailable` when its auth token expires, and the client then uses a new token for the next
+   * stream.
    */
   open<Request, Response>(
     method: Method<Request, Response>,

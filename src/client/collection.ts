@@ -164,10 +164,10 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Yields the current contents of a range, followed by its changes. The first value is a `reset` marker. Next come a
-   * put for each existing pair, a `current` marker that ends those puts, and then the changes as they happen. The
-   * sequence starts over with `reset` if changes were compacted before they were read, or if the cluster was restored
-   * from a backup. If you only want the range in a map, use `mirror` instead.
+   * Yields the current contents of a range, followed by its changes. It first yields a `reset` marker, then a put for
+   * each existing pair, and then a `current` marker to show that the contents are complete. After that, it yields the
+   * changes as they happen. The sequence starts over with `reset` if changes were compacted before they were read, or
+   * if the cluster was restored from a backup. If you only want the range in a map, use `mirror` instead.
    *
    * `timeoutMs` applies only until the first `current` marker.
    */

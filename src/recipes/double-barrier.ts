@@ -46,7 +46,7 @@ export class BarrierEntry extends LockHandle {
 
   /**
    * Leaves the barrier, and resolves when all the other participants have left too. Rejects with `HistoryResetError` if
-   * the cluster was restored after they entered.
+   * the cluster has been restored from a backup since the participants entered.
    */
   async leave(limits: Limits = {}): Promise<void> {
     const restored = this.#restore.signal;

@@ -34,7 +34,8 @@ export interface GoQueue {
 const choiceMax = 32;
 
 /**
- * Returns a queue that is compatible with Go's `recipe.NewQueue`. Items are ordered by the clocks of their producers.
+ * Returns a queue that is compatible with Go's `recipe.NewQueue`. Items are ordered by the time at which they were
+ * added, as read from each producer's own clock.
  *
  *     await goQueue(etcd, 'jobs').add('42.png');
  */

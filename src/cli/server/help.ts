@@ -96,15 +96,15 @@ function oldOptionsSection(): string {
   ]);
   return `## Options of etcd 3.4 to 3.6
 
-A command line, environment or file that was written for an older etcd works unchanged. One warning, \`accepted options of an older etcd\`, lists the old options that are in use and what replaces each.
-Each old flag can still be set by its environment variable or its key in the configuration file, and keeps its type and unit. If an old and a new name set different values, the member does not start.
+A command line, environment or file that was written for an older etcd works unchanged. At startup, the member logs one warning, \`accepted options of an older etcd\`, which lists the old options in use and what replaces each.
+Each old flag can still be set by its environment variable or its key in the configuration file, and keeps its type and unit. If you set an option under both its old and its new name, and the values differ, the member does not start.
 
 ${markdownTable(['old option', 'meaning'], [...oldOptions.map(oldRow), ...values])}
 
 Two old options are refused, because ignoring them would be unsafe:
 
 - \`--experimental-enable-v2v3\` together with \`--enable-v2\`. Clients of the v2 API would see an empty store instead of their keys.
-- \`--experimental-memory-mlock\`, like \`--memory-mlock\`. Keys and values could be written to swap.
+- \`--experimental-memory-mlock\`, which is refused under its new name \`--memory-mlock\` too. Node cannot lock memory, so keys and values could be written to swap.
 
 Options that are not set have the defaults on this page. Some defaults were different in older versions of etcd:
 
@@ -134,7 +134,7 @@ Written by \`node tools/docs/flags.js\` from the table in \`src/cli/server/optio
 Each flag can also be set by its \`ETCD_*\` variable; setting both is an error. With \`--config-file\`, other flags and variables are ignored.
 Durations use Go's syntax: \`1m30s\`, \`100ms\`. The configuration file also accepts an integer number of nanoseconds, which is the only form that etcd accepts there.
 \`--check-config\` validates and exits: it reports any errors, or prints the effective configuration and the source of each option.
-A member with invalid options reports all problems at once. The error that etcd would report comes first, and the others follow on further lines or in the log field \`other-errors\`.
+A member with invalid options reports all problems at once. It begins with the one error that etcd would report for the same options. The other errors follow on further lines, or in the log field \`other-errors\`.
 The [options of etcd 3.4 to 3.6](#options-of-etcd-34-to-36) are accepted too.
 
 ${tables.join('\n')}

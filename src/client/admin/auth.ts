@@ -36,7 +36,10 @@ export class Auth {
     this.#caller = caller;
   }
 
-  /** Enables authentication: every call then requires a user. The user `root` must exist and have the `root` role. */
+  /**
+   * Enables authentication: from then on, clients must log in as a user. The user `root` must exist and have the `root`
+   * role.
+   */
   async enable(options?: CallOptions): Promise<void> {
     await this.#caller.call(authService.authEnable, {}, options);
   }

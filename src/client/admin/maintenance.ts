@@ -81,7 +81,10 @@ export class Maintenance {
     for await (const { blob } of responsesTo(this.#caller, maintenanceService.snapshot, {}, options)) yield blob;
   }
 
-  /** Returns unused space to the file system. An etcd member serves no requests while it defragments. */
+  /**
+   * Returns unused space to the file system. A Quorate member keeps serving reads while it defragments, but a member
+   * that runs etcd serves no requests during that time.
+   */
   async defragment(options?: CallOptions): Promise<void> {
     await this.#caller.call(maintenanceService.defragment, {}, options);
   }

@@ -14,7 +14,7 @@ export type ConnectionState = 'idle' | 'connecting' | 'connected' | 'reconnectin
 
 /** The events of a client. Listeners are optional for all of them. */
 export interface ClientEvents {
-  /** `state` changed. */
+  /** The connection state of the client, `etcd.state`, has changed. */
   state: [state: ConnectionState];
   /** A connection to a member was established. */
   connect: [event: { readonly endpoint: string }];
@@ -24,7 +24,10 @@ export interface ClientEvents {
   connectError: [event: { readonly endpoint: string; readonly reason: string }];
   /** A call or a stream failed, and will be retried. */
   retry: [event: { readonly error: EtcdError; readonly delayMs: number }];
-  /** The client has a new token. `user` is undefined if the `auth` callback returned the token. */
+  /**
+   * The client has a new auth token. `user` is undefined if the client did not log in itself, but got the token from
+   * the function that you passed as the option `auth`.
+   */
   login: [event: { readonly user: string | undefined }];
   /** A login failed. */
   loginError: [error: EtcdError];

@@ -55,14 +55,14 @@ export interface ChannelOptions {
   /** How long a call waits for a connection when no endpoint is reachable. Default: 5 seconds. */
   readonly dialTimeoutMs?: number | undefined;
   /**
-   * The timeout of a call, including retries. Default: 10 seconds, which leaves time for the 7 seconds that a member
-   * takes to report a lost quorum. The timeout does not apply to streams or to long-running methods such as
-   * `Defragment`.
+   * The timeout of a call, including retries. Default: 10 seconds. A member that has lost its quorum takes 7 seconds to
+   * fail a request, so the default is long enough for you to receive the member's error. The timeout does not apply to
+   * streams or to long-running methods such as `Defragment`.
    */
   readonly requestTimeoutMs?: number | undefined;
   /**
-   * The minimum interval between pings while calls are open. The default and lowest value is 10 seconds, because
-   * servers disconnect clients that ping more often.
+   * The minimum interval between the pings with which the client checks a silent connection while calls are open.
+   * Default: 10 seconds. Lower values are raised to 10 seconds, because servers disconnect clients that ping too often.
    */
   readonly keepaliveTimeMs?: number | undefined;
   /** How long to wait for the response to a ping. Default: 5 seconds. */

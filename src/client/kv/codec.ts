@@ -50,8 +50,8 @@ function issueText({ message, path = [] }: SchemaIssue): string {
 }
 
 /**
- * A codec for JSON values. A write validates the value against the schema, and stores the value as given. A read
- * returns the schema's output, which may be a transformed value.
+ * A codec for JSON values. Both writes and reads validate the value against the schema. If the schema also transforms
+ * values, a write stores the original value, and a read returns the transformed one.
  */
 export function jsonCodec<Written, Read>(schema?: StandardSchema<Written, Read>): Codec<Written, Read> {
   return {

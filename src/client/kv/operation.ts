@@ -125,7 +125,10 @@ export class KeyRef<Written, Read> extends Ref<Written, Read> {
   }
 }
 
-/** A reference to a range, for use in transactions. A comparison succeeds if it holds for every key in the range. */
+/**
+ * A reference to a range, for use in transactions. A comparison on one of the properties below is made for each key in
+ * the range, and succeeds if it holds for all of them.
+ */
 export class RangeRef<Written, Read> extends Ref<Written, Read> {
   list(options: ListOptions = {}): Operation<Listing<Read>> {
     const { space, span } = this;

@@ -82,8 +82,8 @@ export interface PutOptions {
 /** The option of `put` that makes a key expire. */
 export interface TtlOptions {
   /**
-   * Deletes the key after this many seconds, using a dedicated lease that is not renewed. Cannot be combined with
-   * `lease` or `ignoreLease`.
+   * Makes the key expire after this many seconds. The client grants a lease for this key alone, and does not renew it.
+   * This option cannot be combined with `lease` or `ignoreLease`.
    */
   readonly ttlSeconds?: number | undefined;
 }

@@ -91,9 +91,9 @@ export class LockHandle implements AsyncDisposable {
   /**
    * Releases the lock to the next waiter. Does nothing if the lock is already lost.
    *
-   * Normally, the call rejects if the cluster is unreachable. If you acquired the lock with your own lease, the call
-   * keeps trying instead, and rejects only when that lease ends or `timeoutMs` elapses. After a failure, you can call
-   * `release` again. Even if you do not, the next waiter acquires the lock when the lease ends.
+   * Normally, the call rejects if the cluster is unreachable. If you passed the option `lease` when you acquired the
+   * lock, the call keeps trying instead, and rejects only when that lease ends or `timeoutMs` elapses. After a failure,
+   * you can call `release` again. Even if you do not, the next waiter acquires the lock when the lease ends.
    */
   async release(options?: CallOptions): Promise<void> {
     if (this.#isGone) return;

@@ -42,7 +42,10 @@ export class WaitQueueEntry {
     return this.untilDeleted(signal);
   }
 
-  /** Deletes the key, unless it has already been deleted and created again for another entry. */
+  /**
+   * Leaves the queue by deleting the key. If the key was already deleted, and another entry has since created a key of
+   * the same name, that new key is kept.
+   */
   async leave(options?: CallOptions): Promise<void> {
     await this.#keys.txn().if(this.exists).then(this.#keys.at(this.key).delete()).commit(options);
   }

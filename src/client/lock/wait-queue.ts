@@ -34,9 +34,12 @@ export interface LockOptions extends Limits {
  * waits for.
  */
 export interface WaitOptions {
-  /** The key of the entry. Default: one key per lease. */
+  /** The key of the entry. Default: the queue name, a slash, and the ID of the waiter's lease in hex. */
   readonly key?: string;
-  /** The entry waits for older keys with this prefix. Default: the queue name followed by a slash. */
+  /**
+   * The prefix of the keys that form the queue. An entry waits until the older keys with this prefix are gone. Default:
+   * the queue name followed by a slash.
+   */
   readonly prefix?: string;
   /**
    * Selects the keys under the prefix that belong to this queue. By default, these are the keys that have no further

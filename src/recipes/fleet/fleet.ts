@@ -28,8 +28,9 @@ export class Fleet<State> {
   }
 
   /**
-   * Adds this machine to the fleet, and reports the value that `state` returns: once now, and then every 30 seconds by
-   * default. If the machine fails, other clients notice within `ttlSeconds`, regardless of the report interval.
+   * Adds this machine to the fleet, and starts to report its state, which it gets by calling your function `state`. The
+   * first report is sent immediately, and further ones every 30 seconds by default. If the machine fails, other clients
+   * notice within `ttlSeconds`, regardless of the report interval.
    */
   async join(id: string, state: () => State | Promise<State>, options: JoinOptions = {}): Promise<Heartbeat<State>> {
     const { everySeconds = 30, ttlSeconds } = options;
@@ -55,7 +56,7 @@ export class Fleet<State> {
     return heartbeat;
   }
 
-  /** Removes a machine that will not return. */
+  /** Removes a machine from the fleet. Use it for a machine that has gone silent and will not come back. */
   async remove(id: string, limits: Limits = {}): Promise<void> {
     await this.#keys.delete(`reports/${checkedName(id, 'the id of a machine')}`, limits);
   }

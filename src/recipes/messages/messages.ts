@@ -20,7 +20,10 @@ export class Message<Value> {
     this.#pair = pair;
   }
 
-  /** The decoded message. Throws if another program wrote a value that is not JSON. */
+  /**
+   * The decoded message. Reading this property throws if the message is not JSON, which can happen if another program
+   * wrote it.
+   */
   get value(): Value {
     return this.#pair.value;
   }

@@ -36,9 +36,9 @@ export interface TopicOptions {
 /** Options for `Topic.subscribe`. */
 export interface SubscribeOptions {
   /**
-   * Makes the subscription durable: the cluster stores how far you have read under this name, and the next subscription
-   * with the same name resumes there. A message is marked as read when you request the next one, so the last message
-   * may be delivered again after a crash. Marking costs one write per message.
+   * Makes the subscription durable: your position in the topic is stored in the cluster under this name, and the next
+   * subscription with the same name resumes from that position. A message is marked as read when you request the next
+   * one, so the last message may be delivered again after a crash. Marking costs one write per message.
    */
   readonly name?: string | undefined;
   /** @deprecated Use `name`. */

@@ -16,7 +16,7 @@ import { checkedName } from '../names.js';
 export interface LeadingOptions {
   /** How long a failover takes after the leader dies. Default: 10 seconds. */
   readonly ttlSeconds?: number | undefined;
-  /** When it aborts, this process resigns, or stops waiting for leadership. */
+  /** When this signal aborts, the process resigns, or stops waiting for leadership. */
   readonly signal?: AbortSignal | undefined;
   /** The timeout of each wait for leadership. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
@@ -28,10 +28,10 @@ export type LeaderCallback = (leadership: Leadership, signal: AbortSignal) => Pr
 const defaultTtlSeconds = 10;
 
 /**
- * Campaigns in the named election, and calls `lead` each time this process is elected. Resolves when `options.signal`
- * aborts or the client is closed. Rejects if `lead` rejects while this process is still the leader. If `lead` returns
- * while this process is still the leader, the process resigns, so that the next candidate takes over, and then
- * campaigns again.
+ * Campaigns in the named election, and calls `lead` each time this process is elected. When `lead` returns, the process
+ * resigns so that the next candidate can take over, and then campaigns again. The promise that `whileLeading` returns
+ * resolves when `options.signal` aborts or the client is closed. It rejects if `lead` rejects while this process is
+ * still the leader.
  */
 export async function whileLeading(
   etcd: Namespace,

@@ -133,7 +133,8 @@ export class Item<Value = Uint8Array> extends LockHandle {
   }
 
   /**
-   * Returns the item to its position in the queue. If processing failed, add a delay so that other items can proceed:
+   * Returns the item to its position in the queue. If processing failed, add a delay, so that workers take other items
+   * before they try this one again:
    *
    *     await item.release({ delayMs: 60_000 });
    */

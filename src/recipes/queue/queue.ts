@@ -141,8 +141,8 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
    * An item on which you do not call `done` returns to the queue. If you exit the loop, normally or by an error, the
    * item is available again immediately. If you continue with the next iteration, the item is delivered again after a
    * delay. That delay is one second after the item's first attempt, and doubles with each further attempt, up to a
-   * minute. Call `release` to choose a different delay. After `timeoutMs`, the loop throws, as it does when `signal`
-   * aborts.
+   * minute. Call `release` to choose a different delay. The loop throws when `signal` aborts, or when `timeoutMs` has
+   * passed since you called `items`.
    */
   items(options: LockOptions = {}): AsyncGenerator<Item<Read>, void, undefined> {
     const left = new AbortController();
@@ -178,7 +178,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     }
   }
 
-  /** Starts a queue that has the option `startsWhen`, so that the waiting workers begin to take items. */
+  /** Lets workers begin to take items from a queue that is being held back by the option `startsWhen`. */
   start(limits: Limits = {}): Promise<void> {
     return this.#explained(this.#place.start.open(signalOf(limits)));
   }

@@ -44,7 +44,13 @@ export const clustering = {
     'Endpoints of the cluster that is used for discovery.',
     discovery('endpoints'),
   ),
-  discoveryToken: option('discovery-token', '', text, 'Token of the cluster to discover.', 'discovery-config.token'),
+  discoveryToken: option(
+    'discovery-token',
+    '',
+    text,
+    'Token under which the members of a new cluster register to find each other.',
+    'discovery-config.token',
+  ),
   discoveryDialTimeoutMs: option(
     'discovery-dial-timeout',
     2000,
@@ -63,7 +69,7 @@ export const clustering = {
     'discovery-keepalive-time',
     2000,
     duration,
-    'Idle time after which the discovery cluster is pinged.',
+    'Minimum interval between pings to the discovery cluster. Values below 10s count as 10s.',
     discovery('keepalive-time'),
   ),
   discoveryKeepaliveTimeoutMs: option(
@@ -137,7 +143,7 @@ export const clustering = {
     'discovery-fallback',
     'exit',
     oneOf(['exit', 'proxy']),
-    'What to do if the discovered cluster already has all its members: "exit", or "proxy" to run as an HTTP proxy. With --discovery, the default is "proxy".',
+    'What this process does if discovery finds that the cluster already has all its members: "exit" stops it, and "proxy" runs it as an HTTP proxy. If --discovery is set, the default is "proxy" instead of "exit".',
     inFlagsOnly,
   ),
   discoverySrv: option('discovery-srv', '', text, 'Domain whose SRV records name the initial members.'),
@@ -158,7 +164,7 @@ export const clustering = {
     'auto-compaction-retention',
     '0',
     text,
-    'History to keep in automatic compaction: a duration, a number of hours, or a number of revisions. 0 turns it off.',
+    'How much history automatic compaction keeps. In the mode "periodic", give a duration or a number of hours. In the mode "revision", give a number of revisions. 0 turns automatic compaction off.',
   ),
   autoCompactionMode: option(
     'auto-compaction-mode',

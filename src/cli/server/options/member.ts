@@ -67,7 +67,7 @@ export const member = {
     'quota-backend-bytes',
     0,
     int64,
-    'Database size at which writes are refused. An explicit 0 means 2 GiB, and a negative number means no limit. A cluster that Quorate creates without this flag has no limit.',
+    'Database size at which writes are refused. If you omit this flag, a cluster that Quorate created has no limit. If you set it, 0 means 2 GiB, and a negative number means no limit.',
   ),
   snapshotSendRateMegabytes: option(
     'snapshot-send-rate-megabytes',
@@ -79,7 +79,7 @@ export const member = {
     'memory-limit-bytes',
     0,
     int64,
-    'Memory limit from which the member derives its buffer sizes and how many keys it can hold. 0 uses the limit of the cgroup or machine, and a negative number lets the data grow without a limit.',
+    'Memory that the member may use. This determines its buffer sizes and how many keys it can hold. 0 uses the limit of the cgroup or machine, and a negative number lets the data grow without a limit.',
   ),
   reserveBytes: option(
     'disk-reserve-bytes',
@@ -97,13 +97,13 @@ export const member = {
     'backend-batch-interval',
     0,
     duration,
-    'Interval between commits to the value store. 0 means 100ms. If commits are slow, the interval grows to about 1s at most.',
+    'How often applied changes are committed to the database on disk. 0 means 100ms. If commits are slow, the member lengthens the interval, up to about 1s.',
   ),
   commitEntries: option(
     'backend-batch-limit',
     0,
     int,
-    'Maximum number of operations before written values are committed to the value store. 0 means 10000.',
+    'Number of applied log entries after which their changes are committed to the database on disk, even if --backend-batch-interval has not passed. 0 means 10000.',
   ),
   maxTxnOps: option('max-txn-ops', requestDefaults.maxTxnOps, uint, 'Maximum number of operations in a transaction.'),
   maxRequestBytes: option(

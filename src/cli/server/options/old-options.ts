@@ -73,10 +73,13 @@ export const oldOptions: readonly OldOption[] = [
   renamed('log-output', 'logOutputs', (outputs) => (['', 'default'].includes(String(outputs)) ? undefined : outputs)),
   { ...renamed('discovery-fallback', 'discoveryFallback', (word) => word || undefined), flag: undefined },
   old('log-package-levels', text, { kind: 'none', why: '--log-level applies to the whole log' }),
-  old('next-cluster-version-compatible', boolean, { kind: 'none', why: 'it lets etcd 3.4 run on data written by 3.5' }),
+  old('next-cluster-version-compatible', boolean, {
+    kind: 'none',
+    why: 'only etcd 3.4 needs it, to run on data written by 3.5',
+  }),
   old('experimental-enable-v2v3', text, {
     kind: 'none',
-    why: 'the v2 API is not emulated on v3 keys',
+    why: 'Quorate cannot store v2 keys in the v3 key space',
     refusal: (prefix, { servesV2 }) =>
       prefix === '' || !servesV2
         ? undefined

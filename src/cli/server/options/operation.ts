@@ -10,7 +10,12 @@ export const monitoring = {
     boolean,
     'Serve CPU and heap profiles under /debug/pprof/. Also enabled by --log-level=debug.',
   ),
-  metrics: option('metrics', 'basic', text, '"extensive" adds latency histograms for every gRPC method.'),
+  metrics: option(
+    'metrics',
+    'basic',
+    text,
+    'Level of detail of the metrics: "basic", or "extensive" to add latency histograms for every gRPC method.',
+  ),
   listenMetricsUrls: option(
     'listen-metrics-urls',
     none,
@@ -45,7 +50,7 @@ export const logging = {
     'audit-log-path',
     '',
     text,
-    'Record writes, administration and failed logins in this file, or on stdout. Rotation follows --log-rotation-config-json.',
+    'File in which to record writes, administrative requests and failed logins, or "stdout". The file is rotated according to --log-rotation-config-json.',
   ),
   warningApplyMs: option(
     'warning-apply-duration',
@@ -100,7 +105,7 @@ export const features = {
     'compact-hash-check-time',
     60000,
     duration,
-    'Interval between comparisons of compaction hashes.',
+    'How often the leader compares the hashes that members compute when they compact. Applies only with the feature gate CompactHashCheck.',
   ),
   compactionBatchLimit: option(
     'compaction-batch-limit',
@@ -140,13 +145,13 @@ export const recovery = {
     'auto-repair',
     memberDefaults.autoRepair,
     boolean,
-    'Rebuild this member from its peers if its files are damaged or its data differs from a majority.',
+    'Rebuild this member from its peers if its files are damaged or its data differs from that of a majority of members.',
   ),
   scrubIntervalMs: option(
     'scrub-interval',
     memberDefaults.scrubIntervalMs,
     ownDuration,
-    'Pause between background scrubs of all files. 0 turns them off.',
+    'Pause between scrubs, in which the member rereads all its files in the background to find damage. 0 turns scrubs off.',
   ),
   hashCheckMs: option(
     'hash-check-interval',
@@ -164,7 +169,7 @@ export const recovery = {
     'skip-entries',
     none,
     entryMarks,
-    'Committed entries to skip because applying them crashes every member. Give each as INDEX:CHECKSUM, which the member logs when it crashes. Use the same value on all members.',
+    'Committed log entries to skip, for use when applying an entry crashes every member. Give each entry as INDEX:CHECKSUM; a member logs this value when it crashes. Use the same value on all members.',
   ),
 };
 

@@ -10,7 +10,7 @@ export const replacement = {
     'replace-lost-member',
     false,
     boolean,
-    'If this member has no data but its cluster is running, remove its old ID from the cluster, join again as a learner, and become a voter.',
+    'If this member starts without data while its cluster is running, it removes its old ID from the cluster, joins again as a learner, and then becomes a voter.',
   ),
   requireData: option(
     'require-data',
@@ -22,7 +22,7 @@ export const replacement = {
     'rejoin-after-removal',
     false,
     boolean,
-    'If this member starts with the data of a removed member, quarantine that data and join again. Needs --replace-lost-member.',
+    'If this member finds at startup that it has been removed from the cluster, it moves its old data aside and joins again. Needs --replace-lost-member.',
   ),
   replaceUser: option(
     'replace-user',

@@ -123,7 +123,10 @@ const runbooks = {
     finding: risky('backupFailing'),
     note: 'A failed verification of the backup also fires this alert.',
   },
-  QuorateBackupStale: { finding: risky('backupLate'), note: 'The rule also fires if backups are enabled but the first one has not succeeded yet.' },
+  QuorateBackupStale: {
+    finding: risky('backupLate'),
+    note: 'The rule also fires if backups are enabled but the first one has not succeeded yet.',
+  },
   QuorateBackupUnverified: { finding: risky('backupUnverified') },
 };
 

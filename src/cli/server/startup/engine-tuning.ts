@@ -26,16 +26,6 @@ export function tuneCollector(limitBytes: () => number, cores = availableParalle
 }
 
 /**
- * With its defaults, V8 spends a third of a new member's CPU on compiling, on the cores that requests need. So its quick
- * compiler, Maglev, does not inline functions here, and its thorough one waits ten times as long before it takes one.
- */
-export function tuneCompilers(): void {
-  // Node uses Maglev from version 24 on. Without it, a function is slow until the thorough compiler has taken it.
-  if (Number.parseInt(process.versions.node, 10) < 24 || 'bun' in process.versions) return;
-  setFlagsFromString('--no-maglev-inlining --invocation-count-for-turbofan=30000');
-}
-
-/**
  * Once most objects from one place in the code have survived, V8 allocates all later ones in the old generation. A few
  * thousand long polls are enough for that, and then the garbage of every short request lasts until a full collection.
  */

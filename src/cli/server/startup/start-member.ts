@@ -32,7 +32,7 @@ import { replacementOf } from '../settings/replacement.js';
 import { logTls, tlsOf } from '../settings/tls.js';
 import { tracingOf } from '../settings/tracing.js';
 import { startFaults } from '../validation/start-fault.js';
-import { tuneCollector, tuneCompilers } from './engine-tuning.js';
+import { tuneCollector } from './engine-tuning.js';
 import { startFields } from './start-fields.js';
 
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
@@ -41,7 +41,6 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const limit = config.memoryLimitBytes > 0 ? () => config.memoryLimitBytes : followedMemoryLimit();
   const limitBytes = limit();
   tuneCollector(limit);
-  tuneCompilers();
   const { valueCacheBytes, ...sizes } = sizesFor(limitBytes, config.maxRequestBytes);
   logMemorySizes(limitBytes, config, log);
   const tls = tlsOf(config, log);

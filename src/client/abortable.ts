@@ -3,8 +3,8 @@ import { listenForAbort } from './listen-for-abort.js';
 
 /**
  * Lets you stop waiting for a write without cancelling it. The returned promise settles like `work`, unless `signal`
- * aborts first, in which case it rejects immediately with the signal's reason. `work` keeps running, and if it
- * succeeds, `undo` is called with its result.
+ * aborts first, in which case it rejects immediately with the signal's reason. After such an abort, `work` keeps
+ * running, and if it succeeds, `undo` is called with its result.
  *
  * `undo` runs only after the response to the write has arrived. It would be unsafe to cancel the write and undo it
  * right away: the cluster may still apply a cancelled write, and could do so after it has applied the undo.

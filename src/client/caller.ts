@@ -16,7 +16,8 @@ export interface CallOptions {
   readonly endpoint?: string | undefined;
   /**
    * If true, a member that has no leader rejects the call or ends the stream, so that the client can try another
-   * member. Default: true, except for calls that a member serves locally, such as serializable reads and status.
+   * member. Default: true, except for calls that a member can answer without a leader, such as serializable reads and
+   * `maintenance.status`.
    */
   readonly requireLeader?: boolean | undefined;
   /** Uses this token instead of the client's credentials. An empty string sends no token. */
@@ -28,8 +29,8 @@ export interface CallOptions {
 /** The low-level interface through which the client sends gRPC calls. */
 export interface Caller {
   /**
-   * Makes a unary call, and rejects with `EtcdError` on failure. A failed call is retried until the timeout, provided
-   * that it is read-only or is known not to have been applied.
+   * Makes a unary call, and rejects with `EtcdError` on failure. If the failure is temporary, the client retries the
+   * call until its timeout, provided that the call is read-only or is known not to have been applied.
    */
   call<Request, Response>(
     method: Method<Request, Response>,
@@ -39,9 +40,10 @@ export interface Caller {
 
   /**
    * Opens a stream to one member. The stream ends with its connection and is not reopened, because only the caller
-   * knows where to resume. After an `unavailable` error, a new stream may succeed, on another member if necessary. A
-   * stream also ends with `unavailable` when its auth token expires, and the client then uses a new token for the next
-   * stream.
+   * knows where to resume. If a stream ends with the gRPC status `unavailable`, you can open a new one. Unless you pass
+   * `endpoint`, the client picks the member for the new stream, and avoids members that it knows to be unreachable or
+   * without a leader. A stream also ends with `unavailable` when its auth token expires, and the client then uses a new
+   * token for the next stream.
    */
   open<Request, Response>(
     method: Method<Request, Response>,

@@ -121,8 +121,9 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Atomically updates a value. If another client changes it concurrently, `change` is called again with the new value.
-   * The key keeps its lease. If `change` returns undefined, nothing is written.
+   * Atomically updates a value. The client reads the key, passes the pair to your function `change`, and writes the
+   * value that `change` returns. If another client changes the key in the meantime, `change` is called again with the
+   * key's latest pair. The key keeps its lease. If `change` returns undefined, nothing is written.
    *
    *     await etcd.update('visits', (old) => String(Number(old?.text() ?? 0) + 1));
    */
@@ -166,8 +167,9 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   /**
    * Yields the current contents of a range, followed by its changes. It first yields a `reset` marker, then a put for
    * each existing pair, and then a `current` marker to show that the contents are complete. After that, it yields the
-   * changes as they happen. The sequence starts over with `reset` if changes were compacted before they were read, or
-   * if the cluster was restored from a backup. If you only want the range in a map, use `mirror` instead.
+   * changes as they happen. The sequence starts over with `reset` if a compaction removed changes before the client
+   * received them, or if the cluster was restored from a backup. If you only want the range in a map, use `mirror`
+   * instead.
    *
    * `timeoutMs` applies only until the first `current` marker.
    */

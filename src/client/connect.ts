@@ -34,7 +34,7 @@ export interface ConnectOptions
  * If you pass `{ srv: 'example.org' }` instead of endpoints, the client looks them up in the domain's SRV records.
  *
  * An idle client does not keep the process alive, but open watches and leases do. `connect` throws if an endpoint or
- * certificate is invalid, or if `auth` is incomplete.
+ * certificate is invalid, or if `auth` has a missing or empty user, password or token.
  */
 export function connect(endpoints: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
   checkConnectOptions(options);

@@ -27,9 +27,9 @@ export interface ErrorContext extends ErrorOptions {
 /**
  * Failures that the client itself detects:
  *
- * - `outcomeUnknown`: a write may or may not have been applied. Any other error from a single call means that the write
- *   was not applied, with two exceptions. After `responseExceedsMemory`, the write was applied. A write that you abort
- *   through its `signal` may also have been applied.
+ * - `outcomeUnknown`: a write may or may not have been applied. If a method that sends a single request fails with any
+ *   other error, its write was not applied, with two exceptions. First, the error `responseExceedsMemory` means that
+ *   the write was applied. Second, a write that you abort through its `signal` may have been applied.
  * - `unreachable`: no endpoint accepted a connection in time, so nothing was sent.
  * - `clientClosed`: the client was closed before or during the call.
  * - `historyReset`: the cluster was restored from a backup or replaced.
@@ -37,8 +37,8 @@ export interface ErrorContext extends ErrorOptions {
 export type ClientErrorName = 'outcomeUnknown' | 'unreachable' | 'clientClosed' | 'historyReset';
 
 /**
- * A failed call, with the gRPC status code and etcd's error text. The error's `message` also names the method, key and
- * endpoint of the call.
+ * A failed call, with the gRPC status code and etcd's error text. The property `message` contains that text, followed
+ * by the method, key and endpoint of the call.
  *
  *     if (cause instanceof EtcdError && cause.is('leaseNotFound')) ...
  */
@@ -84,7 +84,10 @@ export class EtcdError extends Error {
     return name === 'clientClosed' && this.text === closedText;
   }
 
-  /** Returns a copy of the error with the current stack trace and additional context. */
+  /**
+   * Returns a copy of the error with the current stack trace. The details in `context`, such as the method or key, are
+   * added to the copy's message.
+   */
   here(context: ErrorContext): EtcdError {
     // Read `cause` from the error itself, because a timeout error gets its cause after construction.
     const cause = this.cause === undefined ? {} : { cause: this.cause };

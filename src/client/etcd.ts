@@ -26,7 +26,8 @@ export interface ClosableCaller extends Caller {
 export interface EtcdOptions {
   /**
    * A prefix that is transparently added to every key, including those of watches and locks, as with
-   * `etcd.namespace(...)`. The exception is `etcd.auth`, which does not add the prefix to the keys of permissions.
+   * `etcd.namespace(...)`. The exception is `etcd.auth`: when you grant or revoke a permission, the prefix is not added
+   * to the key or range that you pass.
    */
   readonly namespace?: Key | undefined;
   /**
@@ -84,9 +85,9 @@ export class Etcd extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * Ends all watches and calls, and closes the connections. Leases and the locks that depend on them are not revoked,
-   * and expire after their TTL. Revoke the leases and release the locks first, so that other clients do not have to
-   * wait.
+   * Ends all watches and calls, and closes the connections. It does not revoke the client's leases or release its
+   * locks, which remain until the leases expire. Revoke the leases and release the locks first, so that other clients
+   * do not have to wait for that.
    *
    * If you have just cancelled a wait for a lock, the client may still be deleting the key that held your place in
    * line. `close` waits up to a second for that deletion.

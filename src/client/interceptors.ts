@@ -24,7 +24,7 @@ export interface CallRequest {
   readonly stream: boolean;
   /**
    * The key that the call concerns, including its namespace prefix. For a range, this is the start of the range. For a
-   * transaction, it is the first key.
+   * transaction, it is the key of the first operation in the `then` branch.
    */
   readonly key: string | undefined;
   /** The request message of etcd's API. It may contain values and passwords. */

@@ -74,8 +74,8 @@ export class Mirror<Value = Uint8Array>
   }
 
   /**
-   * The revision that the map reflects. The map never shows a partial transaction. After a restore, this is 0 until the
-   * keys have been reloaded.
+   * The revision that the map reflects. The map never shows a partial transaction. After the cluster is restored from a
+   * backup, `revision` is 0 until the keys have been reloaded.
    */
   get revision(): number {
     if (this.#watch?.wasReset === true) return 0;

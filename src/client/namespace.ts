@@ -76,9 +76,10 @@ export class Namespace extends Collection {
    *
    *     await using lock = await etcd.lock('jobs/42', { signal });
    *
-   * A lock named `jobs` keeps its keys under `jobs/`, and any key directly under that prefix counts as a holder or
-   * waiter if it has a lease. Keys further down do not count, so this client treats the locks `jobs` and `jobs/42` as
-   * independent. etcd's Go client does not: when it locks `jobs`, it also waits for the holder of `jobs/42`.
+   * A lock named `jobs` keeps its keys under `jobs/`, one for the holder and one for each waiter. Any key that is
+   * directly under that prefix and has a lease is treated as a holder or waiter. Keys that have another slash after the
+   * prefix are ignored, so this client treats the locks `jobs` and `jobs/42` as independent. etcd's Go client does not:
+   * when it locks `jobs`, it also waits for the holder of `jobs/42`.
    */
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return new Lock(await new WaitQueue(this, name).wait('', options));

@@ -133,8 +133,11 @@ function errorTable() {
   const rows = Object.entries(errors).map(([name, { text }]) => `| \`${name}\` | ${text.replaceAll('|', '\\|')} |`);
   return [
     '## Error names',
-    '`EtcdError.is(name)` accepts these names of server errors.',
+    '`EtcdError.is(name)` accepts these names of server errors. The table quotes the message of each. ' +
+      '[The API reference](v3-api.md#errors) explains what each error means.',
     ['| name | message |', '| --- | --- |', ...rows].join('\n'),
+    '`snapshotLost` means that the member aborted a snapshot download, because the download kept it from freeing ' +
+      'disk space. Start the download again.',
   ];
 }
 

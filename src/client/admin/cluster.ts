@@ -52,7 +52,10 @@ export class Cluster {
     await this.#caller.call(clusterService.memberUpdate, { ID: id, peerURLs: peerUrls }, options);
   }
 
-  /** Promotes a learner to a voting member. Rejects with `learnerNotReady` until it has caught up. */
+  /**
+   * Promotes a learner to a voting member. Rejects with `learnerNotReady` if the learner has not yet caught up with the
+   * leader.
+   */
   async promote(id: bigint, options?: CallOptions): Promise<void> {
     await this.#caller.call(clusterService.memberPromote, { ID: id }, options);
   }

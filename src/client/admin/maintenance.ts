@@ -101,7 +101,10 @@ export class Maintenance {
     return { hash: response.hash, revision: response.hashRevision || (response.header?.revision ?? 0) };
   }
 
-  /** Transfers leadership to another member. The call must be sent to the leader. */
+  /**
+   * Transfers leadership to another member. Pass the current leader's endpoint as the option `endpoint`, because only
+   * the leader accepts this call.
+   */
   async moveLeader(memberId: bigint, options?: CallOptions): Promise<void> {
     await this.#caller.call(maintenanceService.moveLeader, { targetID: memberId }, options);
   }

@@ -20,7 +20,9 @@ export interface ClientEvents {
   connect: [event: { readonly endpoint: string }];
   /** A connection to a member was lost. */
   disconnect: [event: { readonly endpoint: string; readonly reason: string }];
-  /** A connection attempt failed. The client retries for as long as it needs a connection. */
+  /**
+   * A connection attempt failed. The client keeps trying for as long as a call, a watch or a lease needs a connection.
+   */
   connectError: [event: { readonly endpoint: string; readonly reason: string }];
   /** A call or a stream failed, and will be retried. */
   retry: [event: { readonly error: EtcdError; readonly delayMs: number }];
@@ -31,7 +33,10 @@ export interface ClientEvents {
   login: [event: { readonly user: string | undefined }];
   /** A login failed. */
   loginError: [error: EtcdError];
-  /** The cluster was restored from a backup, or replaced. Watches have failed, and leases and locks have ended. */
+  /**
+   * The cluster was restored from a backup, or replaced. As a result, this client's watches have failed, and its leases
+   * and locks have ended.
+   */
   historyReset: [error: HistoryResetError];
   /** The client was closed. */
   close: [];

@@ -55,14 +55,15 @@ export interface ChannelOptions {
   /** How long a call waits for a connection when no endpoint is reachable. Default: 5 seconds. */
   readonly dialTimeoutMs?: number | undefined;
   /**
-   * The timeout of a call, including retries. Default: 10 seconds. A member that has lost its quorum takes 7 seconds to
-   * fail a request, so the default is long enough for you to receive the member's error. The timeout does not apply to
-   * streams or to long-running methods such as `Defragment`.
+   * The timeout of a call, including retries. Default: 10 seconds. A member that has lost its quorum answers a request
+   * with an error after 7 seconds. The default is longer than that, so you get the member's error instead of a timeout
+   * in the client. The timeout does not apply to streams or to long-running methods such as `Defragment`.
    */
   readonly requestTimeoutMs?: number | undefined;
   /**
-   * The minimum interval between the pings with which the client checks a silent connection while calls are open.
-   * Default: 10 seconds. Lower values are raised to 10 seconds, because servers disconnect clients that ping too often.
+   * The minimum interval between keepalive pings. Default: 10 seconds. Lower values are raised to 10 seconds, because
+   * servers disconnect clients that ping too often. The client pings a member only when calls are open and the
+   * connection has gone silent.
    */
   readonly keepaliveTimeMs?: number | undefined;
   /** How long to wait for the response to a ping. Default: 5 seconds. */

@@ -15,7 +15,7 @@ export const plainCodec: Codec<string | Uint8Array, Uint8Array> = {
 
 /**
  * A schema from any library that implements [Standard Schema](https://standardschema.dev), such as Zod, Valibot or
- * ArkType. The type is structural, so no adapter is needed.
+ * ArkType. You can pass such a schema as it is, without an adapter.
  */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {

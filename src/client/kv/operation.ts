@@ -127,7 +127,7 @@ export class KeyRef<Written, Read> extends Ref<Written, Read> {
 
 /**
  * A reference to a range, for use in transactions. A comparison on one of the properties below is made for each key in
- * the range, and succeeds if it holds for all of them.
+ * the range, and succeeds if it holds for all of them. An empty range is treated like a single key that does not exist.
  */
 export class RangeRef<Written, Read> extends Ref<Written, Read> {
   list(options: ListOptions = {}): Operation<Listing<Read>> {

@@ -53,11 +53,14 @@ export interface ListOptions extends FilterOptions {
 /** The result of a range read. */
 export interface Listing<Value> {
   readonly pairs: readonly Pair<Value>[];
-  /** The total number of keys in the range, regardless of `limit`. */
+  /** The total number of keys in the range, regardless of `limit` and the revision filters. */
   readonly count: number;
   /** Whether `limit` truncated the result. */
   readonly more: boolean;
-  /** The revision of the store at the time of the read. A watch that starts at the next revision misses nothing. */
+  /**
+   * The revision of the store at the time of the read. To see every change made after the read, start a watch at
+   * `revision + 1`.
+   */
   readonly revision: number;
 }
 

@@ -58,10 +58,10 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Aborts when the lease has ended or may have ended. If the cluster is unreachable, the signal aborts by the earliest
-   * time at which the lease could expire in the cluster. The reason is a `LeaseEndedError`. Each time you read this
-   * property, the client compares the lease's expiry time with the clock. The signal is therefore up to date even right
-   * after the process was paused, before any timer has fired.
+   * Aborts when the lease has ended or may have ended. If the cluster is unreachable, the client cannot renew the
+   * lease. It then aborts the signal no later than the earliest moment at which the lease could expire. The signal's
+   * reason is a `LeaseEndedError`. Each time you read this property, the client compares the lease's expiry time with
+   * the clock. The signal is therefore up to date even right after the process was paused, before any timer has fired.
    */
   get signal(): AbortSignal {
     const { signal } = this.#controller;

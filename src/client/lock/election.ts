@@ -78,9 +78,9 @@ export class Election {
   }
 
   /**
-   * Yields the current leader's key and value, and yields again whenever the leader or its value changes. A slow
-   * consumer may skip intermediate leaders, but always receives the latest. With `vacancies`, it yields undefined when
-   * there is no leader. `timeoutMs` applies only to the initial lookup of the leader.
+   * Yields the current leader's key and value, and yields again whenever the leader or its value changes. If your loop
+   * is slow, it may miss some leaders, but it always receives the latest one. With `vacancies: true`, the iterator also
+   * yields undefined when there is no leader. `timeoutMs` applies only to the initial lookup of the leader.
    *
    *     for await (const leader of election.observe({ vacancies: true })) console.log(leader?.text() ?? 'nobody');
    */

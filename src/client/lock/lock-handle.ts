@@ -50,7 +50,8 @@ export class LockHandle implements AsyncDisposable {
    * them reject tokens below the highest they have seen. A holder that has unknowingly lost the lock then cannot do
    * harm.
    *
-   * The token is a revision, so restoring from a backup lowers it unless you restore with `--bump-revision`.
+   * The token is a revision. If a restore sets the cluster's revision back, new holders can therefore get lower tokens
+   * than earlier holders did. To prevent that, restore with `--bump-revision`.
    */
   get fencingToken(): number {
     return this.entry.revision;
@@ -92,8 +93,9 @@ export class LockHandle implements AsyncDisposable {
    * Releases the lock to the next waiter. Does nothing if the lock is already lost.
    *
    * Normally, the call rejects if the cluster is unreachable. If you passed the option `lease` when you acquired the
-   * lock, the call keeps trying instead, and rejects only when that lease ends or `timeoutMs` elapses. After a failure,
-   * you can call `release` again. Even if you do not, the next waiter acquires the lock when the lease ends.
+   * lock, the call keeps trying instead, and rejects only when that lease ends, `timeoutMs` elapses or you abort the
+   * call. After a failure, you can call `release` again. Even if you do not, the next waiter acquires the lock when the
+   * lock's lease ends.
    */
   async release(options?: CallOptions): Promise<void> {
     if (this.#isGone) return;

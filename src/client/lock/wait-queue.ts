@@ -25,13 +25,16 @@ export interface LockOptions extends Limits {
    * the key. Default: 15 seconds.
    */
   readonly ttlSeconds?: number | undefined;
-  /** Uses this lease instead of a new one. If the lease ends, the wait rejects with `LockEndedError`. */
+  /**
+   * Uses this lease instead of a new one. If the lease ends while you are still waiting for the lock, the call rejects
+   * with `LockEndedError`.
+   */
   readonly lease?: Lease | undefined;
 }
 
 /**
- * Options for a `WaitQueue`. They determine the key under which a waiter's entry is stored, and which other keys it
- * waits for.
+ * Options for a `WaitQueue`. They determine the key under which a waiter's entry is stored, and which other keys count
+ * as entries of the same queue.
  */
 export interface WaitOptions {
   /** The key of the entry. Default: the queue name, a slash, and the ID of the waiter's lease in hex. */
@@ -122,8 +125,8 @@ export class WaitQueue {
 
   /**
    * Adds an entry to the queue, with `value` as the value of its key, and resolves when all earlier entries have left.
-   * If you pass `condition`, the call waits for that function to resolve instead. The entry is removed if the wait
-   * fails.
+   * If you pass the function `condition`, the call does not wait for earlier entries, but for the promise that this
+   * function returns. The entry is removed if the wait fails.
    */
   wait(value: string, options: LockOptions, condition?: WaitCondition): Promise<Acquired> {
     return this.#join(value, options, !this.#failFast, async (acquired, isFirst, ended) => {
@@ -134,8 +137,8 @@ export class WaitQueue {
   }
 
   /**
-   * Adds an entry as `wait` does, but does not wait. If another entry is ahead, it removes the new entry and resolves
-   * to undefined.
+   * Adds an entry as `wait` does, but does not wait. If the queue already has an earlier entry, the call removes the
+   * new entry and resolves to undefined.
    */
   tryAcquire(value: string, options: LockOptions): Promise<Acquired | undefined> {
     return this.#join(value, options, false, async (acquired, isFirst, ended) => {

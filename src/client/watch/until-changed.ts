@@ -10,10 +10,10 @@ import { WatchCompactedError } from './compacted.js';
 import type { WatchOptions } from './watch.js';
 
 /**
- * Resolves to the first change to the given keys at or after `options.revision`. Resolves to undefined if a change may
- * have been missed, because the history was compacted or the cluster was restored from a backup. Read the keys again in
- * that case. Rejects with the signal's reason on abort, and with `contextDeadlineExceeded` if nothing changes within
- * `timeoutMs`.
+ * Watches the key or range `what` in the namespace `keys`, and resolves to the first change at or after
+ * `options.revision`. Resolves to undefined if a change may have been missed, because the history was compacted or the
+ * cluster was restored from a backup. Read the keys again in that case. Rejects with the signal's reason on abort, and
+ * with `contextDeadlineExceeded` if nothing changes within `timeoutMs`.
  */
 export async function untilChanged(keys: Namespace, what: Keys, options: WatchOptions): Promise<Change | undefined> {
   using watch = keys.watch(what, { ...options, signal: signalOf(options), timeoutMs: undefined });
@@ -35,7 +35,10 @@ export interface SeenKey {
   readonly revision: number;
 }
 
-/** Resolves when a previously read key is deleted, even if it has since been recreated. */
+/**
+ * Waits for the deletion of a key that you read earlier. Any deletion since that read counts, even if the key has been
+ * created again afterwards.
+ */
 export async function untilDeleted(keys: Namespace, seen: SeenKey, limits?: AbortSignal | Limits): Promise<void> {
   const signal = signalOf(limitsOf(limits));
   const { key, createRevision } = seen;

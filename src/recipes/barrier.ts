@@ -15,8 +15,9 @@ import { RestoreListener } from './restore-listener.js';
 /** A barrier, as returned by `barrier`. While one client holds it, the others wait. */
 export interface Barrier {
   /**
-   * Holds the barrier, so that other clients wait. Holding it twice is not an error. If you pass a lease, the barrier
-   * is released automatically if this process dies.
+   * Holds the barrier, so that other clients wait. If any client already holds it, the call succeeds and changes
+   * nothing. If you pass a lease, the barrier is released automatically when that lease ends, for example because this
+   * process died.
    */
   hold(options?: { readonly lease?: Lease } & CallOptions): Promise<void>;
   /** Releases the barrier, so that all waiters proceed. */
@@ -26,7 +27,8 @@ export interface Barrier {
 }
 
 /**
- * Returns the barrier with this name. Clients that call `wait` are blocked for as long as any client holds the barrier:
+ * Returns the barrier with this name. Clients that call `wait` are blocked from the time that a client calls `hold`
+ * until the barrier is released:
  *
  *     await barrier(etcd, 'migration').wait();
  *

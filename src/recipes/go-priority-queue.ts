@@ -9,7 +9,7 @@ import { withErrorContext } from './error-context.js';
 import { takeFirst } from './go-queue.js';
 import { checkedName, numbered } from './names.js';
 
-/** A priority queue that Go clients can share, as returned by `goPriorityQueue`. */
+/** A priority queue that you can share with Go clients, as returned by `goPriorityQueue`. */
 export interface GoPriorityQueue {
   /** Adds an item. Priorities range from 0 to 65,535, and lower numbers come first. */
   add(value: string | Uint8Array, priority: number, limits?: Limits): Promise<void>;

@@ -19,13 +19,16 @@ import {
 import { withErrorContext } from './error-context.js';
 import { checkedName, childOf, firstOwn } from './names.js';
 
-/** A queue that Go clients can share, as returned by `goQueue`. */
+/** A queue that you can share with Go clients, as returned by `goQueue`. */
 export interface GoQueue {
-  /** Adds an item. If the connection fails during the call, the item may be added twice, but it is never lost. */
+  /**
+   * Adds an item. If the connection fails during the call, the call tries again, which may add the item twice. Once the
+   * call has resolved, the item has been added at least once.
+   */
   add(value: string | Uint8Array, limits?: Limits): Promise<void>;
   /**
    * Removes and returns the first item, waiting if the queue is empty. If the call rejects because the connection
-   * failed, an item may be lost.
+   * failed, an item may be lost: the cluster may have removed it, although you never received it.
    */
   take(options?: LockOptions): Promise<Pair>;
 }

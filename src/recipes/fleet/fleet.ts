@@ -30,7 +30,7 @@ export class Fleet<State> {
   /**
    * Adds this machine to the fleet, and starts to report its state, which it gets by calling your function `state`. The
    * first report is sent immediately, and further ones every 30 seconds by default. If the machine fails, other clients
-   * notice within `ttlSeconds`, regardless of the report interval.
+   * notice within the time that the option `ttlSeconds` sets, regardless of the report interval.
    */
   async join(id: string, state: () => State | Promise<State>, options: JoinOptions = {}): Promise<Heartbeat<State>> {
     const { everySeconds = 30, ttlSeconds } = options;

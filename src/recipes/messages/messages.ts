@@ -30,7 +30,8 @@ export class Message<Value> {
 
   /**
    * The position of the message in its topic: a number that increases with each message. `subscribe({ after: position
-   * })` resumes after this message. Restoring the cluster from a backup can lower the positions.
+   * })` resumes after this message. After the cluster is restored from a backup, new messages can have lower positions
+   * than those that you received before the restore.
    */
   get position(): number {
     return this.#pair.createRevision;

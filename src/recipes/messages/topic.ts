@@ -38,7 +38,8 @@ export interface SubscribeOptions {
   /**
    * Makes the subscription durable: your position in the topic is stored in the cluster under this name, and the next
    * subscription with the same name resumes from that position. A message is marked as read when you request the next
-   * one, so the last message may be delivered again after a crash. Marking costs one write per message.
+   * one, so if your process crashes, the message that it was handling may be delivered again. Storing the position
+   * costs one write per message.
    */
   readonly name?: string | undefined;
   /** @deprecated Use `name`. */
@@ -48,7 +49,7 @@ export interface SubscribeOptions {
    * option is ignored if you also pass `name` and the cluster has already stored a position under that name.
    */
   readonly after?: number | undefined;
-  /** Ends the subscription with the signal's reason. */
+  /** When this signal aborts, the subscription ends, and the loop over its messages throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /** The timeout for establishing the subscription. Default: no timeout. */
   readonly timeoutMs?: number | undefined;

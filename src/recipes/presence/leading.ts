@@ -14,11 +14,17 @@ import { checkedName } from '../names.js';
 
 /** Options for `whileLeading`. */
 export interface LeadingOptions {
-  /** How long a failover takes after the leader dies. Default: 10 seconds. */
+  /**
+   * The TTL of the leader's lease. If the leader dies, another candidate takes over after about this long.
+   * Default: 10 seconds.
+   */
   readonly ttlSeconds?: number | undefined;
   /** When this signal aborts, the process resigns, or stops waiting for leadership. */
   readonly signal?: AbortSignal | undefined;
-  /** The timeout of each wait for leadership. Default: no timeout. */
+  /**
+   * How long each campaign may take. If this process is not elected within this time, `whileLeading` rejects.
+   * Default: no timeout.
+   */
   readonly timeoutMs?: number | undefined;
 }
 

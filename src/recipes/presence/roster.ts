@@ -9,13 +9,13 @@ export interface RosterEvents<Item> {
   join: [item: Item];
   change: [item: Item];
   leave: [item: Item];
-  /** The roster failed, for example because the user lost read permission. */
+  /** The roster has stopped updating after an error, for example because the user lost read permission. */
   error: [cause: unknown];
 }
 
 /** Options for a `Roster`, a live view of registered processes. */
 export interface RosterOptions {
-  /** Closes the roster. */
+  /** When this signal aborts, the roster is closed. */
   readonly signal?: AbortSignal | undefined;
   /** If the roster is not ready within this time, it is closed and `ready` rejects. Default: no timeout. */
   readonly timeoutMs?: number | undefined;

@@ -88,7 +88,8 @@ export class Item<Value = Uint8Array> extends LockHandle {
   /**
    * The value: raw bytes, or the decoded value in a JSON queue. In a JSON queue, reading this property throws if the
    * value is not JSON, and throws `InvalidValueError` if it fails schema validation. The value is decoded only when you
-   * first read it, so one bad item does not end a loop over `items()`.
+   * first read this property. `items()` therefore delivers a bad item like any other, and you can catch the error
+   * inside your loop and carry on.
    */
   get value(): Value {
     this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };

@@ -65,7 +65,10 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     this.#codec = codec;
   }
 
-  /** Adds an item. If the connection fails during the call, the item may be added twice, but it is never lost. */
+  /**
+   * Adds an item. If the connection fails during the call, the call tries again, which may add the item twice. Once the
+   * call has resolved, the item has been added at least once.
+   */
   add(value: Written, options: AddOptions = {}): Promise<void> {
     return this.addAll([value], options);
   }

@@ -63,8 +63,8 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
   }
 
   /**
-   * Picks an instance and runs a callback with it. The load-balancing policy `leastCalls` counts the call as in flight
-   * until the callback settles.
+   * Picks an instance and runs a callback with it. Until the callback has finished, it counts as a call in flight to
+   * that instance. The load-balancing policy `leastCalls` uses this count.
    *
    *     const response = await instances.use(({ address }) => fetch(`http://${address}/`));
    */

@@ -26,8 +26,8 @@ export class Service<Metadata = unknown> {
 
   /**
    * Registers an instance, which stays registered until you call `leave` on the result or this process exits. If the
-   * cluster is unreachable, the call waits for it. If the registration is lost later, for example in a network
-   * partition, it is restored automatically.
+   * cluster is unreachable, the call waits until it can be reached. If the registration is lost later, for example in a
+   * network partition, it is restored automatically.
    */
   register(address: string, options: RegisterOptions<Metadata> = {}): Promise<Registration<Metadata>> {
     if (checkedName(address, 'an address') === '')

@@ -34,8 +34,8 @@ export interface WorkOptions extends PresenceOptions {
   /** A name by which operators can recognize this worker. A random suffix is appended to it. Default: the host name. */
   readonly name?: string | undefined;
   /**
-   * A task fails once this many workers have died or been disconnected while running it, because the task may be what
-   * crashes them. Default: 3.
+   * A task fails once this many workers have died or been disconnected while running it. This limit keeps a task that
+   * crashes its worker from being retried forever. Default: 3.
    */
   readonly maxAttempts?: number | undefined;
   /** @deprecated Use `maxAttempts`. */

@@ -110,7 +110,7 @@ export const detailedAdvice = {
         text: 'Read a key from each member, and compare the values:',
         command: 'quoratectl get KEY --consistency=s --endpoints=URL',
       },
-      { text: 'Replace the members with incorrect data: see docs/how-to/recovery.md' },
+      { text: 'Replace each member whose data is incorrect: see docs/how-to/recovery.md' },
     ],
   },
   notCompared: {
@@ -125,8 +125,8 @@ export const detailedAdvice = {
     text: 'The cluster rejects writes until the data is consistent again.',
     steps: [
       { text: 'Compare the hashes of all members:', command: 'quoratectl endpoint hashkv --cluster' },
-      { text: 'Save a snapshot of each member first. The one that differs may hold writes that the others lack.' },
-      { text: 'Then replace the members with incorrect data: see docs/how-to/recovery.md' },
+      { text: 'Save a snapshot of each member, because the one that differs may hold writes that the others lack.' },
+      { text: 'Then replace each member whose data is incorrect: see docs/how-to/recovery.md' },
       disarming,
     ],
   },

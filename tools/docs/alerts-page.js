@@ -43,7 +43,7 @@ const runbooks = {
   EtcdMemberDown: { finding: { kind: 'silent', level, member: { ...member, fault: 'refused' }, hasQuorum: true } },
   EtcdQuorumLost: {
     finding: { kind: 'noQuorum', level, up: 1, voters: 3, needed: 2 },
-    note: 'The rule counts learners as members, although they are not part of the quorum. It also fires if the cluster is healthy but Prometheus cannot reach it.',
+    note: 'The percentage includes learners, although they do not count towards the quorum, so it can mislead in a cluster that has learners. The alert also fires if the cluster is healthy but Prometheus cannot reach it.',
   },
   EtcdClusterMissing: {
     note: 'In Kubernetes, look for pods that are pending or deleted. If you removed the cluster on purpose, the alert resolves after an hour.',
@@ -54,7 +54,7 @@ const runbooks = {
   },
   EtcdLeaderChangesOften: {
     finding: risky('leaderChanges'),
-    note: 'A slow network needs [longer timeouts](../how-to/tuning.md#heartbeat-interval-and-election-timeout).',
+    note: 'If the network between the members is slow, [raise the heartbeat interval and the election timeout](../how-to/tuning.md#heartbeat-interval-and-election-timeout).',
   },
   EtcdProposalsFail: {
     finding: risky('failedWrites'),
@@ -70,7 +70,7 @@ const runbooks = {
   EtcdCorrupt: { finding: { kind: 'corrupt', level, id: member.id, member } },
   EtcdDescriptorsAlmostUsedUp: {
     finding: risky('descriptorsHigh'),
-    note: 'The limit is `LimitNOFILE=` in systemd, and `ulimit -n` in a shell.',
+    note: 'Set the limit with `LimitNOFILE=` in a systemd unit, or with `ulimit -n` in a shell.',
   },
   QuorateConnectionsRefused: {
     finding: risky('descriptorsHigh'),
@@ -81,11 +81,11 @@ const runbooks = {
   },
   QuorateHeapAlmostFull: {
     finding: risky('heapHigh'),
-    note: "The heap limit is half of the memory limit, or Node's own limit if that is lower. A [heap profile](../how-to/monitoring.md#profiling) shows what fills it.",
+    note: "The limit of the JavaScript heap is half of the member's memory limit, or Node's own heap limit if that is lower. A [heap profile](../how-to/monitoring.md#profiling) shows what fills the heap.",
   },
   QuorateDataOutgrowsMemory: {
     finding: risky('stateHigh', values),
-    note: 'When the data comes close to [its memory budget](../how-to/tuning.md#when-the-data-outgrows-memory), the cluster rejects new keys.',
+    note: 'The [budget](../how-to/tuning.md#when-the-data-outgrows-memory) is the part of the memory limit that a member allows for data such as keys, revisions and leases. Once most voters have used 90% of their budgets, the cluster rejects new keys.',
   },
   QuorateMemoryAlmostFull: {
     finding: risky('memoryHigh'),
@@ -102,11 +102,11 @@ const runbooks = {
   QuorateCertificateExpires: { finding: risky('certificateExpires'), note: certificateUse },
   QuorateMemberRepaired: {
     finding: risky('damaged'),
-    note: 'A member [repairs itself](../how-to/repair.md) without an operator. CAUSE says why it had to: `values` or `log` for damaged value files or a damaged WAL, `hash` for data that differed from the other members, and `lost-disk` if it started without its data.',
+    note: 'A member [repairs itself](../how-to/repair.md) automatically. CAUSE says why it had to: `values` if its value files were damaged, `log` if its WAL was damaged, `hash` if its data differed from that of the other members, and `lost-disk` if it started without its data.',
   },
   QuorateRepairStuck: {
     finding: risky('repairWaiting', values),
-    note: 'A stuck repair is usually [waiting](../how-to/recovery.md#damaged-files) for a majority of the other members, or for a large snapshot.',
+    note: 'A stuck repair is usually [waiting](../how-to/recovery.md#damaged-files) for a majority of the other members to respond, or for a large snapshot to arrive.',
   },
   QuorateDamageFound: {
     finding: risky('damaged'),
@@ -114,7 +114,7 @@ const runbooks = {
   },
   QuorateHashMismatch: {
     finding: { kind: 'splitData', level, groups: [] },
-    note: 'If a majority of the members has the same data, the member that differs [repairs itself](../how-to/repair.md#hash-comparison), but its disk or memory may be faulty. Follow the steps below only if there is no such majority.',
+    note: 'If a majority of the members has the same data, the member that differs [repairs itself](../how-to/repair.md#hash-comparison). Check its disk and memory anyway, because a fault there may have caused the difference. Follow the steps below only if there is no such majority.',
   },
   QuorateScrubOverdue: {
     note: "The [scrub](../how-to/repair.md#background-scrub) rereads a member's files in the background to find damage. If it never completes, damage may go unnoticed. Look for the scrub's warnings in the member's log.",
@@ -127,12 +127,15 @@ const runbooks = {
     finding: risky('backupLate'),
     note: 'The rule also fires if backups are enabled but the first one has not succeeded yet.',
   },
-  QuorateBackupUnverified: { finding: risky('backupUnverified') },
+  QuorateBackupUnverified: {
+    finding: risky('backupUnverified'),
+    note: 'The verification interval is set by `--backup-verify-interval`, and is 24 hours by default.',
+  },
 };
 
 const introduction = `# Alerts
 
-\`node tools/alerts.js\` generates this page and [the Prometheus alert rules](../../deploy/prometheus/alerts.yml) that it describes. [Monitoring](../how-to/monitoring.md#prometheus-and-grafana) shows how to load the rules. For any alert, start with \`quoratectl doctor\`, which prints the same steps as this page, with your cluster's values filled in. Words in capitals, such as JOB and INSTANCE, stand for values that differ from one alert to the next. INSTANCE is the member that the alert is about.
+\`node tools/alerts.js\` generates [the Prometheus alert rules](../../deploy/prometheus/alerts.yml) and this page, which describes them. [Monitoring](../how-to/monitoring.md#prometheus-and-grafana) shows how to load the rules. For any alert, start with \`quoratectl doctor\`, which prints the same steps as this page, with your cluster's values filled in. Words in capitals, such as JOB and INSTANCE, stand for values that differ from one alert to the next. INSTANCE is the member that the alert is about, and JOB is the Prometheus scrape job of its cluster. REVISION is the revision up to which to compact. \`quoratectl doctor\` fills in the current revision, so run it again if you have deleted keys since its last run.
 
 The rules treat a Prometheus target as a member if the name of its scrape job contains \`etcd\` or \`quorate\`, or if it has served etcd's metrics within the last day. Members with the same \`job\` and \`namespace\` labels form one cluster, so two clusters in one namespace need separate jobs. Rules named \`Etcd*\` also work for etcd.
 

@@ -96,10 +96,18 @@ function oldOptionsSection(): string {
   ]);
   return `## Options of etcd 3.4 to 3.6
 
-A command line, environment or file that was written for an older etcd works unchanged. At startup, the member logs one warning, \`accepted options of an older etcd\`, which lists the old options in use and what replaces each.
+Flags, environment variables and configuration files that were written for an older etcd work unchanged,
+apart from the exceptions below the table.
+At startup, the member logs one warning, \`accepted options of an older etcd\`,
+which lists the old options in use and what replaces each.
 Each old flag can still be set by its environment variable or its key in the configuration file, and keeps its type and unit. If you set an option under both its old and its new name, and the values differ, the member does not start.
 
 ${markdownTable(['old option', 'meaning'], [...oldOptions.map(oldRow), ...values])}
+
+The last two rows apply only in some cases.
+\`--discovery-fallback=proxy\` is ignored only if \`--discovery\` is not set.
+An empty \`--auto-compaction-mode\` is ignored if \`--auto-compaction-retention\` is unset or 0,
+and is an error otherwise.
 
 Two old options are refused, because ignoring them would be unsafe:
 
@@ -131,10 +139,14 @@ export function flagsPage(): string {
   return `# Flags of \`quorate\`
 
 Written by \`node tools/docs/flags.js\` from the table in \`src/cli/server/options.ts\`: do not edit.
-Each flag can also be set by its \`ETCD_*\` variable; setting both is an error. With \`--config-file\`, other flags and variables are ignored.
+Each flag can also be set by its \`ETCD_*\` variable. Setting both a flag and its variable is an error.
+With \`--config-file\`, other flags and variables are ignored.
 Durations use Go's syntax: \`1m30s\`, \`100ms\`. The configuration file also accepts an integer number of nanoseconds, which is the only form that etcd accepts there.
 \`--check-config\` validates and exits: it reports any errors, or prints the effective configuration and the source of each option.
-A member with invalid options reports all problems at once. It begins with the one error that etcd would report for the same options. The other errors follow on further lines, or in the log field \`other-errors\`.
+A member with invalid options reports all errors at once, whereas etcd reports only one.
+The error that etcd would report comes first.
+If it is printed as plain text, the other errors follow on further lines.
+If it is a log line, they are in that line's field \`other-errors\`.
 The [options of etcd 3.4 to 3.6](#options-of-etcd-34-to-36) are accepted too.
 
 ${tables.join('\n')}

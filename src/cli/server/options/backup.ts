@@ -33,7 +33,7 @@ export const backup = {
     'backup-encryption-key-file',
     '',
     text,
-    'Encrypt the backup with the secret in this file, which must be at least 32 characters long.',
+    'Encrypt the backup with the secret in this file. The secret must be at least 32 characters long.',
   ),
   backupAllowUnencrypted: option(
     'backup-allow-unencrypted',
@@ -70,7 +70,8 @@ export const backup = {
     'backup-s3-credentials-file',
     '',
     text,
-    "File in the format of ~/.aws/credentials, which may be replaced while the member runs. By default, credentials come from AWS's environment variables, configuration files or IAM roles.",
+    'File with S3 credentials, in the format of ~/.aws/credentials. You can replace the file while the member runs. ' +
+      "By default, credentials come from AWS's environment variables, configuration files or IAM roles.",
   ),
   backupS3Sse: option(
     'backup-s3-sse',

@@ -134,7 +134,7 @@ export const clustering = {
     'discovery-auth-token',
     '',
     text,
-    'Signed token for the discovery cluster, instead of a user and a password.',
+    'Signed token (JWT) with which to authenticate to the discovery cluster, instead of a user and a password.',
     discovery('auth.token'),
   ),
   discovery: option('discovery', '', text, 'Discovery URL for bootstrapping a new cluster through the v2 API.'),

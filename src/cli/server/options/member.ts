@@ -11,7 +11,7 @@ export const member = {
     'wal-dir',
     '',
     text,
-    'Separate directory for the write-ahead log. By default it is in the data directory.',
+    'Separate directory for the write-ahead log. By default the log is kept in the data directory.',
   ),
   snapshotCount: option(
     'snapshot-count',
@@ -67,7 +67,9 @@ export const member = {
     'quota-backend-bytes',
     0,
     int64,
-    'Database size at which writes are refused. If you omit this flag, a cluster that Quorate created has no limit. If you set it, 0 means 2 GiB, and a negative number means no limit.',
+    'Database size at which writes are refused. If you omit this flag, a cluster that Quorate created has no limit, ' +
+      'and one that etcd created has a limit of 2 GiB. ' +
+      'An explicit 0 means 2 GiB, and a negative number means no limit.',
   ),
   snapshotSendRateMegabytes: option(
     'snapshot-send-rate-megabytes',
@@ -174,7 +176,8 @@ export const member = {
     'ui',
     'read-only',
     wordOf(['off', 'read-only', 'on']),
-    'Serve the dashboard at /ui/. With "on", users can also make changes, subject to their permissions.',
+    'Whether to serve the dashboard at /ui/: "off", "read-only" or "on". ' +
+      'With "on", users can also make changes, subject to their permissions.',
   ),
   featureGates: option<FeatureGates>(
     'feature-gates',

@@ -90,7 +90,7 @@ export const tracing = {
     'distributed-tracing-sampling-rate',
     0,
     int,
-    'Number of traces to sample per million.',
+    'Number of requests to trace out of every million.',
   ),
 };
 
@@ -99,7 +99,7 @@ export const features = {
     'corrupt-check-time',
     0,
     duration,
-    'Interval between consistency checks of all members. 0 turns them off.',
+    'How often the leader compares the hash of its data with those of all other members. 0 turns the check off.',
   ),
   compactHashCheckMs: option(
     'compact-hash-check-time',
@@ -151,13 +151,15 @@ export const recovery = {
     'scrub-interval',
     memberDefaults.scrubIntervalMs,
     ownDuration,
-    'Pause between scrubs, in which the member rereads all its files in the background to find damage. 0 turns scrubs off.',
+    'Pause between scrubs. In a scrub, the member rereads all its files in the background to find damage. ' +
+      '0 turns scrubs off.',
   ),
   hashCheckMs: option(
     'hash-check-interval',
     memberDefaults.hashCheckMs,
     ownDuration,
-    'Interval at which this member compares its data with its peers for automatic repair. 0 disables the check.',
+    "How often this member compares its data with its peers' data, to find out whether it needs a repair. " +
+      '0 disables the check.',
   ),
   plainIndex: option(
     'plain-index',

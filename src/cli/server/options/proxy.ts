@@ -16,7 +16,8 @@ export const proxy = {
     'proxy',
     'off',
     mode,
-    'Run as a proxy that forwards HTTP requests to the members in --initial-cluster, instead of as a member: "on", "readonly" (only GET) or "off".',
+    'Run as a proxy instead of as a member: "on", "readonly" (only GET requests) or "off". ' +
+      'The proxy forwards HTTP requests to the members in --initial-cluster.',
   ),
   proxyFailureWaitMs: option(
     'proxy-failure-wait',

@@ -185,6 +185,16 @@ test('compressed files give the same answers and the same size, through drops, r
   }
 });
 
+test('the backlog counts value files until they are compressed', async () => {
+  const store = openStoredValues(newFolder(), { onFatal, fileBytes: 100_000, compression: 'all' });
+  for (let main = 1; store.openFiles < 4; main++) store.append(main, 0, false, new Uint8Array(1000).fill(main));
+  ok(store.backlogBytes > 250_000, `${store.backlogBytes}`);
+  await committed(store);
+  equal(await defragmented(store), undefined);
+  ok(store.backlogBytes < 100_000, `${store.backlogBytes}`);
+  await store.close();
+});
+
 test('files that do not compress are not copied', async () => {
   const store = openStoredValues(newFolder(), { onFatal, fileBytes: 100_000, compression: 'all' });
   const pair = new Pair(new Random(1), new MemoryValues(), store);

@@ -809,13 +809,13 @@ export const chinese = {
   'Members that agree: {groups}. Clients can read different values from different members.':
     '数据一致的成员：{groups}。客户端可能从不同成员读到不同的值。',
   'Read a key from each member, and compare the values:': '比较它们的值：',
-  'Replace the members with incorrect data: see docs/how-to/recovery.md':
+  'Replace each member whose data is incorrect: see docs/how-to/recovery.md':
     '替换数据有误的成员：见 docs/how-to/recovery.md',
   'The data of {names} could not be compared: {fault}.': '无法比较 {names} 的数据：{fault}。',
   'Run as root:': '以 root 身份运行：',
-  'Save a snapshot of each member first. The one that differs may hold writes that the others lack.':
+  'Save a snapshot of each member, because the one that differs may hold writes that the others lack.':
     '先为每个成员保存快照。不一致的那个可能有其他成员缺少的写入。',
-  'Then replace the members with incorrect data: see docs/how-to/recovery.md':
+  'Then replace each member whose data is incorrect: see docs/how-to/recovery.md':
     '然后替换数据有误的成员：见 docs/how-to/recovery.md',
   'Enough space has been freed since then, but the alarm does not end by itself.':
     '此后已释放了足够的空间，但告警不会自动解除。',

@@ -82,7 +82,7 @@ export class Maintenance {
   }
 
   /**
-   * Returns unused space to the file system. A Quorate member keeps serving reads while it defragments, but a member
+   * Returns unused space to the file system. A Quorate member keeps serving while it defragments, but a member
    * that runs etcd serves no requests during that time.
    */
   async defragment(options?: CallOptions): Promise<void> {

@@ -19,8 +19,8 @@ export function backupStatusRoute(backup: BackupCounters, wallMs: () => number):
 }
 
 export const backupRows: Rows<BackupCounters> = [
-  ['quorate_backup_enabled', 'gauge', 'enabled', '1 if this member has --backup-to, otherwise 0.'],
-  ['quorate_backup_active', 'gauge', 'active', '1 while this member is the one that makes the backup, otherwise 0.'],
+  ['quorate_backup_enabled', 'gauge', 'enabled', '1 if --backup-to is set on this member, otherwise 0.'],
+  ['quorate_backup_active', 'gauge', 'active', '1 while this member writes the continuous backup, otherwise 0.'],
   [
     'quorate_backup_last_success_timestamp_seconds',
     'gauge',
@@ -37,7 +37,7 @@ export const backupRows: Rows<BackupCounters> = [
     'quorate_backup_verify_interval_seconds',
     'gauge',
     'verifyIntervalSeconds',
-    'How often the backup is verified. 0 for never.',
+    'Time between two verifications of the backup. 0 if the backup is never verified.',
   ],
   [
     'quorate_backup_failing',

@@ -11,7 +11,7 @@ const serverRows: Rows<ServerCounters> = [
     'quorate_state_memory_bytes',
     'gauge',
     'stateBytes',
-    'Memory that keys, revisions, leases, users and the v2 store need.',
+    'Memory that is currently needed for keys, revisions, leases, users and the v2 store.',
   ],
   [
     'quorate_state_memory_budget_bytes',
@@ -82,7 +82,12 @@ const diskRows: Rows<DiskCounters> = [
     'heldBytes',
     'Size of replaced value files that are kept only because a slow reader still needs them.',
   ],
-  ['quorate_disk_size_bytes', 'gauge', 'volumeBytes', "Size of the member's fullest file system; 0 if unknown."],
+  [
+    'quorate_disk_size_bytes',
+    'gauge',
+    'volumeBytes',
+    'Size of the file system that holds the data directory or the WAL, whichever is fuller; 0 if unknown.',
+  ],
   [
     'quorate_disk_available_bytes',
     'gauge',
@@ -102,7 +107,7 @@ const diskRows: Rows<DiskCounters> = [
     'quorate_scrub_last_completed_timestamp_seconds',
     'gauge',
     'lastScrubSeconds',
-    'When the scrub last finished reading all files; 0 for never.',
+    'Unix time at which the scrub (the background check of checksums) last finished reading all files; 0 for never.',
   ],
 ];
 
@@ -116,7 +121,12 @@ const mvccRows: Rows<MvccCounters> = [
   ],
   ['quorate_quota_used_bytes', 'gauge', 'sizeInUseBytes', 'The part of the database that counts against the quota.'],
   ['quorate_compaction_running', 'gauge', 'compactionRunning', '1 while a compaction removes revisions, otherwise 0.'],
-  ['quorate_hash_mismatches_total', 'counter', 'hashMismatches', 'Confirmed differences between the data of members.'],
+  [
+    'quorate_hash_mismatches_total',
+    'counter',
+    'hashMismatches',
+    'Times that this member has confirmed, by repeating a hash comparison, that members have different data.',
+  ],
   [
     'quorate_hash_last_match_timestamp_seconds',
     'gauge',

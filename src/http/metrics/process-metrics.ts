@@ -63,11 +63,16 @@ const rows: Rows<ProcessStats> = [
     'quorate_process_memory_limit_bytes',
     'gauge',
     'memoryLimitBytes',
-    'Memory limit of the control group, or else the memory of the machine.',
+    'Memory limit of the cgroup that the member runs in, or the memory of the machine if there is no lower limit.',
   ],
   ['quorate_heap_used_bytes', 'gauge', 'heapUsedBytes', 'JavaScript heap in use.'],
   ['quorate_heap_total_bytes', 'gauge', 'heapTotalBytes', 'JavaScript heap allocated, whether in use or not.'],
-  ['quorate_heap_limit_bytes', 'gauge', 'heapLimitBytes', 'Size that the JavaScript heap should stay below.'],
+  [
+    'quorate_heap_limit_bytes',
+    'gauge',
+    'heapLimitBytes',
+    "Size that the JavaScript heap should stay below: half of the memory limit, or V8's heap limit if that is lower.",
+  ],
   ['quorate_external_bytes', 'gauge', 'externalBytes', 'Memory of buffers outside the JavaScript heap.'],
   [
     'quorate_loop_delay_seconds',

@@ -36,9 +36,10 @@ export class Pair<Value = Uint8Array> {
   }
 
   /**
-   * The value: raw bytes, or the decoded value in a collection. In a collection, reading this property throws if the
-   * value is not JSON, and throws `InvalidValueError` if it fails schema validation. The value is decoded only when you
-   * first read it, so one bad value does not end a watch or a listing.
+   * The value, normally as raw bytes. If the pair was read through a `Collection`, this is the parsed JSON value
+   * instead. Reading this property then throws if the value is not JSON, and throws `InvalidValueError` if it fails
+   * schema validation. The value is decoded only when you first read it, so one bad value does not end a watch or a
+   * listing.
    */
   get value(): Value {
     this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };

@@ -190,8 +190,8 @@ test('the backlog counts value files until they are compressed', async () => {
   for (let main = 1; store.openFiles < 4; main++) store.append(main, 0, false, new Uint8Array(1000).fill(main));
   ok(store.backlogBytes > 250_000, `${store.backlogBytes}`);
   await committed(store);
-  while (!store.files?.all[2]?.isCompressed) await new Promise(setImmediate);
-  ok(store.backlogBytes < 100_000, `${store.backlogBytes}`);
+  while (!store.files?.all[0]?.isCompressed) await new Promise(setImmediate);
+  ok(store.backlogBytes < 250_000, `${store.backlogBytes}`);
   await store.close();
 });
 

@@ -1,50 +1,17 @@
 // Proves: stored values and values in memory give the same answers, and a start finds exactly what the last completed
 // commit covered.
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
-import { closeSync, ftruncateSync, mkdtempSync, openSync, readdirSync, rmSync, statSync, writeSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { afterEach, test } from 'node:test';
+import { closeSync, ftruncateSync, openSync, readdirSync, statSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import { DiskCounters } from '../../base/counters.js';
 import { Random } from '../../base/random.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
-import type { ValueStore, ValuesView } from '../../mvcc/value-store.js';
 import { DamagedFile } from '../damage.js';
-import { testIo } from '../fixtures/test-io.js';
-import { replaceValues, settleReplacement } from './replacement.js';
-import { committed, openStoredValues, type StoredValues } from './stored-values.js';
-
-const folders: string[] = [];
-function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-values-'));
-  folders.push(folder);
-  return folder;
-}
-afterEach(() => {
-  for (const folder of folders.splice(0)) rmSync(folder, { recursive: true });
-});
-
-const small = { fileBytes: 30_000, cacheBytes: 1 };
-const onFatal = (error: unknown) => {
-  throw error;
-};
-const openSmall = (folder: string) => openStoredValues(folder, { onFatal, ...small });
-
-const hex = (bytes: Bytes | undefined) => (bytes === undefined ? 'none' : Buffer.from(bytes).toString('hex'));
-const defragmented = (store: StoredValues) => new Promise<string | undefined>((resolve) => store.defragment(resolve));
-
-function contents(store: ValueStore, main = 0, sub = 0, endMain = Number.MAX_SAFE_INTEGER): string[] {
-  const seen: string[] = [];
-  store.scan(main, sub, endMain, (atMain, atSub, tombstone, value) => {
-    seen.push(`${atMain}/${atSub} ${tombstone} ${hex(value)}`);
-    return true;
-  });
-  for (const bucket of ['meta', 'lease']) {
-    store.scanRecords(bucket, (key, value) => seen.push(`${bucket} ${hex(key)} ${hex(value)}`));
-  }
-  return seen;
-}
+import { contents, defragmented, hex, newFolder, onFatal, openSmall, Pair, small } from '../fixtures/value-stores.js';
+import { settleReplacement } from './replacement.js';
+import { committed, openStoredValues } from './stored-values.js';
 
 test('values stay intact while the memory of written ones is used again', async () => {
   const store = openStoredValues(newFolder(), { onFatal });
@@ -64,63 +31,6 @@ test('values stay intact while the memory of written ones is used again', async 
   ok(memories.size < 12, `${memories.size} slabs for 20 slabs of values`);
   await store.close();
 });
-
-/** Makes the same changes to both stores. */
-class Pair {
-  main = 1;
-  rows: { main: number; sub: number; tombstone: boolean }[] = [];
-
-  constructor(
-    readonly random: Random,
-    readonly plain: MemoryValues,
-    public stored: StoredValues,
-  ) {}
-
-  valueFor = (length: number) => this.random.bytes(length);
-
-  append(): void {
-    this.main += this.random.oneIn(100) ? 6_000_000_000 : 1;
-    const last = this.random.oneIn(4) ? this.random.below(4) : 0;
-    for (let sub = 0; sub <= last; sub++) {
-      const length = this.random.oneIn(60) ? 5000 + this.random.below(20_000) : this.random.below(300);
-      const value = this.valueFor(length);
-      const row = { main: this.main, sub, tombstone: this.random.oneIn(5) };
-      this.rows.push(row);
-      for (const store of [this.plain, this.stored]) store.append(row.main, sub, row.tombstone, value);
-    }
-  }
-
-  drop(): void {
-    const [row] = this.rows.splice(this.random.below(this.rows.length), 1);
-    if (row === undefined) return;
-    this.stored.drop(row.main, row.sub, row.tombstone, this.plain.get(row.main, row.sub)?.length);
-    this.plain.drop(row.main, row.sub, row.tombstone);
-    equal(this.stored.get(row.main, row.sub), undefined);
-  }
-
-  record(): void {
-    const bucket = this.random.pick(['meta', 'lease']);
-    const key = this.random.oneIn(10)
-      ? new Uint8Array(1500).fill(this.random.below(3))
-      : Uint8Array.of(this.random.below(9), 0);
-    const value = this.random.oneIn(3) ? undefined : this.random.bytes(this.random.below(40));
-    for (const store of [this.plain, this.stored]) {
-      if (value === undefined) store.deleteRecord(bucket, key);
-      else store.setRecord(bucket, key, value);
-    }
-    equal(hex(this.stored.getRecord(bucket, key)), hex(value));
-  }
-
-  compare(): void {
-    const row = this.random.pick(this.rows);
-    if (row !== undefined) equal(hex(this.stored.get(row.main, row.sub)), hex(this.plain.get(row.main, row.sub)));
-    equal(this.stored.get(this.main, 77), undefined);
-    const from = row?.main ?? 0;
-    const end = from + 1 + this.random.below(500);
-    const sub = this.random.below(3);
-    deepEqual(contents(this.stored, from, sub, end), contents(this.plain, from, sub, end));
-  }
-}
 
 test('both stores give the same answers, and committed changes survive a restart', async () => {
   for (let seed = 1; seed <= 12; seed++) {
@@ -183,16 +93,6 @@ test('compressed files give the same answers and the same size, through drops, r
     }
     await pair.stored.close();
   }
-});
-
-test('the backlog counts value files until they are compressed', async () => {
-  const store = openStoredValues(newFolder(), { onFatal, fileBytes: 100_000, compression: 'all' });
-  for (let main = 1; store.openFiles < 4; main++) store.append(main, 0, false, new Uint8Array(1000).fill(main));
-  ok(store.backlogBytes > 250_000, `${store.backlogBytes}`);
-  await committed(store);
-  while (!store.files?.all[0]?.isCompressed) await new Promise(setImmediate);
-  ok(store.backlogBytes < 250_000, `${store.backlogBytes}`);
-  await store.close();
 });
 
 test('files that do not compress are not copied', async () => {
@@ -270,150 +170,6 @@ test('a revision that spans several value files is found, scanned, dropped and r
   compare(first);
   compare(second);
   await pair.stored.close();
-});
-
-const fail = () => {
-  throw new Error('no view is given up here');
-};
-
-function viewed(view: ValuesView): string[] {
-  const seen: string[] = [];
-  let [main, sub, more] = [0, 0, true];
-  while (more) {
-    more = false;
-    let budget = 100;
-    view.scan(main, sub, Number.MAX_SAFE_INTEGER, (atMain, atSub, tombstone, value) => {
-      if (budget-- === 0) {
-        [main, sub, more] = [atMain, atSub, true];
-        return false;
-      }
-      seen.push(`${atMain}/${atSub} ${tombstone} ${hex(value)}`);
-      return true;
-    });
-  }
-  for (const bucket of ['meta', 'lease']) {
-    const found: string[] = [];
-    let from: Bytes | undefined = new Uint8Array(0);
-    while (from !== undefined) {
-      const start: Bytes = from;
-      from = undefined;
-      let budget = 3;
-      const visit = (key: Bytes, value: Bytes) => {
-        if (budget-- === 0) from = key.slice();
-        else found.push(`${bucket} ${hex(key)} ${hex(value)}`);
-        return from === undefined;
-      };
-      view.scanRecords(bucket, visit, start);
-    }
-    // Long keys with the same beginning come in any order.
-    seen.push(...found.sort());
-  }
-  return seen;
-}
-
-test('a view keeps its contents through drops, commits, defragmentation and replacement of the store', {
-  skip: process.platform === 'win32' && 'a replacement closes views there',
-}, async () => {
-  for (let seed = 1; seed <= 8; seed++) {
-    const folder = join(newFolder(), 'values');
-    const pair = new Pair(new Random(seed), new MemoryValues(), openSmall(folder));
-    const { random } = pair;
-    const views: { readonly views: readonly ValuesView[]; readonly shown: string[] }[] = [];
-    for (let step = 0; step < 600; step++) {
-      const choice = random.below(20);
-      if (choice < 10) pair.append();
-      else if (choice < 15) pair.drop();
-      else if (choice < 17) pair.record();
-      else if (choice < 18) await committed(pair.stored);
-      else if (random.oneIn(10)) void defragmented(pair.stored);
-      if (step % 60 === 0)
-        views.push({ views: [pair.stored.view(fail), pair.plain.view()], shown: contents(pair.plain) });
-      if (random.oneIn(100)) for (const view of views.splice(0, 1)[0]?.views ?? []) view.close();
-    }
-    await replaceValues(pair.stored, folder, { onFatal, ...small }, async (next) => {
-      next.append(7, 1, true, utf8('a'));
-      next.setRecord('meta', utf8('b'), utf8('c'));
-      await committed(next);
-    });
-    for (const { views: both, shown } of views) for (const view of both) deepEqual(viewed(view), shown, `seed ${seed}`);
-    const replaced = ['7/1 true 61', 'meta 62 63'];
-    deepEqual(contents(pair.stored), replaced);
-    for (const { views: both } of views) for (const view of both) view.close();
-    deepEqual(contents(pair.stored), replaced);
-    pair.stored.append(8, 0, false, utf8('d'));
-    await committed(pair.stored);
-    await pair.stored.close();
-    settleReplacement(folder);
-    const again = openSmall(folder);
-    deepEqual(contents(again), ['7/1 true 61', '8/0 false 64', 'meta 62 63']);
-    await again.close();
-    deepEqual(readdirSync(dirname(folder)), ['values']);
-  }
-});
-
-test('files held only by views count towards the size, and go with the last view that shows them', async () => {
-  const world = { freeBytes: 1e9, nowMs: 0 };
-  const options = {
-    onFatal,
-    ...small,
-    io: testIo(
-      () => world.freeBytes,
-      () => world.nowMs,
-    ),
-  };
-  const folder = newFolder();
-  const store = openStoredValues(folder, options);
-  const filesBytes = () =>
-    readdirSync(folder)
-      .filter((name) => name.endsWith('.values'))
-      .reduce((bytes, name) => bytes + statSync(join(folder, name)).size, 0);
-  let main = 1;
-  /** Writes a hundred kilobytes and drops everything written before. */
-  const overwrite = async () => {
-    const before = main;
-    for (let i = 0; i < 100; i++) store.append(++main, 0, false, new Uint8Array(1000));
-    for (let old = 2; old <= before; old++) store.drop(old, 0, false);
-    await committed(store);
-    await defragmented(store);
-  };
-  const lost: string[] = [];
-  const viewOf = (name: string) => store.view(() => lost.push(name));
-  await overwrite();
-  const plainBytes = store.sizeBytes();
-  const first = viewOf('first');
-  await overwrite();
-  const second = viewOf('second');
-  await overwrite();
-  ok(store.sizeBytes() >= 3 * 100_000 && store.sizeBytes() >= filesBytes());
-  ok(store.sizeInUseBytes() < plainBytes * 1.2);
-  first.close();
-  ok(store.sizeBytes() < 2.5 * plainBytes && filesBytes() < 2.5 * plainBytes, 'the second view holds its own alone');
-
-  // A view that is read slowly is kept while the disk has space.
-  world.nowMs += 599_000;
-  second.scan(0, 0, 1e9, () => false);
-  world.nowMs += 599_000;
-  const unread = viewOf('unread');
-  await overwrite();
-  deepEqual(lost, []);
-  world.nowMs += 1_000;
-  await overwrite();
-  deepEqual(lost, ['second']);
-  world.freeBytes = store.sizeBytes() / 4;
-  await overwrite();
-  deepEqual(lost, ['second', 'unread']);
-  ok(store.sizeBytes() < plainBytes * 1.2 && filesBytes() < plainBytes * 1.2);
-  unread.close();
-
-  // A write that needs space closes views, but only if that frees enough.
-  world.freeBytes = 1e9;
-  viewOf('third');
-  await overwrite();
-  equal(store.shrinkBelow(plainBytes / 2), false);
-  equal(lost.length, 2);
-  equal(store.shrinkBelow(plainBytes * 1.5), true);
-  deepEqual(lost, ['second', 'unread', 'third']);
-  await store.close();
 });
 
 test('a replacement interrupted by a crash leaves the old store or the new one', async () => {
@@ -537,36 +293,6 @@ test('data that a crash left after the last commit is cut off', async () => {
   await again.close();
 });
 
-test('the size in use does not rise while files are replaced', async () => {
-  const store = openSmall(newFolder());
-  for (let main = 1; main <= 20; main++) store.append(main, 0, false, new Uint8Array(100_000));
-  for (let main = 1; main < 20; main++) store.drop(main, 0, false);
-  const done = defragmented(store).then(() => true);
-  while (!(await Promise.race([done, new Promise(setImmediate)]))) ok(store.sizeInUseBytes() < 190_000);
-  await store.close();
-});
-
-test('dropped revisions do not count against the quota, and the files stay below it', async () => {
-  const quotaBytes = 8 << 20;
-  const store = openStoredValues(newFolder(), { onFatal, quotaBytes });
-  const value = new Uint8Array(32_000);
-  const rows = 300;
-  for (let main = 1; main <= rows; main++) store.append(main, 0, false, value);
-  equal(store.shrinkBelow(quotaBytes), false);
-  // No file loses half of its rows.
-  for (let main = 1; main <= rows; main += 3) store.drop(main, 0, false);
-  ok(store.sizeBytes() > quotaBytes);
-  equal(store.shrinkBelow(quotaBytes), true);
-  for (let commits = 0; commits < 2000 && store.sizeBytes() > 0.9 * quotaBytes; commits++) {
-    store.setRecord('meta', utf8('commits'), utf8(`${commits}`));
-    await committed(store);
-    await new Promise(setImmediate);
-  }
-  ok(store.sizeBytes() <= 0.9 * quotaBytes);
-  for (let main = 1; main <= rows; main++) equal(store.get(main, 0) === undefined, main % 3 === 1);
-  await store.close();
-});
-
 test('values beyond the memory limit are written early, and count only once they are committed', async () => {
   const folder = newFolder();
   const unwrittenBytesMax = 3 << 20;
@@ -586,34 +312,6 @@ test('values beyond the memory limit are written early, and count only once they
   store = openStoredValues(folder, { onFatal });
   for (let main = 1; main <= 200; main++)
     deepEqual(store.get(main, 0)?.slice(), main > 150 ? undefined : contentOf(main));
-  await store.close();
-});
-
-test('a large row that is dropped among small ones frees its own size', async () => {
-  const store = openSmall(newFolder());
-  for (let main = 1; main <= 16; main++) store.append(main, 0, false, new Uint8Array(main === 5 ? 3000 : 40));
-  await committed(store);
-  store.drop(5, 0, false, 3000);
-  ok(store.sizeBytes() - store.sizeInUseBytes() >= 3000);
-  deepEqual(
-    [4, 5, 6].map((main) => store.get(main, 0)?.length),
-    [40, undefined, 40],
-  );
-  await store.close();
-});
-
-test('the size on disk is that of the files, including those that a view holds', async () => {
-  const folder = newFolder();
-  const store = openStoredValues(folder, { onFatal });
-  const filesBytes = () => readdirSync(folder).reduce((bytes, name) => bytes + statSync(join(folder, name)).size, 0);
-  for (let main = 1; main <= 100; main++) store.append(main, 0, false, new Uint8Array(4000));
-  store.drop(1, 0, false);
-  const view = store.view(() => {});
-  await defragmented(store);
-  equal(store.diskBytes, filesBytes());
-  view.close();
-  equal(store.diskBytes, filesBytes());
-  ok(store.diskBytes < store.sizeBytes() / 5);
   await store.close();
 });
 

@@ -61,7 +61,7 @@ export class Lease implements AsyncDisposable {
    * Aborts when the lease has ended or may have ended. If the cluster is unreachable, the client cannot renew the
    * lease. It then aborts the signal no later than the earliest moment at which the lease could expire. The signal's
    * reason is a `LeaseEndedError`. Each time you read this property, the client compares the lease's expiry time with
-   * the clock. The signal is therefore up to date even right after the process was paused, before any timer has fired.
+   * the clock. The signal is therefore up to date even if the process has just resumed and no timer has fired yet.
    */
   get signal(): AbortSignal {
     const { signal } = this.#controller;

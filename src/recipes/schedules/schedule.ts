@@ -26,7 +26,7 @@ export interface ScheduleOptions {
    * - `skip`: wait for the next scheduled time. The job never runs twice for one scheduled time.
    */
   readonly missed?: 'run' | 'skip' | undefined;
-  /** The time zone of a cron expression, such as `Europe/Berlin`. Default: UTC. */
+  /** The time zone, such as `Europe/Berlin`, in which a cron expression is evaluated. Default: UTC. */
   readonly timeZone?: string | undefined;
   /** How long it takes another process to take over when the one that runs the job dies. Default: 10 seconds. */
   readonly ttlSeconds?: number | undefined;

@@ -12,6 +12,7 @@ const { ppid } = process;
 // Otherwise Node would open its debugger.
 process.on('SIGUSR1', () => {});
 install();
+console.log('building Quorate');
 build();
 const { raise } = await import('../dist/host/process/signals.js');
 

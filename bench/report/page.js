@@ -135,7 +135,7 @@ function sectionsOf(run) {
     headlines:
       [
         `Quorate on Node ${node} and etcd ${etcd} each shared two cores with etcd's Go client, and [each figure](docs/reference/performance.md) is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`}.`,
-        'Except in the fresh row, a load has differing values, is measured for 20 s after a warm-up, and is charged for a growing backlog of compression.\n\n',
+        'Except in the fresh row, a rate is measured with differing values for 20 s after a warm-up, and is charged for a growing backlog of compression.\n\n',
       ].join(' ') +
       table(
         ['work', 'measure', 'Quorate / etcd (ratio)', 'resident memory of a member, MiB'],

@@ -34,30 +34,30 @@ import { reported, scenarios, selections } from './scenarios.js';
  * @property {Record<string, Record<string, Figures>>} figures By scenario and system.
  */
 
+const systemNames = ['etcd', 'quorate', 'before', 'zookeeper', 'consul'];
 const usage = `usage: npm run bench:report -- [OPTION...]
-  --only ID,ID        ${scenarios.map(({ id }) => id).join(', ')}
+  --only ID,ID        the scenarios to run, from the list in --help
 ${Object.entries(selections)
   .map(([name, ids]) => `  --${name.padEnd(17)} ${ids}`)
   .join('\n')}
-  --systems NAME,NAME etcd, quorate, before, zookeeper, consul
+  --systems NAME,NAME ${systemNames.join(', ')}
   --rounds N          how often each scenario runs (3)
   --seconds S         the length of a measurement (4)
   --warmup S          the time under load before it (4)
   --pace N            operations a second, for the scenarios that have a fixed rate
   --before DIR        also measure the build in this clone
-  --node MAJOR        run Quorate on this version of Node
+  --node MAJOR        download this version of Node, and run Quorate on it
   --out FILE          where the medians go (bench/out/report.json)
   --resume            continue an interrupted run that had the same options
   --write             put the figures of a complete run into the documents`;
 
 const options = readOptions();
 if (options.help) {
-  console.log(usage);
+  console.log(`${usage}\n\nscenarios (an ID begins with the number of members):`);
+  for (const { id, title } of scenarios) console.log(`  ${id.padEnd(19)} ${title}`);
   process.exit(0);
 }
 const timing = { rounds: positive('rounds'), seconds: positive('seconds'), warmup: positive('warmup') };
-/** @type {import('../../tests/harness/programs.js').Command} */
-const node = options.node === undefined ? shippedNode() : [nodeProgram(Number(options.node))];
 const chosen = options.only.split(',').map((wanted) => {
   const scenario = scenarios.find(({ id }) => id === wanted);
   if (scenario === undefined) refuse(`no scenario ${wanted}`);
@@ -75,6 +75,9 @@ const samplesPath = join(
 );
 mkdirSync(join(root, 'bench', 'out'), { recursive: true });
 checkOptions();
+// This may download Node, so mistakes in the options are reported first.
+/** @type {import('../../tests/harness/programs.js').Command} */
+const node = options.node === undefined ? shippedNode() : [nodeProgram(Number(options.node))];
 const run = await measureAll(await chosenSystems());
 writeFileSync(options.out, JSON.stringify(run));
 for (const [id, { etcd, quorate }] of Object.entries(run.figures))
@@ -102,6 +105,9 @@ function positive(name) {
 function checkOptions() {
   const { before, out, resume, write } = options;
   const systems = options.systems.split(',');
+  for (const name of systems) if (!systemNames.includes(name)) refuse(`no system ${name}`);
+  if (options.node !== undefined && !/^\d+$/.test(options.node))
+    refuse(`--node takes a major version such as 20, not ${options.node}`);
   if (!Number.isInteger(timing.rounds)) refuse(`--rounds takes a whole number, not ${timing.rounds}`);
   if (resume && !existsSync(samplesPath)) refuse('there is no run with these options to resume');
   if (
@@ -130,7 +136,7 @@ function readOptions() {
         only: { type: 'string', default: selected() },
         ...mapValues(selections, () => /** @type {const} */ ({ type: 'boolean' })),
         out: { type: 'string', default: join(root, 'bench', 'out', 'report.json') },
-        systems: { type: 'string', default: 'etcd,quorate,before,zookeeper,consul' },
+        systems: { type: 'string', default: systemNames.join() },
         pace: { type: 'string' },
         before: { type: 'string' },
         node: { type: 'string' },
@@ -163,11 +169,7 @@ async function chosenSystems() {
     consul: () => (hasRivals ? consul() : undefined),
   };
   const systems = [];
-  for (const name of options.systems.split(',')) {
-    const make = known[name];
-    if (make === undefined) refuse(`no system ${name}`);
-    systems.push(await make());
-  }
+  for (const name of options.systems.split(',')) systems.push(await known[name]?.());
   if (!systems.some(Boolean)) refuse('none of these systems can run these scenarios');
   // A build must not run during a measurement.
   goProgram('load');

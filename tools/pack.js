@@ -33,7 +33,8 @@ for (const [wanted, fill] of [
 function fillQuorate(folder) {
   const paths = npmPack(root, '--dry-run').files.map(({ path }) => path);
   for (const path of paths) cpSync(join(root, path), join(folder, path));
-  writeDocuments({ ...quorate, pages: paths.filter((path) => /^(docs|examples)\/.*\.md$/.test(path)) }, folder);
+  const pages = paths.filter((path) => path.endsWith('.md') && path !== quorate.readme);
+  writeDocuments({ ...quorate, pages }, folder);
   const { description, bin, main, types, typesVersions, exports } = project;
   writeManifest({ ...quorate, description, bin, main, types, typesVersions, exports }, folder);
 }

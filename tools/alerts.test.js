@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { alertsText } from './alerts.js';
+import { dashboardFile, dashboardText } from './docs/dashboard.js';
 import { root } from './run.js';
 
 const read = (path) => readFileSync(join(root, path), 'utf8');
@@ -13,6 +14,10 @@ const alerts = rules.map(({ alert }) => alert).sort();
 
 test('the rules match src/diagnosis', () => {
   equal(read('deploy/prometheus/alerts.yml'), alertsText, 'run node tools/alerts.js');
+});
+
+test('the Grafana dashboard matches its source', () => {
+  equal(readFileSync(dashboardFile, 'utf8'), dashboardText, 'run node tools/docs/dashboard.js');
 });
 
 test('each alert is explained', () => {

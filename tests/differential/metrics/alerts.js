@@ -2,14 +2,14 @@
  * `node tests/differential/metrics/alerts.js`: members get into the troubles that we have alerts for, and Prometheus must
  * notice. Afterwards every metric of the alerts and of the dashboard must have existed, and have changed.
  */
-import { equal, ok } from 'node:assert/strict';
+import { equal } from 'node:assert/strict';
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
 import { Cluster, KV, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
-import { dashboard, dashboardFile, dashboardText } from '../../../tools/docs/dashboard.js';
+import { dashboard } from '../../../tools/docs/dashboard.js';
 import { Client } from '../../harness/client.js';
 import { startCluster } from '../../harness/cluster.js';
 import { outputOf } from '../../harness/processes.js';
@@ -23,7 +23,6 @@ const folder = join(root, 'deploy', 'prometheus');
 const rulesFile = join(folder, 'alerts.yml');
 await outputOf(['promtool', 'check', 'rules', '--lint-fatal', rulesFile]);
 await outputOf(['promtool', 'test', 'rules', join(folder, 'alerts.test.yml')]);
-ok(readFileSync(dashboardFile, 'utf8') === dashboardText, 'to update the dashboard, run node tools/docs/dashboard.js');
 
 /** These do not change while a member runs, change for too short a time, or exist only while something is wrong. */
 const constant = new Set([

@@ -5,7 +5,8 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { createCluster, startCluster } from '../harness/cluster.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createCluster, startCluster, untilFollowerIsForgotten } from '../harness/cluster.js';
 import { startMember } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
@@ -25,13 +26,14 @@ const untilPut = (etcd) => waitFor('a put', () => etcd.put('more', 'data').catch
 const countOf = async (etcd, prefix) => (await etcd.list({ prefix }, { keysOnly: true })).pairs.length;
 
 /** Returns the number of acknowledged puts. */
-async function putUntilRefused(etcd, prefix, { writers, bytes, keys = Infinity }) {
+async function putUntilRefused(etcd, prefix, { writers, bytes, keys = Infinity, pauseMs = 0 }) {
   let [next, acknowledged] = [0, 0];
   const value = randomBytes(bytes);
   const write = async () => {
     for (;;) {
       await etcd.put(`${prefix}${next++ % keys}`, value);
       acknowledged++;
+      if (pauseMs > 0) await sleep(pauseMs);
     }
   };
   await Promise.all(Array.from({ length: writers }, () => rejects(write(), noSpace)));
@@ -211,6 +213,7 @@ test('a follower on a full disk raises the alarm only once it is needed, and sur
   small.flags = [...flags, ...onDisk(disk)];
   await cluster.start(small).ready();
   await small.stop();
+  await untilFollowerIsForgotten(etcd);
   await putMany(etcd, 'gone/', 80, 100_000);
   await putMany(etcd, 'kept/', 50, 1000);
   disk.fill();
@@ -225,7 +228,8 @@ test('a follower on a full disk raises the alarm only once it is needed, and sur
   await waitFor('the small snapshot to be taken in', caughtUp, timeoutMs);
   const stopFilling = keepFull(t, disk);
   await cluster.members[1].stop();
-  await putUntilRefused(etcd, 'last/', { writers: 1, bytes: 100 });
+  // The stopped voter is counted on for 10 s. At full speed, a fast machine would use up the reserve before then.
+  await putUntilRefused(etcd, 'last/', { writers: 1, bytes: 100, pauseMs: 20 });
   await untilAlarm(etcd);
 
   // A put through another member must not reach the log.

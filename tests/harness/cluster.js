@@ -1,5 +1,6 @@
 // @ts-check
 /** A cluster of real processes on loopback. Its members may be different programs. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort, Member } from './member.js';
 import { Links } from './network/links.js';
 import { defer, tempDir } from './scope.js';
@@ -128,4 +129,16 @@ export class Cluster {
       return leaders.length === 1 && leaders[0];
     });
   }
+}
+
+/**
+ * For two election timeouts, a leader keeps all entries that an unreachable follower lacks. Call this before the writes
+ * that should make the follower need a snapshot. It assumes the default election timeout.
+ *
+ * @param {{ put(key: string, value: string): Promise<unknown> }} etcd A client of the remaining members.
+ */
+export async function untilFollowerIsForgotten(etcd) {
+  // The leader notices the absence when it fails to send an entry.
+  await etcd.put('other', '');
+  await sleep(3000);
 }

@@ -11,7 +11,7 @@ import { writeMessage } from '../../../dist/wire/raftpb/codec.js';
 import { entryType, messageType } from '../../../dist/wire/raftpb/types.js';
 import { damageLog, falsify } from '../../chaos/live-damage.js';
 import { Client } from '../../harness/client.js';
-import { startCluster } from '../../harness/cluster.js';
+import { startCluster, untilFollowerIsForgotten } from '../../harness/cluster.js';
 import { freePort, Member, startMember } from '../../harness/member.js';
 import { outputOf, startProcess } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
@@ -184,6 +184,7 @@ beside(
       cluster.links.blackhole(peer, behind);
       cluster.links.cut(peer, behind);
     }
+    await untilFollowerIsForgotten(etcd);
     for (let i = 0; i < 3000; i += 100)
       await etcd
         .txn()

@@ -7,11 +7,10 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../../dist/net/fixtures/free-ports.js';
 import { npmCommand } from '../../../tools/run.js';
 import { Certificates } from '../../harness/certificates.js';
-import { startCluster } from '../../harness/cluster.js';
+import { startCluster, untilFollowerIsForgotten } from '../../harness/cluster.js';
 import { serves } from '../../harness/kill-points.js';
 import { freePort, Member, startMember } from '../../harness/member.js';
 import { pageOf } from '../../harness/page.js';
@@ -114,9 +113,7 @@ test('a follower that was down takes a snapshot from its leader', async (t) => {
   const follower = cluster.members.find((member) => member !== leader);
   await follower.stop('SIGKILL');
   const etcd = leader.connect();
-  // For two election timeouts, the leader keeps all that the follower lacks.
-  await etcd.put('key', 'unacknowledged');
-  await sleep(3000);
+  await untilFollowerIsForgotten(etcd);
   for (let i = 0; i < 100; i++) await etcd.put('key', String(i));
   await waitFor('a shorter log', () => leader.process.stderr.split('saved snapshot to disk').length > 4);
   await cluster.start(follower).ready();

@@ -29,7 +29,7 @@ void test(cell.name, async (t) => {
   const disks = tempDir(t);
   await outputOf(['mount', '-t', 'tmpfs', 'tmpfs', disks]);
   defer(t, () => outputOf(['umount', '--lazy', disks]));
-  const starts = Object.entries(clustersOf(cell)).map(async ([kind, programs]) => {
+  const starts = Object.entries(clustersOf(cell.role)).map(async ([kind, programs]) => {
     return { kind, trial: await Trial.start(t, cell, { programs, disks, logs: join(folder, kind) }) };
   });
   const trials = await allEnded(starts);

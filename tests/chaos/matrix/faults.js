@@ -29,8 +29,6 @@ import { Firewall } from './firewall.js';
  * @property {number} [settledMs] How much of its end is judged, if that is more than the default.
  * @property {true} [isPlanned] The other members' clients must not lose a request.
  * @property {true} [isSilent] Requests to the victim hang. A Go follower then loses leases or not, by chance.
- * @property {true} [keepsGoFollower] A Go leader's own state decides what its followers suffer. So in the cluster that
- * it leads, the last member runs Go too, and ours is compared with that one.
  * @property {true} [stopsLast] The last member is down too, so it is not judged.
  * @property {number} [electionMs] The longest election timeout of any member, if that is not the default.
  * @property {true} [faultyDevice]
@@ -42,13 +40,7 @@ import { Firewall } from './firewall.js';
 /** @type {Record<string, Fault>} */
 const faults = {
   'disk-frozen': { title: 'disk frozen', prepare: onDisk((disk) => disk.freeze()) },
-  'disk-slow': {
-    title: 'disk slow',
-    // A Go leader refuses forwarded renewals while it is a second behind in applying. When that happens is chance.
-    keepsGoFollower: true,
-    faultyDevice: true,
-    prepare: onDisk((disk) => disk.delaySyncs(200)),
-  },
+  'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: onDisk((disk) => disk.delaySyncs(200)) },
   'disk-very-slow': {
     title: 'disk very slow',
     roles: ['leader'],

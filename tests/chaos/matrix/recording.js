@@ -39,13 +39,13 @@ const promptMs = 1000;
 /**
  * The first member of each cluster is the victim.
  *
- * @param {import('./faults.js').Cell} cell
+ * @param {string} role
  * @returns {Record<string, string[]>}
  */
-export function clustersOf({ role, fault }) {
+export function clustersOf(role) {
   const mixed = {
     'quorate-leads-etcd': ['quorate', 'etcd', 'etcd'],
-    'etcd-leads-quorate': ['etcd', 'quorate', fault.keepsGoFollower ? 'etcd' : 'quorate'],
+    'etcd-leads-quorate': ['etcd', 'quorate', 'quorate'],
   };
   return { etcd: Array(3).fill('etcd'), quorate: Array(3).fill('quorate'), ...(role === 'leader' && mixed) };
 }

@@ -39,7 +39,7 @@ const failuresByChance = 30;
 export function problemsOf(cell, recordings) {
   const { etcd } = recordings;
   if (etcd === undefined) return ['etcd: no recording'];
-  return Object.entries(clustersOf(cell)).flatMap(([name, programs]) => {
+  return Object.entries(clustersOf(cell.role)).flatMap(([name, programs]) => {
     const recording = recordings[name];
     if (recording === undefined) return [`${name}: no recording`];
     if (!everyone.every((member) => servedBefore(recording, member)))
@@ -50,7 +50,6 @@ export function problemsOf(cell, recordings) {
     const isChance = cell.fault.isSilent === true && programs[1] === 'etcd';
     // A Go leader drops the proposals that reach it during its hand-over, whichever program has sent them.
     const excused = [...harmsOf(cell, etcd), ...named({ 'leases lost': isChance, 'requests failed': !withVictim })];
-    if (!withVictim && programs[2] === 'etcd') excused.push(...harmsOn(recording, [2]));
     const worse = harmsOf(cell, recording, withVictim).filter((harm) => !excused.includes(harm));
     const more = excessOf(cell, recording, etcd, withVictim);
     const broken = [...lossesOf(recording), ...(name === 'quorate' ? brokenPromisesOf(cell, recording) : [])];

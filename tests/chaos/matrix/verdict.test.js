@@ -61,21 +61,3 @@ test('a member that stays down unnoticed fails, although etcd does the same', ()
     ['victim: /readyz wrong', 'no recovery', 'doctor missed the fault', 'doctor was wrong after the fault'],
   );
 });
-
-test('under a Go leader, our follower may suffer only what a Go follower in the same cluster suffers', () => {
-  const problems = (keepsGoFollower, name, members) =>
-    problemsOf(
-      { role: 'leader', fault: { keepsGoFollower } },
-      {
-        ...Object.fromEntries(
-          ['etcd', 'quorate', 'quorate-leads-etcd', 'etcd-leads-quorate'].map((each) => [each, recording()]),
-        ),
-        [name]: recording({ plus: members.map((member) => event('leaseLost', member, 9000)) }),
-      },
-    );
-  deepEqual(problems(true, 'etcd-leads-quorate', [1, 2]), []);
-  deepEqual(problems(true, 'etcd-leads-quorate', [1]), ['etcd-leads-quorate: leases lost']);
-  deepEqual(problems(undefined, 'etcd-leads-quorate', [1, 2]), ['etcd-leads-quorate: leases lost']);
-  for (const name of ['quorate', 'quorate-leads-etcd'])
-    deepEqual(problems(true, name, [1, 2]), [`${name}: leases lost`]);
-});

@@ -56,6 +56,16 @@ for (const [what, path, expected] of [
   });
 }
 
+test('a page that is only packaged does not choose the suites that build the packages', () => {
+  const sources = {
+    'tests/e2e/vm/run.js': "import '../../../tools/pack/packages.js';",
+    'tools/pack/packages.js': "const readme = 'docs/how-to/client.md';\nimport './documents.js';",
+  };
+  const packing = { paths: new Set(Object.keys(sources)), read: (path) => sources[path] };
+  deepEqual([...choose(['docs/how-to/client.md'], suites, packing).keys()], []);
+  deepEqual([...choose(['tools/pack/documents.js'], suites, packing).keys()], ['vm-power-xfs', 'node24']);
+});
+
 test('an import does not make up for a missing rule', () => {
   const importing = { ...files, read: () => "import '../../dist/new/index.js';" };
   deepEqual([...choose(['src/new/index.ts'], suites, importing).keys()], all);

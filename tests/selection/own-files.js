@@ -62,6 +62,8 @@ export class OwnFiles {
     // The arguments of `join(root, 'docs', 'README.md')` count as one path.
     const names = [code, code.replace(/',\s*'/g, '/')].flatMap((text) => text.match(/(?<=')[\w./-]+\.\w+(?=')/g) ?? []);
     const named = names.flatMap((name) => placesOf(name, folder));
+    // These tools only copy pages into packages, and the rule for the manual chooses the suite that checks the copies.
+    if (/^tools\/(pack|release)\//.test(path)) return named.filter((name) => !name.endsWith('.md'));
     const isRunner = path.startsWith('tests/') && path.endsWith('/run.js');
     return isRunner ? [...named, ...[...this.#files.paths].filter((each) => each.startsWith(`${folder}/`))] : named;
   }

@@ -48,7 +48,7 @@ func newUser(member int, endpoints []string, written *ledger) *user {
 
 func (u *user) start(running, holding context.Context) {
 	go u.watch(running, "watch")
-	u.load(running)
+	load(running, u, u, u)
 	u.contend(running, holding, "lock")
 	for range leasesEach {
 		session := u.session(*leaseTTL)
@@ -64,12 +64,7 @@ func (u *user) start(running, holding context.Context) {
 // startWithFailover is for the user with all endpoints. It has a watch and a lock's waiter on each member.
 func (u *user) startWithFailover(running, holding context.Context) {
 	endpoints := u.client.Endpoints()
-	// The client takes turns among the members that it is connected to.
-	for seen := map[uint64]bool{}; len(seen) < len(endpoints); time.Sleep(pace / 10) {
-		response, err := u.client.Get(running, keyPrefix, clientv3.WithSerializable())
-		must(err)
-		seen[response.Header.MemberId] = true
-	}
+	u.awaitConnections(running)
 	var streams []context.Context
 	for i := range endpoints {
 		// Watches with equal metadata share a stream.
@@ -81,16 +76,31 @@ func (u *user) startWithFailover(running, holding context.Context) {
 	for i, stream := range streams {
 		u.contend(stream, holding, fmt.Sprint("lock", i))
 	}
-	u.load(running)
+	// If three kinds of requests took turns among three members together, one kind could keep meeting the same member.
+	separate := func() *user {
+		other := newUser(u.member, endpoints, u.written)
+		other.awaitConnections(running)
+		return other
+	}
+	load(running, separate(), separate(), separate())
 }
 
-func (u *user) load(running context.Context) {
-	lease, err := u.client.Grant(running, longTTL)
+// awaitConnections returns once every member has answered. A client takes turns among those that it is connected to.
+func (u *user) awaitConnections(running context.Context) {
+	for seen := map[uint64]bool{}; len(seen) < len(u.client.Endpoints()); time.Sleep(pace / 10) {
+		response, err := u.client.Get(running, keyPrefix, clientv3.WithSerializable())
+		must(err)
+		seen[response.Header.MemberId] = true
+	}
+}
+
+func load(running context.Context, writer, reader, renewer *user) {
+	lease, err := renewer.client.Grant(running, longTTL)
 	must(err)
-	go u.repeat(running, "write", u.write)
-	go u.repeat(running, "read", u.read)
-	go u.repeat(running, "renewal", func(ctx context.Context) error {
-		_, err := u.client.KeepAliveOnce(ctx, lease.ID)
+	go writer.repeat(running, "write", writer.write)
+	go reader.repeat(running, "read", reader.read)
+	go renewer.repeat(running, "renewal", func(ctx context.Context) error {
+		_, err := renewer.client.KeepAliveOnce(ctx, lease.ID)
 		return err
 	})
 }

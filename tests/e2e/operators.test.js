@@ -47,7 +47,8 @@ test('contexts switch between clusters, and keep their credentials to themselves
   equal((await ctl('get', 'name', '--context=test')).stdout, 'name\ntest\n');
   equal((await ctl('del', 'other')).stderr, `Context: prod (${members.prod.url})\n`);
   match((await ctl('get', 'name', '--user=root:wrong')).stderr, /authentication failed/);
-  const elsewhere = await ctl('get', 'name', `--endpoints=${members.prod.url}`, ...members.prod.tls);
+  equal((await ctl('get', 'name', `--endpoints=${members.prod.url}`)).stdout, 'name\nprod\n');
+  const elsewhere = await ctl('get', 'name', `--endpoints=${members.test.url}`, ...members.test.tls);
   match(elsewhere.stderr, /user name is empty|permission denied/);
   match((await ctl('get', 'name', '--context=prodd')).stderr, /no context named "prodd". Did you mean prod\?/);
   equal((await ctl('context', 'add', 'x', '--endpoints=a:1', '--user=root:secret')).code, 128);

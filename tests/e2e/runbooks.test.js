@@ -58,7 +58,7 @@ test('a member that is forced alone at a new address is told to update it', asyn
   const old = await startMember(t);
   await old.stop();
   const moved = await startMember(t, { dataDir: old.dataDir, flags: ['--force-new-cluster'] });
-  const [, command] = /quoratectl (member update .*)/.exec((await ctl(moved, 'doctor')).stdout);
+  const [, command] = /quoratectl --endpoints=.* (member update .*)/.exec((await ctl(moved, 'doctor')).stdout);
   match(moved.process.stderr, new RegExp(command));
   equal((await ctl(moved, ...command.split(' '))).code, 0);
   doesNotMatch((await ctl(moved, 'doctor')).stdout, /peer URL/);

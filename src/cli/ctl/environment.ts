@@ -15,19 +15,29 @@ const isObsolete = (variable: string, value: string) => variable === 'ETCDCTL_AP
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+const keyOf = (flag: string): string => flag.replaceAll('-', '_').toUpperCase();
+
+/** The variables of a flag that are set. The last one takes precedence. */
+export const variablesOf = (environment: Environment, flag: string): readonly string[] =>
+  prefixes
+    .map((prefix) => prefix + keyOf(flag))
+    .filter((name) => environment[name] !== undefined)
+    .sort();
+
 /**
  * Returns the flag values set by environment variables, and calls `warn` for variables that have no effect.
  *
- * Setting both a flag and its variable is an error, because a stale exported variable may point at the wrong cluster.
+ * A flag and its variable must not differ, because a stale exported variable may point at the wrong cluster. `given` has
+ * the values of the flags on the command line.
  */
 export function readVariables(
   environment: Environment,
   flags: readonly CommandFlag[],
-  given: ReadonlySet<string>,
+  given: FlagValues,
   warn: (text: string, variable: string) => void,
 ): FlagValues {
   const values = new Map<string, string>();
-  const byVariable = new Map(flags.map((flag) => [flag.name.replaceAll('-', '_').toUpperCase(), flag]));
+  const byVariable = new Map(flags.map((flag) => [keyOf(flag.name), flag]));
   const names = Object.keys(environment).filter((name) => prefixes.some((prefix) => name.startsWith(prefix)));
   // `QUORATECTL_` sorts after `ETCDCTL_`, so it takes precedence.
   for (const name of names.sort()) {
@@ -38,6 +48,8 @@ export function readVariables(
       if (!ofWatch.includes(key) && !isObsolete(name, value))
         warn('unrecognized environment variable', `${name}=${value && hidden}`);
     } else if (given.has(flag.name)) {
+      // The commands that we suggest name their cluster, also in a shell whose variables name the same one.
+      if (given.get(flag.name) === (environment[`QUORATECTL_${key}`] || value)) continue;
       throw new Failure(
         `environment variable ${name} conflicts with --${flag.name}: unset one of them`,
         exitCode.error,
@@ -54,7 +66,7 @@ export function readVariables(
 export function variablesText(flags: readonly CommandFlag[], values: FlagValues): string {
   const lines = flags.map(({ name, type }) => {
     const value = redactValue(name, values.get(name) ?? '');
-    return `ETCDCTL_${name.replaceAll('-', '_').toUpperCase()}=${type === 'strings' ? `[${value}]` : value}\n`;
+    return `ETCDCTL_${keyOf(name)}=${type === 'strings' ? `[${value}]` : value}\n`;
   });
   return lines.sort().join('');
 }

@@ -91,7 +91,10 @@ test('lines on standard input may be UTF-16, and invalid text is refused', async
 
 test('a suggested command quotes and separates its arguments', async () => {
   await etcd.put('-a b', '');
-  match(await ctl('', 'check', 'datascale', '--prefix=-a b'), /quoratectl del --prefix -- '-a b' first/);
+  match(
+    await ctl('', 'check', 'datascale', '--prefix=-a b'),
+    /quoratectl --endpoints=\S+ del --prefix -- '-a b' first/,
+  );
 });
 
 test('endpoint status shows that a member has no quota', async () => {

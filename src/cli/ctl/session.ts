@@ -102,7 +102,8 @@ export class Session {
     if (this.#isConfigured) return;
     this.#isConfigured = true;
     const inherited = this.line.path.slice(0, -1).flatMap(({ flags }) => flags);
-    const ofVariables = readVariables(process.env, inherited, this.line.given, (text, variable) =>
+    const typed = new Map([...this.#flags].filter(([flag]) => this.line.given.has(flag)));
+    const ofVariables = readVariables(process.env, inherited, typed, (text, variable) =>
       this.warn(text, { 'environment-variable': variable }),
     );
     this.#give(ofVariables);

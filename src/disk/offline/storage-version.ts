@@ -68,7 +68,7 @@ function clusterRefusal(cluster: Version | undefined, target: Version): string |
   if (cluster === undefined || compareVersions(cluster, target) <= 0) return undefined;
   const [from, to] = [`${cluster.major}.${cluster.minor}`, `${target.major}.${target.minor}`];
   const first = `${cluster.major}.${cluster.minor - 1}`;
-  return `the cluster has version ${from}, so etcd ${to} would crash on this data: run "${shellCommand('quoratectl downgrade enable', first)}" while it runs`;
+  return `the cluster has version ${from}, so etcd ${to} would crash on this data: run "${shellCommand('quoratectl --endpoints=URL downgrade enable', first)}" while it runs`;
 }
 
 async function clusterVersionIn(dataDir: string): Promise<Version | undefined> {

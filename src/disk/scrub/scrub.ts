@@ -36,7 +36,7 @@ export interface ScrubOptions {
 }
 
 const advice =
-  'take a backup now with `quoratectl snapshot save`, before this member stops; see docs/how-to/recovery.md';
+  'take a backup now with `quoratectl --endpoints=URL snapshot save FILE`, before this member stops; see docs/how-to/recovery.md';
 const adviceIfOff = `in a cluster, restart without --auto-repair=false so that the next scrub repairs it; on a single member, ${advice}`;
 
 export class Scrub {

@@ -48,6 +48,6 @@ function warnOfStaleUrls(member: Member, advertised: readonly string[], log: Log
   log.warn('the member list has different peer URLs for this member, so peers may not reach it', {
     'member-peer-urls': member.peerUrls,
     'configured-peer-urls': advertised,
-    'what-to-do': `if it has moved, run this before you add a member: ${shellCommand('quoratectl member update', idToHex(member.id), { 'peer-urls': advertised.join() })}`,
+    'what-to-do': `if it has moved, run this before you add a member: ${shellCommand('quoratectl --endpoints=URL member update', idToHex(member.id), { 'peer-urls': advertised.join() })}`,
   });
 }

@@ -80,8 +80,10 @@ export async function refuseLoneRestore(
   for (const { id, members } of seen.filter((cluster) => cluster !== undefined)) {
     const own = members.find((member) => (id === clusterId ? member.id === memberId : isOwn(member)));
     if (own === undefined && !members.some((member) => restored.some((one) => sharesUrl(one, member)))) continue;
-    const removing = own === undefined ? '' : `${shellCommand('quoratectl member remove', idToHex(own.id))}, then `;
-    const replacing = `on another member: ${removing}quoratectl member add; start this one on an empty directory with --initial-cluster-state=existing`;
+    const others = members.filter((member) => member !== own).flatMap(({ clientUrls }) => clientUrls);
+    const ctl = shellCommand('quoratectl', { endpoints: others.join() || 'URL' });
+    const removing = own === undefined ? '' : `${shellCommand(`${ctl} member remove`, idToHex(own.id))}, then `;
+    const replacing = `on another member: ${removing}${ctl} member add; start this one on an empty directory with --initial-cluster-state=existing`;
     // The peers were restored from the same backup. This member could help elect a leader that lacks entries it has
     // acknowledged.
     if (id === clusterId && own !== undefined && hasRun(own))

@@ -84,7 +84,7 @@ try {
   const value = 'x'.repeat(1 << 19);
   for (let i = 0; (await put(`full/${i}`, value)) !== 'noSpace'; i++);
   await see('a full database', 'Out of space. Writes are rejected.');
-  await doctorSays('Out of space. Writes are rejected.', 'quoratectl alarm disarm');
+  await doctorSays('Out of space. Writes are rejected.', ' alarm disarm');
   equal(await screen.end(), 0);
 } finally {
   await etcd.close();

@@ -58,7 +58,7 @@ for (const program of ['quorate', 'etcd'])
     const { code, stdout } = await ctl('doctor');
     equal(code, 0);
     match(stdout, /Old revisions are not being compacted\. At least 10,499 are retained/);
-    await ctl(.../quoratectl (compaction \d+)/.exec(stdout)[1].split(' '));
+    await ctl(.../quoratectl --endpoints=.* (compaction \d+)/.exec(stdout)[1].split(' '));
     doesNotMatch((await ctl('doctor')).stdout, /compacted/);
     match((await ctl('top')).stdout, /\ndefault +\d+% +\d+ MB/);
   });

@@ -1,7 +1,9 @@
 /** `quoratectl backup snapshot`: asks the cluster to add a full snapshot to its backup, and waits for it. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { visibleJson, visibleText } from '../../../base/visible-text.js';
 import type { Command } from '../../command-tree.js';
+import { addressingOf } from '../context/addressing.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { inSession, type Session } from '../session.js';
 import { BackupApi, type NamedReport, problemLines } from './backup-reports.js';
@@ -38,7 +40,10 @@ async function untilSaved(session: Session, api: BackupApi): Promise<NamedReport
     new Failure(`${why}\n${problemLines(reports).join('')}`.trimEnd(), exitCode.error);
   const before = await api.reports();
   if (before.length === 0)
-    throw failure('no reachable member has --backup-to set. To save a file, use quoratectl snapshot save', []);
+    throw failure(
+      `no reachable member has --backup-to set. To save a file, use ${addressingOf(session)('quoratectl snapshot save FILE')}`,
+      [],
+    );
   const index = await api.requestSnapshot();
   const beganMs = performance.now();
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : Infinity;

@@ -7,6 +7,7 @@ import { type DeleteRangeResponse, kvService, maintenanceService } from '../../.
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { on, text } from '../../flags.js';
 import { endpointsOf } from '../connect.js';
+import { addressingOf } from '../context/addressing.js';
 import { badFeature, errorText, exitCode, Failure, invalidInput } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
@@ -68,7 +69,7 @@ async function demandEmpty(session: Session, mark: string): Promise<void> {
   const prefix = session.text('prefix');
   const { kvs } = await session.call(kvService.range, { ...keyRange([prefix], true, false), limit: 1 });
   if (kvs.length === 0) return;
-  const remedy = mark + shellCommand('quoratectl del --prefix', prefix) + mark;
+  const remedy = mark + addressingOf(session)(shellCommand('quoratectl del --prefix', prefix)) + mark;
   throw invalidInput(`prefix ${quote(prefix)} has keys. Delete with ${remedy} first`);
 }
 

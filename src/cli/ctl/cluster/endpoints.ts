@@ -2,6 +2,7 @@
 import { clusterService } from '../../../gen/api.js';
 import type { CommandFlag } from '../../command-tree.js';
 import { on } from '../../flags.js';
+import { endpointsOf } from '../connect.js';
 import { errorText, exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
 
@@ -10,7 +11,9 @@ export const clusterFlag: CommandFlag = on('cluster', 'use all endpoints from th
 /** Returns `--endpoints`, or all members' client URLs if `--cluster` is set. */
 export async function chosenEndpoints(session: Session): Promise<readonly string[]> {
   session.configure();
-  if (!session.isOn('cluster')) return session.text('endpoints').split(',');
+  // etcdctl ignores discovery here, and so would act on whatever listens at the default endpoint.
+  if (!session.isOn('cluster'))
+    return session.isGiven('discovery-srv') ? endpointsOf(session) : session.text('endpoints').split(',');
   try {
     const { members } = await session.call(clusterService.memberList, { linearizable: true });
     return members.flatMap(({ clientURLs }) => clientURLs);

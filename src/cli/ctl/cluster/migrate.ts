@@ -5,6 +5,7 @@ import { finalizeAction, shortVersion } from '../../../cluster/version.js';
 import { type DowngradeRequestDowngradeAction, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { text } from '../../flags.js';
+import { addressingOf } from '../context/addressing.js';
 import { fetchMemberInfo, findMembers } from '../diagnostics/member-info.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
@@ -18,7 +19,8 @@ async function obstacles(session: Session): Promise<string[]> {
   const members = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
   return members.flatMap(({ name, status }) => {
     if (status === undefined) return [`${name} is not responding`];
-    if (status.downgradeInfo?.enabled) return [`${name} is being downgraded: run quoratectl downgrade cancel`];
+    if (status.downgradeInfo?.enabled)
+      return [`${name} is being downgraded: run ${addressingOf(session)('quoratectl downgrade cancel')}`];
     return shortVersion(status.version) === newest ? [] : [`${name} still runs etcd ${status.version}`];
   });
 }

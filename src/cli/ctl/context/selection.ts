@@ -1,14 +1,17 @@
 /**
  * Chooses the context of a command, and the settings that it contributes.
  *
- * Invariant: a context applies as a whole to its own endpoints, or not at all. So its credentials never go to endpoints
- * that a flag or a variable names.
+ * Invariants: a context's credentials go only to endpoints that the context lists. And a variable never redirects a
+ * command away from a context that the user has named.
  */
 import { basename, dirname, resolve } from 'node:path';
 import { visibleText } from '../../../base/visible-text.js';
+import { endpointsOf } from '../../../client/channel/endpoint.js';
 import { nameOf } from '../../command-help.js';
+import { variablesOf } from '../environment.js';
+import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { contextNamed, contextsPath, fileFlags, placeOf, readContexts } from './context-file.js';
+import { type Context, contextNamed, contextsPath, fileFlags, placeOf, readContexts } from './context-file.js';
 
 /** A setting of the context is dropped if one of these is given, because they belong together. */
 const overriddenBy: Readonly<Record<string, readonly string[]>> = {
@@ -22,27 +25,80 @@ const overriddenBy: Readonly<Record<string, readonly string[]>> = {
 const readOnly =
   /^(get|ls|du|watch|history|diff|export|locks|services|doctor|top|endpoint .*|snapshot save|migrate check|lease (timetolive|keep-alive)|auth status|\w+ (list|get))$/;
 
-/** Returns the flag values that the context adds to those that were given. */
+/** Returns the flag values that the context adds to those that were given. Afterwards `context` names the one in use. */
 export function contextSettings(session: Session): ReadonlyMap<string, string> {
-  if (session.isGiven('endpoints') || session.isGiven('discovery-srv')) {
-    const flag = session.isGiven('endpoints') ? 'endpoints' : 'discovery-srv';
-    const names = `--${flag} or ETCDCTL_${flag.toUpperCase().replace('-', '_')}`;
-    if (session.text('context') !== '')
-      session.output.err(`Warning: the context is not used, because ${names} gives other endpoints.\n`);
-    return new Map();
+  const chosen = chosenContext(session);
+  if (chosen === undefined) return new Map();
+  const { name, context } = chosen;
+  const isNamed = session.text('context') !== '';
+  const mayChange = !readOnly.test(session.line.path.slice(1).map(nameOf).join(' '));
+  const outside = flagOutside(session, context);
+  if (outside !== undefined) {
+    const variable = session.line.given.has(outside) ? undefined : variablesOf(process.env, outside).at(-1);
+    const why = visibleText(`${variable ?? `--${outside}`} names endpoints outside the context ${name}`);
+    if (isNamed && variable !== undefined)
+      throw new Failure(`${why}: unset the variable, or name no context`, exitCode.error);
+    if (isNamed || (variable !== undefined && mayChange))
+      session.output.err(`Warning: the context is not used, because ${why}.\n`);
+    return new Map(isNamed ? [['context', '']] : []);
   }
-  // Scripts that were written for etcdctl expect its default endpoint.
-  const isEtcdctl = /^etcdctl\b/.test(basename(process.argv[1] ?? ''));
-  if (session.text('context') === '' && (isEtcdctl || session.isGiven('context'))) return new Map();
-  const all = readContexts();
-  const name = session.text('context') || all.current;
-  if (name === '') return new Map();
-  const context = contextNamed(all, name);
-  if (!readOnly.test(session.line.path.slice(1).map(nameOf).join(' ')))
-    session.output.err(`${visibleText(`Context: ${name} (${placeOf(context)})`)}\n`);
+  const place = session.isGiven('endpoints') ? session.text('endpoints') : placeOf(context);
+  if (mayChange) session.output.err(`${visibleText(`Context: ${name} (${place})`)}\n`);
   const settings = Object.entries(context).filter(
     ([flag]) => ![flag, ...(overriddenBy[flag] ?? [])].some((each) => session.isGiven(each)),
   );
   const folder = dirname(contextsPath());
-  return new Map(settings.map(([flag, value]) => [flag, fileFlags.includes(flag) ? resolve(folder, value) : value]));
+  const values = settings.map(
+    ([flag, value]) => [flag, fileFlags.includes(flag) ? resolve(folder, value) : value] as const,
+  );
+  return new Map([...values, ['context', name]]);
+}
+
+function chosenContext(session: Session): { readonly name: string; readonly context: Context } | undefined {
+  const named = session.text('context');
+  if (named !== '') return { name: named, context: contextNamed(readContexts(), named) };
+  // Scripts that were written for etcdctl expect its default endpoint.
+  if (session.isGiven('context') || /^etcdctl\b/.test(basename(process.argv[1] ?? ''))) return undefined;
+  try {
+    const all = readContexts();
+    return all.current === '' ? undefined : { name: all.current, context: contextNamed(all, all.current) };
+  } catch (cause) {
+    // A command that says where to go does not depend on the file.
+    if (session.isGiven('endpoints') || session.isGiven('discovery-srv')) return undefined;
+    throw cause;
+  }
+}
+
+/** Returns the given flag that leads to endpoints which the context does not list. */
+function flagOutside(session: Session, context: Context): string | undefined {
+  const differs = (flag: string) => session.isGiven(flag) && session.text(flag) !== (context[flag] ?? '');
+  if (differs('discovery-srv')) return 'discovery-srv';
+  if (session.isGiven('endpoints') && !listsEndpoints(context, session.text('endpoints'))) return 'endpoints';
+  // One domain can have the records of several clusters. As a flag, the name adjusts the context on purpose.
+  const name = 'discovery-srv-name';
+  const isStray = differs(name) && !session.line.given.has(name) && session.text('context') !== '';
+  return context['discovery-srv'] && isStray ? name : undefined;
+}
+
+/** Whether the context lists all of these endpoints, however they are spelled. */
+function listsEndpoints(context: Context, endpoints: string): boolean {
+  if (context['discovery-srv']) return false;
+  const isSecure = ['cacert', 'cert', 'key'].some((flag) => context[flag]) || context['insecure-transport'] === 'false';
+  const urlsOf = (list: string) => endpointsOf(list, isSecure).map(({ url }) => url);
+  try {
+    const listed = urlsOf(context.endpoints ?? '');
+    return urlsOf(endpoints).every((url) => listed.includes(url));
+  } catch {
+    // The connection reports a malformed endpoint.
+    return false;
+  }
+}
+
+/** Whether `--context` would lend its credentials to these endpoints. */
+export function isListedIn(name: string, endpoints: string): boolean {
+  try {
+    return listsEndpoints(contextNamed(readContexts(), name), endpoints);
+  } catch {
+    return false;
+  }
 }

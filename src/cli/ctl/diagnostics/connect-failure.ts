@@ -4,6 +4,7 @@ import { visibleText } from '../../../base/visible-text.js';
 import { certificateFindings } from '../../../diagnosis/certificates.js';
 import { failsHandshake } from '../../../diagnosis/membership.js';
 import { endpointsOf } from '../connect.js';
+import { addressingOf } from '../context/addressing.js';
 import { fetchMetrics, fetchRepairProgress } from '../metrics.js';
 import type { Session } from '../session.js';
 import { clientCertificateExpirations, presentedExpirations } from './expirations.js';
@@ -77,6 +78,6 @@ async function expiredCertificates(session: Session, endpoints: readonly string[
     ownCertificates: await clientCertificateExpirations(session),
   })
     .filter(({ level }) => level === 'broken')
-    .map(formatFinding)
+    .map((found) => formatFinding(found, addressingOf(session)))
     .flatMap(({ text, remedy }) => [text, ...remedy.map((line) => `    ${line}`)]);
 }

@@ -8,6 +8,7 @@ import { keptVersion } from '../../../cluster/version.js';
 import { diagnose as applyRules } from '../../../diagnosis/diagnose.js';
 import type { ClusterState, MemberState } from '../../../diagnosis/state.js';
 import { AlarmType } from '../../../gen/api.js';
+import type { Addressing } from '../context/addressing.js';
 import { stuckWritesOf, syncMsOf } from './counter-sample.js';
 import type { Comparison } from './data-comparison.js';
 import { type Finding, formatFinding } from './finding-text.js';
@@ -31,10 +32,10 @@ export interface ClusterObservations {
 }
 
 /** Returns the findings, sanitized for the terminal because names, URLs and versions come from the members. */
-export function diagnose(examined: ClusterObservations): readonly Finding[] {
+export function diagnose(examined: ClusterObservations, address?: Addressing): readonly Finding[] {
   const shown = (line: string) => visibleText(withoutCredentials(line));
   return applyRules(stateOf(examined))
-    .map(formatFinding)
+    .map((found) => formatFinding(found, address))
     .map(({ level, text, remedy }) => ({ level, text: shown(text), remedy: remedy.map(shown) }));
 }
 

@@ -79,7 +79,7 @@ test('a member with other data is found, and the others are believed', async () 
   equal(code, 1);
   match(
     out,
-    /^Data on z differs .* while x, y kept .*\n {4}First look .*\n {4}Replace it: quoratectl member remove [0-9a-f]+\n/,
+    /^Data on z differs .* while x, y kept .*\n {4}First look .*\n {4}Replace it: quoratectl --endpoints=\S+ member remove [0-9a-f]+\n/,
   );
 });
 

@@ -11,6 +11,7 @@ import type { Command } from '../../command-tree.js';
 import { text } from '../../flags.js';
 import { BackupApi, problemLines } from '../backup/backup-reports.js';
 import { colored } from '../color.js';
+import { addressingOf } from '../context/addressing.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { fetchPage } from '../metrics.js';
@@ -88,7 +89,8 @@ async function saveBundle(session: Session, { members }: ClusterObservations, fi
 async function busyClients(session: Session, { members }: ClusterObservations): Promise<string[]> {
   const endpoints = members.filter(({ status }) => status?.leader).map(({ endpoint }) => endpoint);
   if (endpoints.length === 0) return [];
-  return heavyClientLines(await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session)));
+  const usage = await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session));
+  return heavyClientLines(usage, addressingOf(session)('quoratectl top'));
 }
 
 /** Fetches the backup error messages, which are not in the metrics and which only root may read. */
@@ -104,7 +106,7 @@ async function backupProblems(session: Session, { members }: ClusterObservations
 }
 
 async function findingsOf(session: Session, examined: ClusterObservations): Promise<readonly Finding[]> {
-  const findings = diagnose(examined);
+  const findings = diagnose(examined, addressingOf(session));
   // Skip the readiness check, because an existing failure already explains why a member is not ready.
   if (findings.some(({ level }) => level === 'broken')) return findings;
   const readyzAt = (endpoint: string) => fetchPage(session, endpoint, '/readyz', readyzMs + timeoutMsOf(session));

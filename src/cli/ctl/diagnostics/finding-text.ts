@@ -1,10 +1,11 @@
 /** Findings as `doctor` and `top` print them: a sentence or two, and the commands that fix the problem. */
 
 import { printBytes } from '../../../base/go-text.js';
-import { durationParts, filled } from '../../../diagnosis/advice.js';
+import { durationParts, filled, type Values } from '../../../diagnosis/advice.js';
 import type { BackupAges } from '../../../diagnosis/backups.js';
 import type { Finding as Found, Level } from '../../../diagnosis/finding.js';
 import { wordingOf } from '../../../diagnosis/wording.js';
+import type { Addressing } from '../context/addressing.js';
 
 export interface Finding {
   readonly level: Level;
@@ -16,9 +17,14 @@ export interface Finding {
 const duration = (seconds: number): string => durationParts(seconds).join(' ');
 const line = (...parts: (string | undefined)[]): string => parts.filter(Boolean).join(' ');
 
-export function formatFinding(found: Found): Finding {
-  const { title, text, steps } = wordingOf(found, { say: filled, size: printBytes, duration });
-  return { level: found.level, text: line(title, text), remedy: steps.map((step) => line(step.text, step.command)) };
+/** Without `address`, the commands name no cluster, and the caller must complete them before it prints them. */
+export function formatFinding(found: Found, address: Addressing = (command) => command): Finding {
+  const doctor = 'quoratectl doctor';
+  const say = (template: string, values: Values) =>
+    filled(template.replace(doctor, '{doctor}'), { ...values, doctor: address(doctor) });
+  const { title, text, steps } = wordingOf(found, { say, size: printBytes, duration });
+  const remedy = steps.map(({ text, command }) => line(text, command && address(command)));
+  return { level: found.level, text: line(title, text), remedy };
 }
 
 export function backupLine({ backupSeconds, verifiedSeconds }: BackupAges): string {

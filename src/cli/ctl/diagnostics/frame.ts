@@ -15,6 +15,7 @@ import { backupAgesOf } from '../../../diagnosis/backups.js';
 import type { ClusterUsage } from '../../../diagnosis/usage.js';
 import { quotaUsedBytesOf } from '../../../diagnosis/vitals.js';
 import { type Color, colored } from '../color.js';
+import type { Addressing } from '../context/addressing.js';
 import { syncMsOf } from './counter-sample.js';
 import { compareRevisions } from './data-comparison.js';
 import { diagnose, entriesBehind, memberIn, type Observation, quotaOf, stateOf } from './diagnosis.js';
@@ -77,13 +78,13 @@ const row = (cells: readonly string[], columns = progress): string =>
 const widthMin = 20;
 
 /** Renders the last sample. Earlier samples are used to compute rates. */
-export function renderFrame(samples: readonly Sample[], width = 80): readonly Line[] {
+export function renderFrame(samples: readonly Sample[], width = 80, address?: Addressing): readonly Line[] {
   const now = samples.at(-1) as Sample;
   const before = samples.at(-2);
   const { members } = now;
   const data = compareRevisions(before?.members ?? [], members);
   const examined = { members, data, earlier: samples.slice(0, -1), ownCertificates: now.ownCertificates ?? {} };
-  const findings = diagnose(examined);
+  const findings = diagnose(examined, address);
   const backups = backupAgesOf(stateOf(examined));
   const names = shortNames(
     members.map(({ name }) => visibleText(name)),
@@ -200,14 +201,18 @@ const findingLines = ({ level, text, remedy }: Finding): Line[] => [
   ...remedy.map((line) => ({ text: `    ${line}` })),
 ];
 
-/** Word-wraps a line, keeping its indentation on continuation lines. */
-function wrapped(text: string, width: number): readonly string[] {
+/** Word-wraps a line, keeping its indentation. A command continues after a backslash, so that it is pasted whole. */
+function wrapped(text: string, width: number, isCommand = false): readonly string[] {
   if (widthOf(text) <= width) return [text];
-  const fitting = leading([...text.slice(0, 2 * width)], width).join('').length;
+  const start = isCommand ? 0 : text.search(/env -u |quoratectl (?:--|.* --endpoints=)/);
+  const fitting = leading([...text.slice(0, 2 * width)], start < 0 ? width : width - 2).join('').length;
   const indent = /^ */.exec(text)?.[0] ?? '';
   const space = text.lastIndexOf(' ', fitting);
   const at = space > indent.length ? space : fitting;
-  return [text.slice(0, at), ...wrapped(`${indent}${text.slice(at).trimStart()}`, width)];
+  const [head, rest] = [text.slice(0, at), text.slice(at).trimStart()];
+  if (start < 0 || at <= start) return [head, ...wrapped(indent + rest, width)];
+  if (at === space) return [`${head} \\`, ...wrapped(indent + rest, width, true)];
+  return [`${head}\\`, ...wrapped(rest, width, true)];
 }
 
 /** Applies each line's terminal color. */

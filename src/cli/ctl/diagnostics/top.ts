@@ -6,6 +6,7 @@ import type { Member } from '../../../gen/api.js';
 import { raise } from '../../../host/process/signals.js';
 import type { Command } from '../../command-tree.js';
 import { interruptSignal } from '../concurrency/interruption.js';
+import { addressingOf } from '../context/addressing.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
@@ -40,7 +41,7 @@ Press 'q' or Ctrl-C to quit. Without a terminal, it prints the state once.`,
     if (process.stdout.isTTY) return live(session, view);
     await pause(interruptSignal());
     await view.poll();
-    session.print(colorize(renderFrame(view.samples)).map((line) => `${line}\n`));
+    session.print(colorize(renderFrame(view.samples, undefined, addressingOf(session))).map((line) => `${line}\n`));
   }),
 };
 
@@ -113,7 +114,8 @@ async function live(session: Session, view: View): Promise<void> {
     });
   }
   const draw = () => {
-    const lines = colorize(renderFrame(view.samples, stdout.columns || undefined)).slice(0, (stdout.rows || 24) - 1);
+    const frame = renderFrame(view.samples, stdout.columns || undefined, addressingOf(session));
+    const lines = colorize(frame).slice(0, (stdout.rows || 24) - 1);
     session.print([home, ...lines.map((line) => `${line}${clearRest}\n`), clearBelow]);
   };
   session.print(enter);

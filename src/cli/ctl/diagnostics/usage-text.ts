@@ -51,10 +51,10 @@ function tableOf(heads: readonly string[], rows: readonly Rates[], cellsOf: (rat
   return lines.length === 0 ? [] : [{ text: '' }, { text: line(heads), color: 'bold' }, ...lines];
 }
 
-export function heavyClientLines(usage: ClusterUsage | string): string[] {
+export function heavyClientLines(usage: ClusterUsage | string, topCommand: string): string[] {
   return (typeof usage === 'string' ? [] : heavyClients(usage)).slice(0, 3).map((rates) => {
     const refused = rates.refused > 0 ? `, of which ${count(rates.refused)} are refused,` : '';
     const load = `sends ${count(rates.requests)} requests a second${refused} and uses ${work(rates)} of a core`;
-    return `Busy client: ${visibleText(rates.name)} ${load}. See quoratectl top.\n`;
+    return `Busy client: ${visibleText(rates.name)} ${load}. See ${topCommand}\n`;
   });
 }

@@ -72,7 +72,7 @@ const ofClient = texts(
   ['ETCDCTL_ENDPOINTS=a:1,b:2\nQUORATECTL_DIAL_TIMEOUT=2s', `ETCDCTL_DEBUG=1\nETCDCTL_PASSWORD=${secret}`],
   (content) => {
     const environment = environmentOf(content);
-    const values = readVariables(environment, globalFlags, new Set(['cacert']), (_, variable) =>
+    const values = readVariables(environment, globalFlags, new Map([['cacert', 'ca.crt']]), (_, variable) =>
       ok(!/^\w*PASSWORD\w*=hunter2$/.test(variable), 'the password is hidden'),
     );
     for (const name of values.keys()) ok(globalFlags.some((flag) => flag.name === name));

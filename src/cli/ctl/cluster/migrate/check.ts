@@ -7,6 +7,7 @@ import { visibleText } from '../../../../base/visible-text.js';
 import { shortVersion } from '../../../../cluster/version.js';
 import { openBundle } from '../../../bundle.js';
 import { colored } from '../../color.js';
+import { addressedLine, addressingOf } from '../../context/addressing.js';
 import { badArguments, badFeature, errorText, exitCode, Failure, invalidInput, isExpected } from '../../failure.js';
 import type { Session } from '../../session.js';
 import { readInput } from '../../stdin.js';
@@ -36,7 +37,7 @@ export async function check(session: Session): Promise<void> {
   const ofCluster =
     cluster === undefined ? [] : [...clusterFindings(cluster, flags?.config), ...v2Findings(cluster, flags?.config)];
   const full = reportOf(cluster, [...findings, ...ofCluster, ...(flags?.findings ?? [])]);
-  const report = session.isGiven('members') ? { ...full, steps: [] } : full;
+  const report = addressed(session, session.isGiven('members') ? { ...full, steps: [] } : full);
   if (session.format === 'json') session.print(`${jsonOf(report)}\n`);
   else session.print(textOf(report));
   if (report.verdict !== 'ready')
@@ -113,6 +114,19 @@ function reportOf(cluster: Cluster | undefined, findings: readonly Finding[]): R
     cluster,
     findings: findings.map(({ level, text, remedy }) => ({ level, text: shown(text), remedy: remedy.map(shown) })),
     steps: (cluster === undefined ? [] : stepsFor(cluster)).map(([text, ...rest]) => [shown(text), ...rest.map(shown)]),
+  };
+}
+
+/** Makes each command name its cluster. A stopped member's files were read without endpoints, so the user fills them in. */
+function addressed(session: Session, report: Report): Report {
+  const address = session.isGiven('data-dir')
+    ? (command: string) => command.replace('quoratectl', '$& --endpoints=URL')
+    : addressingOf(session);
+  const line = (text: string) => addressedLine(text, address);
+  return {
+    ...report,
+    findings: report.findings.map((finding) => ({ ...finding, remedy: finding.remedy.map(line) })),
+    steps: report.steps.map(([text, ...commands]) => [text, ...commands.map(line)]),
   };
 }
 

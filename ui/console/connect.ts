@@ -104,3 +104,6 @@ export const contextSettings = (): ReadonlyMap<string, string> => new Map();
 
 /** Whether an alarm request only reads. The same method also disarms alarms. */
 const isQuestion = (request: Json): boolean => request.action === AlarmRequestAlarmAction.GET;
+
+/** The browser cannot query DNS. `openChannel` rejects `--discovery-srv`. */
+export const endpointsOf = () => Promise.resolve([ownEndpoint]);

@@ -78,6 +78,11 @@ test('each source of an endpoint goes before those above it, and only the option
   );
 });
 
+test('virtual addressing keeps the bucket in the path if the endpoint is an IP address', async () => {
+  for (const endpoint of ['http://127.0.0.1:9000', 'http://[::1]:9000'])
+    equal(await urlOf({ options: { endpoint, addressingStyle: 'virtual' } }), `${endpoint}/abc/`);
+});
+
 test('a private store is found however its settings are written', async () => {
   const setups: Setup[] = [
     { config: utf16(`[default]\n${services}`) },

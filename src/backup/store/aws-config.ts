@@ -42,14 +42,18 @@ export async function awsConfig(bucket: string, options: S3Options): Promise<Aws
   const given = options.addressingStyle === 'auto' ? undefined : options.addressingStyle;
   const style = given ?? profile['s3.addressing_style'] ?? profile.addressing_style ?? 'auto';
   // AWS's wildcard certificate does not cover bucket names with dots.
-  const isVirtual = style === 'auto' ? !endpoint && /^[a-z\d-]+$/.test(bucket) : style === 'virtual';
+  const prefersVirtual = style === 'auto' ? !endpoint && /^[a-z\d-]+$/.test(bucket) : style === 'virtual';
   return {
     region,
     caBundle: env.AWS_CA_BUNDLE || profile.ca_bundle,
     addressIn(wanted) {
       const { url: service, signingRegion } = serviceIn(wanted);
       const url = new URL(service);
-      if (isVirtual) url.hostname = `${bucket}.${url.hostname}`;
+      const host = `${bucket}.${url.hostname}`;
+      // The setter ignores an invalid name, such as one that ends in an IP address, and lowers the case of a valid one.
+      if (prefersVirtual) url.hostname = host;
+      const isVirtual = url.hostname === host;
+      if (!isVirtual) url.hostname = service.hostname;
       url.pathname = url.pathname.replace(/\/*$/, isVirtual ? '/' : `/${bucket}/`);
       return { url, signingRegion };
     },

@@ -44,6 +44,9 @@ export class Run {
   /** Totals over all added files. */
   files = 0;
   sizeBytes = 0;
+  /** The added files that repeat entries of an earlier one. Two writers can disagree only there. */
+  readonly overlaps: StoredChanges[] = [];
+  #lastEntry = 0;
 
   constructor(readonly snapshot: StoredFile) {
     this.end = snapshot;
@@ -58,6 +61,10 @@ export class Run {
     if (file.index < end.index) return false;
     this.files++;
     this.sizeBytes += file.sizeBytes;
+    if (file.first <= file.index) {
+      if (file.first <= this.#lastEntry) this.overlaps.push(file);
+      this.#lastEntry = file.index;
+    }
     if (file.first > end.index + 1) {
       if (file.first <= (this.gap?.last ?? Infinity))
         this.gap = { first: end.index + 1, last: file.first - 1, before: file.path };
@@ -150,6 +157,9 @@ export const differsText = 'it differs from this member';
 
 /** The phrase in a new chain's `reason` that closes the previous chain: nobody continues it, and nothing follows it. */
 export const forkText = 'another copy of this cluster has written a different history to it';
+
+/** The phrase in a new chain's `reason` that says that the previous chain has a history that this member does not share. */
+export const strangerText = 'it belongs to another cluster with the same id, or predates a loss of data in this one';
 
 /** The phrase in the `reason` of every chain that a member has begun while it ran with this flag. */
 export const forcedText = 'the member was started with --force-new-cluster';

@@ -1,9 +1,9 @@
 /**
  * Decides which cluster's backup a restore may use. A cluster is never chosen just because no other backup covers the
- * requested restore point.
+ * requested restore point: a cluster whose backup has ended may be idle, or cut off from the location.
  */
 import { quote } from '../../base/go-text.js';
-import { type Chain, forkText, historiesOf, newestRevisionOf } from '../chain.js';
+import { type Chain, forcedText, forkText, historiesOf, newestRevisionOf, strangerText } from '../chain.js';
 import { skewMs } from '../coverage.js';
 import { beganMsOf, clusterOf } from '../format/names.js';
 import { bumpStep } from './revision-bump.js';
@@ -26,7 +26,7 @@ export type History = readonly Chain[];
 export const severalClusters =
   'this location contains backups of several clusters: choose one with --chain and a part of its name that the others lack';
 
-/** Returns the eligible histories, or an error message. It returns several only if they do not overlap in time. */
+/** Returns the eligible histories, or an error message. It returns several only if their files do not overlap in time. */
 export function eligibleHistories(all: readonly Chain[], { chain: part, cluster }: ClusterChoice): History[] | string {
   let histories = historiesOf(all);
   if (part) {
@@ -41,18 +41,22 @@ export function eligibleHistories(all: readonly Chain[], { chain: part, cluster 
     if (histories.length === 0)
       return `this location has no backup of the connected cluster ${cluster.id}: to restore keys from another backup, select it with --chain`;
   }
-  // A failed attempt to start a chain may leave one without a snapshot. One that was begun at a fork still counts.
+  // A failed attempt to start a chain may leave one without a snapshot. It counts only if it may be another cluster's.
   const usable = histories.filter((history) => history.some(({ tail }) => tail !== undefined));
   if (usable.length === 0) return 'the backup has no snapshot: the first one is not complete yet, or it is missing';
   const rivals = histories.filter(
     (history) =>
-      usable.includes(history) || beganAtFork(history) || usable.every((other) => idOf(other) !== idOf(history)),
+      usable.includes(history) ||
+      [history, ...usable].some(beganApart) ||
+      usable.every((other) => idOf(other) !== idOf(history)),
   );
   const isSeries = rivals.every((history, i) => i === 0 || beganAfter(history, rivals[i - 1] ?? []));
   return rivals.length === 1 || (isSeries && cluster === undefined) ? rivals : severalClusters;
 }
 
-const beganAtFork = ([first]: History) => first?.info?.reason.includes(forkText) === true;
+/** Whether a history began beside that of another cluster with the same ID. */
+const beganApart = ([first]: History): boolean =>
+  [forkText, forcedText, strangerText].some((text) => first?.info?.reason.includes(text));
 
 const idOf = ([first]: History) => clusterOf(first?.name ?? '');
 
@@ -60,10 +64,17 @@ const beganAfter = ([first]: History, earlier: History): boolean =>
   earlier.every(({ head }) => (head?.timeMs ?? 0) <= beganMsOf(first?.name ?? '') + skewMs);
 
 /**
- * Whether the revisions of `history` are unambiguous, because all later clusters start far above them, as after a
- * restore.
+ * Whether no other cluster can have had the revisions of `history`, because each one starts far above the last, as
+ * after a restore. Nothing of the kind can be known of a time.
  */
-export function hasUniqueRevisions(history: History, later: readonly History[]): boolean {
-  const newest = Math.max(...history.map(newestRevisionOf));
-  return later.every(([first]) => ((first?.snapshots[0] ?? first?.head)?.revision ?? 0) >= newest + bumpStep / 2);
+export function hasUniqueRevisions(history: History, all: readonly History[]): boolean {
+  const at = all.indexOf(history);
+  return all.every(
+    (other, i) => i === at || (i < at ? startsFarAbove(history, other) : startsFarAbove(other, history)),
+  );
+}
+
+function startsFarAbove([first]: History, earlier: History): boolean {
+  const newest = Math.max(...earlier.map(newestRevisionOf));
+  return ((first?.snapshots[0] ?? first?.head)?.revision ?? 0) >= newest + bumpStep / 2;
 }

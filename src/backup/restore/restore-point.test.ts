@@ -1,7 +1,7 @@
 // Proves: a restore uses the files that lead to its target, and refuses a target that is missing or ambiguous.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { readChains } from '../chain.js';
+import { forcedText, readChains } from '../chain.js';
 import { Damage } from '../errors.js';
 import { MemoryStore, putChain } from '../fixtures/memory-store.js';
 import { EncryptionKey } from '../format/encryption.js';
@@ -152,6 +152,25 @@ test('an earlier cluster needs --chain, except for a revision that no later one 
     if (isBumped) deepEqual(await bases(revision(15)), [10]);
     else await rejects(bases(revision(15)), /several clusters/);
   }
+});
+
+test('the newest cluster is not chosen because the backup of an earlier one ends', async () => {
+  for (const offset of [0, 1_000_000_000]) {
+    const { repository, bases } = place();
+    await putChain(repository, 'S10 11-20');
+    const chain = await putChain(repository, `S${offset + 30} ${offset + 31}-${offset + 40}`, { beganMs: 25_000 });
+    await rejects(bases(time(offset + 35)), /several clusters/);
+    deepEqual(await bases(time(offset + 35), { chain }), [offset + 30]);
+    if (offset > 0) deepEqual(await bases(revision(offset + 35)), [offset + 30]);
+    else await rejects(bases(revision(35)), /several clusters/);
+  }
+});
+
+test('a copy is not chosen because its original has no snapshot', async () => {
+  const { repository, bases } = place();
+  await putChain(repository, '11-20');
+  await repository.beginChain(await putChain(repository, 'S30 31-40'), { follows: '', reason: forcedText });
+  for (const target of [latest, time(35), revision(35)]) await rejects(bases(target), /several clusters/);
 });
 
 test('a chain that failed its verification comes with a warning', async () => {

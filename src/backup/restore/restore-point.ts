@@ -58,10 +58,11 @@ export async function choosePoint(
   const refusal = async (why: string) => new BackupError(await explained(why));
   const histories = eligibleHistories(all, choice);
   if (typeof histories === 'string') throw await refusal(histories);
+  if (histories.length > 1 && target.kind !== 'revision') throw await refusal(severalClusters);
   const chains = histories.flat();
   if (target.kind === 'latest') {
     const rivals = choice.chain || choice.cluster?.chains.length ? chains : all;
-    const latest = histories.length > 1 ? severalClusters : await latestPoint(repository, chains, rivals);
+    const latest = await latestPoint(repository, chains, rivals);
     if (typeof latest === 'string') throw await refusal(latest);
     return withVerdict(latest, all);
   }
@@ -69,9 +70,7 @@ export async function choosePoint(
     throw await refusal(
       `the time ${timeText(target.timeMs)} is ambiguous, because a clock was set back: use --revision`,
     );
-  const points: RestorePoint[] = [];
-  for (const [at, history] of histories.entries()) {
-    const later = histories.slice(at + 1);
+  for (const history of histories) {
     // Around a key rotation, two chains cover the same points.
     for (const chain of history
       .toReversed()
@@ -85,15 +84,10 @@ export async function choosePoint(
           )
         : pointAt(repository, chain, target));
       if (point === undefined) continue;
-      if (later.length > 0 && !(target.kind === 'revision' && hasUniqueRevisions(history, later)))
-        throw await refusal(severalClusters);
-      points.push(await replayedIfPossible(repository, history, point));
-      break;
+      if (!hasUniqueRevisions(history, histories)) throw await refusal(severalClusters);
+      return withVerdict(await replayedIfPossible(repository, history, point), all);
     }
   }
-  const [point, ...others] = points;
-  if (others.length > 0) throw await refusal(severalClusters);
-  if (point !== undefined) return withVerdict(point, all);
   const where =
     chains.length === all.length
       ? 'the backup'

@@ -9,7 +9,7 @@
  * A chain that has forked is nobody's, and neither is a chain from before `--force-new-cluster`, because the cluster
  * that it belongs to may still run.
  */
-import { type Chain, forcedText, forkText, hasForked, historiesOf, readChain } from '../chain.js';
+import { type Chain, forcedText, forkText, hasForked, historiesOf, readChain, strangerText } from '../chain.js';
 import { BackupError } from '../errors.js';
 import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
@@ -105,7 +105,7 @@ async function judge(parts: UploadParts, candidate: Candidate, broken: BrokenCha
   const position = await parts.member.position(confirmMs);
   if (position.index < head.index && position.confirmedMs === 0) throw noLeader();
   const descent = await descentOf(parts, position, head);
-  if (descent === 'foreign') return verdict(isKnown ? forkText : otherHistory, 'stranger');
+  if (descent === 'foreign') return verdict(isKnown ? forkText : strangerText, 'stranger');
   if (descent !== 'ours' && !isKnown)
     return verdict(
       descent === 'unknown' ? 'it contains no request that ties it to this cluster' : descent.message,
@@ -128,7 +128,6 @@ async function judge(parts: UploadParts, candidate: Candidate, broken: BrokenCha
   return { found: { hasSnapshot: chain.tail !== undefined, writer }, shared, isKnown };
 }
 
-const otherHistory = 'it belongs to another cluster with the same id, or predates a loss of data in this one';
 const noLeader = () => new BackupError('no leader has confirmed that this member is up to date');
 
 function whyUnfit({ repository }: UploadParts, { info, isCoverageUnread }: Chain): string | undefined {

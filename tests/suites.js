@@ -442,6 +442,12 @@ export const suites = [
       'unknown times are refused, encryption never lapses, and backups work in strict buckets and after an upgrade',
   },
   {
+    name: 'backup-buckets',
+    args: nodeTest('tests/e2e/backup/buckets.test.js'),
+    needs: [],
+    proves: 'every feature of backups works with Object Lock, with a policy for one prefix, and without deletions',
+  },
+  {
     name: 'backup-credentials',
     args: nodeTest('tests/e2e/backup/credentials.test.js'),
     needs: ['unshare', 'ip'],

@@ -4,6 +4,9 @@
  *
  * The request is a file in the chain's folder, because `quorateutl` knows only the location. Its content does not
  * matter, because the uploader may be unable to read another user's file. It only ever causes an extra save.
+ *
+ * If the store refuses deletions, the first request stays. Later ones then get a number, and the uploader remembers
+ * which it has answered.
  */
 import { Unreadable } from './errors.js';
 import { saveRequestPath } from './format/names.js';
@@ -12,21 +15,59 @@ import { type ObjectStore, wholeOf } from './store/object-store.js';
 /** How often an uploader looks for a request, while its backup is at least this old. */
 export const saveRequestPollMs = 2000;
 
-/** Returns false if the location is not writable. */
-export const requestSave = (store: ObjectStore, chain: string): Promise<boolean> =>
-  store.put(saveRequestPath(chain), [Uint8Array.of(0x0a)], 1).then(
-    () => true,
-    () => false,
-  );
+async function requestsIn(store: ObjectStore, chain: string): Promise<string[]> {
+  const paths: string[] = [];
+  for await (const { name } of store.list(`${chain}/`)) paths.push(`${chain}/${name}`);
+  return paths.filter((path) => isSaveRequest(chain, path));
+}
 
-/** Removes the request, and returns whether there was one. An unavailable store has none. */
-export async function takeSaveRequest(store: ObjectStore, chain: string): Promise<boolean> {
-  const path = saveRequestPath(chain);
+export const isSaveRequest = (chain: string, path: string): boolean =>
+  path.replace(/-\d+$/, '') === saveRequestPath(chain);
+
+/** Returns the path of the request, or undefined if the location is not writable. */
+export async function requestSave(store: ObjectStore, chain: string): Promise<string | undefined> {
   try {
-    await wholeOf(store.get(path)).catch((cause: unknown) => cause instanceof Unreadable || Promise.reject(cause));
-    await store.remove(path);
-    return true;
+    const taken = new Set(await requestsIn(store, chain));
+    let path = saveRequestPath(chain);
+    for (let number = 2; taken.has(path); number++) path = `${saveRequestPath(chain)}-${number}`;
+    await store.put(path, [Uint8Array.of(0x0a)], 1);
+    return path;
   } catch {
-    return false;
+    return undefined;
+  }
+}
+
+/** The uploader's side. */
+export class SaveRequests {
+  readonly #store: ObjectStore;
+  /** Requests that were answered, but could not be removed. */
+  #answered = new Set<string>();
+
+  constructor(store: ObjectStore) {
+    this.#store = store;
+  }
+
+  /** Removes the requests, and returns whether one was new. An unavailable store has none. */
+  async take(chain: string): Promise<boolean> {
+    const store = this.#store;
+    try {
+      // A read costs less than a listing.
+      if (this.#answered.size === 0)
+        await wholeOf(store.get(saveRequestPath(chain))).catch(
+          (cause: unknown) => cause instanceof Unreadable || Promise.reject(cause),
+        );
+      const paths = await requestsIn(store, chain);
+      const fresh = paths.filter((path) => !this.#answered.has(path));
+      const answered = new Set(paths);
+      this.#answered = answered;
+      for (const path of fresh)
+        await store.remove(path).then(
+          () => answered.delete(path),
+          () => {},
+        );
+      return fresh.length > 0;
+    } catch {
+      return false;
+    }
   }
 }

@@ -13,7 +13,7 @@ import {
   type WorkerSettings,
 } from './member/source.js';
 import { openRepository } from './repository.js';
-import { saveRequestPollMs, takeSaveRequest } from './save-request.js';
+import { SaveRequests, saveRequestPollMs } from './save-request.js';
 import { LogReader } from './upload/log-reader.js';
 import { Operations } from './upload/operations.js';
 import { lowerThreadPriority, Pacer } from './upload/pacer.js';
@@ -53,6 +53,7 @@ lowerThreadPriority();
 rmSync(settings.scratch, { recursive: true, force: true });
 const repository = openRepository(settings.access, settings.compressAboveBytes);
 const stopping = new AbortController();
+const saveRequests = new SaveRequests(repository.store);
 const pacer = new Pacer();
 const uploader = new Uploader(settings);
 const operations = new Operations({
@@ -88,8 +89,7 @@ function step(event: UploaderEvent): void {
 async function pollSaveRequests(): Promise<void> {
   if (stopping.signal.aborted) return;
   const isBehind = report.isActive && Math.abs(Date.now() - report.timedMs) >= saveRequestPollMs;
-  if (isBehind && (await takeSaveRequest(repository.store, report.chain)) && !stopping.signal.aborted)
-    step({ kind: 'saveWanted' });
+  if (isBehind && (await saveRequests.take(report.chain)) && !stopping.signal.aborted) step({ kind: 'saveWanted' });
   setTimeout(pollSaveRequests, saveRequestPollMs).unref();
 }
 

@@ -12,7 +12,7 @@ import { openRepository, type Repository } from '../backup/repository.js';
 import { withRestored } from '../backup/restore/replay.js';
 import { type Choice, choosePoint, NotSavedYet, type RestorePoint } from '../backup/restore/restore-point.js';
 import type { RestoredState } from '../backup/restore/restored-state.js';
-import { requestSave, saveRequestPollMs, takeSaveRequest } from '../backup/save-request.js';
+import { requestSave, saveRequestPollMs } from '../backup/save-request.js';
 import { faultText } from '../base/fault.js';
 import { writeFailure } from '../disk/offline/tool-failure.js';
 import type { BackupSource } from './backup-flags.js';
@@ -81,11 +81,14 @@ export async function findPoint(
         // The request is repeated, because the uploader's clock may not have reached the time yet.
         if (performance.now() - askedMs < saveRequestPollMs) continue;
         askedMs = performance.now();
-        for (const chain of cause.chains) if (await requestSave(store, chain)) asked.add(chain);
+        for (const chain of cause.chains) {
+          const path = await requestSave(store, chain);
+          if (path !== undefined) asked.add(path);
+        }
       }
     }
   } finally {
-    for (const chain of asked) await takeSaveRequest(store, chain);
+    for (const path of asked) await store.remove(path).catch(() => {});
   }
 }
 

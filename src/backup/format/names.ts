@@ -5,7 +5,7 @@
  *     20261226T130012.345Z-cdf818194e3a8c32-9f3a/             a chain: when it began, cluster id, random digits
  *       chain.json
  *       verified.json
- *       save-request                                        only while a restore waits for the uploader
+ *       save-request[-N]                                    only while a restore waits for the uploader
  *       snapshots/0000000000001200-r560-20261226T130012.400Z.db               index, revision, time
  *       changes/0000000000001234-0000000000001201-r594-20261226T130014.345Z-1234.694d9b5a3c01e207-t7.changes
  *               last index, first index, revision, time, anchor, sequence

@@ -11,12 +11,12 @@ import {
   infoPath,
   type StoredChanges,
   type StoredFile,
-  saveRequestPath,
   snapshotsFolder,
   subfolderOf,
   verifiedPath,
 } from '../format/names.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
+import { isSaveRequest } from '../save-request.js';
 import { type RetentionPeriod, retentionBase } from '../uploader/retention-plan.js';
 
 const removalsAtOnce = 8;
@@ -156,7 +156,7 @@ export class Removal {
     // Keep the links, so that the next attempt can find the remaining files.
     if (this.#failure !== undefined) return;
     await removeUnfinished(repository, name, 0, Infinity);
-    for (const path of [saveRequestPath(name), verifiedPath(name), infoPath(name)])
+    for (const path of [...records.filter((each) => isSaveRequest(name, each)), verifiedPath(name), infoPath(name)])
       if (records.includes(path)) await this.#remove(path);
     for (const folder of [snapshotsFolder(name), changesFolder(name), `${name}/`]) await store.removeFolder(folder);
   }

@@ -1,0 +1,23 @@
+// Proves: each request to save is answered once, whether or not the store lets anyone delete or replace a file.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { MemoryStore } from './fixtures/memory-store.js';
+import { requestSave, SaveRequests } from './save-request.js';
+
+for (const canDelete of [true, false]) {
+  test(`requests are answered once if the store ${canDelete ? 'allows' : 'refuses'} deletions`, async (t) => {
+    const store = new MemoryStore();
+    if (!canDelete) t.mock.method(store, 'remove', () => Promise.reject(new Error('denied')));
+    const requests = new SaveRequests(store);
+    equal(await requests.take('chain'), false);
+    for (const count of [1, 3, 1]) {
+      for (let i = 0; i < count; i++) {
+        const before = store.files.size;
+        ok(await requestSave(store, 'chain'));
+        equal(store.files.size, before + 1);
+      }
+      deepEqual([await requests.take('chain'), await requests.take('chain')], [true, false]);
+    }
+    equal(store.files.size, canDelete ? 0 : 5);
+  });
+}

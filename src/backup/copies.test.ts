@@ -10,6 +10,7 @@ import { Cluster } from './fixtures/simulation/cluster.js';
 import type { Machine } from './fixtures/simulation/machine.js';
 import { restoreModel } from './fixtures/simulation/model.js';
 import { World } from './fixtures/simulation/world.js';
+import { inventoryOf } from './inventory.js';
 import { Repository } from './repository.js';
 import { choosePoint, pointAt } from './restore/restore-point.js';
 
@@ -69,6 +70,55 @@ test('the original adds nothing to a chain that its copy has continued', async (
   equal(hash, clone.cluster.at(index).hash);
 });
 
+/** A busy member whose copy uploads a few entries between two of its own uploads. The copy's files arrive late. */
+async function briefCopy(lateMs: number, size = 1) {
+  const staged = await stage(size);
+  const { world, original, live } = staged;
+  const write = async (ms: number) => {
+    for (let passed = 0; passed < ms; passed += 500) {
+      original.commit(true);
+      await world.run(500);
+    }
+  };
+  await write(40_000);
+  const [chain] = await staged.chains();
+  ok(chain?.head);
+  const first = chain.head.index + 1;
+  const entries = [{ index: first, term: 1, type: entryType.normal, data: utf8('copy') }];
+  const span = { ...chain.head, first, index: first, anchor: { index: first, id: 'f' }, sequence: 0 };
+  await write(lateMs);
+  const repository = new Repository(world.store, undefined);
+  await repository.putChanges(chain.name, span, { settings: someSettings, entries, marks: [] }, []);
+  const claims = () => original.machines.map(({ process }) => process?.report.savedMs ?? 0);
+  return {
+    ...staged,
+    write,
+    claims,
+    forkMs: chain.head.timeMs,
+    isLeft: () => live.process?.report.chain !== chain.name,
+  };
+}
+
+test('a busy member leaves the chain at its next upload after a brief copy', async () => {
+  const { world, original, write, isLeft, isBackedUp } = await briefCopy(0);
+  await write(2500);
+  ok(isLeft());
+  await world.run(10_000);
+  ok(await isBackedUp(original));
+});
+
+test('a fork far behind the newest file is found, and no member calls the backup good beyond it', async (t) => {
+  const { world, original, write, claims, forkMs, isLeft, isBackedUp } = await briefCopy(60_000, 3);
+  const failing = t.mock.method(Repository.prototype, 'putSnapshot', () => Promise.reject(new Error('no room')));
+  await write(40_000);
+  ok(isLeft());
+  for (const savedMs of claims()) ok(0 < savedMs && savedMs <= forkMs + 2000, `${savedMs - forkMs} ms after the fork`);
+  failing.mock.restore();
+  await world.run(120_000);
+  ok(await isBackedUp(original));
+  ok(claims().every((savedMs) => savedMs > world.nowMs - 10_000));
+});
+
 test('a member that meets a fork while it stops leaves word of it', async () => {
   const { world, live, clone, latest } = await stage();
   clone.start();
@@ -112,5 +162,10 @@ for (const [files, first, last, refused, exact] of [
       pointAt(repository, await readChain(repository, name), { kind: 'revision', revision });
     await rejects(at(refused), /differ at log entry 6, because two copies of the cluster/);
     ok(await at(exact));
+    // The listing offers no revision that a restore refuses.
+    const { ranges } = await inventoryOf(repository, await readChain(repository, name));
+    equal(ranges[0]?.end.revision, exact);
+    for (const { snapshot, end } of ranges)
+      for (let revision = snapshot.revision + 1; revision <= end.revision; revision++) ok(await at(revision));
   });
 }

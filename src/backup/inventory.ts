@@ -1,14 +1,22 @@
 /** Lists what a chain can and cannot restore, for `backup list` and for restore errors. */
 import { countText } from '../base/count-text.js';
-import { type Chain, gapText, historiesOf, Run } from './chain.js';
+import { type Chain, gapText, hasForked, historiesOf, Run } from './chain.js';
 import { type Period, repeatedTimes, type Span, spansWithin } from './coverage.js';
 import { type Mark, markText, type StoredChanges, timeText } from './format/names.js';
 import type { ForeignListener, Repository } from './repository.js';
+import { forkRefusal } from './restore/file-set.js';
+import type { AgreedFiles } from './restore/forks.js';
 
-export type Range = Pick<Run, 'snapshot' | 'end' | 'gap'>;
+export interface Range extends Pick<Run, 'snapshot' | 'end' | 'gap'> {
+  /** Why a restore refuses the points after `end`, if two copies of the cluster have written them. */
+  readonly fork?: string;
+}
+
+/** Why the range ends before its chain does. */
+export const faultOf = ({ gap, fork }: Range): string | undefined => fork ?? (gap && gapText(gap));
 
 export interface Inventory {
-  /** The restorable ranges, oldest first. There is more than one only if files are missing. */
+  /** The restorable ranges, oldest first. There is more than one only if files are missing, or the chain has forked. */
   readonly ranges: readonly Range[];
   readonly files: number;
   readonly sizeBytes: number;
@@ -29,10 +37,47 @@ export interface InventoryOptions {
 export async function inventoryOf(
   repository: Repository,
   chain: Chain,
-  { filesMax = 20_000, foreign, visit }: InventoryOptions = {},
+  options: InventoryOptions = {},
+): Promise<Inventory> {
+  const runs = chain.snapshots.map((snapshot) => new Run(snapshot));
+  const listed = await listRuns(repository, chain, runs, options);
+  const overlaps = [...runs, chain.tail].flatMap((run) => run?.overlaps ?? []);
+  const ranges: Range[] = [];
+  for (const range of listed.ranges) ranges.push(...(await splitAtForks(repository, chain, range, overlaps)));
+  return { ...listed, ranges };
+}
+
+/** Leaves out the points that a restore refuses. A later snapshot makes the chain restorable again. */
+async function splitAtForks(
+  repository: Repository,
+  chain: Chain,
+  { snapshot, end, gap }: Range,
+  overlaps: readonly StoredChanges[],
+): Promise<Range[]> {
+  const bases = chain.snapshots.filter(({ index }) => snapshot.index <= index && index <= end.index);
+  const ranges: Range[] = [];
+  const agreed: AgreedFiles = new Set();
+  let start: Range['snapshot'] | undefined;
+  for (const [at, base] of bases.entries()) {
+    start ??= base;
+    const lastIndex = Math.max(base.index, (bases[at + 1]?.index ?? end.index + 1) - 1);
+    if (!overlaps.some(({ first, index }) => first <= lastIndex && index >= base.index)) continue;
+    const refusal = await forkRefusal(repository, chain, lastIndex, agreed);
+    if (refusal === undefined) continue;
+    ranges.push({ snapshot: start, end: refusal.fork.before ?? base, gap: undefined, fork: refusal.message });
+    start = undefined;
+  }
+  return start === undefined ? ranges : [...ranges, { snapshot: start, end, gap }];
+}
+
+/** Adds the chain's files to `runs`, which has one for each snapshot. */
+async function listRuns(
+  repository: Repository,
+  chain: Chain,
+  runs: readonly Run[],
+  { filesMax = 20_000, foreign, visit }: InventoryOptions,
 ): Promise<Inventory> {
   const { snapshots, tail } = chain;
-  const runs = snapshots.map((snapshot) => new Run(snapshot));
   let [files, sizeBytes, begun] = [0, 0, 0];
   let open: Run[] = [];
   if (chain.unreadable !== undefined) return { ranges: [], files, sizeBytes };
@@ -107,10 +152,16 @@ export type Row = readonly [label: string, text: string];
 export function coverageRows(chain: Chain, { ranges, unlisted }: Inventory, all: readonly Chain[]): Row[] {
   if (chain.unreadable !== undefined) return [['BROKEN', chain.unreadable]];
   if (ranges.length === 0) return [['restores', 'nothing, because it has no snapshot']];
-  const rows = ranges.flatMap(({ snapshot, end, gap }): Row[] => [
-    ['restores', `${markText(snapshot)} to ${markText(end)}`],
-    ...(gap === undefined ? [] : [['BROKEN', gapText(gap)] as const]),
-  ]);
+  const rows = ranges.flatMap((range): Row[] => {
+    const fault = faultOf(range);
+    return [
+      ['restores', `${markText(range.snapshot)} to ${markText(range.end)}`],
+      ...(fault === undefined ? [] : [['BROKEN', fault] as const]),
+    ];
+  });
+  // Without the key, only the names of encrypted files can be compared.
+  if (hasForked(chain.name, all) && ranges.every(({ fork }) => fork === undefined))
+    rows.push(['forked', 'two copies of the cluster have used this chain, so its last points may be refused']);
   if (unlisted)
     rows.push([
       'not checked',

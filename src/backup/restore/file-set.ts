@@ -5,7 +5,7 @@ import { Damage, onlyDamage } from '../errors.js';
 import type { Changes } from '../format/change-file.js';
 import type { Mark, StoredChanges, StoredFile } from '../format/names.js';
 import type { Repository } from '../repository.js';
-import { findFork, forkDamage } from './forks.js';
+import { type AgreedFiles, ForkDamage, findFork } from './forks.js';
 
 export type LogTarget =
   /** The moment right after the write that created this revision. */
@@ -36,14 +36,36 @@ export async function bestFileSet(
   repository: Repository,
   chain: Chain,
   target: LogTarget,
+  agreed?: AgreedFiles,
 ): Promise<FileSet | undefined> {
   const [best, ...others] = snapshotsFor(chain, target);
   if (best === undefined || distanceTo(target, chain.tail?.end ?? best) > 0) return undefined;
   const snapshot = others.find((other) => distanceTo(target, other) === 0);
-  return (await fileSetFrom(repository, chain, best, target)) ?? (snapshot && { snapshot, changes: [] });
+  return (
+    (await fileSetFrom(repository, chain, { snapshot: best, target, agreed })) ??
+    (snapshot && { snapshot, changes: [] })
+  );
 }
 
-async function fileSetFrom(repository: Repository, chain: Chain, snapshot: StoredFile, target: LogTarget) {
+/** Returns the refusal that a restore to the entry `index` meets, if that is because of a fork. */
+export const forkRefusal = (
+  repository: Repository,
+  chain: Chain,
+  index: number,
+  agreed?: AgreedFiles,
+): Promise<ForkDamage | undefined> =>
+  bestFileSet(repository, chain, { kind: 'index', index }, agreed).then(
+    () => undefined,
+    (cause: unknown) => (cause instanceof ForkDamage ? cause : void onlyDamage(cause)),
+  );
+
+interface Route {
+  readonly snapshot: StoredFile;
+  readonly target: LogTarget;
+  readonly agreed?: AgreedFiles | undefined;
+}
+
+async function fileSetFrom(repository: Repository, chain: Chain, { snapshot, target, agreed }: Route) {
   const changes: StoredChanges[] = [];
   if (distanceTo(target, snapshot) === 0) return { snapshot, changes };
   const run = new Run(snapshot);
@@ -61,9 +83,9 @@ async function fileSetFrom(repository: Repository, chain: Chain, snapshot: Store
     if (!isReached() || !(cause instanceof Damage)) throw cause;
   }
   if (!isReached()) return undefined;
-  const fork = await findFork(repository, snapshot, listed, run.end.index);
-  if (fork !== undefined && distanceTo(target, { index: fork.index - 1, revision: fork.revisionBefore }) > 0)
-    throw forkDamage(fork);
+  const fork = await findFork(repository, { snapshot, files: listed, lastIndex: run.end.index, agreed });
+  if (fork !== undefined && distanceTo(target, { index: fork.index - 1, revision: fork.before?.revision ?? 0 }) > 0)
+    throw new ForkDamage(fork);
   return { snapshot, changes };
 }
 
@@ -87,7 +109,7 @@ export async function withFileSets<T>(
     if (!hasChanges && distanceTo(target, snapshot) > 0) continue;
     // Probe the snapshot before listing its changes, because a lifecycle rule may have archived all old snapshots.
     if ((await repository.probe(snapshot).catch(onlyDamage)) instanceof Damage) continue;
-    const others = await fileSetFrom(repository, chain, snapshot, target);
+    const others = await fileSetFrom(repository, chain, { snapshot, target });
     if (others === undefined) hasChanges = false;
     else {
       avoided(outcome);

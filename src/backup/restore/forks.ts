@@ -13,40 +13,54 @@ import type { Repository } from '../repository.js';
 /** The first entry at which two files are seen to differ. */
 export interface ForkPoint {
   readonly index: number;
-  /** A revision that is known to precede the entry, or 0. */
-  readonly revisionBefore: number;
+  /** The newest state that is known to precede the entry. */
+  readonly before: Mark | undefined;
   readonly paths: readonly [string, string];
 }
 
-/** Finds the earliest disagreement up to `lastIndex`. `files` have entries, and are ordered by their last index. */
+/** The pairs of files that were found to agree. Files never change, so a repeated check need not read them again. */
+export type AgreedFiles = Set<string>;
+
+export interface ForkSearch {
+  readonly snapshot: Mark;
+  /** Files with entries, ordered by their last index. */
+  readonly files: readonly StoredChanges[];
+  readonly lastIndex: number;
+  readonly agreed?: AgreedFiles | undefined;
+}
+
+/** Finds the earliest disagreement up to `lastIndex`. */
 export async function findFork(
   repository: Repository,
-  snapshot: Mark,
-  files: readonly StoredChanges[],
-  lastIndex: number,
+  { snapshot, files, lastIndex, agreed }: ForkSearch,
 ): Promise<ForkPoint | undefined> {
   let fork: ForkPoint | undefined;
   for (const [at, later] of files.entries()) {
     for (let i = at - 1, earlier = files[i]; earlier && earlier.index >= later.first; earlier = files[--i]) {
       if (Math.max(earlier.first, later.first) > (fork?.index ?? lastIndex)) continue;
+      const pair = `${earlier.path} ${later.path}`;
+      if (agreed?.has(pair)) continue;
       const { index, marks } = await firstDifference(repository, earlier, later);
+      if (index === Infinity && marks !== undefined) agreed?.add(pair);
       if (index >= (fork?.index ?? lastIndex + 1)) continue;
-      const before = [snapshot, ...files, ...marks].filter((mark) => mark.index < index);
-      const revisionBefore = before.reduce((newest, { revision }) => Math.max(newest, revision), 0);
-      fork = { index, revisionBefore, paths: [earlier.path, later.path] };
+      const before = [snapshot, ...files, ...(marks ?? [])]
+        .filter((mark) => mark.index < index)
+        .sort((a, b) => a.revision - b.revision || a.index - b.index)
+        .at(-1);
+      fork = { index, before, paths: [earlier.path, later.path] };
     }
   }
   return fork;
 }
 
-/** The index is `Infinity` if the files agree. */
+/** The index is `Infinity` if the files agree. There are no marks if only their names could be compared. */
 async function firstDifference(repository: Repository, a: StoredChanges, b: StoredChanges) {
   const [ofA, ofB] = [
     await repository.readChanges(a).catch(onlyDamage),
     await repository.readChanges(b).catch(onlyDamage),
   ];
   if (ofA instanceof Damage || ofB instanceof Damage)
-    return { index: contradicts(a, b) || contradicts(b, a) ? Math.max(a.first, b.first) : Infinity, marks: [] };
+    return { index: contradicts(a, b) || contradicts(b, a) ? Math.max(a.first, b.first) : Infinity };
   const entry = ofA.entries.find(({ index, term, data }) => {
     const other = ofB.entries[index - b.first];
     return other !== undefined && (term !== other.term || !equalBytes(data, other.data));
@@ -61,10 +75,14 @@ const contradicts = (file: StoredChanges, { anchor }: StoredChanges): boolean =>
   anchor.index <= file.index &&
   file.anchor.id !== anchor.id;
 
-export function forkDamage({ index, revisionBefore, paths: [path, other] }: ForkPoint): Damage {
-  const advice = revisionBefore > 0 ? `. A point before that is --revision ${revisionBefore}` : '';
-  return new Damage(
-    path,
-    `and ${other} differ at log entry ${index}, because two copies of the cluster have written to this chain${advice}`,
-  );
+/** The refusal of a restore that would cross a fork. */
+export class ForkDamage extends Damage {
+  constructor(readonly fork: ForkPoint) {
+    const { index, before, paths } = fork;
+    const advice = before === undefined ? '' : `. A point before that is --revision ${before.revision}`;
+    super(
+      paths[0],
+      `and ${paths[1]} differ at log entry ${index}, because two copies of the cluster have written to this chain${advice}`,
+    );
+  }
 }

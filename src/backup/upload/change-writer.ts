@@ -31,8 +31,6 @@ export class ChangeWriter {
   #coverage: readonly Span[];
   /** The target position of a backlog that spans several files. */
   #backlog: { readonly position: Position; readonly marks: readonly TimedMark[] } | undefined;
-  /** A round has found no entries since the last ones were saved. */
-  #wasIdle = false;
   /** The last call of `save`. */
   #saving: Promise<unknown> = Promise.resolve();
   readonly #parts: UploadParts;
@@ -68,7 +66,6 @@ export class ChangeWriter {
     const position = this.#backlog?.position ?? (await this.#parts.member.position(confirmMs));
     const marks = this.#backlog?.marks ?? marksIn(position.marks);
     const { entries, anchor } = await this.#read(position);
-    this.#wasIdle ||= entries.length === 0;
     const hasWritten = (entries.length > 0 || evenIfIdle) && (await this.#write(entries, anchor, marks));
     const savedIndex = this.head.index;
     const hasMore = savedIndex < position.index;
@@ -116,11 +113,7 @@ export class ChangeWriter {
     const { spans, added } = extendCoverage(kept, offered);
     if (entries.length === 0 && added.size === 0) return false;
     const closing = timeline.find((mark) => mark.index >= index);
-    const isSeamless = spans.at(-1)?.from === kept.at(-1)?.from && closing !== undefined && isTimed(closing);
-    const coverage = await this.#others.merge({ name: this.chain, info: this.info }, spans, {
-      hasGap: !isSeamless,
-      wasIdle: this.#wasIdle,
-    });
+    const coverage = await this.#others.merge({ name: this.chain, info: this.info }, spans);
     const marks = offered
       .filter((mark) => added.has(mark) || mark.index >= first)
       .map((mark) => (added.has(mark) ? mark : untimed(mark)));
@@ -136,7 +129,6 @@ export class ChangeWriter {
     };
     await repository.putChanges(this.chain, span, { settings: settings.apply, entries, marks }, coverage);
     this.head = span;
-    this.#wasIdle = entries.length === 0;
     this.#others.wrote(span);
     this.#coverage = coverage;
     return true;

@@ -4,8 +4,10 @@ import { check } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
 import { type Chain, hasForked, readChain } from '../chain.js';
 import { BackupError, Fork } from '../errors.js';
-import type { Mark } from '../format/names.js';
+import { beganMsOf, type Mark } from '../format/names.js';
 import { timesOf } from '../inventory.js';
+import { forkRefusal } from '../restore/file-set.js';
+import type { AgreedFiles, ForkDamage } from '../restore/forks.js';
 import type {
   Action,
   Failed,
@@ -31,6 +33,8 @@ export class Operations {
   readonly #visible = new Set<string>();
   #writer: ChangeWriter | undefined;
   #isPrepared = false;
+  /** What earlier inspections have compared, since this snapshot. */
+  #compared: { readonly snapshot: string; readonly agreed: AgreedFiles } | undefined;
 
   constructor(parts: UploadParts) {
     this.#parts = parts;
@@ -121,9 +125,28 @@ export class Operations {
     const isSuperseded = others.some(({ info }) => info?.follows === name);
     const { head } = chain;
     const isChecked = head === undefined || (this.#writer?.chain === name && this.#writer.knows(head));
-    const isForked = hasForked(name, others) || (!isChecked && (await isAnyForeign(this.#parts, [head])));
-    const verifiedMs = await repository.verifiedMs(name);
-    return { chain, isSuperseded, isForked, verifiedMs, contents: contentsOf(chain), demands: await member.demands() };
+    const refusal = await this.#forkIn(chain);
+    const isForked =
+      refusal !== undefined || hasForked(name, others) || (!isChecked && (await isAnyForeign(this.#parts, [head])));
+    const restorable = refusal === undefined ? chain.tail?.end : (refusal.fork.before ?? chain.tail?.snapshot);
+    return {
+      chain,
+      isSuperseded,
+      isForked,
+      restorableMs: restorable?.timeMs ?? beganMsOf(name),
+      verifiedMs: await repository.verifiedMs(name),
+      contents: contentsOf(chain),
+      demands: await member.demands(),
+    };
+  }
+
+  /** Asks a restore whether it would reach the end of the chain. */
+  async #forkIn(chain: Chain): Promise<ForkDamage | undefined> {
+    const { tail } = chain;
+    if (tail === undefined || tail.overlaps.length === 0) return undefined;
+    if (this.#compared?.snapshot !== tail.snapshot.path)
+      this.#compared = { snapshot: tail.snapshot.path, agreed: new Set() };
+    return forkRefusal(this.#parts.repository, chain, tail.end.index, this.#compared.agreed);
   }
 
   /** Rewrites `chain.json` if possible. Some stores refuse to overwrite files. */

@@ -2,11 +2,8 @@
  * Looks at what others have stored in a chain, before this member adds to it.
  *
  * - Another uploader of this cluster may have recorded times while this one was hung, or while both were writing.
- *   Readers use only the newest file's coverage, so it must include them. That happens around a takeover or a gap.
- * - A copy of this cluster may have continued the chain. It can do so only while the chain ends within its own log,
- *   which means that this member has written nothing for a while.
- *
- * At other times nothing is listed.
+ *   Readers use only the newest file's coverage, so it must include them.
+ * - A copy of this cluster may have continued the chain, between any two uploads.
  */
 import { coverageIn, forkText, newestFiles } from '../chain.js';
 import { mergeCoverage, type Span } from '../coverage.js';
@@ -16,13 +13,8 @@ import type { NamedChain } from '../repository.js';
 import { isAnyForeign } from './descent.js';
 import type { UploadParts } from './parts.js';
 
-/** How many uploads to keep checking for other uploaders, and how far back to look. */
+/** How many of this member's files to look back, because another writer's upload may arrive late. */
 const watchedFiles = 8;
-
-interface Circumstances {
-  readonly hasGap: boolean;
-  readonly wasIdle: boolean;
-}
 
 export class OtherWriters {
   /** The highest sequence number seen in any file. */
@@ -30,7 +22,6 @@ export class OtherWriters {
   readonly #parts: UploadParts;
   #own: ChangeSpan[];
   #known: ChangeSpan[];
-  #looksLeft = watchedFiles;
 
   constructor(parts: UploadParts, head: ChangeSpan) {
     this.#parts = parts;
@@ -47,13 +38,8 @@ export class OtherWriters {
     this.#known = [...this.#known, file].slice(-watchedFiles * watchedFiles);
   }
 
-  /**
-   * Merges other uploaders' coverage into `own`, or throws `Fork`. `hasGap` means that this member's recorded times do
-   * not fully cover its next file.
-   */
-  async merge(chain: NamedChain, own: readonly Span[], { hasGap, wasIdle }: Circumstances): Promise<readonly Span[]> {
-    if (hasGap) this.#looksLeft = watchedFiles;
-    if (this.#looksLeft-- <= 0 && !wasIdle) return own;
+  /** Merges other uploaders' coverage into `own`, or throws `Fork`. */
+  async merge(chain: NamedChain, own: readonly Span[]): Promise<readonly Span[]> {
     let coverage = own;
     const files = await newestFiles(this.#unknownFiles(chain));
     if (await isAnyForeign(this.#parts, files)) throw new Fork(`chain ${chain.name} has forked: ${forkText}`);

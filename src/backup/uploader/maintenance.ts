@@ -9,10 +9,10 @@
 
 import { check } from '../../base/check.js';
 import { printBytes, printDuration } from '../../base/go-text.js';
-import { type Chain, differsText, gapText } from '../chain.js';
+import { type Chain, differsText, forkText, gapText } from '../chain.js';
 import { clockStepMsMax } from '../coverage.js';
 import { differenceOf } from '../fingerprint.js';
-import { databaseBytesOf } from '../format/names.js';
+import { beganMsOf, databaseBytesOf } from '../format/names.js';
 import type { ClockReading } from '../member/source.js';
 import { clockStepMs } from '../member/timeline.js';
 import type { Schedule } from '../options.js';
@@ -61,6 +61,8 @@ const replayBytesMin = 256 << 20;
 /** The cost of replaying one entry, expressed in bytes of snapshot import. */
 const entryBytes = 100;
 const retryMsMax = 3_600_000;
+/** A chain is inspected at least this often, or after each upload if those are rarer. */
+const inspectionMsMax = 30_000;
 
 export class Maintenance {
   readonly #schedule: Schedule;
@@ -80,7 +82,8 @@ export class Maintenance {
     this.#status = status;
     this.#peers = peers;
     const { intervalMs, snapshotIntervalMs, verifyIntervalMs } = schedule;
-    this.#everyMs = Math.min(Math.max(15 * intervalMs, 1000), snapshotIntervalMs, verifyIntervalMs || Infinity);
+    const everyMs = Math.min(Math.max(15 * intervalMs, 1000), inspectionMsMax);
+    this.#everyMs = Math.min(everyMs, snapshotIntervalMs, verifyIntervalMs || Infinity);
   }
 
   get isBusy(): boolean {
@@ -170,10 +173,12 @@ export class Maintenance {
 
   #inspected(session: Session, found: Inspection, savedIndex: number, now: ClockReading): Ending | undefined {
     const { chain, verifiedMs, contents } = found;
-    if (found.isForked) return { kind: 'forked' };
-    if (found.isSuperseded) return { kind: 'superseded' };
-    const reason = faultIn(chain, savedIndex, session.hasSnapshot);
-    if (reason !== undefined) return { kind: 'broken', reason };
+    if (found.isSuperseded && !found.isForked) return { kind: 'superseded' };
+    const reason = found.isForked ? forkText : faultIn(chain, savedIndex, session.hasSnapshot);
+    if (reason !== undefined) {
+      this.#status.retract(found.restorableMs);
+      return found.isForked ? { kind: 'forked' } : { kind: 'broken', reason };
+    }
     session.hasSnapshot = chain.tail !== undefined;
     this.#status.update({ contents, ...(verifiedMs > 0 && { verifiedMs }) });
     if (!this.#prune(session, found, now)) this.#snapshotIfDue(session, found, now);
@@ -225,10 +230,14 @@ export class Maintenance {
     now: ClockReading,
   ): Ending | undefined {
     if (result.kind === 'failed') return void this.#failed('verification', result.why, now);
-    if (result.kind !== 'restored') return this.#foundBroken(result.why, now);
+    if (result.kind !== 'restored') return this.#foundBroken(session, result.why, now);
     const difference = differenceOf(live.fingerprint, result.fingerprint);
     if (difference !== undefined)
-      return this.#foundBroken(`in a test restore to revision ${live.revision}, ${differsText}: ${difference}`, now);
+      return this.#foundBroken(
+        session,
+        `in a test restore to revision ${live.revision}, ${differsText}: ${difference}`,
+        now,
+      );
     const { chain } = session;
     const { revision, hash } = live.fingerprint;
     const cost = { took: tookSince(beganMs, now), memory: printBytes(result.peakBytes) };
@@ -237,7 +246,8 @@ export class Maintenance {
     return undefined;
   }
 
-  #foundBroken(reason: string, now: ClockReading): Ending {
+  #foundBroken({ chain }: Session, reason: string, now: ClockReading): Ending {
+    this.#status.retract(Math.max(this.#status.report.verifiedMs, beganMsOf(chain)));
     this.#backOff('verification', now);
     return { kind: 'broken', reason };
   }

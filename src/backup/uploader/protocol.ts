@@ -68,6 +68,8 @@ export interface Inspection {
   readonly isSuperseded: boolean;
   /** Two copies of this cluster have written to the chain. */
   readonly isForked: boolean;
+  /** The time of the last point that a restore accepts. If there is none, it is when the chain began. */
+  readonly restorableMs: number;
   readonly verifiedMs: number;
   readonly demands: MaintenanceInputs;
   readonly contents: BackupContents | undefined;

@@ -43,6 +43,11 @@ export class Status {
     this.report = { ...this.report, ...changes, error };
   }
 
+  /** Takes back the claim that the backup reaches beyond this time. */
+  retract(restorableMs: number): void {
+    this.update({ savedMs: Math.min(this.report.savedMs, restorableMs) });
+  }
+
   failed(task: Task, error: string, monotonicMs: number): void {
     const before = this.#failing.get(task)?.loggedMs ?? -Infinity;
     const isLogged = monotonicMs - before >= repeatMs;

@@ -108,7 +108,7 @@ export class Uploader {
       case 'maintained': {
         const ending = this.#maintenance.completed(event.result, this.#session, now);
         if (ending !== undefined && this.#role.kind === 'active') this.#role.ending = ending;
-        if (event.result.kind === 'snapshotSaved') this.#wake(now);
+        if (event.result.kind === 'snapshotSaved' || ending?.kind === 'forked') this.#wake(now);
         return;
       }
       case 'snapshotWanted':
@@ -218,6 +218,8 @@ export class Uploader {
     const before = this.#status.report.savedMs;
     // A time in the future came from a wrong clock.
     const hasAdvanced = savedMs > before || (before > now.wallMs + skewMs && savedMs > 0);
+    // The uploader may have left the old chain because a restore refuses its end.
+    const isRetracted = isActive && savedMs > 0 && chain !== this.#status.report.chain;
     // Only an active uploader's progress shows that the store works.
     if (hasAdvanced && isActive) {
       this.#status.handedOver();
@@ -229,7 +231,7 @@ export class Uploader {
       verifiedMs,
       timedIndex,
       timedMs,
-      ...(hasAdvanced && { savedMs }),
+      ...((hasAdvanced || isRetracted) && { savedMs }),
       ...(isActive && { contents: undefined }),
     });
   }
@@ -317,7 +319,7 @@ export class Uploader {
       savedIndex,
       timedIndex,
       timedMs,
-      ...(session.hasSnapshot && completeMs > 0 && { savedMs: completeMs }),
+      ...(session.hasSnapshot && role.ending === undefined && completeMs > 0 && { savedMs: completeMs }),
     });
     this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
     this.#claim();

@@ -1,8 +1,8 @@
 /** `quorateutl backup list`: lists the restorable revisions and times. It does not need the encryption key. */
-import { type Chain, gapText, readChains } from '../../../backup/chain.js';
+import { type Chain, readChains } from '../../../backup/chain.js';
 import { skewMs } from '../../../backup/coverage.js';
 import { clusterOf, type Mark, markText, timeText } from '../../../backup/format/names.js';
-import { coverageRows, type Inventory, inventoryOf, timesOf } from '../../../backup/inventory.js';
+import { coverageRows, faultOf, type Inventory, inventoryOf, timesOf } from '../../../backup/inventory.js';
 import { suggestLocation } from '../../../backup/nearby-locations.js';
 import { countText } from '../../../base/count-text.js';
 import { printBytes } from '../../../base/go-text.js';
@@ -82,10 +82,10 @@ function chainText({ chain, inventory, verifiedMs, all }: Listed): string {
 
 function chainTable(chains: readonly Listed[]): string {
   const rows = chains.flatMap(({ chain, inventory: { ranges, unlisted }, all }) => [
-    ...ranges.map(({ snapshot, end, gap }) => [
+    ...ranges.map(({ snapshot, end, gap, fork }) => [
       chain.name,
       ...[snapshot, end].flatMap(({ revision, timeMs }) => [String(revision), timeText(timeMs)]),
-      gap === undefined ? (unlisted ? 'not all files were checked' : '') : 'a file is missing',
+      fork ? 'two copies have written to it' : gap ? 'a file is missing' : unlisted ? 'not all files were checked' : '',
     ]),
     ...timesOf(chain, ranges, all).gaps.map(({ fromMs, toMs, reason }) => [
       chain.name,
@@ -109,11 +109,7 @@ function chainJson({ chain, inventory, verifiedMs, all }: Listed) {
     clusterId: clusterOf(name),
     ...info,
     verified: verifiedMs === 0 ? undefined : timeText(verifiedMs),
-    ranges: ranges.map(({ snapshot, end, gap }) => ({
-      from: markJson(snapshot),
-      to: markJson(end),
-      error: gap && gapText(gap),
-    })),
+    ranges: ranges.map((range) => ({ from: markJson(range.snapshot), to: markJson(range.end), error: faultOf(range) })),
     ...(coverage && {
       skewMs,
       times: spans.map(({ from, to, shortGaps }) => ({ from: markJson(from), to: markJson(to), shortGaps })),

@@ -1,10 +1,10 @@
 /** `quorateutl backup verify`: reads every file, and restores the newest point of each chain. */
 
-import { type Chain, gapText } from '../../../backup/chain.js';
+import type { Chain } from '../../../backup/chain.js';
 import { BackupError } from '../../../backup/errors.js';
 import { fingerprintOf } from '../../../backup/fingerprint.js';
 import { infoPath, type StoredChanges } from '../../../backup/format/names.js';
-import { inventoryOf } from '../../../backup/inventory.js';
+import { faultOf, inventoryOf } from '../../../backup/inventory.js';
 import { requireChains } from '../../../backup/nearby-locations.js';
 import { Repository } from '../../../backup/repository.js';
 import { pointAt, requireReadable } from '../../../backup/restore/restore-point.js';
@@ -92,7 +92,8 @@ async function verifyChain(repository: Repository, chain: Chain, problems: Set<s
   });
   await flush();
   output.err(unknownFilesWarning(foreign));
-  for (const { gap } of ranges) if (gap !== undefined) problems.add(gapText(gap));
+  for (const fault of ranges.map(faultOf)) if (fault !== undefined) problems.add(fault);
+  if (ranges.at(-1)?.fork !== undefined) return;
   const point = tail && (await pointAt(repository, chain, { kind: 'index', index: tail.end.index }));
   if (point === undefined) return void problems.add(`chain ${name} has no snapshot`);
   await passes(() =>

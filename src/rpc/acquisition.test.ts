@@ -151,7 +151,7 @@ test('a waiting lock whose own key is lost fails when it would get the lock', ()
   deepEqual(second.status, { code: 2, text: 'mutex: session is expired' });
 });
 
-test('a lock whose wait fails deletes its key', () => {
+test('a lock whose wait fails keeps its key, because a retry on another member may hold the lock by now', () => {
   const server = new Server();
   server.lock(server.lease(1n));
   const second = server.lock(server.lease(2n));
@@ -163,7 +163,7 @@ test('a lock whose wait fails deletes its key', () => {
   deepEqual(second.status, { code: 2, text: 'etcdserver: leader changed' });
   server.member.failure = undefined;
   server.member.settle();
-  deepEqual(server.keys(), []);
+  deepEqual(server.keys(), ['l/2']);
 });
 
 test('an election: campaign, lead, proclaim, resign', () => {
@@ -267,4 +267,22 @@ test('a client that leaves while its key is being created leaves no key behind',
   leave('/v3lockpb.Lock/Lock', lock);
   leave('/v3electionpb.Election/Campaign', campaign);
   deepEqual(server.keys(), ['e/a1', 'l/a1']);
+});
+
+test('a server that stops leaves the keys of its callers, whether they wait already or are being created', () => {
+  const server = new Server();
+  server.lock(server.lease(1n));
+  server.campaign(1n, '');
+  const [waiting, entering] = [server.lease(2n), server.lease(3n)];
+  const lock = create(LockRequestSchema, { name: utf8('l'), lease: entering });
+  const campaign = create(CampaignRequestSchema, { name: utf8('e'), lease: entering });
+  for (const call of [
+    server.lock(waiting),
+    server.campaign(waiting, ''),
+    server.begin('/v3lockpb.Lock/Lock', toBinary(LockRequestSchema, lock)),
+    server.begin('/v3electionpb.Election/Campaign', toBinary(CampaignRequestSchema, campaign)),
+  ])
+    call.cancel(true);
+  server.member.settle();
+  deepEqual(server.keys(), ['e/1', 'e/2', 'e/3', 'l/1', 'l/2', 'l/3']);
 });

@@ -8,6 +8,9 @@
  *     name/694d7a2f   created at 5   holds the name
  *     name/694d7a31   created at 8   waits for the key above
  *     name/694d7a2c   created at 9   waits for the key above
+ *
+ * Rule: a waiting caller's key is deleted only if the caller gives up. If this member ends the call, the caller may ask
+ * another one with the same lease, and so with the same key. A late deletion would then let a second caller hold the name.
  */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
@@ -310,8 +313,9 @@ export class DeletionsWait implements WatchSink {
     this.#look();
   }
 
+  /** The deletion may have been among the compacted events. */
   compacted(): void {
-    this.#fail('compacted');
+    this.events();
   }
 
   #fail(error: ErrorName): void {

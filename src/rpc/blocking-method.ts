@@ -10,8 +10,8 @@ import { type Answers, refuseMalformed } from './answers.js';
 
 /** One such call in progress. */
 export abstract class BlockingCall {
-  /** The client is gone, and the call has ended. */
-  abstract cancel(): void;
+  /** The call has ended, because the client is gone or because this server stops. */
+  abstract cancel(byServer: boolean): void;
   /** The client has room for more. */
   drained(): void {}
 }
@@ -34,8 +34,8 @@ export class BlockingMethod<Request extends DescMessage> implements Method {
     else refuseMalformed(call, decoded.failure);
   }
 
-  canceled(call: Call): void {
-    if (call.state instanceof BlockingCall) call.state.cancel();
+  canceled(call: Call, byServer = false): void {
+    if (call.state instanceof BlockingCall) call.state.cancel(byServer);
   }
 
   drained(call: Call): void {

@@ -151,6 +151,7 @@ class Campaign extends BlockingCall {
   #entered = 0;
   /** Set while the caller's key waits for older keys to be deleted. */
   #wait: DeletionsWait | undefined = undefined;
+  #hasGivenUp = false;
 
   constructor(acquisition: Acquisition, call: Call, wanted: { name: Bytes; value: Bytes; lease: LeaseId }) {
     super();
@@ -164,10 +165,10 @@ class Campaign extends BlockingCall {
     });
   }
 
-  cancel(): void {
-    if (this.#wait === undefined) return;
-    this.#wait.cancel();
-    this.#resign();
+  cancel(byServer: boolean): void {
+    this.#hasGivenUp = !byServer;
+    this.#wait?.cancel();
+    if (this.#wait !== undefined && this.#hasGivenUp) this.#resign();
   }
 
   #enter(lease: LeaseId): void {
@@ -190,7 +191,7 @@ class Campaign extends BlockingCall {
     this.#elected = { key, lease, revision: before?.create ?? revision };
     if (this.#call.ended) {
       // The client left before it had a place in the queue. A key that existed before is another call's.
-      if (response.succeeded) this.#resign();
+      if (response.succeeded && this.#hasGivenUp) this.#resign();
       return;
     }
     if (before === undefined || equalBytes(before.value, this.#value)) {
@@ -199,10 +200,7 @@ class Campaign extends BlockingCall {
     }
     proclaim(this.#acquisition, this.#elected, this.#value, {
       done: () => this.#awaitTurn(),
-      failed: (error) => {
-        this.#resign();
-        refuseBare(this.#call, error);
-      },
+      failed: (error) => refuseBare(this.#call, error),
     });
   }
 

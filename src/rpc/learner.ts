@@ -45,8 +45,8 @@ class LearnerRange implements Method {
     else refuse(call, 'notSupportedForLearner');
   }
 
-  canceled(call: Call): void {
-    this.method.canceled?.(call);
+  canceled(call: Call, byServer?: boolean): void {
+    this.method.canceled?.(call, byServer);
   }
 
   drained(call: Call): void {

@@ -66,6 +66,7 @@ class Lock extends BlockingCall {
   #key: Bytes = noBytes;
   /** Set while the caller's key waits for older keys to be deleted. */
   #wait: DeletionsWait | undefined = undefined;
+  #hasGivenUp = false;
 
   constructor(acquisition: Acquisition, call: Call, name: Bytes, lease: LeaseId) {
     super();
@@ -75,11 +76,10 @@ class Lock extends BlockingCall {
     acquisition.lease(lease, { done: (granted) => this.#acquire(granted), failed: (error) => this.#refuse(error) });
   }
 
-  /** The client no longer waits, so its key must not wait either. */
-  cancel(): void {
-    if (this.#wait === undefined) return;
-    this.#wait.cancel();
-    this.#release();
+  cancel(byServer: boolean): void {
+    this.#hasGivenUp = !byServer;
+    this.#wait?.cancel();
+    if (this.#wait !== undefined && this.#hasGivenUp) this.#release();
   }
 
   #acquire(lease: LeaseId): void {
@@ -108,7 +108,7 @@ class Lock extends BlockingCall {
   #acquired({ response, revision }: Txn): void {
     if (this.#call.ended) {
       // The client left before it had a place in the queue. A key that existed before is another call's.
-      if (response.succeeded) this.#release();
+      if (response.succeeded && this.#hasGivenUp) this.#release();
       return;
     }
     const created = response.succeeded ? revision : (foundBy(response, 0)?.create ?? 0);
@@ -118,7 +118,7 @@ class Lock extends BlockingCall {
     }
     this.#wait = new DeletionsWait(this.#acquisition, this.#prefix, created - 1, {
       done: () => this.#confirm(),
-      failed: (error) => this.#giveUp(error),
+      failed: (error) => this.#waitFailed(error),
     });
   }
 
@@ -132,14 +132,14 @@ class Lock extends BlockingCall {
           if (this.#acquisition.parts.store.get(this.#key) === undefined) this.#refuse('sessionExpired');
           else this.#answer(revision);
         },
-        failed: (error) => this.#giveUp(error),
+        failed: (error) => this.#waitFailed(error),
       },
     );
   }
 
-  #giveUp(error: ErrorName): void {
-    if (this.#call.ended) return;
-    this.#release();
+  #waitFailed(error: ErrorName): void {
+    // No other member would let this caller wait either.
+    if (error === 'permissionDenied' && !this.#call.ended) this.#release();
     this.#refuse(error);
   }
 

@@ -79,9 +79,9 @@ export class ServedMethod implements Method {
     });
   }
 
-  canceled(call: Call): void {
+  canceled(call: Call, byServer?: boolean): void {
     if (this.kind !== 'unary') this.#parts.leaders.forget(call);
-    this.#method.canceled?.(call);
+    this.#method.canceled?.(call, byServer);
   }
 
   drained(call: Call): void {

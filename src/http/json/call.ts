@@ -274,9 +274,9 @@ export class GatewayCall implements Call {
   }
 
   /** Ends the call in spite of its client and its method. */
-  abandon({ code, text }: ApiError): void {
-    this.fail(code, text);
-    this.method.canceled?.(this);
+  abandon(error: ApiError): void {
+    this.fail(error.code, error.text);
+    this.method.canceled?.(this, error === errors.stopped);
   }
 
   #begin(): void {

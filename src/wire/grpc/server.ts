@@ -587,7 +587,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const { code, text } = errors.stopped;
     // Go's `KeepAliveOnce` gives up on an error that has one of etcd's exact texts, and otherwise tries another member.
     this.fail(call, code, call.path === keepAlivePath ? `${text}; try another member` : text);
-    call.method.canceled?.(call);
+    call.method.canceled?.(call, true);
   }
 
   /** Closes the connection at once and tells the client. */

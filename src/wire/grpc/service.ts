@@ -124,10 +124,11 @@ export interface Method {
   /** Called when the client will send nothing more. */
   halfClosed?(call: Call): void;
   /**
-   * Called when the client has canceled the call, its deadline has passed or its connection is lost. The call has
-   * already ended.
+   * Called when the client has canceled the call, its deadline has passed or its connection is lost. It is also
+   * called when the server ends a long-lived call in order to stop, and `byServer` is then true. The call has already
+   * ended.
    */
-  canceled?(call: Call): void;
+  canceled?(call: Call, byServer?: boolean): void;
   /** Called when `call.writable` has become true again. */
   drained?(call: Call): void;
 }

@@ -334,3 +334,31 @@ beside('a peer proposes an entry that nobody can read', { quorate: 'serves', etc
     () => leader.process.exited.then(() => 'exits'),
   );
 });
+
+for (const [how, end, outcomes] of [
+  ['gives up', (_, caller) => caller.abort(), { quorate: 'deleted', etcd: 'deleted' }],
+  ['loses its member to a kill', (member) => member.stop('SIGKILL'), { quorate: 'kept', etcd: 'kept' }],
+  ['loses its member to a stop', (member) => member.stop(), { quorate: 'kept', etcd: 'kept' }],
+])
+  beside(`the key of a waiting caller that ${how}, and keeps its lease`, outcomes, async (t, program) => {
+    const cluster = await startThree(t, program);
+    const leader = await cluster.leader();
+    const member = cluster.members.find((each) => each !== leader);
+    const etcd = leader.connect();
+    const [holder, waiter] = [await etcd.lease(60), await etcd.lease(60)];
+    const caller = new AbortController();
+    const ask = ({ url }, path, { id }, signal) => {
+      const body = JSON.stringify({ name: btoa(`names/${path}`), lease: String(id) });
+      return fetch(`${url}/v3/${path}`, { method: 'POST', body, signal }).catch(() => {});
+    };
+    const count = async () => (await etcd.list({ prefix: 'names/' })).pairs.length;
+    for (const path of ['lock/lock', 'election/campaign']) {
+      await ask(leader, path, holder);
+      void ask(member, path, waiter, caller.signal);
+    }
+    await waitFor('the waiters', async () => (await count()) === 4);
+    await end(member, caller);
+    if (member.process.isRunning) await waitFor('the deletions', async () => (await count()) === 2);
+    await etcd.put('last', '');
+    return { 2: 'deleted', 4: 'kept' }[await count()];
+  });

@@ -52,7 +52,7 @@ export interface PathStats {
   readonly device: number;
 }
 
-/** The result of `statfs`. */
+/** The result of `statfs`, except that `bavail` counts all blocks that this process may use. */
 export type VolumeStats = Record<'type' | 'bsize' | 'blocks' | 'bavail' | 'files' | 'ffree', number> & {
   frsize?: number;
 };

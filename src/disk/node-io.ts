@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import type { Bytes } from '../base/bytes.js';
+import { usableVolumeOf } from './free-space.js';
 import type { Io, OpenFile, OpenMode, RecodeWorker } from './io.js';
 import {
   keepBlocksPrivate,
@@ -64,7 +65,7 @@ export const nodeIo: Io = {
   syncFolderNow,
   syncFolder,
   keepBlocksPrivate,
-  volumeNow: (path) => fs.statfsSync(path),
+  volumeNow: usableVolumeOf,
   touch: (path) => fs.promises.utimes(path, new Date(), new Date()).catch(() => {}),
 
   nowMs: () => performance.now(),

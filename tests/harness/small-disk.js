@@ -12,14 +12,14 @@ import { waitFor } from './wait.js';
 
 /** @import { Scope } from './scope.js' */
 
-/** @typedef {{ megabytes: number, type?: 'tmpfs' | 'ext4', inodes?: number }} DiskShape */
+/** @typedef {{ megabytes: number, type?: 'tmpfs' | 'ext4', inodes?: number, reservedPercent?: number }} DiskShape */
 
 export class SmallDisk {
   /**
    * @param {Scope} scope
    * @param {DiskShape} shape
    */
-  static async mount(scope, { megabytes, type = 'tmpfs', inodes = 10_000 }) {
+  static async mount(scope, { megabytes, type = 'tmpfs', inodes = 10_000, reservedPercent = 0 }) {
     const dir = tempDir(scope);
     const [point, image] = [join(dir, 'disk'), join(dir, 'image')];
     mkdirSync(point);
@@ -28,7 +28,7 @@ export class SmallDisk {
       requireRoot('to mount ext4');
       writeFileSync(image, '');
       truncateSync(image, megabytes << 20);
-      await outputOf(['mkfs.ext4', '-q', '-m', '0', '-b', '4096', '-N', String(inodes), image]);
+      await outputOf(['mkfs.ext4', '-q', '-m', String(reservedPercent), '-b', '4096', '-N', String(inodes), image]);
       source = ['-o', 'loop', image];
     }
     const script = 'mount "$@" && echo mounted && exec sleep 1000000';

@@ -1,9 +1,9 @@
 /** Restores a chain in order to verify it. Aborts rather than use disk space that the member needs. */
 
-import { statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
+import { usableVolumeOf } from '../../disk/free-space.js';
 import { blockBytesOf } from '../../disk/platform.js';
 import { readChain } from '../chain.js';
 import { BackupError, Damage } from '../errors.js';
@@ -42,7 +42,7 @@ async function verify(request: VerifyRequest): Promise<VerifyResult> {
 }
 
 function requireRoom({ scratch }: VerifyRequest, neededBytes: number): void {
-  const stats = statfsSync(dirname(scratch));
+  const stats = usableVolumeOf(dirname(scratch));
   const freeBytes = stats.bavail * blockBytesOf(stats);
   const reserve = Math.max(384 << 20, Math.min(2 * 1024 ** 3, (stats.blocks * blockBytesOf(stats)) / 10));
   if (freeBytes < neededBytes + reserve)

@@ -11,7 +11,7 @@ import type { Repair } from '../member/repair/repair.js';
 import { encodeRevisions, rangeIn, revisionsPath } from '../member/repair/revisions.js';
 import { repairCauses, repairPhases } from '../member/repair/status.js';
 import { historyHeader, type RepairReport, repairPath, reportJson } from '../member/repair/survey.js';
-import { bodiless, type Serve, whole } from './exchange.js';
+import { bodiless, type Serve, unanswered, whole } from './exchange.js';
 import { errorResponse, type Handler, type HttpHead, type HttpResponse, jsonResponse, textType } from './message.js';
 import type { Family, Sample } from './metrics/metrics-text.js';
 
@@ -115,10 +115,20 @@ export function stoppedPeerPort(member: Pick<Repair, 'describe' | 'revisions'>):
   return (exchange) => (exchange.head.path === revisionsPath ? revisions : others)(exchange);
 }
 
+/** Clients ask for `/version` before they choose an API. */
+const apiPath = /^\/(v[23]|version$)/;
+
+/** Many clients try another member only if the connection fails, as it does when etcd has stopped. */
+const disconnect: Serve = (exchange) => {
+  exchange.abort();
+  return unanswered;
+};
+
 /** The client and metrics ports during a repair. The member is alive, and a restart would only delay it, but it is not ready. */
 export function repairingPort(report: () => RepairReport, metrics: Serve): Serve {
   const others = bodiless((request, respond) => respond(answerOf(request, report)));
-  return (exchange) => (exchange.head.path === '/metrics' ? metrics : others)(exchange);
+  const serveOf = (path: string) => (path === '/metrics' ? metrics : apiPath.test(path) ? disconnect : others);
+  return (exchange) => serveOf(exchange.head.path)(exchange);
 }
 
 function answerOf({ path, query }: HttpHead, report: () => RepairReport): HttpResponse {

@@ -7,7 +7,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { performance } from 'node:perf_hooks';
-import { type Bytes, plainBytes } from '../../base/bytes.js';
+import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
 import { jsonText } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
 import { splitHostPort } from '../../base/urls.js';
@@ -107,20 +107,25 @@ class Forwarding implements Receiver {
     if (url === undefined) return this.#giveUp(urls.length);
     const { head } = this.#exchange;
     const { http, timeouts, upstreams, counts, log } = this.#parts;
-    const request = {
-      method: head.method,
-      path: targetOf(head),
-      headers: headersFor(head, body, this.#parts.name),
-      body,
-    };
+    // A member under repair breaks the connection, and so leaves it open whether it has seen the POST.
+    const isTrial = head.method === 'POST' && upstreams.isSuspect(url);
+    const request = isTrial
+      ? { method: 'GET', path: '/version', headers: { via: `1.1 ${this.#parts.name}` }, body: noBytes }
+      : { method: head.method, path: targetOf(head), headers: headersFor(head, body, this.#parts.name), body };
     const failed = (error: string, mayBeSeen: boolean) => {
       counts.dropped(head.method, 'failed_sending_request');
       log.warn('failed to direct request', { endpoint: url, error });
       upstreams.failed(url);
-      if (mayBeSeen && head.method === 'POST') this.#giveUp(at + 1);
+      if (mayBeSeen && request.method === 'POST') this.#giveUp(at + 1);
       else this.#try(urls, at + 1, body);
     };
-    this.#attempt = new Attempt(http, url, request, timeouts, (response) => this.#relay(response), failed);
+    const answered = (response: IncomingMessage) => {
+      upstreams.answered(url);
+      if (!isTrial) return this.#relay(response);
+      response.on('error', () => {}).resume();
+      this.#try(urls, at, body);
+    };
+    this.#attempt = new Attempt(http, url, request, timeouts, answered, failed);
   }
 
   #relay(response: IncomingMessage): void {

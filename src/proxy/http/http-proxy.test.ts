@@ -138,6 +138,22 @@ test('a request that a member may have seen is repeated, unless it is a POST', a
   }
 });
 
+test('a member that has failed gets no POST until it answers again', async () => {
+  const seen: string[] = [];
+  let isRepairing = true;
+  const repairing: RequestListener = ({ method, url, socket }, response) => {
+    seen.push(`${method} ${url}`);
+    if (isRepairing) socket.destroy();
+    else response.end();
+  };
+  const { url } = await proxyFor([await start(repairing)], { failureWaitMs: 0 });
+  const post = async () => (await fetch(`${url}/v2/keys`, { method: 'POST', body: 'value=1' })).status;
+  deepEqual([await post(), await post()], [502, 502]);
+  isRepairing = false;
+  deepEqual([await post(), await post()], [200, 200]);
+  deepEqual(seen, ['POST /v2/keys', 'GET /version', 'GET /version', 'POST /v2/keys', 'POST /v2/keys']);
+});
+
 test('a kept connection that the member has just closed is no failure', async () => {
   const known = new Set<object>();
   const forgetful: RequestListener = ({ socket }, response) => {

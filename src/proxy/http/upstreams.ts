@@ -28,6 +28,15 @@ export class Upstreams {
     return this.#urls.filter((url) => (this.#failedUntilMs.get(url) ?? 0) <= nowMs);
   }
 
+  /** Whether the URL has failed, and has not answered since. */
+  isSuspect(url: string): boolean {
+    return this.#failedUntilMs.has(url);
+  }
+
+  answered(url: string): void {
+    this.#failedUntilMs.delete(url);
+  }
+
   failed(url: string): void {
     this.#failedUntilMs.set(url, this.#nowMs() + this.#failureWaitMs);
   }

@@ -40,7 +40,7 @@ async function silent() {
 async function gatewayTo(endpoints: readonly Endpoint[], options: Partial<TcpGatewayOptions> = {}) {
   const log = new RecordingLogger();
   const dialing = new SecureDialing({ ca: testCa.cert }, log);
-  const timeouts = { retryDelayMs: 3_600_000, dialTimeoutMs: 60_000 };
+  const timeouts = { retryDelayMs: 3_600_000, dialTimeoutMs: 60_000, checkMs: 60_000 };
   const gateway = await TcpGateway.listen({ address, endpoints, dialing, ...timeouts, log, ...options });
   after(() => gateway.close(1));
   return { gateway, log, port: gateway.own.port };

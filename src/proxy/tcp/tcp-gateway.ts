@@ -1,6 +1,6 @@
 /**
  * etcd's TCP gateway: a fixed address for a cluster whose members may change. It forwards connections and does not look
- * into them, so TLS, gRPC and HTTP pass through it.
+ * into them, so TLS, gRPC and HTTP pass through it. Members that do not serve are tried last: see `member-check.ts`.
  *
  *     const gateway = await TcpGateway.listen({ address, endpoints, dialing, ... });
  *     await gateway.use(others);    // at any time; open connections stay
@@ -21,6 +21,7 @@ import { type Connections, shareDescriptors } from '../../net/connections.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { Dialer } from './dialer.js';
 import { Link } from './link.js';
+import { MemberCheck, protocolOf } from './member-check.js';
 import { OwnAddress } from './own-address.js';
 import { type Endpoint, type Remote, Remotes } from './remotes.js';
 
@@ -32,12 +33,15 @@ export interface TcpGatewayOptions {
   /** How long to wait before retrying a failed endpoint. */
   readonly retryDelayMs: number;
   readonly dialTimeoutMs?: number;
+  /** How long to wait for a client's first bytes, and then for the check of a member. */
+  readonly checkMs?: number;
   /** Number of file descriptors that the process may open. 0 if unknown. */
   readonly descriptorsMax?: number;
   readonly log: Logger;
 }
 
 const dialTimeoutMsDefault = 5000;
+const checkMsDefault = 500;
 /** At shutdown, a connection is closed after being idle for this long, or when the grace period ends. */
 const quietMsDefault = 200;
 const endMsMax = 5000;
@@ -52,6 +56,7 @@ export class TcpGateway {
   readonly own: OwnAddress;
   readonly #remotes = new Remotes((bound) => randomInt(bound));
   readonly #dialer: Dialer;
+  readonly #check: MemberCheck;
   readonly #options: TcpGatewayOptions;
   readonly #connections: Connections;
   readonly #links = new Set<Link>();
@@ -76,6 +81,10 @@ export class TcpGateway {
     const { dialing, dialTimeoutMs: timeoutMs = dialTimeoutMsDefault, descriptorsMax: limit = 0, log } = options;
     this.own = new OwnAddress(host, port);
     this.#dialer = new Dialer({ own: this.own, dialing, timeoutMs });
+    this.#check = new MemberCheck(this.#dialer, options.checkMs ?? checkMsDefault, ({ address }, isServing) => {
+      if (isServing) log.info('the endpoint serves clients again', { address });
+      else log.warn('the endpoint does not serve clients; preferring the others', { address });
+    });
     this.#options = options;
     this.#server = server;
     this.#connections = shareDescriptors({
@@ -139,18 +148,33 @@ export class TcpGateway {
 
   /** Tries each endpoint once, and stops if the client disconnects. */
   async #connect(client: Socket): Promise<Socket | undefined> {
+    const { checkMs = checkMsDefault } = this.#options;
+    const protocol = this.#remotes.all.length > 1 ? await protocolOf(client, checkMs) : undefined;
     const tried = new Set<Remote>();
+    const skipped: Remote[] = [];
     for (let remote = this.#remotes.pick(tried); remote !== undefined; remote = this.#remotes.pick(tried)) {
       tried.add(remote);
       if (hasLeft(client)) return undefined;
       if (remote.isSetAside && (await this.#probe(remote)) !== undefined) continue;
-      try {
-        return await this.#dialer.dial(remote.endpoint, client);
-      } catch (cause) {
-        if (!client.destroyed) this.#setAside(remote, cause);
-      }
+      const isSkipped = protocol !== undefined && !(await this.#check.serves(remote, protocol));
+      if (isSkipped) skipped.push(remote);
+      const server = isSkipped ? undefined : await this.#dial(remote, client);
+      if (server !== undefined) return server;
+    }
+    for (const remote of skipped) {
+      const server = await this.#dial(remote, client);
+      if (server !== undefined) return server;
     }
     return undefined;
+  }
+
+  async #dial(remote: Remote, client: Socket): Promise<Socket | undefined> {
+    try {
+      return hasLeft(client) ? undefined : await this.#dialer.dial(remote.endpoint, client);
+    } catch (cause) {
+      if (!client.destroyed) this.#setAside(remote, cause);
+      return undefined;
+    }
   }
 
   #setAside(remote: Remote, cause: unknown): void {

@@ -17,9 +17,9 @@ export function sendAppend(raft: Raft, to: Progress, evenEmpty: boolean): boolea
   const before = to.next - 1;
   const beforeTerm = log.term(before);
   if (typeof beforeTerm !== 'number') return sendSnapshot(raft, to);
-  // While the window is full, only empty appends are sent. If everything in flight was lost, the response to one of
+  // While the window is full or a probe is out, only empty appends are sent. If everything in flight was lost, the response to one of
   // them reveals it.
-  const room = to.state !== 'replicate' || !to.inflights.full;
+  const room = to.state === 'replicate' ? !to.inflights.full : !to.hasProbeInFlight;
   const entries = room ? log.entriesFrom(to.next, raft.config.maxMessageBytes) : noEntries;
   if (typeof entries === 'string') return evenEmpty ? sendSnapshot(raft, to) : false;
   if (entries.length === 0 && !evenEmpty) return false;
@@ -30,6 +30,7 @@ export function sendAppend(raft: Raft, to: Progress, evenEmpty: boolean): boolea
   message.commit = log.committed;
   raft.send(message);
   to.sentEntries(entries.length, payloadSizeOf(entries));
+  if (to.state === 'probe' && entries.length > 0) to.hasProbeInFlight = raft.config.paceProbes === true;
   to.sentCommit = log.committed;
   return true;
 }

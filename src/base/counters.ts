@@ -40,7 +40,7 @@ export class ServerCounters {
   snapshotApplyInProgress = 0;
   quotaBackendBytes = 0;
   hasNoQuota = 0;
-  sendsClientsAway = 0;
+  waitsForSpace = 0;
   stateBytes = 0;
   stateBudgetBytes = 0;
   memoryPressure = 0;

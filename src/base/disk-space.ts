@@ -12,8 +12,10 @@ export interface DiskSpace {
   readonly isExhausted: boolean;
   /** Set while the cluster can do without this member. There is no `shortage` then, and every request is admitted. */
   mayFill: boolean;
-  /** Whether a write waits for space, because the reserve is used up. */
+  /** Whether the member waits for space: the reserve is used up, or the leader's snapshot does not fit. */
   readonly isWaiting: boolean;
+  /** A folder on the disk that it waits for. */
+  readonly fullestPath: string;
   /** Whether old segments of the log have to go, which takes snapshots that come after them. */
   readonly wantsSnapshot: boolean;
   /** Whether there is room for a request that adds `bytes`. If so, they count as used until they are written. */

@@ -121,7 +121,7 @@ export const advice = {
   },
   diskWaits: {
     title: '{name} is waiting for disk space.',
-    text: 'It has sent its clients to the other members, and takes them again once it has room.',
+    text: 'It cannot store writes. It exits if the other members can commit without it, and otherwise resumes once it has room.',
     steps: freeingDisk,
   },
   diskStalled: {

@@ -204,7 +204,16 @@ test('the member whose memory or disk makes the cluster refuse growth is named',
   equal(kinds([{ vitals: { memoryPressure: 3 } }]), 'stateHigh');
   equal(kinds([{ vitals: { ...disk, refusesGrowth: 1 } }]), 'diskRefuses');
   equal(kinds([{ vitals: disk }]), 'diskLow');
-  equal(kinds([{ vitals: { ...disk, sendsClientsAway: 1, diskWaitSeconds: 9 } }]), 'diskWaits');
+  equal(kinds([{ vitals: { ...disk, waitsForSpace: 1, diskWaitSeconds: 9 } }]), 'diskWaits');
+});
+
+test('nothing says that updates work while no quorum can store them', () => {
+  const disk = { diskAvailableBytes: 1e6, diskSizeBytes: 1e9, diskPressure: 2, refusesGrowth: 1 };
+  const memory = { memoryPressure: 2, refusesGrowth: 1 };
+  const stalled = { diskWaitSeconds: 9 };
+  equal(ofVitals(disk, stalled), 'diskRefuses,diskStalled');
+  equal(ofVitals(disk, stalled, { ...disk, waitsForSpace: 1 }), 'diskLow,diskWaits,diskStalled');
+  equal(ofVitals(memory, stalled, stalled), 'stateHigh,diskStalled,diskStalled');
 });
 
 test('free disk space is compared with the size of the database on disk', () => {

@@ -16,6 +16,14 @@ export const failsHandshake = ({ fault = '' }: Pick<MemberState, 'fault'>): bool
 export const isHealthy = ({ answers, repair }: Pick<MemberState, 'answers' | 'repair'>): boolean =>
   answers && repair === undefined;
 
+/** Whether a quorum of voters is healthy, has a leader and can store entries. */
+export function canCommit(members: Members): boolean {
+  const stores = ({ vitals = {}, hasLeader }: MemberState) =>
+    hasLeader !== false && vitals.waitsForSpace !== 1 && (vitals.diskWaitSeconds ?? 0) <= thresholds.diskWaitSeconds;
+  const { up, needed } = quorumAmong(members, members.filter(stores));
+  return up >= needed;
+}
+
 /** `own` are the members that do not belong to another cluster. */
 export function quorumAmong(members: Members, own: Members): Quorum {
   const voters = members.filter(({ isLearner }) => !isLearner).length;
@@ -36,7 +44,7 @@ export function quorumFindings(quorum: Quorum, members: Members): Finding[] {
 
 export function absence(member: MemberState, hasQuorum: boolean): Finding[] {
   // A repair and a wait for disk space are reported as such.
-  if (member.answers || member.repair !== undefined || member.vitals?.sendsClientsAway === 1) return [];
+  if (member.answers || member.repair !== undefined || member.vitals?.waitsForSpace === 1) return [];
   if (!member.isStarted) return [{ kind: 'neverStarted', level: 'risky', member }];
   if (member.isLoginSlow) return [{ kind: 'slowLogin', level: 'risky', member }];
   if (failsHandshake(member)) return [{ kind: 'handshakeFails', level: 'broken', member }];

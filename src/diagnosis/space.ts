@@ -2,6 +2,7 @@
 
 import { shellCommand } from '../base/shell-word.js';
 import { broken, type Finding, risky } from './finding.js';
+import { canCommit } from './membership.js';
 import { type ClusterState, type Database, type MemberState, type Members, revisionOf } from './state.js';
 import { thresholds } from './thresholds.js';
 import { quotaUsedBytesOf } from './vitals.js';
@@ -12,19 +13,21 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
   const full = alarms.filter(({ alarm }) => alarm === 'NOSPACE').map(({ member }) => member);
   const quota = full.length > 0 ? full.map((id) => alarmFinding(id, members, revision)) : growth(members, revision);
   const isToldFull = (member: MemberState) => full.includes(member.id) && isDiskToBlame(member);
+  // A refusal of new keys is worth reporting only while other writes succeed.
+  const acceptsUpdates = full.length === 0 && canCommit(members);
   return [
     ...quota,
     ...members
-      .filter((each) => isDiskLow(each) && !isToldFull(each))
+      .filter((each) => each.vitals?.waitsForSpace === 1 || (isDiskLow(each) && !isToldFull(each)))
       .map((each) => {
         const values = diskValues(each, revision);
-        if (each.vitals?.sendsClientsAway === 1) return broken('diskWaits', values);
-        const isCause = full.length === 0 && isRefusing(each, 'diskPressure');
+        if (each.vitals?.waitsForSpace === 1) return broken('diskWaits', values);
+        const isCause = acceptsUpdates && isRefusing(each, 'diskPressure');
         return isCause ? broken('diskRefuses', values) : risky('diskLow', values);
       }),
     ...members
       .filter((each) => !(full.includes(each.id) && isMemoryToBlame(each)))
-      .flatMap((each) => stateFindings(each, full.length > 0)),
+      .flatMap((each) => stateFindings(each, acceptsUpdates)),
     ...members.flatMap(unusedSpace),
     ...missingCompaction(cluster, revision),
   ];
@@ -49,9 +52,9 @@ const isRefusing = ({ vitals = {} }: MemberState, resource: 'memoryPressure' | '
 
 const isMemoryToBlame = ({ vitals }: MemberState): boolean => vitals?.memoryPressure === pressure.full;
 
-function stateFindings(member: MemberState, hasAlarm: boolean): Finding[] {
+function stateFindings(member: MemberState, acceptsUpdates: boolean): Finding[] {
   const { memoryPressure = 0 } = member.vitals ?? {};
-  if (!hasAlarm && isRefusing(member, 'memoryPressure')) return [broken('stateRefuses', stateValues(member))];
+  if (acceptsUpdates && isRefusing(member, 'memoryPressure')) return [broken('stateRefuses', stateValues(member))];
   return memoryPressure >= pressure.warning ? [risky('stateHigh', stateValues(member))] : [];
 }
 

@@ -18,7 +18,7 @@ export const isLagging = (member: Pick<MemberState, 'behindEntries' | 'receivesS
 function memberFindings(member: MemberState): Finding[] {
   const { name, answerMs = 0, followerAnswerMs = 0, repair } = member;
   // A repair and a full disk have findings of their own.
-  if (!member.answers || repair !== undefined || member.vitals?.sendsClientsAway === 1) return [];
+  if (!member.answers || repair !== undefined || member.vitals?.waitsForSpace === 1) return [];
   // This explains all the others.
   const waitSeconds = member.vitals?.diskWaitSeconds ?? 0;
   if (waitSeconds > thresholds.diskWaitSeconds) return [broken('diskStalled', { name, waitSeconds })];

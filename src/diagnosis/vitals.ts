@@ -24,7 +24,7 @@ export const vitalMetrics = {
   diskAvailableBytes: 'quorate_disk_available_bytes',
   diskSizeBytes: 'quorate_disk_size_bytes',
   setAsideBytes: 'quorate_disk_set_aside_bytes',
-  sendsClientsAway: 'quorate_clients_sent_away',
+  waitsForSpace: 'quorate_clients_sent_away',
   compressedBytes: 'quorate_db_compressed_size_bytes',
   quotaBytes: 'etcd_server_quota_backend_bytes',
   quotaUsedBytes: 'quorate_quota_used_bytes',

@@ -104,7 +104,11 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const missing = (cause: Error) =>
     io.soon(() => faults.failed({ message: 'the disk failed; stopping', path: directory, cause }));
   const logOptions = { io, directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters, space, missing };
-  const memberLog = new MemberLog({ ...logOptions, payloads: { applied, appliedBytesMax: budget.appliedLogBytes } });
+  const memberLog = new MemberLog({
+    ...logOptions,
+    isAbandoned: (failure) => faults.isAbandoned(failure),
+    payloads: { applied, appliedBytesMax: budget.appliedLogBytes },
+  });
   let values: MemberValues | undefined;
   try {
     refuseGap(io, folders, applied, memberLog.startIndex);
@@ -288,6 +292,7 @@ class DiskStorage implements Storage {
   }
 
   receiveFiles(): IncomingFiles {
+    this.#parts.space.lacksRoomForSnapshot = false;
     return IncomingFiles.in(this.values.io, this.#parts.snapFolder);
   }
 
@@ -295,12 +300,13 @@ class DiskStorage implements Storage {
     const { snapFolder, faults, space } = this.#parts;
     const { io } = this.values;
     if (!io.exists(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
-    return new ReceivedDatabase(
-      snapFolder,
-      index,
-      { io, counters: this.#options.counters, room: space.data },
-      transfer,
-    );
+    space.lacksRoomForSnapshot = false;
+    const lackedRoom = () => {
+      // After a transfer of files, the leader tries etcd's format, which may be smaller.
+      space.lacksRoomForSnapshot = transfer === undefined;
+    };
+    const parts = { io, counters: this.#options.counters, room: space.data, lackedRoom };
+    return new ReceivedDatabase(snapFolder, index, parts, transfer);
   }
 
   sampleReceived(index: number, revision: number): SnapshotSample | undefined {

@@ -10,6 +10,7 @@ import { DamagedFile, missingFrom } from './damage.js';
 import { formatFileOf } from './data-format.js';
 import type { Io } from './io.js';
 import { codeOf } from './platform.js';
+import { isDiskFull } from './space/room.js';
 import { diskFailedExitCode } from './wal.js';
 
 /** The same exit code as for damage found at startup. */
@@ -21,6 +22,8 @@ const deletedAdvice =
 export interface DamageHandler {
   /** Begins a repair, which closes the storage. Returns false if no repair is possible. */
   repairs(damage: DamagedFile): boolean;
+  /** Whether the server has halted, so that nobody waits for its writes. */
+  isHalted(): boolean;
   /** Advice for the operator, in case the process has to exit. */
   advice(): string;
 }
@@ -53,9 +56,14 @@ export class StorageFaults {
     return damage !== undefined && !this.#isDeleted && this.handler?.repairs(damage) === true;
   }
 
+  /** Closing the storage ends the writes that wait for space. After a halt, the next start applies the log again. */
+  isAbandoned(cause: unknown): boolean {
+    return isDiskFull(cause) && this.handler?.isHalted() === true;
+  }
+
   /** Handles an error in essential work. Begins a repair, or ends the process. */
   failed({ message, path, cause, canClose = true }: Fault): void {
-    if (canClose && this.repairs(path, cause)) return;
+    if (canClose && (this.isAbandoned(cause) || this.repairs(path, cause))) return;
     const damage = this.#damageOf(path, cause);
     if (damage === undefined) {
       const error = cause instanceof Error ? cause.message : String(cause);

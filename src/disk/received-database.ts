@@ -19,7 +19,7 @@ import { snapDbName } from '../wire/wal/snap-file.js';
 import { DatabaseFile } from './database-file.js';
 import { type Io, type OpenFile, writeFully } from './io.js';
 import { reportProgress } from './progress-channel.js';
-import { type DiskReserve, noSpaceError } from './space/room.js';
+import { type DiskReserve, isDiskFull, noSpaceError } from './space/room.js';
 import type { DatabaseIntake } from './storage.js';
 import { IncomingFiles } from './transfer/incoming-files.js';
 import { databaseOfReceived, isReceivedFolder, newestRowIn } from './transfer/received-folder.js';
@@ -38,6 +38,8 @@ export interface ReceivedDatabaseParts {
   readonly io: Io;
   readonly counters: DiskCounters;
   readonly room?: DiskReserve;
+  /** Called if the database is refused because it does not fit. */
+  readonly lackedRoom?: () => void;
 }
 
 export class ReceivedDatabase implements DatabaseIntake {
@@ -54,13 +56,16 @@ export class ReceivedDatabase implements DatabaseIntake {
   #file: OpenFile | undefined;
   #busy = false;
   readonly #room: DiskReserve | undefined;
+  readonly #lackedRoom: (() => void) | undefined;
   #sizeBytes = 0;
   #checkedBytes = 0;
 
   readonly #transfer: string | undefined;
 
   /** `transfer` is the token of the file transfer that delivered the revisions, if there was one. */
-  constructor(directory: string, index: number, { io, counters, room }: ReceivedDatabaseParts, transfer?: string) {
+  constructor(directory: string, index: number, parts: ReceivedDatabaseParts, transfer?: string) {
+    const { io, counters, room, lackedRoom } = parts;
+    this.#lackedRoom = lackedRoom;
     this.#io = io;
     this.#beganMs = io.nowMs();
     this.#transfer = transfer;
@@ -159,7 +164,10 @@ export class ReceivedDatabase implements DatabaseIntake {
     };
     act().then(
       () => over(undefined),
-      (cause: unknown) => this.#discard().then(() => over(faultText(cause))),
+      (cause: unknown) => {
+        if (isDiskFull(cause)) this.#lackedRoom?.();
+        return this.#discard().then(() => over(faultText(cause)));
+      },
     );
   }
 

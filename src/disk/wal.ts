@@ -56,6 +56,8 @@ export interface WalOptions {
    * fatal.
    */
   readonly missing?: (failure: DiskFailure) => void;
+  /** Whether nobody needs the write that has failed, so that the process goes on. Nothing more is written. */
+  readonly isAbandoned?: (failure: DiskFailure) => boolean;
   /** Called instead of ending the process. */
   readonly fatal?: (failure: DiskFailure) => void;
 }
@@ -97,7 +99,8 @@ export function startWal(options: WalOptions): WalStart {
     if (options.fatal === undefined) io.exit(diskFailedExitCode);
     else options.fatal(failure);
   };
-  const writer = new WalWriter(wal.tail, { disk, checksum, segmentBytes, persisted: options.persisted, failed });
+  const { persisted, isAbandoned } = options;
+  const writer = new WalWriter(wal.tail, { disk, checksum, segmentBytes, persisted, failed, isAbandoned });
   const stopPurging = every(io, purgeEveryMs, () => purge(writer, options));
   const stop = (stopped: () => void) => {
     stopPurging();

@@ -10,7 +10,7 @@ export interface EmbeddedMember extends AsyncDisposable {
   readonly clientUrls: readonly string[];
   /**
    * Resolves when the member has stopped because it was removed from its cluster. Rejects if its data must not be
-   * served.
+   * served, or with the code `ENOSPC` if its disk is full and the other members can do without it.
    */
   readonly left: Promise<void>;
   close(): Promise<void>;

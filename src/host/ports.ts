@@ -127,11 +127,6 @@ export class Ports {
     for (const listener of [this.#client, this.#clientHttp]) listener.serve({ http1: this.#http1(serve) });
   }
 
-  /** See `Listener.refuseGrpc`. */
-  refuseGrpc(refuses: boolean): void {
-    this.#client.refuseGrpc(refuses);
-  }
-
   /** Serves calls in flight for up to `graceMs`, then closes all client connections. */
   async closeToClients(graceMs: number): Promise<void> {
     await Promise.all([this.#client.close(graceMs), this.#clientHttp.close(graceMs)]);

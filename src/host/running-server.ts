@@ -89,21 +89,6 @@ export class RunningServer {
     const isApart = ports.clientHttpAddresses.length > 0;
     this.#lifecycle.servingClients(ports.clientAddresses, isApart ? 'grpc' : 'grpc+http');
     this.#lifecycle.servingClients(ports.clientHttpAddresses, 'http');
-    this.#followClientAccess();
-  }
-
-  /** Carries out what `disk-task.ts` decides. */
-  #followClientAccess(): void {
-    const { ports } = this.#parts;
-    const { disk } = this.server.assembled;
-    let wasClosed = false;
-    disk.onAccess = () => {
-      if (disk.access === 'closed') ports.standBy(this.server.http.withoutApis);
-      else if (wasClosed) ports.serveClients(this.server);
-      else ports.refuseGrpc(disk.access === 'draining');
-      wasClosed = disk.access === 'closed';
-    };
-    disk.onAccess();
   }
 
   /** Shuts down gracefully, and closes the ports. */

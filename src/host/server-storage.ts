@@ -33,6 +33,7 @@ export function watchStorage(storage: Storage, server: Server, link: LifecycleLi
       if (directory.canRepair && link?.lifecycle.state !== 'stopping') boundary.caught(found);
       return boundary.isHalted;
     },
+    isHalted: () => boundary.isHalted,
     advice: () => adviceFor(directory, autoRepair),
   });
 }

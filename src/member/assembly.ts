@@ -51,6 +51,7 @@ import { bootstrapRaft, raftNode } from './raft-node.js';
 import { Repair } from './repair/repair.js';
 import { Replica } from './replica.js';
 import { ReplicatedState, type ReplicatedStateParts } from './replicated-state.js';
+import { FullDiskExit } from './resources/full-disk-exit.js';
 import type { MemoryPlan } from './resources/memory-plan.js';
 import { ResourceMonitor } from './resources/resource-monitor.js';
 import type { DatabaseDump } from './snapshot/database-dump.js';
@@ -108,6 +109,7 @@ interface MemberTasks {
   readonly background: BackgroundTasks;
   readonly resources: ResourceMonitor;
   readonly disk: DiskTask;
+  readonly fullDiskExit: FullDiskExit;
 }
 
 export interface AssemblyParts extends Omit<ReplicatedStateParts, 'values' | 'counters' | 'tokens'> {
@@ -295,10 +297,11 @@ function backgroundTasksOf(
   const watched = { ...core, peers: world.peers, background, log, counters: counters.server };
   const memoryLimitBytes = world.memoryLimitBytes ?? (() => options.memoryLimitBytes);
   const resources = new ResourceMonitor(core.budget, { ...watched, memoryLimitBytes });
-  const disk = new DiskTask(options.electionMs, { member, values: world.values, resources, log });
+  const { values } = world;
   return {
     resources,
-    disk,
+    disk: new DiskTask({ member, values }),
+    fullDiskExit: new FullDiskExit(options, { ...core, values, resources, transfer }),
     deadlines,
     leaseTasks,
     reconfiguration,

@@ -125,3 +125,6 @@ export const memberDefaults = {
   servesV2: false,
   skippedEntries: [],
 } as const satisfies Partial<MemberOptions>;
+
+/** A disk has stalled when a write has taken this many election timeouts. */
+export const stallElections = 2;

@@ -162,6 +162,7 @@ export class RaftLoop {
   /** Reports that the last message to `id` was probably lost. */
   unreachable(id: MemberId): void {
     this.peerMessages.appendTimes.lost(id);
+    this.#parts.snapshotSends.unreachable(id);
     if (!this.isStopped) this.node.reportUnreachable(id);
   }
 

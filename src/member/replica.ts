@@ -24,7 +24,7 @@ import type { KnownLeader } from './known-leader.js';
 import { AppendBacklog } from './log/append-backlog.js';
 import type { MemberApi, ProposalWaiter, ReadWaiter, RequestField } from './member-api.js';
 import type { PermanentStop } from './membership/permanent-stop.js';
-import { requestTimeoutMsOf } from './options.js';
+import { requestTimeoutMsOf, stallElections } from './options.js';
 import type { AppendTimes } from './peers/append-times.js';
 import { Verdicts } from './proposals/admission.js';
 import { ConfChangeProposals } from './proposals/conf-change-proposals.js';
@@ -191,6 +191,13 @@ export class Replica implements MemberApi {
   /** When the oldest write to the log that is not durable yet began, or `Infinity`. */
   get logWaitsSinceMs(): number {
     return this.loop.logWriter.waitsSinceMs;
+  }
+
+  /** Whether this member cannot store entries, because its disk is full or has not completed a write for a while. */
+  get isStalled(): boolean {
+    const valuesSinceMs = this.#backlog.isFull ? this.#parts.committer.committingSinceMs : Number.POSITIVE_INFINITY;
+    const waitedMs = this.nowMs() - Math.min(this.logWaitsSinceMs, valuesSinceMs);
+    return this.#world.values.space?.isWaiting === true || waitedMs >= stallElections * this.#config.electionMs;
   }
 
   /** Whether new writes are held back until the value store has caught up. */

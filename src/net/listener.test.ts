@@ -304,9 +304,10 @@ test("a quiet connection's grace period counts from the drain, not from its last
   await once(socket, 'readable');
   skippedMs = 1000;
   const drainedMs = performance.now();
-  listener.refuseGrpc(true);
+  const closed = listener.close(60_000);
   await socket.toArray();
   ok(performance.now() - drainedMs >= 500);
+  await closed;
 });
 
 test('a connection that never shows its protocol is closed', async () => {

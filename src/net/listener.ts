@@ -101,7 +101,6 @@ export class Listener {
   #nextTicked: IterableIterator<MachineSocket<ServerCall>> = this.#sockets.values();
   readonly #http1Sockets = new Set<Socket>();
   #serving: Serving | undefined;
-  #refusesGrpc = false;
   readonly #ticker = new IdleTicker({ busyMs: tickMs, idleMs: idleTickMs }, () => this.#tick());
 
   constructor(options: ListenerOptions = {}) {
@@ -117,15 +116,8 @@ export class Listener {
   serve(serving: Serving): void {
     if (this.#serving !== undefined) this.#dismiss(this.#serving);
     this.#serving = serving;
-    this.#refusesGrpc = false;
     for (const [socket, binding] of this.#held) this.#begin(socket, binding);
     this.#held.clear();
-  }
-
-  /** While set, gRPC connections only finish their calls, and new ones fail, so that clients choose another server. */
-  refuseGrpc(refuses: boolean): void {
-    this.#refusesGrpc = refuses;
-    if (refuses) this.#drain();
   }
 
   #drain(): void {
@@ -201,7 +193,7 @@ export class Listener {
       tls,
       { timeoutMs: this.#handshakeTimeoutMs, checksAddresses },
       {
-        protocols: () => (this.#refusesGrpc ? [alpn.http1] : protocolsOf(this.#serving)),
+        protocols: () => protocolsOf(this.#serving),
         secured: this.#accept,
         failed: (handshake) => warnings?.rejected(handshake),
         unreadable: (files) => warnings?.unreadable(files),
@@ -255,7 +247,6 @@ export class Listener {
 
   /** `acceptedMs` is when the connection was accepted. The timeout for the client's preface runs from then. */
   #serveHttp2(socket: Socket, acceptedMs: number, grpc: GrpcServer): void {
-    if (this.#refusesGrpc) return void socket.destroy();
     if (this.#options.connections?.admitPermanently(socketBeneath(socket)) === false) return;
     const held = new MachineSocket<ServerCall>(socket, this.#turn, this.nowMs, () => this.#sockets.delete(held));
     const machine = grpc.connect({

@@ -12,11 +12,11 @@ import { withAudit } from '../http/audited-routes.js';
 import { backupStatusRoute } from '../http/backup-status.js';
 import { type ClientPort, clientPort, metricsPort, versionRoute } from '../http/client-port.js';
 import type { Profiler } from '../http/debug/profiler.js';
-import { bodiless, type Serve } from '../http/exchange.js';
+import type { Serve } from '../http/exchange.js';
 import { checkYourselfRoute, hashKvHandler } from '../http/hash-kv-peers.js';
 import { HealthCounters } from '../http/health.js';
 import { leasePeerRoutes } from '../http/lease-peers.js';
-import { errorResponse, jsonResponse } from '../http/message.js';
+import { jsonResponse } from '../http/message.js';
 import { diagnosisFamilies, peeringFamilies, samplesAmong } from '../http/metrics/diagnosis-metrics.js';
 import { etcdFamilies } from '../http/metrics/etcd-metrics.js';
 import { type ProcessStats, processFamilies } from '../http/metrics/process-metrics.js';
@@ -39,7 +39,7 @@ import { progressJson } from '../member/background/learner-progress.js';
 import { hashKvPath } from '../member/background/peer-hashes.js';
 import { internalLeases } from '../v2/internal-leases.js';
 import { readMetrics } from './member-metrics.js';
-import { type MemberProbe, sentAwayText } from './member-probe.js';
+import type { MemberProbe } from './member-probe.js';
 import type { MemberServices } from './services.js';
 
 export interface EndpointOptions {
@@ -77,8 +77,6 @@ export interface ProcessView {
 
 export interface Endpoints {
   readonly client: Serve;
-  /** The client port of a member that has sent its clients away. */
-  readonly withoutApis: Serve;
   readonly metrics: Serve;
   readonly peer: Serve;
   /** Undefined without `--enable-v2`. */
@@ -95,10 +93,6 @@ export interface EndpointParts {
   readonly taskQueue: TaskQueue;
   readonly passwords: Passwords;
 }
-
-const sendAway = bodiless((_, respond) =>
-  respond(errorResponse(503, `${sentAwayText}; use another one`, { 'Retry-After': '1' })),
-);
 
 export function endpointsOf(
   assembled: Assembled,
@@ -168,7 +162,6 @@ export function endpointsOf(
   const client = withAudit(meter, clientPort(port, options.rules, gateway, new Map([...views, ...page, ...old])));
   return {
     client,
-    withoutApis: (exchange) => (/^\/v[23]/.test(exchange.head.path) ? sendAway : client)(exchange),
     metrics: metricsPort(port),
     v2Writes: v2?.writes,
     peer: portRouter(

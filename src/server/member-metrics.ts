@@ -5,7 +5,7 @@ import type { Assembled } from '../member/assembly.js';
 import { authRevisionKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 
 export function readMetrics(
-  { member, events, store, hub, background, deadlines, leaseTasks, repair, options, resources, disk }: Assembled,
+  { member, events, store, hub, background, deadlines, leaseTasks, repair, options, resources }: Assembled,
   counters: Counters,
 ): void {
   const { server, mvcc, lease } = counters;
@@ -22,7 +22,7 @@ export function readMetrics(
   server.turns = member.turns;
   server.hasNoQuota = Number.isFinite(options.quotaBytes) ? 0 : 1;
   server.quotaBackendBytes = server.hasNoQuota ? resources.estimatedQuotaBytes : options.quotaBytes;
-  server.sendsClientsAway = disk.access === 'open' ? 0 : 1;
+  server.waitsForSpace = store.values.space?.isWaiting === true ? 1 : 0;
   server.authRevision = readRecordedNumber(store.values, authRevisionKey, buckets.auth) || 1;
   mvcc.currentRevision = store.revision;
   mvcc.compactRevision = store.compactedRevision;

@@ -62,3 +62,37 @@ test('a slow read makes a member unready only after the request timeout', () => 
   }
   deepEqual(results, [undefined, 'etcdserver: request timed out']);
 });
+
+for (const [size, stalled] of [
+  [1, 'leader'],
+  [3, 'leader'],
+  [3, 'follower'],
+] as const)
+  test(`no member of ${size} is ready while the quorum needs a ${stalled} whose disk has stalled`, () => {
+    const few = new MemoryCluster(size);
+    const leader = few.untilLed();
+    few.settle();
+    const [absent, follower = leader] = few.members.filter((member) => member !== leader);
+    absent?.crash();
+    const probes = [leader, follower].map(({ parts, server }) => {
+      const probe = new MemberProbe(parts);
+      server.scheduler.add({ run: (nowMs) => probe.tick(nowMs) });
+      return probe;
+    });
+    const victim = stalled === 'leader' ? leader : follower;
+    const results: (string | undefined)[] = [];
+    const ask = () => {
+      for (const probe of probes) probe.read('linearizable', (error) => results.push(error));
+    };
+    victim.isStalled = true;
+    leader.put('key');
+    few.pass(1500);
+    ask();
+    few.pass(7500);
+    deepEqual(results.splice(0), Array(2).fill('etcdserver: request timed out'));
+    ask();
+    few.pass(3000);
+    victim.isStalled = false;
+    few.pass(500);
+    deepEqual(results, [undefined, undefined]);
+  });

@@ -1,6 +1,9 @@
 /**
  * Answers the health endpoints from the member's own state. As in etcd, a read may take the whole request timeout. With a
  * shorter limit, members that are starved of CPU would seldom be ready.
+ *
+ * etcd's members answer no heartbeat while their disk stalls, so its reads fail when no quorum can sync its log. Ours go
+ * on. A probe therefore also waits while the entries in this member's log are not being committed.
  */
 import { utf8 } from '../base/bytes.js';
 import { idToHex, noMember } from '../base/ids.js';
@@ -12,11 +15,10 @@ import { errors } from '../wire/errors.js';
 
 const someKey = utf8('health');
 const methodNotAllowed = 405;
-export const sentAwayText = 'this member is waiting for disk space';
 
 type ProbedParts = Pick<
   Assembled,
-  'member' | 'members' | 'events' | 'peers' | 'alarms' | 'store' | 'disk' | 'restoring' | 'boundary'
+  'member' | 'members' | 'events' | 'peers' | 'alarms' | 'store' | 'restoring' | 'boundary' | 'options'
 >;
 type Done = (error: string | undefined) => void;
 
@@ -24,6 +26,10 @@ export class MemberProbe implements HealthProbe {
   readonly #parts: ProbedParts;
   /** Reads that have not been answered, oldest first, with the times at which they fail. */
   readonly #waiting = new Map<Done, number>();
+  /** Those of them that wait only for a commit. */
+  readonly #confirmed = new Set<Done>();
+  /** An entry of the log that was not committed yet at this time. */
+  #uncommitted = { index: 0, sinceMs: 0 };
   #reachedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ProbedParts) {
@@ -45,19 +51,20 @@ export class MemberProbe implements HealthProbe {
   }
 
   read(consistency: 'serializable' | 'linearizable', done: Done): void {
-    const { member, restoring, store, boundary, disk } = this.#parts;
+    const { member, restoring, store, boundary } = this.#parts;
     // A member that replaces its state with a snapshot is alive. If it were restarted because of that, it would have to
     // begin again.
     if (consistency === 'serializable') {
       if (!restoring.active) boundary.run(() => store.get(someKey));
       return done(undefined);
     }
-    if (disk.access !== 'open') return done(sentAwayText);
     this.#waiting.set(done, member.nowMs() + member.requestTimeoutMs);
     member.readIndex({
       confirmed: () => {
         boundary.run(() => store.get(someKey));
-        this.#answer(done, boundary.isHalted ? errors.stopped.text : undefined);
+        if (boundary.isHalted) this.#answer(done, errors.stopped.text);
+        else if (!this.#isCommitOverdue) this.#answer(done, undefined);
+        else if (this.#waiting.has(done)) this.#confirmed.add(done);
       },
       failed: (error) => this.#answer(done, errors[error].text),
     });
@@ -82,10 +89,26 @@ export class MemberProbe implements HealthProbe {
   }
 
   #answer(done: Done, error: string | undefined): void {
+    this.#confirmed.delete(done);
     if (this.#waiting.delete(done)) done(error);
   }
 
+  /** A new leader may have truncated the log. */
+  get #awaitsCommit(): boolean {
+    const { log } = this.#parts.member.node.raft;
+    return log.committed < Math.min(this.#uncommitted.index, log.lastIndex());
+  }
+
+  get #isCommitOverdue(): boolean {
+    const { member, options } = this.#parts;
+    return this.#awaitsCommit && member.nowMs() - this.#uncommitted.sinceMs >= options.electionMs;
+  }
+
   tick(nowMs: number): void {
+    if (!this.#awaitsCommit) {
+      this.#uncommitted = { index: this.#parts.member.node.raft.log.lastIndex(), sinceMs: nowMs };
+      for (const done of this.#confirmed) this.#answer(done, undefined);
+    }
     for (const [done, untilMs] of this.#waiting) {
       if (untilMs > nowMs) return;
       this.#answer(done, errors.timeout.text);

@@ -39,7 +39,7 @@ export interface TimedEndpoints {
 
 export function periodicTasks(parts: Assembled, services: MemberServices, http: TimedEndpoints): PeriodicTask[] {
   const { member, committer, repair, resources, disk, background, store, tokens, options } = parts;
-  const { reconfiguration, transfer, departure, leaseTasks } = parts;
+  const { reconfiguration, transfer, departure, leaseTasks, fullDiskExit } = parts;
   return [
     // Raft sends heartbeats or counts toward an election. Proposals and reads that have waited too long fail.
     { run: () => member.tick() },
@@ -55,8 +55,10 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
 
     // Checks memory and disk space, tells the peers of a change, and raises or ends NOSPACE.
     { run: () => resources.tick() },
-    // Sends the clients away while this member waits for disk space, and lets them back afterwards.
-    { run: (nowMs) => disk.tick(nowMs) },
+    // Proposes an empty entry if a tight disk needs a snapshot.
+    { needs: ['leader'], run: () => disk.tick() },
+    // Ends this member if it has waited for disk space for a while, and the others can do without it.
+    { run: (nowMs) => fullDiskExit.tick(nowMs) },
 
     // Sends unanswered lease renewals to the new leader after a change.
     { run: () => services.peerLessor.tick() },
@@ -71,7 +73,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
 
     // Records a row of metrics for the dashboard in each new second, and notes changes of leader, members and alarms.
     { run: (nowMs) => http.recorder.tick(nowMs) },
-    // Fails the health checks whose read has timed out.
+    // Answers the health checks that wait for a commit, and fails those that have timed out.
     { run: (nowMs) => http.probe.tick(nowMs) },
     // Proposes or fails the v2 writes that wait for every member to keep the v2 store.
     { run: (nowMs) => http.v2Writes?.tick(nowMs) },

@@ -1,16 +1,18 @@
-// Proves: on real small file systems, a full disk ends no member and loses no write. NOSPACE is raised, deleting,
+// Proves: on real small file systems, a full disk ends no member that the quorum needs, and loses no write. NOSPACE is raised, deleting,
 // compacting and defragmenting work, and the alarm ends by itself. Needs Linux with namespaces, and root for ext4.
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { closeSync, existsSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '../../dist/client/index.js';
+import { startMember as embed } from '../../dist/host/embed.js';
 import { createCluster, startCluster, untilFollowerIsForgotten } from '../harness/cluster.js';
-import { startMember } from '../harness/member.js';
+import { freePort, startMember } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
-import { defer } from '../harness/scope.js';
+import { defer, tempDir } from '../harness/scope.js';
 import { SmallDisk } from '../harness/small-disk.js';
 import { waitFor } from '../harness/wait.js';
 
@@ -60,6 +62,12 @@ function keepFull(t, disk) {
   const timer = setInterval(() => disk.fill(), 20);
   defer(t, () => clearInterval(timer));
   return () => clearInterval(timer);
+}
+
+async function exitOf(member) {
+  await member.process.logged('the disk is full; stopping');
+  await member.process.ended();
+  return member.stop();
 }
 
 function neverWaited(member) {
@@ -202,7 +210,7 @@ test('without a reserve, a member waits for space, serves reads meanwhile, and c
   equal(await member.stop(), 74);
 });
 
-test('a follower on a full disk raises the alarm only once it is needed, and survives a snapshot that does not fit', async (t) => {
+test('a follower on a full disk raises the alarm only once it is needed, and exits at a snapshot that does not fit', async (t) => {
   const disk = await SmallDisk.mount(t, { megabytes: 64 });
   const flags = ['--snapshot-count=20', '--snapshot-catchup-entries=5'];
   const cluster = await startCluster(t, { flags });
@@ -218,11 +226,13 @@ test('a follower on a full disk raises the alarm only once it is needed, and sur
   await putMany(etcd, 'kept/', 50, 1000);
   disk.fill();
   cluster.start(small);
-  await waitFor('a refused snapshot', () => /no space left on device/.test(small.process.stderr), timeoutMs);
+  equal(await exitOf(small), 74);
+  match(small.process.stderr, /failed to save incoming database snapshot.*no space left on device/);
   await etcd.put('meanwhile', 'data');
   deepEqual(await alarmsOf(etcd), []);
 
   await reclaim(etcd, 'gone/');
+  cluster.start(small);
   const own = small.connect();
   const caughtUp = () => own.get('kept/49', { serializable: true }).catch(() => undefined);
   await waitFor('the small snapshot to be taken in', caughtUp, timeoutMs);
@@ -259,38 +269,157 @@ test('members that fill their disks refuse new keys without an alarm, and accept
   for (const member of cluster.members) neverWaited(member);
 });
 
-test('a member that waits for space sends its clients away, answers probes and doctor, and takes clients again', async (t) => {
-  const disk = await SmallDisk.mount(t, { megabytes: 64 });
+/** Starts three members. The last `count` have a small disk each. */
+async function onSmallDisks(t, count, flags = []) {
   const cluster = await createCluster(t);
-  const [healthy, other, full] = cluster.members;
-  full.flags = [...onDisk(disk), '--disk-reserve-bytes=-1'];
+  const disks = [];
+  for (const member of cluster.members.slice(-count)) {
+    disks.push(await SmallDisk.mount(t, { megabytes: 64 }));
+    member.flags = [...onDisk(disks.at(-1)), ...flags];
+  }
   await cluster.boot();
+  return { cluster, disks };
+}
+
+for (const role of ['follower', 'leader'])
+  test(`a ${role} that waits for space exits at each start, and returns once it has room`, async (t) => {
+    const { cluster, disks } = await onSmallDisks(t, 1, ['--disk-reserve-bytes=-1']);
+    const [healthy, , full] = cluster.members;
+    const wanted = role === 'leader' ? full : healthy;
+    const { memberId } = await wanted.connect().maintenance.status();
+    await (await cluster.leader()).connect().maintenance.moveLeader(memberId);
+    const etcd = healthy.connect();
+    const stopFilling = keepFull(t, disks[0]);
+    await waitFor('it to wait', async () => {
+      await etcd.put('data', randomBytes(100_000)).catch(() => {});
+      return full.process.stderr.includes('waiting for space');
+    });
+    equal(await exitOf(full), 74);
+    await etcd.put('meanwhile', 'data');
+    deepEqual(await alarmsOf(etcd), []);
+    cluster.start(full);
+    await full.process.ended();
+    equal(await full.stop(), 74);
+    stopFilling();
+    disks[0].clear();
+    await cluster.start(full).ready();
+    equal((await full.connect().get('meanwhile'))?.text(), 'data');
+  });
+
+test('a member that waits for space stays while the quorum needs it, and counts for no membership change', async (t) => {
+  const { cluster, disks } = await onSmallDisks(t, 1, ['--disk-reserve-bytes=-1']);
+  const [healthy, other, full] = cluster.members;
   const etcd = healthy.connect();
-  const get = (path) => fetch(full.url + path);
-  const range = () => fetch(`${full.url}/v3/kv/range`, { method: 'POST', body: '{"key":"YQ==","serializable":true}' });
-  const doctor = ({ endpoint }) => run(commandOf('quoratectl', `--endpoints=${endpoint}`, 'doctor'));
-  const watch = await fetch(`${full.url}/v3/watch`, { method: 'POST', body: '{"create_request":{"key":"YQ=="}}' });
-  const watchEnded = watch.text().catch(() => {});
-
-  const stopFilling = keepFull(t, disk);
-  await putMany(etcd, 'data/', 20, 100_000);
-  await watchEnded;
-  const responses = await Promise.all([range(), ...['/livez', '/readyz', '/metrics'].map(get)]);
-  deepEqual(
-    responses.map(({ status }) => status),
-    [503, 200, 503, 200],
-  );
-  match((await doctor(healthy)).stdout, /m3 is waiting for disk space/);
-  match((await doctor(full)).stderr, /is waiting for disk space/);
-  deepEqual(await alarmsOf(etcd), []);
-
-  // Without a quorum, its serializable reads are as good as any.
+  await etcd.put('kept', 'yes');
   await other.stop();
-  await waitFor('a read', async () => (await range()).ok);
+  keepFull(t, disks[0]);
+  // This takes longer than a member waits before it exits.
+  await rejects(etcd.delete('x'.repeat(500_000)));
+  equal(await full.metric('quorate_clients_sent_away'), 1);
+  const probes = [healthy, full].flatMap(({ url }) =>
+    ['/livez', '/readyz', '/health'].map((path) => fetch(url + path)),
+  );
+  deepEqual(
+    (await Promise.all(probes)).map(({ status }) => status),
+    [200, 503, 503, 200, 503, 503],
+  );
+  equal((await full.connect().get('kept', { serializable: true }))?.text(), 'yes');
+  const ctl = (...args) => run(commandOf('quoratectl', `--endpoints=${healthy.endpoint}`, ...args));
+  const { stdout } = await ctl('doctor');
+  match(stdout, /m3 is waiting for disk space/);
+  doesNotMatch(stdout, /still work/);
+  const listed = (await ctl('member', 'list')).stdout;
+  match((await ctl('member', 'remove', /^(\w+), started, m2,/m.exec(listed)[1])).stderr, /unhealthy cluster/);
   cluster.start(other);
-  await waitFor('a refusal', async () => (await range().catch(() => undefined))?.status === 503);
+  equal(await exitOf(full), 74);
+  await untilPut(etcd);
+});
+
+test('three disks that fill in turn can be rescued by deleting, however often the members restart', async (t) => {
+  const { cluster, disks } = await onSmallDisks(t, 3);
+  const [first, second, third] = cluster.members;
+  const etcd = third.connect();
+  await putMany(etcd, 'gone/', 40, 100_000);
+  const overwrite = () => etcd.put('gone/0', randomBytes(20_000));
+  keepFull(t, disks[0]);
+  await waitFor(
+    'the first to wait',
+    async () => {
+      for (let i = 0; i < 20; i++) await overwrite().catch(() => {});
+      return !first.process.isRunning || first.process.stderr.includes('waiting for space');
+    },
+    timeoutMs,
+  );
+  equal(await exitOf(first), 74);
+  // The second fills with the cluster's own writes.
+  writeFileSync(join(disks[1].foreign, 'large'), Buffer.alloc(Math.max(0, disks[1].freeBytes - 8e6), 1));
+  await putUntilRefused(etcd, 'gone/', { writers: 4, bytes: 20_000, keys: 1 });
+  for (const member of [first, second, first, third]) {
+    await member.stop('SIGKILL');
+    cluster.start(member);
+    if (member === first) await first.process.ended();
+    await waitFor(
+      'a quorum',
+      () =>
+        etcd.delete('none').then(
+          () => true,
+          () => false,
+        ),
+      timeoutMs,
+    );
+    await putUntilRefused(etcd, 'gone/', { writers: 4, bytes: 20_000, keys: 1 });
+  }
+  keepFull(t, disks[2]);
+  await untilAlarm(etcd);
+  await reclaim(etcd, 'gone/');
+  equal(await countOf(second.connect(), 'gone/'), 0);
+  for (const member of [second, third]) neverWaited(member);
+});
+
+test('an embedded member that waits for space ends, and its program goes on', async (t) => {
+  const disk = await SmallDisk.mount(t, { megabytes: 32 });
+  const peerUrls = [];
+  for (let i = 0; i < 3; i++) peerUrls.push(`http://127.0.0.1:${await freePort()}`);
+  const initialCluster = peerUrls.map((url, i) => `m${i}=${url}`).join();
+  const dirs = [join(disk.path, 'data'), tempDir(t), tempDir(t)];
+  const start = async (i) => {
+    const member = await embed({ dir: dirs[i], name: `m${i}`, listenPeerUrls: peerUrls[i], initialCluster });
+    defer(t, () => member.close());
+    return member;
+  };
+  const [full, healthy] = await Promise.all([0, 1, 2].map(start));
+  const etcd = connect(healthy.clientUrl);
+  defer(t, () => etcd.close());
+  const stopFilling = keepFull(t, disk);
+  let ending;
+  full.left.catch((cause) => {
+    ending = cause;
+  });
+  await waitFor(
+    'its end',
+    () =>
+      etcd
+        .put('data', randomBytes(200_000))
+        .catch(() => {})
+        .then(() => ending),
+    timeoutMs,
+  );
+  equal(ending.code, 'ENOSPC');
   stopFilling();
   disk.clear();
-  await waitFor('readiness', async () => (await get('/readyz').catch(() => undefined))?.ok, timeoutMs);
-  equal(await countOf(full.connect(), 'data/'), 20);
+  await etcd.put('meanwhile', 'data');
+  const own = connect((await start(0)).clientUrl);
+  defer(t, () => own.close());
+  equal((await own.get('meanwhile'))?.text(), 'data');
+});
+
+test('as root, a member uses the blocks that ext4 reserves', async (t) => {
+  const disk = await SmallDisk.mount(t, { megabytes: 512, type: 'ext4', reservedPercent: 50 });
+  await outputOf(['fallocate', '--length', String(disk.freeBytes), join(disk.foreign, 'large')]);
+  ok(disk.freeBytes < 1e6);
+  const member = await startMember(t, { flags: onDisk(disk) });
+  await putMany(member.connect(), 'data/', 20, 100_000);
+  ok((await member.metric('quorate_disk_available_bytes')) > 100e6);
+  disk.fill();
+  await waitFor('no space', async () => (await member.metric('quorate_disk_available_bytes')) < 2e6);
 });

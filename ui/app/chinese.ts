@@ -682,8 +682,8 @@ export const chinese = {
   'The leader has changed {n} times in the last few minutes.': '最近几分钟内，领导者更换了 {n} 次。',
   '{n} writes have failed in the last few minutes.': '最近几分钟内，有 {n} 次写入失败。',
   '{name} is waiting for disk space.': '{name} 正在等待磁盘空间。',
-  'It has sent its clients to the other members, and takes them again once it has room.':
-    '它已让客户端改用其他成员，空间充足后会重新接受客户端。',
+  'It cannot store writes. It exits if the other members can commit without it, and otherwise resumes once it has room.':
+    '它无法保存写入。如果其他成员没有它也能提交，它会退出；否则会在有空间后恢复。',
   'The disk of {name} has stalled.': '{name} 的磁盘已停止响应。',
   'A write has been waiting for {waitSeconds}. Writes and linearizable reads through this member time out.':
     '一次写入已等待 {waitSeconds}。经由该成员的写入和线性一致读会超时。',

@@ -9,6 +9,8 @@ import { changeLevel, type Fields, type Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
 import { missingData, removeEmptyMemberDir, takeDataDir } from '../../disk/data-dir.js';
+import { DiskFull } from '../../disk/space/room.js';
+import { diskFailedExitCode } from '../../disk/wal.js';
 import { DiscoveryFailed } from '../../host/bootstrap/discovery/joining.js';
 import { ListenerFault } from '../../host/listener-fault.js';
 import type { LineLogger } from '../../host/logging/logger.js';
@@ -54,6 +56,7 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
   } catch (cause) {
     if (isBug(cause)) exitWithPanic(log, cause, 'start');
     if (cause instanceof Unservable) endUnserved(log, cause);
+    if (cause instanceof DiskFull) endOnFullDisk(log, cause);
     const error = faultText(cause);
     if (cause instanceof DamagedFile) log.log('fatal', 'a file in the data directory is damaged', { error });
     // Compare names instead of using `instanceof`, because the backup code may come from a separate bundle.
@@ -105,7 +108,7 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
     // The member was removed from its cluster, which counts as a clean exit.
     process.exit(0);
   } catch (cause) {
-    if (cause instanceof Unservable || cause instanceof DamagedFile) throw cause;
+    if (cause instanceof Unservable || cause instanceof DamagedFile || cause instanceof DiskFull) throw cause;
     if (cause instanceof DiskFailure || isBug(cause)) exitWithPanic(log, cause, 'repair');
     log.log('fatal', 'listener failed', { error: faultText(cause) });
     process.exit(1);
@@ -116,6 +119,11 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
 function endUnserved(log: LineLogger, { message, whatToDo }: Unservable): never {
   log.log('fatal', 'this data must not be served', { error: message, 'what-to-do': whatToDo });
   process.exit(1);
+}
+
+function endOnFullDisk(log: LineLogger, { message, path }: DiskFull): never {
+  log.log('fatal', 'the disk is full; stopping', { path, error: message, ...fileAdvice(message, path) });
+  process.exit(diskFailedExitCode);
 }
 
 /** Logs the notes collected while parsing options. Returns undefined if the configured log cannot be opened. */

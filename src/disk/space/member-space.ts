@@ -51,6 +51,8 @@ export class MemberSpace implements DiskSpace {
   readonly data: Volume;
   readonly log: Volume;
   mayFill = false;
+  /** Set from the refusal of a snapshot until the leader sends another one, or entries. */
+  lacksRoomForSnapshot = false;
   #shortage: Fields | undefined;
   /** Whether free space has already been measured during the current call. */
   #isMeasured = false;
@@ -142,7 +144,11 @@ export class MemberSpace implements DiskSpace {
   }
 
   get isWaiting(): boolean {
-    return this.data.isWaiting || this.log.isWaiting;
+    return this.data.isWaiting || this.log.isWaiting || this.lacksRoomForSnapshot;
+  }
+
+  get fullestPath(): string {
+    return (this.log.isWaiting ? this.log : this.data).path;
   }
 
   get wantsSnapshot(): boolean {
@@ -170,6 +176,7 @@ export class MemberSpace implements DiskSpace {
 
   /** Called for each write of the log. */
   logWritten(bytes: number): void {
+    this.lacksRoomForSnapshot = false;
     this.#writtenBytes += bytes;
     if (this.#writtenBytes >= this.#io.scaled(measureBytes)) this.#measure(0);
   }

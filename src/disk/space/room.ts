@@ -29,5 +29,15 @@ export function isDiskFull(cause: unknown): boolean {
   return ['ENOSPC', 'EDQUOT', `Unknown system error -${constants.errno.EDQUOT}`].includes(codeOf(cause));
 }
 
+/** The error that a member ends with when it has waited for space, and the others can do without it. */
+export class DiskFull extends Error {
+  override readonly name = 'DiskFull';
+  readonly code = 'ENOSPC';
+
+  constructor(readonly path: string) {
+    super(`no space left on the disk of ${path}; the other members can commit without this one`);
+  }
+}
+
 export const noSpaceError = (why: string): Error =>
   Object.assign(new Error(`no space left on device: ${why}`), { code: 'ENOSPC' });

@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { shellCommand } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
+import { DiskFull } from '../../disk/space/room.js';
 import type { Ending } from '../../member/lifecycle/lifecycle.js';
 import { conflictAdvice } from '../../member/repair/conflict-alarm.js';
 import type { RepairDirectory } from '../../member/repair/directory.js';
@@ -45,6 +46,8 @@ export function failureOf(ending: Ending, { directory, autoRepair, hasServer }: 
     }
     case 'failed':
       return ending.cause;
+    case 'diskFull':
+      return new DiskFull(ending.path);
     case 'diverged':
       return new Unservable(ending.conflict.error, conflictAdvice);
     case 'damaged':

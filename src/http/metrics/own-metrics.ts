@@ -40,8 +40,8 @@ const serverRows: Rows<ServerCounters> = [
   [
     'quorate_clients_sent_away',
     'gauge',
-    'sendsClientsAway',
-    '1 while this member refuses clients because its disk is full, otherwise 0.',
+    'waitsForSpace',
+    '1 while this member waits for disk space, otherwise 0. It then exits, unless the quorum needs it.',
   ],
   [
     'quorate_quota_unlimited',

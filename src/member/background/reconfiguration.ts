@@ -209,7 +209,7 @@ export class Reconfiguration {
     this.#forwarded = this.#forwarded.filter((other) => other !== forwarded);
   }
 
-  /** etcd's checks count connections. A member under repair is connected too, but may be unable to vote. */
+  /** etcd's checks count connections. A member under repair, or with a full or stalled disk, is connected too. */
   #proposeIfHealthy(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): void {
     const { member, members, world } = this.#parts;
     const { type, nodeId } = change;
@@ -220,7 +220,9 @@ export class Reconfiguration {
       const staying = members.list().flatMap(({ id, isLearner }) => (isLearner || id === nodeId ? [] : [id]));
       const voters = addsVoter ? [...staying, nodeId] : staying;
       const connected = voters.filter((id) => id === member.memberId || world.peers.activeSinceMs(id) !== undefined);
-      const unhealthy = connected.filter((id) => survey.has(id) && survey.get(id)?.isHealthy !== true);
+      const unhealthy = connected.filter((id) =>
+        id === member.memberId ? member.isStalled : survey.has(id) && survey.get(id)?.isHealthy !== true,
+      );
       if (unhealthy.length === 0 || connected.length - unhealthy.length >= quorumOf(voters.length))
         return this.#propose(change, waiter);
       const asked = { 'member-id': idToHex(nodeId), 'unhealthy-members': unhealthy.map(idToHex).join() };

@@ -10,14 +10,13 @@
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { MemberOptions } from '../options.js';
+import { type MemberOptions, stallElections } from '../options.js';
 import type { Replica } from '../replica.js';
 import type { StateCommitter } from '../snapshot/state-committer.js';
 import type { LeaderTransfer } from './leader-transfer.js';
 
 /** A successor acknowledges entries in this share of the stall. */
 const promptShare = 1 / 4;
-const stallElections = 2;
 const warnEveryMs = 60_000;
 /** A large commit of the values takes long on a healthy disk too. */
 const valuesFactor = 2.5;

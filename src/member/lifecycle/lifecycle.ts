@@ -99,6 +99,7 @@ export type Lifecycle =
 export type Ending =
   | { readonly why: 'asked' | 'removed' }
   | { readonly why: 'failed'; readonly cause: unknown }
+  | { readonly why: 'diskFull'; readonly path: string }
   | { readonly why: 'damaged'; readonly damage: Damage }
   | { readonly why: 'diverged'; readonly conflict: Conflict };
 
@@ -112,6 +113,8 @@ export type LifecycleEvent =
   | { readonly kind: 'scrubbed'; readonly damage: Damage }
   /** The others can do without this member while it repairs itself. */
   | { readonly kind: 'spared' }
+  /** The member waits for space on the disk of `path`, and the others can do without it. */
+  | { readonly kind: 'diskFull'; readonly path: string }
   | { readonly kind: 'hashMatched' }
   /** The leader counts on entries that the log lacks. */
   | { readonly kind: 'entriesLost'; readonly damage: Damage }
@@ -251,6 +254,8 @@ function whileRunning(now: Starting | Serving, event: LifecycleEvent, facts: Fac
     const cause = now.state === 'starting' && now.isSuspect === true ? 'hash' : damage.cause;
     return halting({ damage: { ...damage, cause }, mayOpen: event.kind === 'damaged', unproven: now.unproven });
   }
+  // An orderly stop would have to write.
+  if (event.kind === 'diskFull') return stopping({ why: 'diskFull', path: event.path }, halt);
   if (event.kind === 'scrubbed' && canRepair(facts))
     return [{ ...now, latent: { deferrals: 0, notBeforeMs: 0, ...now.latent, damage: event.damage } }];
   if (event.kind !== 'entriesLost' || !canRepair(facts)) return undefined;

@@ -82,6 +82,10 @@ export class Repair {
     return this.directory?.progress.status;
   }
 
+  get isActive(): boolean {
+    return this.directory?.progress.isActive === true;
+  }
+
   /** False if repairs are off, and for a member that is alone or in memory. */
   get isPossible(): boolean {
     return this.directory?.canRepair === true;
@@ -164,6 +168,7 @@ export class Repair {
       hasLatentDamage: link?.lifecycle.state === 'serving' && link.lifecycle.latent !== undefined,
       isCorrupt: alarms.corrupt,
       lacksV2: v2.state === 'lost',
+      isStalled: member.isStalled,
       ...(mark && { history: judgeHistory(mark, ownHistory(this.#parts)) }),
     };
   }

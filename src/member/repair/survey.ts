@@ -34,6 +34,8 @@ export interface RepairReport extends WalMetadata {
   readonly isCorrupt: boolean;
   /** It has lost the v2 store, which no hash covers. */
   readonly lacksV2?: boolean;
+  /** Its disk is full or has stalled, so that it cannot store entries. */
+  readonly isStalled?: boolean;
   readonly history?: HistoryVerdict;
   readonly mayBeIntact?: boolean;
 }
@@ -67,7 +69,10 @@ export interface Surveyed {
   readonly history?: HistoryVerdict | undefined;
   /** It has halted, but for nothing worse than failed reads so far. */
   readonly mayBeIntact?: boolean;
+  /** A quorum can count on it: it votes, and stores entries. */
   readonly isHealthy?: boolean;
+  /** Undefined if it does not say. */
+  readonly hasLeader?: boolean;
   readonly isCopy?: boolean;
   readonly hasLatentDamage?: boolean;
   readonly isCorrupt?: boolean;
@@ -122,7 +127,8 @@ function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Survey
       : { kind: 'repairing', hasLog: votes },
     members: phase === 'done' ? membersOfJson(fieldOf(json, 'members')) : undefined,
     history: historyVerdicts.find((each) => each === fieldOf(json, 'history')),
-    isHealthy: isHealthy({ answers: true, repair: repairIn(json) }),
+    isHealthy: isHealthy({ answers: true, repair: repairIn(json) }) && !says('isStalled'),
+    hasLeader: says('hasLeader'),
     mayBeIntact: says('mayBeIntact'),
     isCopy: says('isCopy'),
     hasLatentDamage: says('hasLatentDamage'),

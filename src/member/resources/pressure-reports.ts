@@ -6,7 +6,7 @@ import { noBytes } from '../../base/bytes.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { Peers } from '../peers/peers.js';
-import type { Room, Voter } from './pressure.js';
+import { isFull, type Room, type Voter } from './pressure.js';
 
 /** Followed by `MEMBER/REPORT`. */
 export const pressurePrefix = '/members/pressure/';
@@ -23,6 +23,7 @@ export interface PressureReportParts {
 }
 
 interface Peer {
+  /** When it was last connected, unless it was full then. */
   seenMs: number;
   heard: Room;
   heardMs: number;
@@ -52,7 +53,7 @@ export class PressureReports {
 
   /**
    * What is known of the voters, with `own` as this member's room. Another one is present if it has been connected for
-   * `connectedMs`. A negative time also counts those that have left within that time.
+   * `connectedMs`. A negative time also counts those that had room, and have left within that time.
    */
   survey(own: Room, connectedMs: number): readonly Voter[] {
     const { member, members, peers } = this.#parts;
@@ -61,9 +62,10 @@ export class PressureReports {
       if (id === member.memberId) return { id, room: own, isPresent: true };
       const peer = this.#peer(id);
       const sinceMs = peers.activeSinceMs(id);
-      if (sinceMs !== undefined) peer.seenMs = nowMs;
+      const room = nowMs - peer.heardMs < lifetimeMs ? peer.heard : 'ok';
+      if (sinceMs !== undefined) peer.seenMs = isFull({ room }) ? Number.NEGATIVE_INFINITY : nowMs;
       const isPresent = sinceMs === undefined ? peer.seenMs - nowMs > connectedMs : nowMs - sinceMs >= connectedMs;
-      return { id, room: nowMs - peer.heardMs < lifetimeMs ? peer.heard : 'ok', isPresent };
+      return { id, room, isPresent };
     };
     return members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : voterOf(id)));
   }
@@ -89,7 +91,7 @@ export class PressureReports {
   }
 
   #peer(id: MemberId): Peer {
-    const seenMs = this.#parts.member.nowMs();
+    const seenMs = Number.NEGATIVE_INFINITY;
     const peer = this.#peers.get(id) ?? { seenMs, heard: 'ok', heardMs: 0, told: 'ok', toldMs: 0, isAsking: false };
     this.#peers.set(id, peer);
     return peer;

@@ -35,7 +35,7 @@ export type Room = (typeof rooms)[number];
 
 export interface Voter {
   readonly id: MemberId;
-  /** etcd's members and absent ones count as `ok`. */
+  /** A member that has sent no report, such as one of etcd, is `ok`. */
   readonly room: Room;
   readonly isPresent: boolean;
 }
@@ -46,12 +46,12 @@ export interface OwnPressure extends Readonly<Record<Resource, Level>> {
   readonly isWaiting: boolean;
 }
 
-export const isFull = ({ room }: Voter): boolean => room === 'full' || room === 'waiting';
+export const isFull = ({ room }: Pick<Voter, 'room'>): boolean => room === 'full' || room === 'waiting';
 const isLow = (level: Level): boolean => level === 'low' || level === 'full';
 
 const holdsForMost = (voters: readonly Voter[], holds: (voter: Voter) => boolean): boolean =>
   voters.filter(holds).length > voters.length / 2;
-const areMostLow = (voters: readonly Voter[]): boolean => holdsForMost(voters, ({ room }) => room !== 'ok');
+export const areMostLow = (voters: readonly Voter[]): boolean => holdsForMost(voters, ({ room }) => room !== 'ok');
 
 /** Whether the voters that are present and pass `test` form a quorum. */
 export const hasQuorum = (voters: readonly Voter[], test: (voter: Voter) => boolean): boolean =>
@@ -60,13 +60,10 @@ export const hasQuorum = (voters: readonly Voter[], test: (voter: Voter) => bool
 export const withRoom = (voters: readonly Voter[], own: MemberId, room: Room): readonly Voter[] =>
   voters.map((voter) => (voter.id === own ? { ...voter, room } : voter));
 
-/**
- * When most disks fill up together, they keep a margin so that data can still be deleted. A minority uses its margin
- * too, because the quorum may need it while another voter is away.
- */
-export function ownRoomOf(own: OwnPressure, id: MemberId, voters: readonly Voter[]): Room {
+/** A disk at its margin is full. Whether the member may use the margin depends on the others: see `mayFill`. */
+export function ownRoomOf(own: OwnPressure): Room {
   if (own.isWaiting) return 'waiting';
-  if (own.isExhausted || (own.disk === 'full' && areMostLow(withRoom(voters, id, 'low')))) return 'full';
+  if (own.isExhausted || own.disk === 'full') return 'full';
   return isLow(own.memory) || isLow(own.disk) ? 'low' : 'ok';
 }
 
@@ -80,8 +77,6 @@ export function clusterRoomOf(voters: readonly Voter[]): Exclude<Room, 'waiting'
 export const hasRoomAgain = (voters: readonly Voter[]): boolean =>
   hasQuorum(voters, () => true) && clusterRoomOf(voters) === 'ok';
 
-/** Whether the cluster would go on if this member's disk reached its margin. */
-export function mayFill(id: MemberId, voters: readonly Voter[]): boolean {
-  const filled = withRoom(voters, id, 'full');
-  return !areMostLow(filled) || hasQuorum(filled, (voter) => !isFull(voter));
-}
+/** Whether the others form a quorum that has room. Otherwise this member keeps its margin, so that data can be deleted. */
+export const mayFill = (own: MemberId, voters: readonly Voter[]): boolean =>
+  hasQuorum(voters, (voter) => voter.id !== own && !isFull(voter));

@@ -7,6 +7,7 @@ import type { ServerCounters } from '../../base/counters.js';
 import { idToHex } from '../../base/ids.js';
 import { type MemoryPlan, memoryPlanOf } from './memory-plan.js';
 import {
+  areMostLow,
   clusterRoomOf,
   hasQuorum,
   type Level,
@@ -28,7 +29,7 @@ import { type SizedState, sizeAtRefusal, stateBytesOf } from './state-size.js';
 /** Between two ticks, it measures again after requests of this cost. */
 const unmeasuredCostMax = 128 << 10;
 const lentShareMax = 0.75;
-/** A voter that restarts is counted on for this long. */
+/** A voter that restarts is counted on for this long, unless it was full. */
 const absenceMsMax = 10_000;
 /** A voter that has been connected for this long has had time to report. */
 const reportedMs = 2000;
@@ -104,7 +105,8 @@ export class ResourceMonitor {
   outOfSpace(limit: 'quota' | 'disk'): void {
     const { background, member } = this.#parts;
     if (limit === 'quota') background.quotaExceeded();
-    else if (this.#refusesGrowth) this.#alarm.raise(member.memberId);
+    // If the only reason is an absent voter, the leader decides, because it may still reach that voter.
+    else if (areMostLow(this.#voters)) this.#alarm.raise(member.memberId);
   }
 
   /** A peer has sent a report. Returns false if the cluster has no such member. */
@@ -158,7 +160,7 @@ export class ResourceMonitor {
     own.disk = levelOf(space?.headroom ?? Number.POSITIVE_INFINITY, own.disk);
     const voters = this.#reports.survey('ok', -absenceMsMax);
     const isExhausted = this.#hasOutgrownMemory || space?.isExhausted === true;
-    this.#room = ownRoomOf({ ...own, isExhausted, isWaiting: space?.isWaiting === true }, member.memberId, voters);
+    this.#room = ownRoomOf({ ...own, isExhausted, isWaiting: space?.isWaiting === true });
     this.#voters = withRoom(voters, member.memberId, this.#room);
     this.#refusesGrowth = clusterRoomOf(this.#voters) !== 'ok';
     const isVoter = voters.some(({ id }) => id === member.memberId);

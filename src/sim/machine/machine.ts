@@ -245,6 +245,7 @@ export class Machine implements NetworkHost {
       const isHelpless = this.world.hasLostLog && this.#supervisor?.directory?.knowsPeers === false;
       return isHelpless && ending.cause instanceof Unservable ? this.lose() : this.#failed(ending.cause);
     }
+    if (ending.why === 'diskFull') return this.#failed(new SimExit('the disk is full'));
     if (ending.why === 'removed') return this.#end('removed', () => this.world.kill());
     rule(ending.why !== 'diverged' || this.world.mayDiverge, () => 'a member finds a conflict where there is none');
     // The operator has to replace a member that does not know its peers.

@@ -1,6 +1,6 @@
 // Proves, in a simulated cluster: members refuse growth only while no quorum of voters has room, and before they propose
-// it. Updates pass, NOSPACE comes only beyond the reserve, and both end by themselves. A member that waits for disk
-// space sends its clients away while the others can serve them.
+// it. Updates pass, NOSPACE comes only beyond the reserve, and both end by themselves. A voter that the quorum
+// needs keeps the margin of its disk for deletions.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes, utf8 } from '../../base/bytes.js';
@@ -205,17 +205,40 @@ test('a full disk stops the cluster only while no quorum has room', () => {
   deepEqual([cluster.hasAlarm, cluster.put(3, 'c')], [false, '']);
 });
 
-test('a voter that the quorum needs has room until its disk refuses a write, and its alarm ends when another returns', () => {
+test('a voter that the quorum needs keeps its margin, and its alarm ends when another returns', () => {
   const cluster = new Cluster();
   cluster.setDisk(3, 'atMargin');
   cluster.stop(2);
-  cluster.wait(15_000);
-  deepEqual([cluster.put(3, 'a'), cluster.hasAlarm], ['', false]);
-  cluster.setDisk(3, 'exhausted');
-  ok(cluster.hasAlarm);
+  cluster.wait(5000);
+  deepEqual([cluster.put(3, 'a'), cluster.hasAlarm], ['', false], 'a restart of the other stops nobody');
+  cluster.wait(6000);
+  deepEqual([cluster.put(3, 'a'), cluster.hasAlarm], [noSpace, true]);
   cluster.start(2);
   cluster.wait(2500);
   deepEqual([cluster.hasAlarm, cluster.put(3, 'b')], [false, '']);
+});
+
+test('a voter that has left with a full disk is not counted on, whoever restarts', () => {
+  const cluster = new Cluster();
+  const hasAlarmThroughout = (ms: number) => {
+    for (let i = 0; i < ms; i += 300) ok(cluster.hasAlarm, `after ${i} ms`);
+    deepEqual([cluster.put(1, 'a'), cluster.put(3, 'a')], [noSpace, noSpace]);
+    equal(cluster.request(3, KV.method.deleteRange, { key: utf8('a') }).refusal, '');
+  };
+  cluster.setDisk(2, 'waiting');
+  cluster.stop(2);
+  cluster.untilLed();
+  cluster.setDisk(3, 'atMargin', 500);
+  hasAlarmThroughout(12_000);
+  for (const number of [3, 1]) {
+    cluster.stop(number);
+    cluster.start(number);
+    cluster.member(number).activeSince.delete(cluster.member(2).id);
+    cluster.wait(3000);
+    hasAlarmThroughout(12_000);
+  }
+  cluster.start(2);
+  hasAlarmThroughout(4000);
 });
 
 test('a full member that is cut off from one other raises no alarm', () => {
@@ -280,42 +303,6 @@ test("the quota's alarm stays, whichever request has raised it", () => {
   ok(cluster.member(1).parts.alarms.noSpace);
 });
 
-test('a member that waits for space sends its clients away, until it has room or the quorum stops', () => {
-  const cluster = new Cluster();
-  const access = () => all.map((number) => cluster.member(number).parts.disk.access).join();
-  cluster.setDisk(3, 'exhausted');
-  equal(access(), 'open,open,open');
-  cluster.setDisk(3, 'waiting', 200);
-  equal(access(), 'open,open,draining');
-  cluster.wait(3000);
-  equal(access(), 'open,open,closed');
-  cluster.setDisk(3, 'exhausted');
-  equal(access(), 'open,open,closed', 'a few free blocks are no room');
-  cluster.setDisk(3, 'waiting');
-  cluster.setDisk(2, 'waiting');
-  equal(access(), 'open,open,open');
-  cluster.setDisk(2, 'roomy', 4000);
-  equal(access(), 'open,open,closed');
-  cluster.stop(2);
-  cluster.wait(200);
-  equal(access(), 'open,open,open');
-  cluster.start(2);
-  cluster.wait(6000);
-  equal(access(), 'open,open,closed');
-  cluster.setDisk(3, 'roomy');
-  equal(access(), 'open,open,open');
-});
-
-test('a member that has written for a while takes clients again, although its reserve is not back', () => {
-  const cluster = new Cluster();
-  const { disk } = cluster.member(3).parts;
-  cluster.setDisk(3, 'waiting', 4000);
-  cluster.setDisk(3, 'exhausted', 9000);
-  equal(disk.access, 'closed');
-  cluster.wait(1500);
-  equal(disk.access, 'open');
-});
-
 test('a leader raises no alarm while most voters wait for space, because it would arrive when they have room', () => {
   const cluster = new Cluster();
   const leader = cluster.untilLed();
@@ -323,12 +310,6 @@ test('a leader raises no alarm while most voters wait for space, because it woul
   for (const number of all) if (cluster.member(number) !== leader) cluster.setDisk(number, 'waiting', 0);
   cluster.wait(3000);
   equal(leader.replica.committed, committed);
-});
-
-test('a single member keeps its clients while it waits for space', () => {
-  const cluster = new Cluster([], 1);
-  cluster.setDisk(1, 'waiting', 5000);
-  equal(cluster.member(1).parts.disk.access, 'open');
 });
 
 test('a follower whose value store is stuck takes a bounded number of entries, and catches up afterwards', () => {

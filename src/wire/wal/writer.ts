@@ -37,6 +37,8 @@ export interface WriterOptions {
   readonly persisted: (batches: number) => void;
   /** The disk failed. What reached it is unknown, so the process must end, unless only a name was missing. */
   readonly failed: (failure: DiskFailure) => void;
+  /** Whether nobody needs the write that has failed. The failure is then not reported, and the log can be closed. */
+  readonly isAbandoned?: ((failure: DiskFailure) => boolean) | undefined;
   /** Tests use smaller segments. */
   readonly segmentBytes?: number;
 }
@@ -89,8 +91,8 @@ export class WalWriter {
   #previous: DiskFile | undefined;
   /** A write or a truncation is in flight, so no file may be closed. */
   #isFileBusy = false;
-  /** The failure is that a folder or a file is gone. */
-  #isMissing = false;
+  /** The process survives the failure: a folder or a file is gone, or the write was abandoned. */
+  #mayClose = false;
   #writing: Region | undefined;
   #segments: Segment[];
   #neededSequence = 0;
@@ -356,18 +358,19 @@ export class WalWriter {
   }
 
   #fail(failure: DiskFailure): void {
-    const isMissing = failure.code === 'ENOENT';
-    if (this.#state === 'failed' && (isMissing || !this.#isMissing)) return;
+    const isAbandoned = this.#options.isAbandoned?.(failure) === true;
+    const mayClose = isAbandoned || failure.code === 'ENOENT';
+    if (this.#state === 'failed' && (mayClose || !this.#mayClose)) return;
     this.#state = 'failed';
-    this.#isMissing = isMissing;
-    this.#options.failed(failure);
+    this.#mayClose = mayClose;
+    if (!isAbandoned) this.#options.failed(failure);
     this.#abandon();
   }
 
   /** Ends a `close` of a log whose folder is gone. What was not written yet is dropped; it was never reported. */
   #abandon(): void {
     const closed = this.#closed;
-    if (!this.#isMissing || this.#isFileBusy || closed === undefined) return;
+    if (!this.#mayClose || this.#isFileBusy || closed === undefined) return;
     this.#closed = undefined;
     if (this.#previous !== this.#file) this.#previous?.close();
     this.#file.close();

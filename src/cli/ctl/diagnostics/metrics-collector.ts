@@ -32,12 +32,12 @@ export class MetricsCollector {
     const metricsNow = (timeoutMs = this.#timeoutMs) =>
       fetchPage(this.#session, endpoint, '/metrics', timeoutMs).catch(() => undefined);
     if (status === undefined) {
-      // A member that repairs itself or waits for space serves only HTTP. The timeout is short if the status request has
-      // timed out already.
+      // A member that repairs itself serves only HTTP, and so does one of version 0.4.0 that waits for space. The timeout
+      // is short if the status request has timed out already.
       const timeoutMs = fault === '' ? silentMs : undefined;
       const [repair, page] = await Promise.all([repairNow(timeoutMs), metricsNow(timeoutMs)]);
       const vitals = vitalsOf(samplesIn(page ?? ''));
-      if (vitals.sendsClientsAway === 1) return { ...member, vitals };
+      if (vitals.waitsForSpace === 1) return { ...member, vitals };
       if (repair !== undefined || fault === '') return { ...member, repair };
     }
     const page = status && (await metricsNow());

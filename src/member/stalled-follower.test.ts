@@ -1,0 +1,62 @@
+// Proves: a follower that cannot store entries is not sent the same entries or snapshots again and again, catches up
+// afterwards, and does not count as healthy when it changes the membership.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
+import { messageType } from '../wire/raftpb/types.js';
+
+function clusterOf(options = {}) {
+  const few = new MemoryCluster(3, options);
+  const leader = few.untilLed();
+  few.settle();
+  const [victim, other] = few.members.filter((member) => member !== leader) as [TestMember, TestMember];
+  return { few, leader, victim, other };
+}
+
+test('a new leader sends its entries to a stalled follower once', () => {
+  const { few, leader, victim, other } = clusterOf();
+  victim.isStalled = true;
+  leader.replica.transferLeader(other.id);
+  const sent: number[] = [];
+  few.lose = ({ type, from, to, entries }) => {
+    if (type === messageType.app && from === other.id && to === victim.id)
+      sent.push(...entries.map(({ index }) => index));
+    return false;
+  };
+  few.until(() => other.replica.isLeader, 'the transfer');
+  other.put('key');
+  few.pass(5000);
+  deepEqual(sent, [...new Set(sent)]);
+  victim.isStalled = false;
+  few.until(() => victim.replica.revision === 2, 'the follower');
+});
+
+test('a follower that refuses snapshots gets few, and one at once after it was away', () => {
+  const { few, leader, victim } = clusterOf({ snapshotCount: 20, catchUpEntries: 5 });
+  few.isolate(Number(victim.id));
+  few.pass(5000);
+  for (let i = 0; i < 100; i++, few.pass(20)) leader.put(`key${i}`);
+  let refused = 0;
+  few.lose = ({ type }) => type === messageType.snap && ++refused > 0;
+  few.heal();
+  few.pass(40_000);
+  ok(refused >= 2 && refused <= 5, `${refused} snapshots`);
+  few.isolate(Number(victim.id));
+  few.pass(300);
+  few.heal();
+  few.lose = () => false;
+  few.until(() => victim.replica.revision === 101, 'the follower', 2000);
+});
+
+test('a member whose disk has stalled does not count on itself when it removes another', () => {
+  const { few, leader, victim, other } = clusterOf();
+  for (const { id } of few.members) victim.activeSince.set(id, 0);
+  victim.isStalled = true;
+  leader.put('key');
+  few.pass(6000);
+  const errors: string[] = [];
+  victim.parts.reconfiguration.remove(other.id, { changed() {}, failed: (error) => errors.push(error) });
+  few.pass(500);
+  deepEqual(errors, ['unhealthy']);
+  equal(victim.parts.repair.describe().isStalled, true);
+});

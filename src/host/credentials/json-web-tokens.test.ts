@@ -1,7 +1,7 @@
 // Proves: for every algorithm, the library `jose` accepts our tokens and we accept its. Tokens that are forged, expired,
 // malformed or meant for another algorithm are refused, and nothing of them gets into the log.
 import { deepEqual, equal, ok, throws } from 'node:assert/strict';
-import { createHmac, createSecretKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { constants, createHmac, createSecretKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { test } from 'node:test';
 import { jwtVerify, SignJWT } from 'jose';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
@@ -88,6 +88,20 @@ for (const algorithm of jwtAlgorithms.keys()) {
     equal(refusalOf(tokens, `${header}.${theirs.split('.')[1]}.${signature}`), 'token signature is invalid');
   });
 }
+
+test('an RSA-PSS signature may have a salt of any length', () => {
+  for (const bits of [256, 384, 512]) {
+    const tokens = tokensWith(`PS${bits}`);
+    const text = issuedBy(tokens).split('.').slice(0, 2).join('.');
+    for (const saltLength of [0, 20, bits / 8, constants.RSA_PSS_SALTLEN_MAX_SIGN]) {
+      const key = { key: rsa.privateKey, padding: constants.RSA_PKCS1_PSS_PADDING, saltLength };
+      const signature = sign(`sha${bits}`, Buffer.from(text), key).toString('base64url');
+      deepEqual(tokens.identify(`${text}.${signature}`), { username: 'ada', authRevision: 7 });
+    }
+    const withoutPss = sign(`sha${bits}`, Buffer.from(text), rsa.privateKey).toString('base64url');
+    equal(refusalOf(tokens, `${text}.${withoutPss}`), 'token signature is invalid');
+  }
+});
 
 /** Any header and claims, with a valid signature of HS256. */
 function signed(header: unknown, claims: unknown, key: Buffer = bytes): string {

@@ -166,7 +166,9 @@ export class JsonWebTokens implements Tokens {
   #isSigned(text: string, signature: Buffer): boolean {
     const { family, digest } = this.#algorithm;
     const key = this.#verifyingKey;
-    if (family !== 'HS') return verify(digest, Buffer.from(text), { key, ...paddings[family] }, signature);
+    // As in etcd, any length of salt is accepted, because several libraries sign with the longest one.
+    const salt = family === 'PS' && { saltLength: constants.RSA_PSS_SALTLEN_AUTO };
+    if (family !== 'HS') return verify(digest, Buffer.from(text), { key, ...paddings[family], ...salt }, signature);
     const right = this.#sign(text, key);
     return right.length === signature.length && timingSafeEqual(right, signature);
   }

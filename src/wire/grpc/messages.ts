@@ -4,6 +4,8 @@
  *     +------------+-----------------+=========+
  *     | compressed | length, 32 bits | message |
  *     +------------+-----------------+=========+
+ *
+ * As in grpc-go, each message begins a new DATA frame. Erlang's client takes at most one message from a frame.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { flag, frameHeaderBytes, frameType, writeFrameHeader, writeUint32 } from '../http2/protocol.js';
@@ -43,6 +45,7 @@ export function sendMessage<S extends Stream>(
   const left = length - sendFrames(sender, stream, message, start, end);
   if (left === 0 && last) sender.end(stream, 'data');
   if (left === 0) return;
+  sender.beginFrame(stream);
   if (left < length) {
     sender.enqueue(stream, owned ? message.subarray(end - left, end) : message.slice(end - left, end));
   } else if (owned && end - start > 1024) {

@@ -1,9 +1,12 @@
 // Proves: a client that accepts large messages in parts gets every byte once and in order, and buffers none of them.
+// No DATA frame has bytes of two messages.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { Pipe } from '../../server/fixtures/pipe.js';
+import { readFrames } from '../fixtures/raw-frames.js';
+import { frameType } from '../http2/protocol.js';
 import { CallHead, type ClientCall, type ClientEvents } from './client-call.js';
 import { createGrpcServer } from './server.js';
 import { type Call, grpcCode, type Method } from './service.js';
@@ -82,6 +85,42 @@ test('with any chunks and pauses, every message arrives whole and in order', () 
       sizes,
     );
     ok(taker.messages.every((message, i) => Buffer.compare(message, messages[i] as Bytes) === 0));
+  });
+});
+
+test('each message begins a DATA frame, however it is sent and whenever the client reads', () => {
+  forSeeds(30, (random) => {
+    const { pipe, taker, answer } = setUp();
+    const output: Bytes[] = [];
+    const takeOutput = pipe.server.takeOutput.bind(pipe.server);
+    pipe.server.takeOutput = () => {
+      const chunks = takeOutput();
+      for (const chunk of chunks) output.push(chunk.slice());
+      return chunks;
+    };
+    const messages = Array.from({ length: 30 }, () => filled(random.below(random.pick([2, 50, 3000, 3000, 400_000]))));
+    for (const message of messages) {
+      if (random.oneIn(3)) {
+        const cut = random.below(message.length + 1);
+        answer.beginMessage(message.length);
+        answer.sendPart(message.subarray(0, cut));
+        answer.sendPart(message.subarray(cut));
+      } else answer.send(message, 0, message.length, random.oneIn(2));
+      if (random.oneIn(5)) pipe.step(random);
+    }
+    pipe.settle();
+    deepEqual(taker.messages, messages);
+    const frameEnds = new Set<number>();
+    let end = 0;
+    for (const { type, payload } of readFrames(concatBytes(output))) {
+      if (type === frameType.data) end += payload.length;
+      frameEnds.add(end);
+    }
+    end = 0;
+    for (const { length } of messages) {
+      end += 5 + length;
+      ok(frameEnds.has(end), `a frame continues after the message that ends at ${end}`);
+    }
   });
 });
 

@@ -473,6 +473,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.#countSent(call, length);
     const prefix = new Uint8Array(messagePrefixBytes);
     writePrefix(prefix, 0, length);
+    this.http2.sender.beginFrame(call);
     this.sendPart(call, prefix);
   }
 

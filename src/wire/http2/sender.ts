@@ -5,7 +5,7 @@
  *
  * Invariant: a stream with queued bytes or a pending end is in `#waiting`; `queuedBytes` is the sum over these streams.
  */
-import type { Bytes } from '../../base/bytes.js';
+import { type Bytes, noBytes } from '../../base/bytes.js';
 import { HpackEncoder, type RepeatedBlock } from './hpack-encoder.js';
 import { type ChunkPool, Output } from './output.js';
 import {
@@ -102,6 +102,11 @@ export class Sender<S extends Stream> {
     this.#waiting.add(stream);
   }
 
+  /** Keeps what is queued from now on out of the frames that carry what is queued already. */
+  beginFrame(stream: S): void {
+    if (stream.queuedBytes > 0) stream.queue.push(noBytes);
+  }
+
   /** Like `enqueue`, for a chunk from the pool. The chunk returns to the pool after it has been sent. */
   enqueueLent(stream: S, chunk: Bytes): void {
     this.#lent.add(chunk);
@@ -176,15 +181,13 @@ export class Sender<S extends Stream> {
 
   /** Sends one DATA frame of a waiting stream, and its end if nothing is left. Returns false if no data may be sent. */
   #frame(stream: S): boolean {
-    const length = Math.min(stream.queuedBytes, stream.sendWindow, this.window, frameBytesMax);
+    const length = nextFrameBytes(stream, Math.min(stream.queuedBytes, stream.sendWindow, this.window, frameBytesMax));
     if (length <= 0) return false;
     const last = length === stream.queuedBytes;
     const kind = (frameType.data << 8) | (last && stream.ending === 'data' ? flag.endStream : 0);
     const at = this.output.reserve(frameHeaderBytes + length);
     const payload = writeFrameHeader(this.output.bytes, at, length, kind, stream.id);
-    const used = takeQueued(stream, this.output.bytes, payload, length);
-    for (let i = 0; i < used; i++) this.#giveBack(stream.queue[i] as Bytes);
-    if (used > 0) stream.queue.splice(0, used);
+    this.#takeQueued(stream, payload, length);
     this.output.length = payload + length;
     this.queuedBytes -= length;
     this.sent(stream, length);
@@ -195,6 +198,27 @@ export class Sender<S extends Stream> {
       this.events.drained(stream);
     }
     return true;
+  }
+
+  /** Moves the next `length` queued bytes to offset `at` of the output. */
+  #takeQueued(stream: S, at: number, length: number): void {
+    const { queue } = stream;
+    for (let put = at; put < at + length; ) {
+      const chunk = queue[stream.queueHead] as Bytes;
+      const take = Math.min(chunk.length - stream.queueOffset, at + length - put);
+      copyBytes(this.output.bytes, put, chunk, stream.queueOffset, stream.queueOffset + take);
+      put += take;
+      stream.queueOffset += take;
+      if (stream.queueOffset < chunk.length) break;
+      this.#giveBack(chunk);
+      queue[stream.queueHead++] = noBytes;
+      stream.queueOffset = 0;
+    }
+    stream.queuedBytes -= length;
+    // Shortening the queue after every frame would take quadratic time for many small messages.
+    if (stream.queueHead * 2 < queue.length) return;
+    queue.splice(0, stream.queueHead);
+    stream.queueHead = 0;
   }
 
   #emptied(stream: S) {
@@ -297,22 +321,13 @@ export function copyBytes(to: Bytes, at: number, from: Bytes, start: number, end
   for (let i = start, o = at; i < end; i++, o++) to[o] = from[i] as number;
 }
 
-/** Copies the next `length` queued bytes, and returns how many chunks of the queue are used up. */
-function takeQueued(stream: Stream, to: Bytes, at: number, length: number): number {
-  let left = length;
-  let used = 0;
-  let put = at;
-  while (left > 0) {
-    const chunk = stream.queue[used] as Bytes;
-    const take = Math.min(chunk.length - stream.queueOffset, left);
-    copyBytes(to, put, chunk, stream.queueOffset, stream.queueOffset + take);
-    put += take;
-    left -= take;
-    stream.queueOffset += take;
-    if (stream.queueOffset < chunk.length) break;
-    stream.queueOffset = 0;
-    used++;
+/** The number of queued bytes before the next start of a frame, up to `bytesMax`, which must not exceed the queue. */
+function nextFrameBytes({ queue, queueHead, queueOffset }: Stream, bytesMax: number): number {
+  let bytes = -queueOffset;
+  for (let at = queueHead; bytes < bytesMax && at < queue.length; at++) {
+    const { length } = queue[at] as Bytes;
+    if (length === 0 && bytes > 0) return bytes;
+    bytes += length;
   }
-  stream.queuedBytes -= length;
-  return used;
+  return bytesMax;
 }

@@ -16,8 +16,12 @@ export class Stream {
   /** Both sides have ended the stream, and the connection has forgotten it. */
   gone = false;
 
-  /** Chunks that wait to be sent. The first `queueOffset` bytes of the first chunk have already been sent. */
+  /**
+   * The chunks from `queueHead` on wait to be sent, except for the first `queueOffset` bytes of the first one. An empty
+   * chunk marks the start of a frame.
+   */
   queue: Bytes[] = noChunks;
+  queueHead = 0;
   queueOffset = 0;
   queuedBytes = 0;
   /** What ends the stream once the queue is empty: trailers, or END_STREAM on the last DATA frame. */
@@ -47,6 +51,7 @@ const noChunks: Bytes[] = [];
 /** Discards everything queued in the stream. */
 export function dropQueue(stream: Stream): void {
   stream.queue = noChunks;
+  stream.queueHead = 0;
   stream.queueOffset = 0;
   stream.queuedBytes = 0;
   stream.ending = undefined;

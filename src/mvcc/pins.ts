@@ -96,7 +96,15 @@ export class Pins {
       if (retained.readers.delete(reader) && retained.readers.size === 0) this.#close(retained);
   }
 
-  /** The values for a detached reader of a compacted revision, if they are still there. */
+  /**
+   * The values as they were when `reader` was detached. They cover every revision that it reads, even those that only a
+   * later compaction drops.
+   */
+  viewOf(reader: Pinned): ValuesView | undefined {
+    return this.#retained.find(({ readers }) => readers.has(reader))?.view;
+  }
+
+  /** The values for a watcher that has yet to be sent a compacted revision, if they are still there. */
   viewAt(revision: number): RetainedValues | undefined {
     return this.#retained.find(({ from, until }) => from <= revision && revision < until);
   }

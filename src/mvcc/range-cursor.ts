@@ -59,8 +59,8 @@ export class RangeCursor implements Pinned {
   /** For the previous values in the response to a write: the tag of each stored key-value. */
   kvTag: number | undefined;
 
-  /** False if the owner pins the revision, and calls `detach`. */
-  pinsItself = true;
+  /** What pins the revision. If it is not the cursor itself, it calls `detach`. */
+  owner: Pinned = this;
   progress = 0;
 
   readonly #store: Store;
@@ -354,7 +354,7 @@ export class RangeCursor implements Pinned {
     let value = store.values.get(main, sub);
     if (value !== undefined) return value;
     this.#spent += sliceCost / 32;
-    store.pins.viewAt(this.revision)?.view.scan(main, sub, main + 1, (_main, _sub, _tombstone, found) => {
+    store.pins.viewOf(this.owner)?.scan(main, sub, main + 1, (_main, _sub, _tombstone, found) => {
       value = found;
       return false;
     });
@@ -461,7 +461,7 @@ export class RangeCursor implements Pinned {
     if (this.#held || this.done || this.lost) return;
     this.#held = true;
     this.#end = this.#end?.slice();
-    if (this.pinsItself) this.#store.pins.add(this);
+    if (this.owner === this) this.#store.pins.add(this);
   }
 
   /** Releases the revision. Callers need this only when they abandon a range before it is done. */

@@ -1,6 +1,6 @@
 /**
  * Reads the ranges of a transaction while its response is sent, so that only one part is in memory. The
- * transaction has measured them before, at the same revision. That revision is protected from compaction until `close`.
+ * transaction has measured them before, at the same revisions. These are protected from compaction until `close`.
  */
 
 import type { DeferredRange, Piece } from '../apply/answer-body.js';
@@ -61,7 +61,7 @@ export class DeferredRanges implements Pinned {
     const opened = this.#left.get(range);
     if (opened !== undefined) return opened;
     const cursor = new RangeCursor(this.#store);
-    cursor.pinsItself = false;
+    cursor.owner = this;
     cursor.kvTag = range.prevKvTag;
     cursor.kvsOnly = range.prevKvTag !== undefined;
     cursor.openAt(range.request, range.revision);

@@ -5,9 +5,10 @@ import { test } from 'node:test';
 import { detectsMistake, runScenario } from '../runs/scenario.js';
 import { hashes } from './hashes.js';
 import { leases } from './leases.js';
+import { slowReaders } from './slow-readers.js';
 import { snapshots } from './snapshots.js';
 
-for (const scenario of [...leases, ...snapshots, ...hashes]) {
+for (const scenario of [...leases, ...snapshots, ...hashes, ...slowReaders]) {
   test(scenario.holds, () => runScenario(scenario));
   test(`fails with the mistake planted: ${scenario.holds}`, async () => ok(await detectsMistake(scenario)));
 }

@@ -1,0 +1,64 @@
+/** A bug that Quorate once had when a response was still being read after several compactions. */
+import { utf8 } from '../../base/bytes.js';
+import { op } from '../clients/random-client.js';
+import { readShapes, SlowReader } from '../clients/slow-reader.js';
+import type { Scenario } from '../runs/scenario.js';
+import type { ScriptedCluster } from '../runs/scripted-cluster.js';
+
+/** More keys than a range remembers at a time. They are long, so that even a response without values is large. */
+const keys = Array.from({ length: 1200 }, (_, at) => `${String(at).padStart(4, '0')}/${'k'.repeat(110)}`);
+const putsPerTxn = 120;
+const lease = 7n;
+
+export const slowReaders: readonly Scenario[] = [
+  {
+    holds: 'a slow reader of any request gets its whole response across several compactions',
+    cluster: { size: 1, snapshotCount: 100 },
+    /** A reader is given the view of the newest compaction, which lacks what earlier ones have dropped. */
+    fault({ assembled: { store } }) {
+      store.pins.viewOf = () => store.pins.viewAt(store.keptRevision - 1)?.view;
+    },
+    seen: /a view has every value of a detached reader|a slow \w+, line/,
+    async play(cluster) {
+      const { leader, random, checker } = cluster;
+      const [host, client] = [cluster.hostOf(leader), cluster.clientOf(leader)];
+      // A write's response is read late only if it is large for the member's memory.
+      Object.assign(host.assembled.kv.limits, { heldResponseBytes: 50_000 });
+      const parts = { random, host, keys, store: checker.model.store, reach: cluster.reach.bind(cluster) };
+      const readers: SlowReader[] = [];
+      client.leases.grant(lease, 3600);
+      await writeAll(cluster);
+      for (let round = 0; round < 3; round++) {
+        await writeAll(cluster);
+        for (const shape of round < 2 ? readShapes : []) {
+          const reader = new SlowReader(parts, shape);
+          await cluster.run(300);
+          reader.expect();
+          readers.push(reader);
+        }
+        const oldest = Math.max(1, parts.store.compacted) + 1;
+        client.kv.compact(round === 0 ? oldest + random.below(checker.revision - oldest) : checker.revision, true);
+        for (const reader of readers) if (random.oneIn(2)) reader.takePart();
+        await cluster.answered();
+      }
+      while (readers.some(({ ended }) => !ended)) {
+        for (const reader of readers) reader.takePart();
+        await cluster.run(5);
+      }
+      for (const reader of readers) reader.check();
+    },
+  },
+];
+
+async function writeAll(cluster: ScriptedCluster): Promise<void> {
+  const { random, leader } = cluster;
+  const put = (key: string) =>
+    op('requestPut', {
+      key: utf8(key),
+      value: utf8(`${random.below(1000)}`.padEnd(120, '.')),
+      lease: random.oneIn(3) ? lease : 0n,
+    });
+  for (let from = 0; from < keys.length; from += putsPerTxn)
+    cluster.clientOf(leader).kv.txn({ success: keys.slice(from, from + putsPerTxn).map(put) });
+  await cluster.answered();
+}

@@ -1,15 +1,23 @@
 // Proves: transactions and ranges return the same bytes, or the same refusals, as etcd's own apply code (tests/differential/txn).
-import { equal } from 'node:assert/strict';
+import { deepEqual, equal } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { concatBytes, plainBytes } from '../base/bytes.js';
+import { fromBinary, toBinary } from '@bufbuild/protobuf';
+import { type Bytes, concatBytes, plainBytes } from '../base/bytes.js';
 import { finish } from '../base/work.js';
+import {
+  RangeRequestSchema,
+  RangeResponseSchema,
+  TxnRequestSchema,
+  TxnResponseSchema,
+} from '../gen/etcdserverpb/rpc_pb.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import { Store } from '../mvcc/store.js';
+import { dropLeasesOfRange, dropLeasesOfTxn } from '../server/fixtures/keys-only.js';
 import { errors } from '../wire/errors.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';
@@ -72,7 +80,21 @@ function answer(store: Store, kv: KvApplier, step: Step): string {
     writeHeader(out, store.revision);
     cursor.write(out);
   }
-  return Buffer.from(out.copy()).toString('base64');
+  return Buffer.from(withoutLeases(step, bytes, out.copy())).toString('base64');
+}
+
+/** Checks first that decoding and encoding the response loses nothing, so that the comparison still covers its bytes. */
+function withoutLeases(step: Step, request: Bytes, response: Bytes): Bytes {
+  if (step.txn === undefined) {
+    const range = fromBinary(RangeResponseSchema, response);
+    deepEqual(toBinary(RangeResponseSchema, range), response);
+    dropLeasesOfRange(fromBinary(RangeRequestSchema, request), range);
+    return toBinary(RangeResponseSchema, range);
+  }
+  const txn = fromBinary(TxnResponseSchema, response);
+  deepEqual(toBinary(TxnResponseSchema, txn), response);
+  dropLeasesOfTxn(fromBinary(TxnRequestSchema, request), txn);
+  return toBinary(TxnResponseSchema, txn);
 }
 
 test('responses equal those of etcd', () => {

@@ -19,6 +19,7 @@ import type { ErrorName } from '../wire/errors.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import type { RangeRequest } from '../wire/messages/kv-requests.js';
 import { rangeKvSize, writeRangeEnd, writeRangeKvPrefix } from '../wire/messages/kv-responses.js';
+import { highOf, lowOf } from '../wire/proto/int64.js';
 import { varintSize, Writer } from '../wire/proto/writer.js';
 import { KeyState, type KeyVisitor } from './key-index.js';
 import type { Detachment, Pinned } from './pins.js';
@@ -309,7 +310,8 @@ export class RangeCursor implements Pinned {
     kv.createRevision = state.create;
     kv.modRevision = state.main;
     kv.version = state.version;
-    kv.leaseLo = kv.leaseHi = 0;
+    kv.leaseLo = lowOf(state.lease);
+    kv.leaseHi = highOf(state.lease);
     return kv.sizeBytes();
   }
 
@@ -343,7 +345,6 @@ export class RangeCursor implements Pinned {
     const kv = this.#kv;
     kv.decode(stored, 0, stored.length);
     kv.setValue(stored, 0, 0);
-    if (!this.#query.keepsLease) kv.leaseLo = kv.leaseHi = 0;
     return kv.encode();
   }
 

@@ -3,8 +3,8 @@
  *
  * - A sort target without an order sorts ascending. The walk still ends at the limit, so only the keys up to there are
  *   sorted.
- * - With keys only, key-values are made from the index, without the lease. If they are sorted by value, they are made
- *   from the stored bytes, with the lease.
+ * - With keys only, key-values keep their lease, as before etcd 3.7, because Vitess recognizes locks by it. They are
+ *   made from the index, or from the stored bytes if they are sorted or filtered.
  * - Filters apply after counting: `count` covers the whole range.
  */
 import { type RangeRequest, sortOrder, sortTarget } from '../wire/messages/kv-requests.js';
@@ -28,7 +28,6 @@ export class RangeQuery {
   /** Number of matching keys after which the walk may end. 0 when it has to see all keys. */
   walkLimit = 0;
   valueSource: ValueSource = valueSource.stored;
-  keepsLease = false;
   /** True when all matching keys have to be collected before the first one is written. */
   collected = false;
   sorted = false;
@@ -57,7 +56,6 @@ export class RangeQuery {
     this.limit = Math.max(request.limit, 0);
     const endsAtLimit = !this.#filtered && (request.sortOrder === sortOrder.none || !this.sorted);
     this.walkLimit = endsAtLimit ? this.limit : 0;
-    this.keepsLease = this.byValue;
     if (!request.keysOnly) this.valueSource = valueSource.stored;
     else this.valueSource = this.collected ? valueSource.trimmed : valueSource.fromIndex;
   }

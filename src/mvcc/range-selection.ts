@@ -15,7 +15,7 @@ import { KeyValue } from '../wire/messages/key-value.js';
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import type { KeyState } from './key-index.js';
 import { RangeEntries } from './range-entries.js';
-import { type RangeQuery, valueSource } from './range-query.js';
+import type { RangeQuery } from './range-query.js';
 import type { Store } from './store.js';
 import { headBytesMax, ValueHeads } from './value-heads.js';
 
@@ -146,11 +146,6 @@ export class RangeSelection {
     entries.move(from, to);
     entries.ranks[to] = rank;
     heads.add(value);
-    // Only the stored bytes show how much the lease adds to a key-value without its value.
-    if (this.#query.valueSource === valueSource.trimmed) {
-      kv.setValue(stored, 0, 0);
-      entries.lengths[to] = kv.sizeBytes();
-    }
     return stored;
   }
 

@@ -63,6 +63,7 @@ func (s *sequence) unary(method string, request, response proto.Message, mask fu
 			return answer{status: describe(err)}
 		}
 		s.pair.mask(out)
+		dropKeysOnlyLeases(request, out)
 		if mask != nil {
 			mask(out)
 		}
@@ -96,6 +97,7 @@ func (s *sequence) serverStream(method string, request, response proto.Message) 
 				return got
 			}
 			s.pair.mask(out)
+			dropKeysOnlyLeases(request, out)
 			got.messages = append(got.messages, out)
 		}
 	})

@@ -7,7 +7,7 @@
  * history is linearizable if, in addition, no call is placed before a revision that was known when it began.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { isInRange, sameEvent, sameKeyValue, show, valuesOf } from './messages.js';
+import { isInRange, sameEvent, sameKeyValue, show, valuesOf, withoutKeysOnlyLeases } from './messages.js';
 import { Model } from './model.js';
 
 /** @import { Call, History } from './history.js' */
@@ -137,7 +137,7 @@ export class Checker {
     const { response, events } = this.#model.predict(call.request);
     // The header of a read of the past has the current revision.
     const expected = call.request.requestRange ? { ...response, header: call.response?.header } : response;
-    if (!isDeepStrictEqual(call.response, expected))
+    if (!isDeepStrictEqual(withoutKeysOnlyLeases(call.request, call.response), expected))
       this.#report(call, `got ${show(call.response)} at revision ${revision}, not ${show(expected)}`);
     if (!isChange(call) || sameEvents(events, next)) return;
     this.#report(call, `was acknowledged at ${revision + 1}, but is lost: watchers saw ${show(next)}`);

@@ -81,3 +81,24 @@ export const sameEvent = (a, b) => a?.type === b?.type && sameKeyValue(a?.kv, b?
 
 /** @param {unknown} message */
 export const show = (message) => JSON.stringify(message)?.slice(0, 1200) ?? 'nothing';
+
+/**
+ * Removes the leases from the responses to keys-only ranges, because Quorate returns them and etcd 3.7.5 does not.
+ *
+ * @param {Request | undefined} request
+ * @param {Partial<Response> | undefined} response
+ * @returns {Partial<Response> | undefined}
+ */
+export function withoutKeysOnlyLeases({ requestRange, requestTxn } = {}, response = undefined) {
+  /** @type {{ kvs?: KeyValue[], responses?: Record<string, Response>[], [field: string]: unknown }} */
+  const { kvs, responses, succeeded } = response ?? {};
+  if (requestRange?.keysOnly && kvs) return { ...response, kvs: kvs.map(({ lease, ...kv }) => kv) };
+  if (!requestTxn || !responses) return response;
+  const requests = succeeded ? requestTxn.success : requestTxn.failure;
+  const stripped = responses.map((each, at) =>
+    Object.fromEntries(
+      Object.entries(each).map(([name, inner]) => [name, withoutKeysOnlyLeases(requests?.[at], inner)]),
+    ),
+  );
+  return { ...response, responses: stripped };
+}

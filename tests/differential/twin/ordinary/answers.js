@@ -1,13 +1,14 @@
 /**
  * Compares two responses to the same request.
  *
- * Only three things may differ: the raft term, which is higher on a member that was started more often; the remaining
- * time of a lease; and the order of items where etcd does not guarantee one.
+ * Only four things may differ: the raft term, which is higher on a member that was started more often; the remaining
+ * time of a lease; the leases in a keys-only range; and the order of items where etcd does not guarantee one.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { compareBytes } from '../../../../dist/base/bytes.js';
 import { KV, Lease } from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { KeyValueSchema } from '../../../../dist/gen/mvccpb/kv_pb.js';
+import { dropLeasesOfRange, dropLeasesOfTxn } from '../../../../dist/server/fixtures/keys-only.js';
 
 const equalBytes = (a, b) => Buffer.compare(a, b) === 0;
 
@@ -31,6 +32,8 @@ function settled(method, request, bytes) {
     if (message.TTL > 0n) message.TTL = 1n;
     message.keys.sort(compareBytes);
   }
+  if (method === KV.method.range) dropLeasesOfRange(request, message);
+  if (method === KV.method.txn) dropLeasesOfTxn(request, message);
   if (method === KV.method.range && request.sortTarget > 0) settleTies(message, ranks[request.sortTarget]);
   return message;
 }

@@ -11,6 +11,10 @@ import { allKeys, type KeyRange } from './key-range.js';
 
 export type Refusal = ErrorName | undefined;
 
+/** Whether a new login may remove this refusal, as after `auth enable` or a change of the user's password. */
+export const needsLogin = (refusal: Refusal): boolean =>
+  refusal === 'invalidAuthToken' || refusal === 'authOldRevision' || refusal === 'userEmpty';
+
 export interface Guard {
   /** True if every caller may do everything. Then the other checks, and the preparation for them, can be skipped. */
   readonly isOpen: boolean;

@@ -17,13 +17,16 @@ import {
 } from '../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema, LockResponseSchema, UnlockRequestSchema } from '../gen/v3lockpb/v3lock_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
+import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
 import { testAdmission } from '../server/fixtures/test-admission.js';
+import { grpcCode } from '../wire/grpc/service.js';
 import { electionMethods } from './election.js';
 import { lockMethods } from './lock.js';
 
 class Server {
-  readonly member = new SoloMember();
+  readonly guard = Object.assign(new RecordingGuard(), { isOpen: true });
+  readonly member = new SoloMember(undefined, this.guard);
   readonly taskQueue = new TaskQueue();
   readonly #methods = new Map([...lockMethods(this.#parts()), ...electionMethods(this.#parts())]);
 
@@ -230,6 +233,34 @@ test('observe sends the current leader, each new value and each new leader', () 
   equal(call.ended, false);
   call.cancel();
   equal(server.member.hub.streams, 0);
+});
+
+test('observe tells a client to resume after a lost login or leader, and sends nothing to one without access', () => {
+  const ends = (harm: (server: Server) => void) => {
+    const server = new Server();
+    server.member.put(utf8('e/1'), utf8('a'));
+    const call = server.call('/v3electionpb.Election/Observe', LeaderRequestSchema, { name: utf8('e') });
+    server.member.put(utf8('e/2'), utf8('secret'));
+    server.begin(
+      '/v3lockpb.Lock/Unlock',
+      toBinary(UnlockRequestSchema, create(UnlockRequestSchema, { key: utf8('e/1') })),
+    );
+    harm(server);
+    server.member.settle();
+    deepEqual(call.sent.map(led), ['e/1=a@2']);
+    equal(server.member.hub.streams, 0);
+    return call.status?.code;
+  };
+  const refusing = (error: 'invalidAuthToken' | 'permissionDenied') => (server: Server) => {
+    server.guard.isOpen = false;
+    server.guard.refusals.set('read', error);
+  };
+  equal(ends(refusing('invalidAuthToken')), grpcCode.unavailable);
+  equal(ends(refusing('permissionDenied')), grpcCode.ok);
+  const losingLeader = ({ member }: Server) => {
+    member.readIndex = (waiter) => waiter.failed('noLeader');
+  };
+  equal(ends(losingLeader), grpcCode.unavailable);
 });
 
 test('a leader is found among very many keys in slices, and followed from then on', () => {

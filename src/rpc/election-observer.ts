@@ -6,12 +6,14 @@
  */
 
 import type { CallPermission } from '../auth/call-permission.js';
+import { needsLogin } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { endOfKey, rangeEndOfPrefix } from '../base/range-ends.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import { variantBit, type Watcher, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
-import type { Call } from '../wire/grpc/service.js';
+import { type ErrorName, errors } from '../wire/errors.js';
+import { type Call, grpcCode } from '../wire/grpc/service.js';
 import { keyOfKeyValue } from '../wire/messages/key-value.js';
 import type { Acquisition } from './acquisition.js';
 import type { Answers } from './answers.js';
@@ -33,7 +35,8 @@ export class Observer extends BlockingCall implements WatchSink {
   readonly #prefix: Bytes;
   readonly #permission: CallPermission;
   readonly #stream: WatchStream;
-  #watching: 'anyPut' | 'leader' | 'nothing' = 'nothing';
+  /** Undefined until the first search for the leader has ended. */
+  #watching: 'anyPut' | 'leader' | 'nothing' | undefined;
 
   constructor(acquisition: Acquisition, call: Call, prefix: Bytes) {
     super();
@@ -64,13 +67,14 @@ export class Observer extends BlockingCall implements WatchSink {
         this.#acquisition.firstCreated(this.#prefix, (leader) => {
           if (this.#call.ended) return;
           // The search may have taken several turns.
-          if (this.#permission.refusal !== undefined) return this.#end();
+          const { refusal } = this.#permission;
+          if (refusal !== undefined) return this.#end(refusal);
           if (leader === undefined) this.#watch('anyPut', this.#prefix, revision);
           // The leader's value may have been written during the search, after `revision`.
           else this.#sendLeader(leader.kv, Math.max(revision, leader.main));
         });
       },
-      failed: () => this.#end(),
+      failed: (error) => this.#end(error),
     });
   }
 
@@ -99,7 +103,8 @@ export class Observer extends BlockingCall implements WatchSink {
 
   events(watcher: Watcher, batch: EventBatch): void {
     const { hub } = this.#acquisition.parts;
-    if (this.#permission.refusal !== undefined) return this.#end();
+    const { refusal } = this.#permission;
+    if (refusal !== undefined) return this.#end(refusal);
     if (this.#watching === 'anyPut') {
       const first = batch.sentAt(0);
       hub.cancel(this.#stream, watcher.id);
@@ -118,14 +123,18 @@ export class Observer extends BlockingCall implements WatchSink {
     }
   }
 
-  /** As in etcd, the stream ends without an error when its watch is canceled. */
   compacted(): void {
-    this.#end();
+    this.#end('compacted');
   }
 
-  #end(): void {
+  /** A client that can resume gets Unavailable. For one without access, the stream ends without an error, as in etcd. */
+  #end(error: ErrorName): void {
     if (this.#call.ended) return;
     this.cancel();
-    this.#call.end();
+    const { code, text } = errors[error];
+    const hasLostLogin = needsLogin(error) && this.#watching !== undefined;
+    if (hasLostLogin || error === 'compacted' || code === grpcCode.unavailable)
+      this.#call.fail(grpcCode.unavailable, `${text}; observe the election again`);
+    else this.#call.end();
   }
 }

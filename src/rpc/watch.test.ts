@@ -16,6 +16,7 @@ import { WatchHub } from '../mvcc/watch/hub.js';
 import { PlainHistory } from '../server/fixtures/plain-history.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
+import { grpcCode } from '../wire/grpc/service.js';
 import { Answers } from './answers.js';
 import { WatchMethod } from './watch.js';
 
@@ -47,8 +48,8 @@ class Server {
     this.history.write([[utf8(key), utf8(value)]]);
   }
 
-  open(): Client {
-    return new Client(new RecordingCall(this.method));
+  open(headers: Record<string, string> = {}): Client {
+    return new Client(new RecordingCall(this.method, '/test', headers));
   }
 }
 
@@ -155,6 +156,21 @@ test('a refused creation has a reason, and the stream stays open', () => {
   deepEqual(client.request({}), []);
   equal(client.call.ended, false);
   equal(client.create({}).length, 1);
+});
+
+test('a stream whose login has ended is told to resume, and a watcher that lost its permission is canceled', () => {
+  for (const headers of [{}, { token: 'ada' }]) {
+    for (const refusal of ['invalidAuthToken', 'authOldRevision', 'userEmpty', 'permissionDenied'] as const) {
+      const server = new Server();
+      const client = server.open(headers);
+      client.create({ key: utf8('a') });
+      server.guard.refusals.set('read', refusal);
+      server.guard.revision++;
+      server.put('a', 'secret');
+      const seen = [client.call.status?.code, client.take().map(({ canceled, events }) => [canceled, events.length])];
+      deepEqual(seen, refusal === 'permissionDenied' ? [undefined, [[true, 0]]] : [grpcCode.unavailable, []], refusal);
+    }
+  }
 });
 
 test('history follows the created response, which has the current revision; a compacted revision cancels', () => {

@@ -6,8 +6,8 @@
  * the hub holds its events back and catches up later.
  */
 
-import { type Caller, callerOf, tokenOf } from '../auth/caller.js';
-import type { Guard, Refusal } from '../auth/guard.js';
+import { type Caller, callerOf } from '../auth/caller.js';
+import { type Guard, needsLogin, type Refusal } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import { compareBytes, text } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
@@ -88,10 +88,8 @@ class ClientWatch implements WatchSink {
     if (refusal === undefined) return this.answers.events(this.call, watcher, batch);
     this.#forbidden.delete(watcher);
     this.hub.cancel(this.stream, watcher.id);
-    // The stream is older than its user's login, as after `auth enable`. Clients that lose a stream open a new one with
-    // their credentials and resume, whereas a canceled watcher is final.
-    if ((refusal === 'userEmpty' || refusal === 'invalidAuthToken') && tokenOf(this.call) === undefined)
-      this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
+    // Clients that lose a stream log in again and resume, whereas a canceled watcher is final.
+    if (needsLogin(refusal)) this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
     else this.answers.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(refusal) });
   }
 
@@ -313,8 +311,7 @@ function rangeEndOf({ group }: Watcher): Bytes {
 
 /** etcd reports every other error as a lack of permission. */
 function reasonOf(error: ErrorName): string {
-  const isNamed = error === 'invalidAuthToken' || error === 'authOldRevision' || error === 'userEmpty';
-  return statusText(errors[isNamed ? error : 'permissionDenied']);
+  return statusText(errors[needsLogin(error) ? error : 'permissionDenied']);
 }
 
 export function watchMethods(watch: WatchMethod): [string, Method][] {

@@ -245,6 +245,45 @@ beside('authentication is enabled under a running watch', { quorate: 'secret', e
   return firstOf({ secret: () => watch.stdout.includes('secret'), ends: () => !watch.isRunning });
 });
 
+/** Sets the password of a user who watches with Go's client and with ours, and tells what the two then see. */
+async function watchAcrossPassword(t, program, password) {
+  const member = await startMember(t, { program, flags: ['--bcrypt-cost=4'] });
+  const { auth } = member.connect();
+  for (const name of ['root', 'ada']) {
+    await auth.addUser(name, 'pw');
+    await auth.grantRole(name, 'root');
+  }
+  await auth.enable();
+  const [root, ada] = ['root', 'ada'].map((user) => connect(member.endpoint, { auth: { user, password: 'pw' } }));
+  defer(t, () => Promise.all([root.close(), ada.close()]));
+  const go = startProcess(t, commandOf('etcdctl', `--endpoints=${member.endpoint}`, '--user=ada:pw', 'watch', 'key'));
+  const ours = ada.watch('key');
+  await waitFor('the watchers', async () => (await member.metric('etcd_debugging_mvcc_watcher_total')) > 1);
+  await root.auth.changePassword('ada', password);
+  await root.put('key', 'secret');
+  const seenByOurs = await ours.next().then(
+    ({ value }) => value.pair.text(),
+    (error) => (error.is('authFailed') ? 'refused' : error.message),
+  );
+  const seenByGo = await firstOf({
+    secret: () => go.stdout.includes('secret'),
+    refused: () => go.stderr.includes('authentication failed'),
+  });
+  return `${seenByGo}, ${seenByOurs}`;
+}
+
+beside(
+  'a watching user is given the same password',
+  { quorate: 'secret, secret', etcd: 'secret, secret' },
+  (t, program) => watchAcrossPassword(t, program, 'pw'),
+);
+
+beside(
+  'a watching user is given another password',
+  { quorate: 'refused, refused', etcd: 'secret, secret' },
+  (t, program) => watchAcrossPassword(t, program, 'new'),
+);
+
 beside('each member behind a gRPC proxy hangs in turn', { quorate: 'events', etcd: 'silence' }, async (t, program) => {
   const cluster = await startThree(t, program);
   const address = `127.0.0.1:${await freePort()}`;

@@ -5,6 +5,7 @@
  *     all respond                   -> the lowest major.minor among them, but never lower than before
  *     an older version is decided   -> it stays until an operator finalizes the move, so that members can go back
  *     a downgrade is enabled        -> its target, exactly one minor version lower
+ *     a downgrade is canceled       -> the version before the downgrade
  */
 import { apiVersion, joinedVersionMin, minClusterVersion } from '../base/version.js';
 import type { Downgrade } from './store.js';
@@ -82,6 +83,24 @@ function goDown(current: Version, lowest: Version, targetText: string): Decision
     return { kind: 'impossible', from: 'cluster-version', version: versionText(current) };
   if (is(downgradeTarget(lowest))) return { kind: 'set', version: targetText };
   return { kind: 'impossible', from: 'minimal-server-version', version: versionText(lowest) };
+}
+
+/** Whether a downgrade to `target` can ever begin: a server that responded is at most one minor version above it. */
+export function canGoDown(servers: Known['servers'], target: Version): boolean {
+  const lowest = lowestOf(servers.filter((server) => server !== undefined));
+  return lowest !== undefined && compareVersions(downgradeTarget(lowest), target) <= 0;
+}
+
+/**
+ * Undoes a canceled downgrade to `targetText`. The version returns to what it was, which is one minor version higher,
+ * and no further, because only an operator finalizes a move. It stays if a server is silent or already older.
+ */
+export function afterCanceledDowngrade({ cluster, servers, downgrade }: Known, targetText: string): Decision {
+  const [lowest, target] = [lowestOf(servers), parseVersion(targetText)];
+  if (downgrade.enabled || cluster !== targetText || lowest === undefined || target === undefined)
+    return { kind: 'keep' };
+  const before = { ...target, minor: target.minor + 1 };
+  return compareVersions(before, lowest) <= 0 ? { kind: 'set', version: versionText(before) } : { kind: 'keep' };
 }
 
 /** The version of an older etcd that the cluster keeps until the move is finalized, such as `3.5`. */

@@ -1,9 +1,10 @@
 // Proves: answers that depend on the timing of compactions, on the order of equal keys, or on how a request is encoded are
-// those of Go etcd, and a removed member's alarms end in a mixed cluster too.
+// those of Go etcd, as are the effects of downgrade commands. A removed member's alarms end in a mixed cluster too.
 import { deepEqual, equal, notDeepEqual } from 'node:assert/strict';
 import { connect } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../dist/base/random.js';
 import { DeleteRangeResponse, RangeRequest, RangeResponse, RangeStreamResponse } from '../../dist/gen/api.js';
 import { decode, encode } from '../../dist/wire/proto/table-codec.js';
@@ -134,4 +135,53 @@ test('the alarms of a removed member end at a Go leader too', async (t) => {
   );
   equal(one.count, '2');
   deepEqual(other.kvs, one.kvs);
+});
+
+/** Takes the steps, and returns the outcome of each: its error, the cluster version and the target of the downgrade. */
+async function afterDowngradeSteps(member, steps) {
+  const outcomes = [];
+  for (const step of steps) {
+    const [action, version] = step.split(' ');
+    let error;
+    if (action === 'restart') await member.restart(version);
+    else {
+      const body = JSON.stringify({ action: action.toUpperCase(), version });
+      error = (await (await fetch(`${member.url}/v3/maintenance/downgrade`, { method: 'POST', body })).json()).message;
+    }
+    // A leader decides on the version every four seconds.
+    if (error === undefined && action !== 'validate') await sleep(5500);
+    const { etcdcluster } = await (await fetch(`${member.url}/version`)).json();
+    const { downgradeInfo } = await post(member, 'maintenance/status', {});
+    outcomes.push([step, error, etcdcluster, downgradeInfo?.targetVersion]);
+  }
+  return outcomes;
+}
+
+test('sequences of downgrade commands and restarts', async (t) => {
+  const sequences = [
+    ['cancel', 'enable 3.5', 'validate 3.6', 'enable 3.6', 'enable 3.6', 'enable 3.5', 'cancel', 'restart', 'cancel'],
+    ['enable 3.6', 'restart', 'validate 3.5', 'cancel', 'enable 3.6', 'restart SIGKILL', 'cancel'],
+  ];
+  const compare = async (steps) => {
+    const [go, ours] = await both(t, (member) => afterDowngradeSteps(member, steps));
+    deepEqual(ours, go);
+    deepEqual([...new Set(ours.map(([, , version]) => version))].sort(), ['3.6.0', '3.7.0']);
+  };
+  await Promise.all(sequences.map(compare));
+});
+
+test('after a move from etcd 3.6, no downgrade command ends the way back', async (t) => {
+  const steps = ['validate 3.5', 'enable 3.5', 'cancel', 'restart'];
+  const moved = async (program) => {
+    const member = await startMember(t, { program: 'etcd-3.6' });
+    await waitFor('a version', async () => (await (await fetch(`${member.url}/version`)).text()).includes('"3.6.0"'));
+    member.program = program;
+    await afterDowngradeSteps(member, ['restart']);
+    return afterDowngradeSteps(member, steps);
+  };
+  const [go, ours] = await Promise.all(['etcd', 'quorate'].map(moved));
+  deepEqual(
+    ours,
+    go.map(([step, error, , target]) => [step, error, '3.6.0', target]),
+  );
 });

@@ -6,6 +6,8 @@ import { utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import type { ErrorName } from '../../wire/errors.js';
+import type { Downgrades } from './downgrades.js';
+import type { Ended } from './own-requests.js';
 
 /** Sets the versions that the servers report, by member. An empty one means that the server does not answer. */
 function runs(few: MemoryCluster, versions: Record<number, string>): void {
@@ -84,6 +86,70 @@ test('a downgrade by one minor version, which is cancelled before the servers ar
   deepEqual(told.slice(-2), ['downgradeInProcess', undefined]);
   few.pass(5000);
   deepEqual(versionsOf(few), ['3.7.0', '3.7.0', '3.7.0']);
+});
+
+function request(few: MemoryCluster, send: (downgrades: Downgrades, ended: Ended) => void): ErrorName | undefined {
+  let told: ErrorName | undefined = 'timeout';
+  send(few.member(2).parts.downgrades, (error) => {
+    told = error;
+  });
+  few.pass(5000);
+  return told;
+}
+
+test('a cluster that keeps an older version refuses a downgrade that could never begin', () => {
+  for (const [kept, target] of [
+    ['3.5', '3.4'],
+    ['3.6', '3.5'],
+  ] as const) {
+    const few = led({ 3: `${kept}.9` });
+    runs(few, {});
+    equal(
+      request(few, (downgrades, ended) => downgrades.validate(target, ended)),
+      'downgradeTargetInvalid',
+    );
+    equal(
+      request(few, (downgrades, ended) => downgrades.enable(target, ended)),
+      'downgradeTargetInvalid',
+    );
+    equal(
+      request(few, (downgrades, ended) => downgrades.cancel(ended)),
+      'noDowngrade',
+    );
+    equal(versionsOf(few)[0], `${kept}.0`);
+  }
+});
+
+test('a canceled downgrade restores the version from before it, and no higher one', () => {
+  const afterCancel = (before: string, target: string, atCancel: string) => {
+    const few = led({ 3: before });
+    equal(
+      request(few, (downgrades, ended) => downgrades.enable(target, ended)),
+      undefined,
+    );
+    equal(versionsOf(few)[0], `${target}.0`);
+    runs(few, { 3: atCancel });
+    equal(
+      request(few, (downgrades, ended) => downgrades.cancel(ended)),
+      undefined,
+    );
+    return versionsOf(few)[0];
+  };
+  equal(afterCancel('3.6.9', '3.5', '3.7.1'), '3.6.0');
+  equal(afterCancel('3.6.9', '3.5', '3.6.9'), '3.6.0');
+  equal(afterCancel('3.7.1', '3.6', '3.6.9'), '3.6.0');
+  equal(afterCancel('3.7.1', '3.6', ''), '3.6.0');
+});
+
+test('canceling a downgrade that has not lowered the version changes nothing', () => {
+  const few = led({ 3: '3.5.16' });
+  runs(few, {});
+  for (const { parts } of few.members) parts.members.setDowngrade({ enabled: true, targetVersion: '3.4.0' });
+  equal(
+    request(few, (downgrades, ended) => downgrades.cancel(ended)),
+    undefined,
+  );
+  deepEqual(versionsOf(few), ['3.5.0', '3.5.0', '3.5.0']);
 });
 
 test('a member whose version is lower than the cluster version stops', () => {

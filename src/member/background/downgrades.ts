@@ -4,11 +4,16 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
+import { apiVersion } from '../../base/version.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import {
+  afterCanceledDowngrade,
+  canGoDown,
   compareVersions,
+  type Decision,
   decideClusterVersion,
   downgradeTarget,
+  type Known,
   minorOf,
   parseVersion,
   type Version,
@@ -50,21 +55,30 @@ export class Downgrades {
 
   cancel(ended: Ended): void {
     this.#confirmed(ended, () => {
-      if (!this.#members.downgrade.enabled) return ended('noDowngrade');
+      const { enabled, targetVersion } = this.#members.downgrade;
+      if (!enabled) return ended('noDowngrade');
       this.#set({ enabled: false }, (error) => {
         ended(error);
-        if (error === undefined) this.finalize(() => {});
+        if (error === undefined)
+          this.#setVersion(
+            (known) => afterCanceledDowngrade(known, targetVersion),
+            () => {},
+          );
       });
     });
   }
 
   /** Raises the cluster's version to that of its oldest server. It stays if a server is silent. */
   finalize(ended: Ended): void {
+    this.#setVersion((known) => decideClusterVersion({ ...known, isFinal: true }), ended);
+  }
+
+  #setVersion(decide: (known: Known) => Decision, ended: Ended): void {
     const members = this.#members;
     this.#confirmed(ended, () =>
       askVersions(this.#parts, (servers) => {
         const { version: cluster, downgrade } = members;
-        const decision = decideClusterVersion({ cluster, servers, downgrade, isFinal: true });
+        const decision = decide({ cluster, servers, downgrade });
         if (decision.kind !== 'set') return ended(undefined);
         const request = create(ClusterVersionSetRequestSchema, { ver: decision.version });
         proposeOwn(
@@ -82,7 +96,10 @@ export class Downgrades {
       const cluster = parseVersion(this.#members.version ?? '');
       if (cluster === undefined) return ended('clusterVersionMissing');
       if (compareVersions(downgradeTarget(cluster), target) !== 0) return ended('downgradeTargetInvalid');
-      ended(this.#members.downgrade.enabled ? 'downgradeInProcess' : undefined);
+      if (this.#members.downgrade.enabled) return ended('downgradeInProcess');
+      if (canGoDown([apiVersion], target)) return ended(undefined);
+      // The cluster keeps an older version. A downgrade that cannot begin would still stop that etcd from starting.
+      askVersions(this.#parts, (servers) => ended(canGoDown(servers, target) ? undefined : 'downgradeTargetInvalid'));
     });
   }
 

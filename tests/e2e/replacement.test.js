@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Certificates } from '../harness/certificates.js';
 import { startCluster } from '../harness/cluster.js';
-import { Member } from '../harness/member.js';
+import { freePort, Member } from '../harness/member.js';
 import { pageOf } from '../harness/page.js';
 import { outputOf } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
@@ -220,6 +220,20 @@ test('two lost members of three wait while the third is down, and are refused wh
   for (const member of lost) await checkRefused(member, /without m\d and m\d, whose data is lost/);
   const listed = await pageOf(kept.peerPort, '/members', 60_000);
   for (const id of Object.values(before)) ok(listed?.includes(`"id":${id},`));
+});
+
+test('beside a learner, a lost member removes nothing until there is room for another', async (t) => {
+  const { members, etcd } = await startWithData(t, { flags: replacing });
+  const lost = members[2];
+  const peerUrl = `http://127.0.0.1:${await freePort()}`;
+  const added = await waitFor('a learner', () => etcd.cluster.add([peerUrl], { isLearner: true }).catch(() => false));
+  const before = await idsOf(etcd);
+  await loseDisk(lost);
+  await untilSaid(lost.start(), `promote or remove member ${added.id.toString(16)}`);
+  deepEqual(await idsOf(etcd), before);
+  await etcd.cluster.remove(added.id);
+  const { '': _learner, ...voters } = before;
+  await checkReplaced(lost, lost.connect(), voters);
 });
 
 test('two lost members of five replace themselves at once', async (t) => {

@@ -20,6 +20,7 @@ const clusterId = 9n as ClusterId;
 /** Keeps the members. `after` runs when a call has had its effect, and before it is answered. */
 class Cluster implements AdminClient {
   members = [own, memberOf('b', 2), memberOf('c', 3)];
+  learnersMax = 1;
   states: Record<string, PeerState> = {};
   after: () => Promise<void> = async () => {};
   #lastId = 10n;
@@ -54,7 +55,13 @@ class Cluster implements AdminClient {
     });
     const current = () => ({ id: clusterId, members: this.members });
     const stateOf = async ({ name }: Member) => this.states[name] ?? 'silent';
-    const entered = await replacement.join({ own: as, cluster: current(), loggedId, learnersMax: 1, stateOf });
+    const entered = await replacement.join({
+      own: as,
+      cluster: current(),
+      loggedId,
+      learnersMax: this.learnersMax,
+      stateOf,
+    });
     await replacement.promote(entered.own.id, current, new AbortController().signal);
     return entered.own.id;
   }
@@ -108,12 +115,13 @@ test('a member that returns at another URL is found by its name', async () => {
   checkReplaced(cluster, await cluster.run({ ...own, id: 8n as MemberId, peerUrls: ['http://new:2380'] }));
 });
 
-test('no learner is added while another one has the only place', async () => {
+test('nothing is removed or added while another learner has the only place', async () => {
   const cluster = new Cluster();
   const other = await cluster.addLearner(['http://d:2380']);
   let calls = 0;
   cluster.after = async () => {
     ok(cluster.members.filter(({ isLearner }) => isLearner).length <= 1);
+    if (calls < 10) ok(cluster.members.includes(own), 'the old member is still there');
     if (++calls === 10) cluster.members = cluster.members.filter(({ id }) => id !== other);
   };
   checkReplaced(cluster, await cluster.run());
@@ -125,6 +133,8 @@ test('refusals change nothing', async () => {
   const running = { kind: 'running', cluster: { id: clusterId, members: [own] }, isCurrent: false } as const;
   const cases: readonly (readonly [Partial<Cluster>, Member, RegExp])[] = [
     [{ states: { a: running } }, own, /is still running/],
+    [{ learnersMax: 0 }, own, /--max-learners is 0/],
+    [{}, { ...own, peerUrls: [...own.peerUrls, 'http://c:2380'] }, /member 3 .* has one of this member's peer URLs/],
     [{}, { ...own, name: 'z' }, /has this member's peer URL, but is not named z/],
     [
       { after: failing('permissionDenied') },

@@ -4,7 +4,7 @@
  *     remove the old member  ->  add a learner  ->  (the member starts and catches up)  ->  promote it
  *
  * The next step follows from the cluster's current list of members, and nothing else is stored. So any step can safely
- * be interrupted by a crash or a lost response.
+ * be interrupted by a crash or a lost response. The old member is removed only if the list has room for the learner.
  *
  * Invariant: no step reduces fault tolerance further than the lost disk already has. The old member could not vote any
  * more, a learner does not count for the quorum, and the new member gets its vote only when it runs.
@@ -16,7 +16,7 @@ import { faultText } from '../../../base/fault.js';
 import { idToHex, type MemberId } from '../../../base/ids.js';
 import type { Logger } from '../../../base/logger.js';
 import { EtcdError } from '../../../client/errors.js';
-import { entryOf, hasRun, lostMajority, type PeerState } from '../../../cluster/first-start.js';
+import { entryOf, hasRun, lostMajority, type PeerState, sharesUrl } from '../../../cluster/first-start.js';
 import type { RunningCluster } from '../../../cluster/joining.js';
 import type { Member } from '../../../cluster/member.js';
 import { type AdminClient, asAuthError, NotAuthorized } from './admin-client.js';
@@ -57,6 +57,23 @@ export interface JoinResult {
 /** A permanent failure, which is not retried. */
 class Refused extends Error {}
 
+/** Throws unless this member can be added as a learner beside `others`. */
+function checkCanAdd({ own, learnersMax }: JoinRequest, others: readonly Member[]): void {
+  if (learnersMax < 1)
+    throw new Refused('this member must join as a learner, but --max-learners is 0; nothing was changed');
+  const sharing = others.find((member) => sharesUrl(member, own));
+  if (sharing !== undefined)
+    throw new Refused(`${describe(sharing)} has one of this member's peer URLs too; nothing was changed`);
+  const learners = others.filter(({ isLearner }) => isLearner);
+  if (learners.length < learnersMax) return;
+  throw new Error(
+    `the cluster has reached --max-learners: promote or remove ${learners.map(describe).join(' or ')}, ` +
+      'or raise the limit on all members',
+  );
+}
+
+const describe = ({ id, name, peerUrls }: Member): string => `member ${idToHex(id)} (${name}, ${peerUrls.join(', ')})`;
+
 export class Replacement {
   readonly #parts: ReplacementParts;
   #added: MemberId | undefined;
@@ -89,26 +106,28 @@ export class Replacement {
 
   /** Makes one change, or returns this member's entry if none is needed. */
   async #step(changes: AdminClient, request: JoinRequest): Promise<Member | undefined> {
-    const { own, cluster, loggedId, learnersMax, stateOf } = request;
+    const { own, cluster, loggedId, stateOf } = request;
     const { log } = this.#parts;
     const old = entryOf(own, cluster.members, true);
     if (old === undefined) {
-      // Check the limit first. Raft allows one membership change at a time, so a doomed request could block another
-      // learner's promotion.
-      if (cluster.members.filter(({ isLearner }) => isLearner).length >= learnersMax)
-        throw new Error('the cluster has reached --max-learners: promote or remove a learner');
+      // Raft allows one membership change at a time, so a doomed request could block another learner's promotion.
+      checkCanAdd(request, cluster.members);
       this.#added = await changes.addLearner(own.peerUrls);
       log.info('added this member to its cluster as a learner', { 'local-member-id': idToHex(this.#added) });
       return undefined;
     }
     // The leader remembers what a learner has acknowledged, so reuse an entry only if it is known never to have run.
     if (old.isLearner ? old.id === this.#added || old.id === loggedId : !hasRun(old)) return old;
-    const shown = `member ${idToHex(old.id)} (${old.name}, ${old.peerUrls.join(', ')})`;
+    const shown = describe(old);
     if (old.name !== '' && old.name !== own.name)
       throw new Refused(`${shown} has this member's peer URL, but is not named ${own.name}; nothing was changed`);
     const state = await stateOf(old);
     if (typeof state !== 'string' && state.kind === 'running')
       throw new Refused(`${shown} is still running, so this server duplicates its name or URL; nothing was changed`);
+    checkCanAdd(
+      request,
+      cluster.members.filter((member) => member !== old),
+    );
     await changes.remove(old.id);
     log.info('removed the member that has lost its data', { 'removed-member-id': idToHex(old.id) });
     this.#parts.counters.replacements++;

@@ -80,8 +80,8 @@ class Rows {
   }
 
   #rowOf(key: Bytes): Row {
-    // A key outside any folder is split at colons, as in `session:1`. Without those, it gets its own row.
-    const folderLength = this.#folderLength(key, slash) || this.#folderLength(key, colon);
+    // A key without any slash is split at colons, as in `session:1`. A key outside any folder gets its own row.
+    const folderLength = this.#folderLength(key, key.includes(slash) ? slash : colon);
     const length = Math.min(folderLength || key.length, this.under.length + prefixBytesMax);
     for (let row = this.#open.at(-1); row !== undefined; row = this.#open.at(-1)) {
       const { prefix } = row;

@@ -173,9 +173,9 @@ export const suites = [
   },
   {
     name: 'operators',
-    args: nodeTest('tests/e2e/operators.test.js'),
+    args: oneByOne('tests/e2e/operators.test.js', 'tests/e2e/reconcile.test.js'),
     needs: ['go'],
-    proves: 'contexts, ls, cp, mv, locks, services and the bundle work, also against etcd',
+    proves: 'contexts, ls, cp, mv, locks, services, reconcile users and the bundle work, also against etcd',
   },
   {
     name: 'usage',

@@ -1,5 +1,6 @@
 /** Retries a reconciliation until it succeeds. Each attempt rereads the cluster's state, so it is safe to fail halfway. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Caller } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { Etcd } from '../../../client/etcd.js';
 import { openChannel } from '../connect.js';
@@ -11,7 +12,7 @@ const pauseMs = 500;
 
 export async function retryUntilDone(
   session: Session,
-  attempt: (etcd: Etcd) => Promise<void>,
+  attempt: (etcd: Etcd, caller: Caller) => Promise<void>,
   endpoints?: readonly string[],
 ): Promise<void> {
   session.configure();
@@ -22,10 +23,10 @@ export async function retryUntilDone(
     // Behind a Service, a new connection may reach another member.
     const channel = await openChannel(session, root, endpoints);
     try {
-      return await attempt(new Etcd(channel));
+      return await attempt(new Etcd(channel), channel);
     } catch (cause) {
       if (!(cause instanceof EtcdError)) throw cause;
-      if (cause.is('authFailed', 'userEmpty', 'permissionDenied'))
+      if (cause.is('authFailed', 'noPasswordUser', 'userEmpty', 'permissionDenied'))
         throw new Failure(`${cause.text}: --root-password-file must contain the current root password`, exitCode.error);
       if (cause.is('passwordTooLong', 'nameTooLong') || performance.now() > untilMs)
         throw new Failure(cause.message, exitCode.error);

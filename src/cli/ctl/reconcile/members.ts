@@ -28,12 +28,18 @@ export async function reconcileMembers(session: Session): Promise<void> {
   const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= replicas;
   if (session.isOn('if-leaving') && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
   await retryUntilDone(session, async (etcd) => {
-    for (;;) {
-      const removed = await removeOne(etcd, (member) => isSurplus(hostOf(member)));
-      if (removed === undefined) return;
+    for await (const removed of removeSurplus(etcd, isSurplus))
       session.print(`Member ${idToHex(removed.id as MemberId)} (${visibleText(hostOf(removed))}) removed\n`);
-    }
   });
+}
+
+/** Yields each member that it removes, and ends once the member list, read again, has no surplus host. */
+export async function* removeSurplus(etcd: Etcd, isSurplus: (host: string) => boolean): AsyncGenerator<Member> {
+  for (;;) {
+    const removed = await removeOne(etcd, (member) => isSurplus(hostOf(member)));
+    if (removed === undefined) return;
+    yield removed;
+  }
 }
 
 /** Delays this pod's shutdown while the quorum depends on it, at most until its grace period expires. */

@@ -66,8 +66,20 @@ test('roles and users follow the file', async (t) => {
   await rejects(as('app', 'second').put('a/1', ''), /permission denied/);
 
   match((await reconcile({ users: [{ name: 'certified', passwordFile: 'app' }] })).err, /created without a password/);
+  match((await reconcile({ users: [{ name: 'app' }] })).err, /has a password, which cannot be removed/);
   write('root', 'another');
   match((await reconcile({})).err, /must contain the current root password/);
+});
+
+test('read and write on the same keys add up', async (t) => {
+  const { reconcile, as } = await setUp(t);
+  const both = ['read', 'write'].map((access) => ({ access, prefix: 'a/' }));
+  for (let run = 0; run < 2; run++) {
+    equal((await reconcile(fileWith(both, ['app']))).code, 0);
+    deepEqual(await as('root', 'root secret').auth.permissionsOf('app'), [
+      { access: 'readwrite', keys: { prefix: 'a/' } },
+    ]);
+  }
 });
 
 test('a wrong file changes nothing', async (t) => {

@@ -2,29 +2,17 @@
 
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { noBytes } from '../../../base/bytes.js';
 import { faultText } from '../../../base/fault.js';
 import { savedText } from '../../../base/saved-text.js';
-import type { Permission } from '../../../client/admin/auth.js';
+import { spanOf } from '../../../client/kv/keys.js';
+import { PermissionType } from '../../../gen/api.js';
 import { keyBytesMax } from '../../../wire/bolt/format.js';
 import { badArguments } from '../failure.js';
 import { readPasswordFile, type Speaker } from '../passwords.js';
+import { type Desired, type DesiredRole, type DesiredUser, type Grant, isSameRange } from './user-changes.js';
 
-export interface DesiredRole {
-  readonly name: string;
-  readonly permissions: readonly Permission[];
-}
-
-export interface DesiredUser {
-  readonly name: string;
-  readonly roles: readonly string[];
-  /** Undefined if the user logs in with a certificate. */
-  readonly password: string | undefined;
-}
-
-export function readUsersFile(
-  session: Speaker,
-  path: string,
-): { readonly roles: DesiredRole[]; readonly users: DesiredUser[] } {
+export function readUsersFile(session: Speaker, path: string): Desired {
   try {
     const text = savedText(readFileSync(path));
     if (!text.ok) throw new Error(text.why);
@@ -61,18 +49,27 @@ function checkNames(names: readonly string[]): void {
 
 function roleOf(value: unknown): DesiredRole {
   const { name, permissions } = fieldsOf(value, 'a role', ['name', 'permissions']);
-  return {
-    name: nameOf(name, 'the name of a role'),
-    permissions: listOf(permissions, 'permissions').map(permissionOf),
-  };
+  const listed = listOf(permissions, 'permissions').map(grantOf);
+  // A role has one permission for each range, so `read` and `write` on the same keys add up.
+  const grants = listed
+    .filter((grant, at) => listed.findIndex((each) => isSameRange(each, grant)) === at)
+    .map((grant) =>
+      listed.some((each) => isSameRange(each, grant) && each.permType !== grant.permType)
+        ? { ...grant, permType: PermissionType.READWRITE }
+        : grant,
+    );
+  return { name: nameOf(name, 'the name of a role'), grants };
 }
 
-function permissionOf(value: unknown): Permission {
+const types = { read: PermissionType.READ, write: PermissionType.WRITE, readwrite: PermissionType.READWRITE } as const;
+
+function grantOf(value: unknown): Grant {
   const { access, key, prefix } = fieldsOf(value, 'a permission', ['access', 'key', 'prefix']);
   if (access !== 'read' && access !== 'write' && access !== 'readwrite')
     throw new Error('access must be "read", "write" or "readwrite"');
-  if (prefix === undefined && key !== undefined) return { access, keys: nameOf(key, 'a key') };
-  if (key === undefined && typeof prefix === 'string') return { access, keys: { prefix } };
+  const permType = types[access];
+  if (prefix === undefined && key !== undefined) return { permType, ...spanOf(nameOf(key, 'a key'), noBytes) };
+  if (key === undefined && typeof prefix === 'string') return { permType, ...spanOf({ prefix }, noBytes) };
   throw new Error('a permission needs either a key or a prefix');
 }
 
@@ -102,6 +99,8 @@ function listOf(value: unknown, what: string): readonly unknown[] {
 }
 
 function nameOf(value: unknown, what: string): string {
+  // The server would store another name, which then never matches the file.
+  if (typeof value === 'string' && /\p{Surrogate}/u.test(value)) throw new Error(`${what} must be valid Unicode`);
   if (typeof value === 'string' && value !== '') return value;
   throw new Error(`${what} must be a non-empty string`);
 }

@@ -1,72 +1,118 @@
-/** `quoratectl reconcile users`. It applies only the differences, because setting a password logs the user out. */
-import { isDeepStrictEqual } from 'node:util';
+/**
+ * `quoratectl reconcile users`. It applies only the differences, because setting a password logs the user out. It reports
+ * success only after it has read the cluster and found none.
+ */
+import { randomUUID } from 'node:crypto';
 import { visibleText } from '../../../base/visible-text.js';
-import type { Auth } from '../../../client/admin/auth.js';
+import { Auth } from '../../../client/admin/auth.js';
+import type { Caller } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
+import { authService } from '../../../gen/api.js';
 import { openChannel } from '../connect.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { retryUntilDone } from './attempts.js';
-import { type DesiredRole, type DesiredUser, readNewPassword, readUsersFile } from './users-file.js';
+import {
+  type Change,
+  changesFor,
+  type Desired,
+  type DesiredUser,
+  type Grant,
+  type Observed,
+  type PasswordState,
+  unchangeableUser,
+} from './user-changes.js';
+import { readNewPassword, readUsersFile } from './users-file.js';
+
+/** A grant can reorder a role's permissions, so that one round of changes is not always enough. */
+const roundsMax = 5;
 
 export async function reconcileUsers(session: Session): Promise<void> {
-  const { roles, users } = readUsersFile(session, session.onlyArgument('reconcile users requires a file path'));
+  const path = session.onlyArgument('reconcile users requires a file path');
+  const { roles, users } = readUsersFile(session, path);
   if (!session.isGiven('root-password-file')) throw badArguments('reconcile users needs --root-password-file');
-  const root = {
-    name: 'root',
-    roles: ['root'],
-    password: readNewPassword(session, session.text('root-password-file')),
-  };
-  await retryUntilDone(session, async ({ auth }) => {
-    const wasEnabled = await auth.isEnabled();
-    const [knownRoles, knownUsers] = [await auth.roles(), await auth.users()];
-    // Passwords can be checked only while auth is enabled. Check them before any write, because the file may be
-    // rejected.
-    const upToDate = new Set<string>();
-    for (const { name, password } of wasEnabled ? [root, ...users] : [])
-      if (password !== undefined && knownUsers.includes(name) && (await canLogIn(session, name, password)))
-        upToDate.add(name);
-    for (const { name } of [root, ...roles]) if (!knownRoles.includes(name)) await auth.addRole(name);
-    for (const role of roles) await setPermissions(auth, role);
-    for (const user of [root, ...users]) {
-      if (!knownUsers.includes(user.name)) await auth.addUser(user.name, user.password);
-      else if (user.password !== undefined && !upToDate.has(user.name))
-        await auth.changePassword(user.name, user.password);
-      await setRoles(auth, user);
+  const password = readNewPassword(session, session.text('root-password-file'));
+  const desired = { roles, users: [{ name: 'root', roles: ['root'], password }, ...users] };
+  await retryUntilDone(session, async (_etcd, caller) => {
+    for (let round = 0; ; round++) {
+      const observed = await observe(session, caller, desired);
+      const unchangeable = unchangeableUser(desired, observed);
+      if (unchangeable !== undefined) throw failure(unchangeableText(unchangeable));
+      const changes = changesFor(desired, observed);
+      const [first] = changes;
+      if (first === undefined) return;
+      if (round === roundsMax)
+        throw failure(`${subjectOf(first)} still differs from ${path}. Is another client changing it?`);
+      for (const change of changes) await carryOut(caller, change);
     }
-    if (!wasEnabled) await auth.enable();
   });
-  session.print(`Auth is enabled. Roles and users now match ${session.args[0]}\n`);
+  session.print(`Auth is enabled. Roles and users now match ${visibleText(path)}\n`);
 }
 
-/** Updates a role's permissions. It grants before it revokes, so that clients never briefly lose access. */
-async function setPermissions(auth: Auth, { name, permissions }: DesiredRole): Promise<void> {
-  const had = await auth.permissionsOf(name);
-  for (const wanted of permissions)
-    if (!had.some((old) => isDeepStrictEqual(old, wanted)))
-      await auth.grantPermission(name, wanted.access, wanted.keys);
-  for (const { keys } of had)
-    if (!permissions.some((wanted) => isDeepStrictEqual(wanted.keys, keys))) await auth.revokePermission(name, keys);
+const failure = (text: string) => new Failure(visibleText(text), exitCode.error);
+
+const subjectOf = (change: Change): string =>
+  'user' in change ? `user ${change.user}` : 'role' in change ? `role ${change.role}` : 'the auth status';
+
+const unchangeableText = ({ name, password }: DesiredUser): string =>
+  password === undefined
+    ? `user ${name} has a password, which cannot be removed: give it a passwordFile, or delete the user first`
+    : `user ${name} was created without a password, so none can be set: delete the user first`;
+
+async function observe(session: Session, caller: Caller, desired: Desired): Promise<Observed> {
+  const auth = new Auth(caller);
+  const [isEnabled, knownRoles, knownUsers] = [await auth.isEnabled(), await auth.roles(), await auth.users()];
+  const roles = new Map<string, readonly Grant[]>(knownRoles.includes('root') ? [['root', []]] : []);
+  for (const { name } of desired.roles)
+    if (knownRoles.includes(name)) roles.set(name, (await caller.call(authService.roleGet, { role: name })).perm);
+  const users = new Map<string, { roles: readonly string[]; password: PasswordState }>();
+  for (const user of desired.users.filter(({ name }) => knownUsers.includes(name))) {
+    const password = isEnabled ? await passwordStateOf(session, user) : 'unknown';
+    users.set(user.name, { roles: await auth.rolesOf(user.name), password });
+  }
+  return { isEnabled, roles, users };
 }
 
-async function setRoles(auth: Auth, { name, roles }: DesiredUser): Promise<void> {
-  const had = await auth.rolesOf(name);
-  for (const role of roles) if (!had.includes(role)) await auth.grantRole(name, role);
-  if (name === 'root') return;
-  for (const role of had) if (!roles.includes(role)) await auth.revokeRole(name, role);
-}
-
-async function canLogIn(session: Session, user: string, password: string): Promise<boolean> {
-  const channel = await openChannel(session, { user, password });
+/** For a user who should have no password, the refusal of a random one tells whether it has any. */
+async function passwordStateOf(
+  session: Session,
+  { name, password = randomUUID() }: DesiredUser,
+): Promise<PasswordState> {
+  const channel = await openChannel(session, { user: name, password });
   try {
     await channel.logIn();
-    return true;
+    return 'matches';
   } catch (cause) {
-    if (cause instanceof EtcdError && cause.is('authFailed')) return false;
-    if (!(cause instanceof EtcdError && cause.is('noPasswordUser'))) throw cause;
-    const why = `user ${visibleText(user)} was created without a password, so none can be set: delete the user first`;
-    throw new Failure(why, exitCode.error);
+    if (cause instanceof EtcdError && cause.is('authFailed')) return 'differs';
+    if (cause instanceof EtcdError && cause.is('noPasswordUser')) return 'absent';
+    throw cause;
   } finally {
     channel.close();
+  }
+}
+
+function carryOut(caller: Caller, change: Change): Promise<unknown> {
+  const auth = new Auth(caller);
+  switch (change.kind) {
+    case 'addRole':
+      return auth.addRole(change.role);
+    case 'grant':
+      return caller.call(authService.roleGrantPermission, { name: change.role, perm: change.grant });
+    case 'revoke': {
+      const { key, rangeEnd } = change.grant;
+      return caller.call(authService.roleRevokePermission, { role: change.role, key, rangeEnd });
+    }
+    case 'addUser':
+      return auth.addUser(change.user, change.password);
+    case 'setPassword':
+      return auth.changePassword(change.user, change.password);
+    case 'deleteUser':
+      return auth.deleteUser(change.user);
+    case 'grantRole':
+      return auth.grantRole(change.user, change.role);
+    case 'revokeRole':
+      return auth.revokeRole(change.user, change.role);
+    case 'enable':
+      return auth.enable();
   }
 }

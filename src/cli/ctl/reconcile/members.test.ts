@@ -1,0 +1,39 @@
+// Proves: from any member list, `reconcile members` removes exactly the surplus pods, and a second run removes nothing.
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import { Random } from '../../../base/random.js';
+import type { Etcd } from '../../../client/etcd.js';
+import { ordinalOf, removeSurplus } from './members.js';
+
+test('the member list ends as the StatefulSet says, even if a removal has no effect', async () => {
+  for (let seed = 1; seed <= 200; seed++) {
+    const random = new Random(seed);
+    const others = ['db-1', 'db-2', 'db-3', 'db-10', 'db-2-3', 'other-4'].filter(() => random.oneIn(2));
+    const hosts = random.shuffle(['db-0', ...others]);
+    let members = hosts.map((name, at) => ({
+      id: BigInt(at + 1),
+      name,
+      peerUrls: [`http://${name}.svc:2380`],
+      clientUrls: [],
+    }));
+    const remove = async (id: bigint) => {
+      if (!random.oneIn(4)) members = members.filter((member) => member.id !== id);
+    };
+    const etcd = { cluster: { members: async () => members, remove } } as unknown as Etcd;
+    const replicas = 1 + random.below(4);
+    const reconcile = async () => {
+      const removed = [];
+      for await (const { name } of removeSurplus(etcd, (host) => (ordinalOf(host, 'db') ?? -1) >= replicas))
+        removed.push(name);
+      return removed;
+    };
+    await reconcile();
+    const staying = [...['db-0', 'db-1', 'db-2', 'db-3'].slice(0, replicas), 'db-2-3', 'other-4'];
+    deepEqual(
+      members.map(({ name }) => name),
+      hosts.filter((host) => staying.includes(host)),
+      `seed ${seed}`,
+    );
+    deepEqual(await reconcile(), [], `seed ${seed}`);
+  }
+});

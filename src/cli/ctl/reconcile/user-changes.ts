@@ -1,0 +1,100 @@
+/** Decides which changes make a cluster's roles and users match a file. There are none if they match already. */
+import { type Bytes, equalBytes } from '../../../base/bytes.js';
+import type { PermissionType } from '../../../gen/api.js';
+
+/** A permission as the server stores it. Ranges are compared as bytes, because text would not tell all of them apart. */
+export interface Grant {
+  readonly permType: PermissionType;
+  readonly key: Bytes;
+  readonly rangeEnd: Bytes;
+}
+
+export interface DesiredRole {
+  readonly name: string;
+  /** One for each range. */
+  readonly grants: readonly Grant[];
+}
+
+export interface DesiredUser {
+  readonly name: string;
+  readonly roles: readonly string[];
+  /** Undefined if the user logs in with a certificate. */
+  readonly password: string | undefined;
+}
+
+export interface Desired {
+  readonly roles: readonly DesiredRole[];
+  readonly users: readonly DesiredUser[];
+}
+
+/** What a login shows of a user's password. It shows nothing while auth is disabled. */
+export type PasswordState = 'matches' | 'differs' | 'absent' | 'unknown';
+
+/** The roles and users that the file names, as far as they exist. */
+export interface Observed {
+  readonly isEnabled: boolean;
+  readonly roles: ReadonlyMap<string, readonly Grant[]>;
+  readonly users: ReadonlyMap<string, { readonly roles: readonly string[]; readonly password: PasswordState }>;
+}
+
+export type Change =
+  | { readonly kind: 'addRole'; readonly role: string }
+  | { readonly kind: 'grant' | 'revoke'; readonly role: string; readonly grant: Grant }
+  | { readonly kind: 'addUser'; readonly user: string; readonly password: string | undefined }
+  | { readonly kind: 'setPassword'; readonly user: string; readonly password: string }
+  | { readonly kind: 'deleteUser'; readonly user: string }
+  | { readonly kind: 'grantRole' | 'revokeRole'; readonly user: string; readonly role: string }
+  | { readonly kind: 'enable' };
+
+export const isSameRange = (a: Grant, b: Grant): boolean =>
+  equalBytes(a.key, b.key) && equalBytes(a.rangeEnd, b.rangeEnd);
+
+/** Whether a user has a password is fixed when it is created. Returns a user in use for whom the file would change that. */
+export function unchangeableUser({ users }: Desired, observed: Observed): DesiredUser | undefined {
+  return users.find(
+    ({ name, password }) => observed.users.get(name)?.password === (password === undefined ? 'differs' : 'absent'),
+  );
+}
+
+export function changesFor({ roles, users }: Desired, observed: Observed): Change[] {
+  const missing = ['root', ...roles.map(({ name }) => name)].filter((role) => !observed.roles.has(role));
+  return [
+    ...missing.map((role): Change => ({ kind: 'addRole', role })),
+    ...roles.flatMap((role) => roleChanges(role, observed.roles.get(role.name) ?? [])),
+    ...users.flatMap((user) => userChanges(user, observed)),
+    ...(observed.isEnabled ? [] : [{ kind: 'enable' } as const]),
+  ];
+}
+
+/** Grants come before revocations where they can, so that clients do not briefly lose access. */
+function roleChanges({ name: role, grants }: DesiredRole, held: readonly Grant[]): Change[] {
+  const granting = grants.flatMap((grant): Change[] => {
+    const [same, ...copies] = held.filter((each) => isSameRange(each, grant));
+    if (copies.length === 0 && same?.permType === grant.permType) return [];
+    // etcd replaces only the first of the permissions that start at one key. For any other, it adds a second entry.
+    const isReplaced = copies.length === 0 && same === held.find(({ key }) => equalBytes(key, grant.key));
+    const kinds = same === undefined || isReplaced ? (['grant'] as const) : (['revoke', 'grant'] as const);
+    return kinds.map((kind) => ({ kind, role, grant }));
+  });
+  // One revocation removes all entries of a range.
+  const surplus = held.filter(
+    (grant, at) => ![...grants, ...held.slice(0, at)].some((each) => isSameRange(each, grant)),
+  );
+  return [...granting, ...surplus.map((grant): Change => ({ kind: 'revoke', role, grant }))];
+}
+
+function userChanges({ name: user, roles, password }: DesiredUser, observed: Observed): Change[] {
+  const found = observed.users.get(user);
+  // A new password has no effect on a user who was created without one, and root would then be locked out. Nobody logs
+  // in while auth is disabled, so the user is created anew.
+  const kept = found?.password === 'unknown' ? undefined : found;
+  const wanted = new Set(user === 'root' ? [...roles, ...(found?.roles ?? [])] : roles);
+  const held = kept?.roles ?? [];
+  const changes: Change[] = [];
+  if (found !== kept) changes.push({ kind: 'deleteUser', user });
+  if (kept === undefined) changes.push({ kind: 'addUser', user, password });
+  else if (kept.password === 'differs' && password !== undefined) changes.push({ kind: 'setPassword', user, password });
+  for (const role of wanted) if (!held.includes(role)) changes.push({ kind: 'grantRole', user, role });
+  for (const role of held) if (!wanted.has(role)) changes.push({ kind: 'revokeRole', user, role });
+  return changes;
+}

@@ -1,11 +1,5 @@
-/** Recognizes locks and services by their keys, and finds the clients behind them. For `quoratectl` and the dashboard. */
+/** Recognizes services by their keys, and finds the clients behind leases. For `quoratectl` and the dashboard. */
 import { parseJson } from '../base/json.js';
-
-/** The key of a lock's holder or waiter is `NAME/LEASE`. Returns the name, or undefined for any other key. */
-export function lockNameOf(key: string, lease: bigint): string | undefined {
-  const ending = `/${lease.toString(16)}`;
-  return lease !== 0n && key.endsWith(ending) ? key.slice(0, -ending.length) : undefined;
-}
 
 export interface ServiceInstance {
   readonly service: string;

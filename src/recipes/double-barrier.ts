@@ -1,6 +1,7 @@
 /** Double barriers: a group starts together and finishes together. */
 import { randomUUID } from 'node:crypto';
 import { anyOf } from '../base/any-of.js';
+import { childOf } from '../base/lock-keys.js';
 import {
   type Acquired,
   type CallOptions,
@@ -16,7 +17,7 @@ import {
   type WaitQueueEntry,
 } from '../client/index.js';
 import { withErrorContext } from './error-context.js';
-import { checkedName, childOf } from './names.js';
+import { checkedName } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
 /** A barrier that a fixed number of participants enter and leave together, as returned by `doubleBarrier`. */

@@ -4,6 +4,7 @@
  */
 import { randomInt, randomUUID } from 'node:crypto';
 import { anyOf } from '../base/any-of.js';
+import { childOf } from '../base/lock-keys.js';
 import {
   abortable,
   LeaseEndedError,
@@ -17,7 +18,7 @@ import {
   WaitQueue,
 } from '../client/index.js';
 import { withErrorContext } from './error-context.js';
-import { checkedName, childOf, firstOwn } from './names.js';
+import { checkedName, firstOwn } from './names.js';
 
 /** A queue that you can share with Go clients, as returned by `goQueue`. */
 export interface GoQueue {

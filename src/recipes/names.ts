@@ -4,6 +4,7 @@
  * Names go into keys unchanged, as Go programs and earlier versions expect. So the keys of `jobs/42` lie among those of
  * `jobs`, and a recipe that reads a range must recognize its own keys by their shape.
  */
+import type { KeyTest } from '../base/lock-keys.js';
 import { type Namespace, type Pair, retry } from '../client/index.js';
 
 /** A lone surrogate cannot be encoded in UTF-8, so different names could map to the same key. */
@@ -20,14 +21,6 @@ export function checkedName(name: string, what: string): string {
   if (loneSurrogate.test(name)) throw new TypeError(`${what} must be valid Unicode, not ${JSON.stringify(name)}`);
   return name;
 }
-
-export type KeyTest = (key: string) => boolean;
-
-/** Accepts the keys that begin with `prefix` and have no further slash. */
-export const childOf =
-  (prefix: string): KeyTest =>
-  (key) =>
-    key.startsWith(prefix) && !key.includes('/', prefix.length);
 
 export interface Range {
   readonly from: string;

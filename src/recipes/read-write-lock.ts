@@ -1,8 +1,9 @@
 /** Read-write locks: many readers, or one writer. */
 import { randomUUID } from 'node:crypto';
+import { rivalsOfReader, rivalsOfWriter } from '../base/lock-keys.js';
 import { LockHandle, type LockOptions, type Namespace, WaitQueue } from '../client/index.js';
 import { withErrorContext } from './error-context.js';
-import { checkedName, childOf } from './names.js';
+import { checkedName } from './names.js';
 
 /** A lock for many readers or one writer, as returned by `readWriteLock`. */
 export interface ReadWriteLock {
@@ -21,11 +22,8 @@ export interface ReadWriteLock {
  */
 export function readWriteLock(etcd: Namespace, name: string): ReadWriteLock {
   checkedName(name, 'the name of a read-write lock');
-  const [isReader, isWriter] = [childOf(`${name}/read/`), childOf(`${name}/write/`)];
-  // A writer also waits for a plain lock of the same name, as it does in Go.
-  const isPlain = childOf(`${name}/`);
-  const filter = (key: string) => isReader(key) || isWriter(key) || isPlain(key);
   const take = async (kind: 'read' | 'write', prefix: string, options: LockOptions = {}) => {
+    const filter = kind === 'read' ? rivalsOfReader(name) : rivalsOfWriter(name);
     const line = new WaitQueue(etcd, name, { key: `${name}/${kind}/${randomUUID()}`, prefix, filter });
     return new LockHandle(await withErrorContext(`read-write lock '${name}'`, line.wait('', options)));
   };

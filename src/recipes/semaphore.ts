@@ -6,6 +6,7 @@
  * wakes only two waiters, however long the queue is.
  */
 import { randomUUID } from 'node:crypto';
+import { permitValue, rivalsOfLock } from '../base/lock-keys.js';
 import {
   LockEndedError,
   LockHandle,
@@ -18,7 +19,7 @@ import {
   type WaitQueueEntry,
 } from '../client/index.js';
 import { withErrorContext } from './error-context.js';
-import { checkedName, childOf } from './names.js';
+import { checkedName } from './names.js';
 
 /** A lock that up to `size` clients can hold at once, as returned by `semaphore`. */
 export interface Semaphore {
@@ -42,7 +43,9 @@ export function semaphore(etcd: Namespace, name: string, size: number): Semaphor
     async acquire(options = {}) {
       const line = new WaitQueue(etcd, name, { key: `${name}/${randomUUID()}` });
       const comeIn = (entry: WaitQueueEntry, signal: AbortSignal) => untilIn(etcd, { name, size, entry }, signal);
-      return new LockHandle(await withErrorContext(`semaphore '${name}'`, line.wait('waits', options, comeIn)));
+      return new LockHandle(
+        await withErrorContext(`semaphore '${name}'`, line.wait(permitValue.ofSize(size), options, comeIn)),
+      );
     },
   };
 }
@@ -76,7 +79,7 @@ async function untilIn(etcd: Namespace, waiting: Waiting, signal: AbortSignal): 
 
 async function positionOf(etcd: Namespace, { name, size, entry }: Waiting, signal: AbortSignal): Promise<Position> {
   const all = etcd.at({ prefix: `${name}/` });
-  const isOwn = childOf(`${name}/`);
+  const isOwn = rivalsOfLock(name);
   const order = { sortBy: 'createRevision', keysOnly: true } as const;
   const older = { ...order, maxCreateRevision: entry.revision - 1 };
   const look = async (limits: { readonly first: number; readonly last: number }) => {
@@ -98,6 +101,6 @@ async function positionOf(etcd: Namespace, { name, size, entry }: Waiting, signa
 }
 
 async function tellNext(etcd: Namespace, entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
-  const put = etcd.at(entry.key).put('holds', { lease: entry.lease });
+  const put = etcd.at(entry.key).put(permitValue.holds, { lease: entry.lease });
   await retry(() => etcd.txn().if(entry.exists).then(put).commit({ signal }), signal);
 }

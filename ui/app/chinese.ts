@@ -97,6 +97,12 @@ export const chinese = {
   'The lock passes to the next waiter without the consent of its holder. If the holder is still running, both may briefly do the same work.':
     '不会征求持有者同意。如果它仍在工作，短时间内可能有两方做同样的事。随后由队列中的下一个接替。',
   Release: '释放',
+  '(may be waiting)': '（可能仍在等待）',
+  'It waits for the key {key}.': '它在等待键 {key}。',
+  'etcdctl and Go clients wait for the older key {key}.': 'etcdctl 和 Go 客户端会等待更早的键 {key}。',
+  'Other keys of this lease that will be deleted: {n}.': '该租约的其他键也会被删除：{n} 个。',
+  'Some keys belong to locks or elections: {names}. A waiter would take over while the holder goes on working.':
+    '部分键属于锁或选举：{names}。持有者仍在工作时，等待者就会接替。',
   '{n} of {total} leases, by time remaining': '{total} 个租约中的 {n} 个，剩余时间最短的在前',
   'Leases by time remaining': '租约，剩余时间最短的在前',
   'There are no leases. Keys attached to a lease are deleted when it expires. To grant one:':
@@ -864,8 +870,8 @@ export const chinese = {
   'all keys with this prefix': '带此前缀的所有键',
   'Copy or rename keys': '复制或重命名键',
   'Copy or rename…': '复制或重命名…',
-  'Keys keep their leases, but not their history. No write of another client is lost.':
-    '键保留租约，但不保留历史。其他客户端的写入不会丢失。',
+  'Keys keep their leases, but not their history. Stop the clients that write to them first.':
+    '键会保留租约，但不保留历史。请先停止写入这些键的客户端。',
   Preview: '预览',
   Action: '操作',
   Source: '源',

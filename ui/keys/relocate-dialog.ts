@@ -21,7 +21,7 @@ export function relocateDialog(from: string): Confirmation {
   ] as const;
   return {
     title: t('Copy or rename keys'),
-    consequence: t('Keys keep their leases, but not their history. No write of another client is lost.'),
+    consequence: t('Keys keep their leases, but not their history. Stop the clients that write to them first.'),
     command(form) {
       const { kind, from, to, isPrefix } = jobIn(form);
       return shellCommand(kind === 'move' ? 'quoratectl mv' : 'quoratectl cp', { prefix: isPrefix }, from, to);

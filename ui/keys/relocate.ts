@@ -18,6 +18,7 @@ import type { Operation, Review } from '../components/confirmation';
 import { whole } from '../components/format';
 
 const keysShown = 20;
+const locksShown = 3;
 
 const send = async (txn: Init<TxnRequest>): Promise<TxnResponse> =>
   messageIn(TxnResponse, await fetchJson<Json>('v3/kv/txn', jsonOf(TxnRequest, txn)));
@@ -30,20 +31,25 @@ export async function reviewOf(job: Relocation, { stopped }: Operation, onChange
     return send(txn);
   });
   if (plan.keys === 0) throw new Error(t('No such key exists.'));
-  const { keys, replaced, fitsOneTxn } = plan;
+  const { keys, replaced, fitsOneTxn, locks } = plan;
   const how = fitsOneTxn
     ? t('Keys: {n}, in one transaction.', { n: whole(keys) })
     : t('Keys: {n}, in several transactions. This is not atomic.', { n: whole(keys) });
   const loss =
     replaced.length === 0 ? t('Nothing is overwritten.') : t('Keys to overwrite: {n}.', { n: whole(replaced.length) });
+  const names = locks.slice(0, locksShown).map(shownKey).join(', ') + (locks.length > locksShown ? ', …' : '');
+  const warning = t(
+    'Some keys belong to locks or elections: {names}. A waiter would take over while the holder goes on working.',
+    { names },
+  );
   return {
-    text: `${how} ${loss}`,
+    text: `${how} ${loss}${locks.length > 0 ? ` ${warning}` : ''}`,
     items: [
       ...replaced.slice(0, keysShown).map(({ key }) => shownKey(key)),
       ...(replaced.length > keysShown ? [t('and {n} more', { n: whole(replaced.length - keysShown) })] : []),
     ],
     label: replaced.length > 0 ? t('Overwrite') : job.kind === 'copy' ? t('Copy') : t('Rename'),
-    isDanger: replaced.length > 0,
+    isDanger: replaced.length + locks.length > 0,
     run: (running) => carryOut(job, plan, running).finally(onChanged),
   };
 }

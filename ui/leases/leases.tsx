@@ -14,11 +14,14 @@ import { Command } from '../components/command';
 import { showConfirmation } from '../components/confirmation';
 import { whole } from '../components/format';
 import { agoOf } from '../keys/value-text';
-import { type Contender, type Coordination, readCoordination, type Service, type WaitList } from './locks';
-import { type Lease, type LeaseList, leasesMax, readLeases, secondsLeft } from './store';
+import type { Contender, Coordination, Service, WaitList } from './locks';
+import { type Lease, type LeaseList, leaseOf, leasesMax, readLeases, secondsLeft } from './store';
 
 /** How many keys are listed per lease. The rest are shown as a count. */
 const keysShown = 3;
+
+/** Loaded on first use, to keep the first load of the dashboard small. */
+const readCoordination = async () => (await import('./locks')).readCoordination();
 
 /** Opens the dialog that revokes a lease. */
 type End = (lease: { readonly id: string; readonly name: string; readonly consequence: string }) => void;
@@ -100,7 +103,7 @@ interface WaitListProps {
   readonly end: End;
 }
 
-function WaitListRow({ list: { name, holders, waiting, more, items }, clients, end }: WaitListProps) {
+function WaitListRow({ list: { name, holders, waiting, more, items, behind }, clients, end }: WaitListProps) {
   const clientOf = ({ lease }: Contender) => {
     const { user = '', address = '' } = clients?.get(lease) ?? {};
     return visibleText([user, address].filter(Boolean).join(' @ '));
@@ -108,7 +111,17 @@ function WaitListRow({ list: { name, holders, waiting, more, items }, clients, e
   const consequence = t(
     'The lock passes to the next waiter without the consent of its holder. If the holder is still running, both may briefly do the same work.',
   );
-  const [holder] = holders;
+  // One lease can carry several locks, and other keys.
+  const release = async ({ lease, key }: Contender) => {
+    const { keys } = await leaseOf(decimalOf(lease), true).catch(() => ({ keys: undefined }));
+    const others = keys?.map(shownKey).filter((each) => each !== shownKey(key));
+    const loss =
+      others?.length === 0
+        ? ''
+        : ` ${t('Other keys of this lease that will be deleted: {n}.', { n: others?.length ?? '?' })}`;
+    const named = others?.slice(0, keysShown).join(', ') ?? '';
+    end({ id: lease, name: visibleText(name), consequence: `${consequence}${loss} ${named}`.trimEnd() });
+  };
   return (
     <tr>
       <th scope="row" class="mono">
@@ -119,26 +132,39 @@ function WaitListRow({ list: { name, holders, waiting, more, items }, clients, e
           {holders.map((contender) => (
             <Fragment key={contender.since}>
               <b>
-                <Who {...contender} />
+                <Who contender={contender} />
+                {contender.isUnknown && ` ${t('(may be waiting)')}`}
               </b>
               {clientOf(contender) !== '' && <span class="client">{clientOf(contender)}</span>}
             </Fragment>
           ))}
           {waiting.map((contender) => (
             <span key={contender.since} title={clientOf(contender)}>
-              <Who {...contender} />
+              <Who contender={contender} />
             </span>
           ))}
           {more > 0 && t('{n} more', { n: whole(more) })}
+          {behind !== undefined && (
+            <span class="client">
+              {holders.length === 0
+                ? t('It waits for the key {key}.', { key: behind })
+                : t('etcdctl and Go clients wait for the older key {key}.', { key: behind })}
+            </span>
+          )}
           {items !== undefined && <span>{t('{n} items waiting', { n: whole(items) })}</span>}
         </div>
       </td>
       <td class="number">
-        {canChange.value && holder !== undefined && items === undefined && (
-          <button type="button" class="plain" onClick={() => end({ id: holder.lease, name, consequence })}>
-            {t('Release')}…
-          </button>
-        )}
+        {canChange.value &&
+          items === undefined &&
+          holders.map((holder) => (
+            <div key={holder.since}>
+              <button type="button" class="plain" onClick={() => void release(holder)}>
+                {t('Release')}
+                {holders.length > 1 && ` ${holder.lease}`}…
+              </button>
+            </div>
+          ))}
       </td>
     </tr>
   );
@@ -173,7 +199,7 @@ function Services({ services }: { services: readonly Service[] }) {
   );
 }
 
-const Who = ({ who, since }: Contender) => (
+const Who = ({ contender: { who, since } }: { contender: Contender }) => (
   <>
     <bdi>{who}</bdi> <small>{agoOf(since)}</small>
   </>

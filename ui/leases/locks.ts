@@ -1,9 +1,9 @@
 /**
- * The holders and waiters of locks, elections and queues. The oldest key holds a lock, and the others wait in order.
- * Also the instances of services.
+ * The holders and waiters of locks, elections and queues. Also the instances of services.
  */
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import { type Holder, holdersIn, instanceOf, type ServiceInstance } from '../../src/diagnosis/holders';
+import { type LeasedPair, type Standing, standingsOf } from '../../src/diagnosis/locks';
 import type { LeaseClient, Locks, MemberReports } from '../../src/http/ui-api/views';
 import { encodingOf } from '../../src/kubernetes/encoding';
 import { isRoot } from '../api/access';
@@ -18,16 +18,21 @@ export interface Contender {
   readonly who: string;
   /** The revision at which its key was created. */
   readonly since: number;
+  readonly key: Uint8Array;
+  /** Set if it is not certain that it holds the lock. */
+  readonly isUnknown?: boolean;
 }
 
 export interface WaitList {
   readonly name: string;
-  /** A lock has one holder. A queue has one for each item that is being worked on. */
+  /** A plain lock has at most one holder. A queue has one for each item that is being worked on. */
   readonly holders: readonly Contender[];
   /** The first few waiters. */
   readonly waiting: readonly Contender[];
   /** The number of contenders that are not listed. */
   readonly more: number;
+  /** An older key, not of this lock, that the first contender waits or may wait for. */
+  readonly behind?: string | undefined;
   /** For a queue, the number of unclaimed items. */
   readonly items?: number;
 }
@@ -56,16 +61,14 @@ const leasesMax = 200;
 
 export async function readCoordination(): Promise<Coordination> {
   const { locks, queues, services, isAll } = await fetchJson<Locks>(`quorate/locks?limit=${listsMax}`);
-  const lockLists = await inParallel(locks, async (name): Promise<WaitList> => {
-    const { contenders, more } = await contendersIn(`${name}/`);
-    return { name, holders: contenders.slice(0, 1), waiting: contenders.slice(1), more };
-  });
+  const lockLists = await inParallel(locks, readLock);
   const queueLists = await inParallel(queues, async (name): Promise<WaitList> => {
-    const { contenders, more } = await contendersIn(`${name}/worker/`);
+    const workers = await oldestIn(`${name}/worker/`, 0, contendersMax);
+    const holders = workers.pairs.filter(({ lease }) => lease !== 0n).map((pair) => contenderOf({ pair }));
     const { count = '0' } = await rangeOf(`${name}/ready/`, { count_only: true });
-    return { name, holders: contenders, waiting: [], more, items: Number(count) };
+    return { name, holders, waiting: [], more: workers.count - workers.pairs.length, items: Number(count) };
   });
-  const lists = [...lockLists, ...queueLists].filter(({ holders }) => holders.length > 0);
+  const lists = [...lockLists, ...queueLists].filter(({ holders, waiting }) => holders.length + waiting.length > 0);
   return { lists, services: await inParallel(services, readService), clients: await clientsOf(lists), isAll };
 }
 
@@ -83,23 +86,49 @@ async function readService(name: string): Promise<Service> {
   return { name, instances, more: Number(count) - kvs.length };
 }
 
-async function contendersIn(folder: string) {
-  const { kvs = [], count = '0' } = await rangeOf(folder, {
-    sort_target: 'CREATE',
-    sort_order: 'ASCEND',
-    limit: contendersMax,
-  });
-  const contenders = kvs.flatMap(({ key, lease, value = '', create_revision: since }): Contender[] => {
-    if (lease === undefined) return [];
-    // The keys of a lock nested under this name also count as contenders for this lock.
-    const inner = shownKey(fromBase64(key)).slice(0, -hexOf(lease).length);
-    const isInner = !folder.endsWith('/worker/') && inner !== folder && inner.endsWith('/');
-    // Never show a Kubernetes object as a name, because it may be a Secret.
-    const name = encodingOf(fromBase64(value)) === undefined ? shownKey(fromBase64(value)) : '';
-    const who = name.slice(0, lettersMax) || hexOf(lease);
-    return [{ lease: hexOf(lease), who: isInner ? `${who} (${inner})` : who, since: Number(since) }];
-  });
-  return { contenders, more: Number(count) - kvs.length };
+/** The keys of nested names lie among a lock's own, so it may take several pages to find those. */
+const pageSizes = [16, 256, ...Array<number>(10).fill(2048)];
+
+async function readLock(name: string): Promise<WaitList> {
+  const pairs = new Map<string, LeasedPair>();
+  let [standings, unread, from]: [Standing<LeasedPair>[], number, number] = [[], 0, 0];
+  for (const limit of pageSizes) {
+    const page = await oldestIn(`${name}/`, from, limit);
+    for (const pair of page.pairs) pairs.set(toBase64(pair.key), pair);
+    standings = standingsOf(bytesOf(name), [...pairs.values()]);
+    unread = page.pairs.length < limit ? 0 : Math.max(0, page.count - pairs.size);
+    from = page.pairs.at(-1)?.createRevision ?? 0;
+    if (unread === 0 || standings.length >= contendersMax) break;
+  }
+  const shown = standings.slice(0, contendersMax);
+  const behind = shown[0]?.behind;
+  return {
+    name,
+    holders: shown.filter(({ state }) => state !== 'waits').map(contenderOf),
+    waiting: shown.filter(({ state }) => state === 'waits').map(contenderOf),
+    more: standings.length - shown.length + unread,
+    behind: behind && shownKey(behind),
+  };
+}
+
+function contenderOf({ pair, kind = 'lock', state }: Partial<Standing<LeasedPair>> & { pair: LeasedPair }): Contender {
+  const lease = hexOf(String(pair.lease));
+  // Never show a Kubernetes object as a name, because it may be a Secret.
+  const name = encodingOf(pair.value) === undefined ? shownKey(pair.value) : '';
+  const who = kind === 'lock' ? name.slice(0, lettersMax) || lease : `${lease} (${kind})`;
+  return { lease, who, since: pair.createRevision, key: pair.key, isUnknown: state === 'unknown' };
+}
+
+async function oldestIn(folder: string, fromRevision: number, limit: number) {
+  const order = { sort_target: 'CREATE', sort_order: 'ASCEND' };
+  const { kvs = [], count = '0' } = await rangeOf(folder, { ...order, min_create_revision: fromRevision, limit });
+  const pairs = kvs.map(({ key, value = '', lease = '0', create_revision }) => ({
+    key: fromBase64(key),
+    value: fromBase64(value),
+    lease: BigInt(lease),
+    createRevision: Number(create_revision),
+  }));
+  return { pairs, count: Number(count) };
 }
 
 function rangeOf(folder: string, how: object) {

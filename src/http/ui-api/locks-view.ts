@@ -2,15 +2,16 @@
  * `/quorate/locks`: the names of all locks, elections, queues and services that are in use. etcd has no list of them, but their
  * keys have a lease, and a recognizable layout:
  *
- *     NAME/694d9e63a1b2c3d4      holds a lock or leads, or waits for that; the key ends with the id of its lease
+ *     NAME/694d9e63a1b2c3d4      holds a lock or leads, or waits for that; `diagnosis/locks.ts` has the other kinds of lock
  *     NAME/HOST:PORT             is an instance of a service, if its value has that address
  *     NAME/worker/ITEM           works on the item `NAME/taken/ITEM` of a queue
  */
-import { text, utf8 } from '../../base/bytes.js';
+import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
 import { endOfPrefix } from '../../base/range-ends.js';
 import { type Budget, cost, type Work } from '../../base/work.js';
-import { instanceOf, lockNameOf } from '../../diagnosis/holders.js';
+import { instanceOf } from '../../diagnosis/holders.js';
+import { lockKeyOf } from '../../diagnosis/locks.js';
 import { KeyState } from '../../mvcc/key-index.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { pageKeyBytesMax } from './key-tree.js';
@@ -41,14 +42,15 @@ function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budg
   const exists = (key: string) => store.index.find(utf8(key), new KeyState());
   for (let slot = 0; slot < leases.slotsEnd && !isFull(); slot++) {
     const id = leases.idOf(slot);
-    const keys = id === noLease ? [] : leases.fewKeysOf(slot, keysMax).map(text);
-    for (const key of keys) {
+    const keys = id === noLease ? [] : leases.fewKeysOf(slot, keysMax);
+    for (const bytes of keys) {
+      const key = text(bytes);
       const [, queue, item] = workerKey.exec(key) ?? [];
-      const lock = lockNameOf(key, id);
+      const lock = lockKeyOf(bytes, id, () => valueAt(store, bytes, budget));
       if (queue !== undefined && exists(`${queue}/taken/${item}`)) add(queues, queue);
-      else if (lock !== undefined) add(locks, lock);
+      else if (lock !== undefined) add(locks, text(lock.name));
       else if (mayBeInstance(key) && !services.has(key.slice(0, key.lastIndexOf('/')))) {
-        const service = serviceAt(store, key, budget);
+        const service = instanceOf(key, text(valueAt(store, bytes, budget)))?.service;
         if (service !== undefined) add(services, service);
       }
     }
@@ -61,11 +63,11 @@ function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budg
 /** Values are read only for keys that have an address in them. */
 const mayBeInstance = (key: string): boolean => key.includes('/') && key.includes(':', key.indexOf('/'));
 
-function serviceAt(store: KeyViewParts['store'], key: string, budget: Budget): string | undefined {
+function valueAt(store: KeyViewParts['store'], key: Bytes, budget: Budget): Bytes {
   budget.left -= cost.change;
-  const [stored, pair] = [store.get(utf8(key)), new KeyValue()];
-  if (stored === undefined) return undefined;
+  const [stored, pair] = [store.get(key), new KeyValue()];
+  if (stored === undefined) return noBytes;
   pair.decode(stored, 0, stored.length);
   budget.left -= (stored.length >> 10) * cost.key;
-  return instanceOf(key, text(pair.value))?.service;
+  return pair.value;
 }

@@ -1,6 +1,7 @@
 /** Takes items from a queue one at a time, using one lease. */
 import { randomInt, randomUUID } from 'node:crypto';
 import { anyOf } from '../../base/any-of.js';
+import { childOf } from '../../base/lock-keys.js';
 import {
   abortable,
   type Codec,
@@ -11,7 +12,6 @@ import {
   type Pair,
   WaitQueue,
 } from '../../client/index.js';
-import { childOf } from '../names.js';
 import { Item, type Taken } from './item.js';
 import type { QueueLayout } from './layout.js';
 import type { QueueMonitor, Window } from './monitor.js';

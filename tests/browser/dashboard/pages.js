@@ -129,6 +129,32 @@ export const pages = {
     await end(opened);
   },
 
+  async 'Release takes only the lock that it names, and says what goes with it'(given) {
+    const { root } = given;
+    const encoded = (text) => Buffer.from(text).toString('base64');
+    const take = async (name, ID) => {
+      ID ??= (await root.ask('lease/grant', { TTL: '600' })).ID;
+      await root.ask('kv/put', { key: encoded(`${name}/${BigInt(ID).toString(16)}`), lease: ID });
+      return ID;
+    };
+    // More nested locks than the first page has keys.
+    const inner = [];
+    for (let i = 0; i < 20; i++) inner.push(await take(`batch/${i}`));
+    const outer = await take('batch');
+    await take('companion', outer);
+    const opened = await visit(given, 'root', '#/leases');
+    const { page } = opened;
+    const row = page.getByRole('row').filter({ has: page.getByRole('rowheader', { name: 'batch', exact: true }) });
+    await row.getByText('Go clients wait for the older key batch/0/').waitFor();
+    await row.getByRole('button', { name: 'Release…' }).click();
+    await page.getByText('will be deleted: 1. companion/').waitFor();
+    await page.getByRole('button', { name: 'Revoke lease' }).click();
+    await row.waitFor({ state: 'detached' });
+    // Revoking a lease that is gone would fail.
+    for (const ID of inner) equal(typeof (await root.ask('lease/revoke', { ID })).header, 'object');
+    await end(opened);
+  },
+
   async 'a full member is freed on the page'({ browser, lone }) {
     const client = await clientOf(lone.url);
     const value = 'x'.repeat(100_000);

@@ -4,12 +4,18 @@ import { EtcdError } from '../../../client/errors.js';
 import { spanOf } from '../../../client/kv/keys.js';
 import { pagesOf } from '../../../client/kv/pages.js';
 import { type KeyValue, kvService, leaseService } from '../../../gen/api.js';
-import { withNote } from '../failure.js';
+import { argumentBytes } from '../argument-bytes.js';
+import { badArguments, withNote } from '../failure.js';
 import type { Session } from '../session.js';
 
 /** Leases with more keys are skipped. They hold expiring data, such as Kubernetes events. */
 const keysMax = 500;
 const callsAtOnce = 64;
+
+export function prefixOf({ args }: Session, command: string): Bytes {
+  if (args.length > 1) throw badArguments(`${command} takes at most one prefix`);
+  return argumentBytes(args[0] ?? '');
+}
 
 /** With a prefix, yields all its pairs. Without one, yields the pairs of all leases whose keys pass the test. */
 export async function* candidatePairs(

@@ -28,7 +28,7 @@ const words = {
 const commandOf = (kind: Relocation['kind']): Command => ({
   use: `${words[kind].name} <from> <to>`,
   short: `${words[kind].short} a key, or all keys with a prefix`,
-  long: `${words[kind].short} a key, or all keys with a prefix. Keys keep their leases, and no write of another client is lost.
+  long: `${words[kind].short} a key, or all keys with a prefix. Keys keep their leases. Stop the clients that write to them first.
 
 It uses one transaction if it can. Otherwise it goes key by key, and says so.`,
   group: groups.keyValue,
@@ -79,6 +79,10 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
       job.isPrefix
         ? `no key begins with ${visibleText(job.from)}`
         : `the key ${visibleText(job.from)} does not exist. To ${verb} a folder, add --prefix`,
+    );
+  if (plan.locks.length > 0)
+    session.output.err(
+      `Warning: some of the keys belong to these locks or elections:\n${keyLines(plan.locks.map((name) => visibleText(name)))}Once they are moved, a waiter takes over while the holder goes on working. Stop their clients first.\n`,
     );
   const mayOverwrite = session.isOn('overwrite') || job.keepsNewer === true;
   if (session.isOn('dry-run')) return session.print(previewOf(plan, verb, mayOverwrite));
@@ -132,7 +136,7 @@ function leftoverText({ left, skipped }: Extract<Outcome, { kind: 'inSteps' }>, 
   const head = kind === 'move' ? `left under ${visibleText(from)}` : 'not copied';
   const busy =
     left > skipped.length
-      ? 'Clients are still writing to these keys. When they have stopped, run it again with --overwrite-older.'
+      ? 'Clients are still writing to these keys. Stop them, and compare both prefixes: a client that found its key missing may have started again from nothing.'
       : '';
   return `${countText(left, 'key')} ${left === 1 ? 'was' : 'were'} ${head}\n${lines}${busy}`.trimEnd();
 }

@@ -12,6 +12,7 @@
 import { type Bytes, compareBytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
 import { endOfKey, rangeEndOfPrefix } from '../../../base/range-ends.js';
+import { keyChars, lockKeyIn } from '../../../diagnosis/locks.js';
 import {
   type Compare,
   CompareCompareResult,
@@ -41,6 +42,8 @@ export interface Plan {
   readonly replaced: readonly (Pick<KeyValue, 'key' | 'modRevision'> & { readonly isNewer: boolean })[];
   /** Whether it fits one transaction on a server with the default limits. */
   readonly fitsOneTxn: boolean;
+  /** The locks and elections that have a key among those to move. Their holders would not notice the move. */
+  readonly locks: readonly Bytes[];
 }
 
 export type Outcome =
@@ -84,19 +87,24 @@ export function relocationFault({ from, to, isPrefix }: Relocation): 'empty' | '
 /** Finds out what would happen. It only reads. */
 export function* planOf(job: Relocation): Steps<Plan> {
   const [keys, existing] = [yield* countOf(job, job.from), yield* countOf(job, job.to)];
-  if (keys > atomicKeysMax && existing === 0) return { keys, replaced: [], fitsOneTxn: false };
+  if (job.kind === 'copy' && keys > atomicKeysMax && existing === 0)
+    return { keys, replaced: [], fitsOneTxn: false, locks: [] };
+  const locks = new Map<string, Bytes>();
   const replaced: Plan['replaced'][number][] = [];
   let bytes = 0;
   for (let next: Cursor | undefined = firstPage(job); next !== undefined; ) {
     const page: Page = yield* readPage(job, next);
     for (const item of page.items) {
       bytes += bytesOf(item);
+      const lock = job.kind === 'move' ? lockKeyIn(item.source) : undefined;
+      if (lock !== undefined) locks.set(keyChars(lock.name), lock.name);
       if (item.existing !== undefined && !isCopied(item))
         replaced.push({ key: item.key, modRevision: item.existing.modRevision, isNewer: isNewer(item) });
     }
     next = page.next;
   }
-  return { keys, replaced, fitsOneTxn: keys <= atomicKeysMax && (keys === 1 || bytes <= txnBytesMax) };
+  const fitsOneTxn = keys <= atomicKeysMax && (keys === 1 || bytes <= txnBytesMax);
+  return { keys, replaced, fitsOneTxn, locks: [...locks.values()] };
 }
 
 /** One run. It replaces the keys that the plan lists, so the caller must have the user's consent to that. */

@@ -1,0 +1,34 @@
+/** Which keys a lock waits for. The locks themselves and the tools that list them share these rules. */
+
+export type KeyTest = (key: string) => boolean;
+
+/** Accepts the keys that begin with `prefix` and have no further slash. */
+export const childOf =
+  (prefix: string): KeyTest =>
+  (key) =>
+    key.startsWith(prefix) && !key.includes('/', prefix.length);
+
+/** A lock, an election or a semaphore waits for older keys directly under its name. Others belong to a nested name. */
+export const rivalsOfLock = (name: string): KeyTest => childOf(`${name}/`);
+
+export const rivalsOfReader = (name: string): KeyTest => childOf(`${name}/write/`);
+
+/** A writer also waits for a plain lock of the same name, as it does in Go. */
+export function rivalsOfWriter(name: string): KeyTest {
+  const tests = [childOf(`${name}/read/`), rivalsOfReader(name), rivalsOfLock(name)];
+  return (key) => tests.some((test) => test(key));
+}
+
+/**
+ * The values of a semaphore's keys. A key starts with the size, because that is stored nowhere else. Its owner writes
+ * `holds` to wake the next waiter. Up to 0.4.0, a key started with `waits`, even if it got a permit at once.
+ */
+export const permitValue = { ofSize: (size: number) => `size ${size}`, holds: 'holds' } as const;
+
+/** Reads the value of a semaphore's key. Returns undefined for any other value. */
+export function permitIn(value: string): { readonly holds: boolean; readonly size: number | undefined } | undefined {
+  const [found, size] = /^(?:waits|holds|size (\d+))$/.exec(value) ?? [];
+  return found === undefined
+    ? undefined
+    : { holds: found === permitValue.holds, size: size ? Number(size) : undefined };
+}

@@ -1,0 +1,134 @@
+/** `quoratectl locks`: who holds each lock, and who waits. */
+import { type Bytes, compareBytes, concatBytes, utf8 } from '../../../base/bytes.js';
+import { permitValue } from '../../../base/lock-keys.js';
+import { rangeEndOfPrefix } from '../../../base/range-ends.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { EtcdError } from '../../../client/errors.js';
+import { type Holder, holdersIn } from '../../../diagnosis/holders.js';
+import { keyChars, lockKeyIn, lockKeyOf, type Standing, standingsOf } from '../../../diagnosis/locks.js';
+import {
+  type KeyValue,
+  kvService,
+  leaseService,
+  RangeRequestSortOrder,
+  RangeRequestSortTarget,
+} from '../../../gen/api.js';
+import type { Command } from '../../command-tree.js';
+import { briefValue } from '../data/kubernetes.js';
+import { jsonField } from '../data/pair-line.js';
+import { errorText } from '../failure.js';
+import { hex16 } from '../fields.js';
+import { groups } from '../groups.js';
+import { printListing } from '../listing.js';
+import { inSession, type Session } from '../session.js';
+import { ViewApi } from '../view-api.js';
+import { candidatePairs, inBatches, prefixOf } from './leased-pairs.js';
+
+type Contender = Standing<KeyValue> & { readonly name: string };
+
+export const locksCommand: Command = {
+  use: 'locks [prefix]',
+  short: 'Lists the holders and waiters of locks and elections',
+  long: `Lists the holders and waiters of all locks, elections, read-write locks and semaphores, or of those whose name begins with the prefix.
+
+The user and the address are those of the client that last renewed the lease. Only Quorate members know them, and tell only root.`,
+  group: groups.concurrency,
+  isOwn: true,
+  flags: [],
+  run: inSession(async (session) => {
+    const found = await contendersOf(session);
+    const holders = await holdersOf(
+      session,
+      found.map(({ pair }) => hex16(pair.lease)),
+    );
+    const listed = await inBatches(found, async ({ name, kind, state, pair, behind }) => {
+      const { TTL: ttl } = await session.call(leaseService.leaseTimeToLive, { ID: pair.lease });
+      const lease = hex16(pair.lease);
+      const holder = holders.get(lease);
+      const value = kind === 'lock' ? briefValue(pair) || '-' : `(${kind})`;
+      return {
+        row: [name, state, value, holder?.user || '-', holder?.address || '-', lease, `${Math.max(0, ttl)}s`],
+        json: {
+          ...{ name, kind, state, ...jsonField('value', pair.value), ...holder },
+          ...{ lease, ttl, createRevision: pair.createRevision, behind: behind && visibleText(behind) },
+        },
+      };
+    });
+    printListing(session, {
+      heads: ['LOCK', 'STATE', 'VALUE', 'USER', 'ADDRESS', 'LEASE', 'TTL'],
+      rows: listed.map(({ row }) => row),
+      firstNumber: 6,
+      json: { locks: listed.map(({ json }) => json) },
+    });
+    for (const note of new Set(found.flatMap(notesOn))) session.output.err(`${note}\n`);
+    if (found.length === 0) session.output.err('No lock is held.\n');
+  }),
+};
+
+function notesOn({ name, state, behind }: Contender): string[] {
+  if (behind === undefined)
+    return state === 'unknown'
+      ? [`${name}: the size of this semaphore is unknown, because its clients run 0.4.0 or older.`]
+      : [];
+  const key = visibleText(behind);
+  return state === 'waits'
+    ? [`${name} waits for the key ${key}.`]
+    : [`${name}: etcdctl or a Go client waits for the older key ${key}. A client of Quorate's library holds the lock.`];
+}
+
+async function contendersOf(session: Session): Promise<readonly Contender[]> {
+  const locks = new Map<string, { readonly name: Bytes; readonly pairs: KeyValue[] }>();
+  // The value is not read yet, so any key that could be a semaphore's is a candidate.
+  const anyPermit = utf8(permitValue.holds);
+  const mayBeLock = (key: Bytes, lease: bigint) => lockKeyOf(key, lease, () => anyPermit) !== undefined;
+  for await (const pair of candidatePairs(session, prefixOf(session, 'locks'), mayBeLock)) {
+    const name = lockKeyIn(pair)?.name;
+    if (name === undefined) continue;
+    const lock = locks.get(keyChars(name)) ?? { name, pairs: [] };
+    locks.set(keyChars(name), lock);
+    lock.pairs.push(pair);
+  }
+  const sorted = [...locks.values()].sort((a, b) => compareBytes(a.name, b.name));
+  const standings = await inBatches(sorted, async ({ name, pairs }) => {
+    const byKey = new Map([...pairs, ...(await oldestUnder(session, name))].map((pair) => [keyChars(pair.key), pair]));
+    return standingsOf(name, [...byKey.values()]).map((standing) => ({ ...standing, name: visibleText(name) }));
+  });
+  return standings.flat();
+}
+
+/** Few, because these keys may have large values. */
+const oldestMax = 16;
+
+/** A lock can also wait for keys that are not its own. A user who may read only part of the name does not see them. */
+async function oldestUnder(session: Session, name: Bytes): Promise<readonly KeyValue[]> {
+  const key = concatBytes([name, utf8('/')]);
+  const order = { sortTarget: RangeRequestSortTarget.CREATE, sortOrder: RangeRequestSortOrder.ASCEND };
+  try {
+    return (await session.call(kvService.range, { key, rangeEnd: rangeEndOfPrefix(key), limit: oldestMax, ...order }))
+      .kvs;
+  } catch (cause) {
+    if (!(cause instanceof EtcdError && cause.is('permissionDenied'))) throw cause;
+    session.output.err(`Warning: you may not read all of ${visibleText(key)}, so its states may be wrong.\n`);
+    return [];
+  }
+}
+
+/** Keeps a request below the limit on URLs. */
+const idsPerRequest = 200;
+
+async function holdersOf(session: Session, leases: readonly string[]): Promise<ReadonlyMap<string, Holder>> {
+  const api = new ViewApi(session, 'users and addresses');
+  const members = [];
+  try {
+    for (let at = 0; at < leases.length; at += idsPerRequest) {
+      const answer = await api.ask('GET', `/quorate/lease-clients?ids=${leases.slice(at, at + idsPerRequest).join()}`);
+      members.push(...Object(answer).members);
+    }
+  } catch (cause) {
+    const why = errorText(cause);
+    session.output.err(
+      `Warning: ${why.includes('permission denied') ? 'only root can see users and addresses' : why}\n`,
+    );
+  }
+  return holdersIn(members);
+}

@@ -1,0 +1,110 @@
+/**
+ * Decides who holds and who waits for a lock, for `quoratectl` and the dashboard. Locks are recognized by their keys:
+ *
+ *     NAME/LEASE_IN_HEX                  a lock or an election, of any client
+ *     NAME/read/ID, NAME/write/ID        a read-write lock; the ID is a UUID, or in Go a time in nanoseconds
+ *     NAME/UUID                          a semaphore, if the value is one of a semaphore
+ *
+ * Go's locks wait for every older key that begins with `NAME/`, and ours only for those of the same lock. A plain lock's
+ * key does not tell which client made it. Where the two rules disagree, its state is unknown.
+ */
+import { type Bytes, text } from '../base/bytes.js';
+import { type KeyTest, permitIn, rivalsOfLock, rivalsOfReader, rivalsOfWriter } from '../base/lock-keys.js';
+
+export interface LeasedPair {
+  readonly key: Bytes;
+  readonly value: Bytes;
+  /** 0 if the key has none. */
+  readonly lease: bigint;
+  readonly createRevision: number;
+}
+
+export type LockKind = 'lock' | 'read' | 'write' | 'permit';
+
+export interface LockKey {
+  readonly name: Bytes;
+  readonly kind: LockKind;
+  /** The key was made by Go's `recipe.RWMutex`. */
+  readonly isOfGo?: boolean;
+}
+
+export interface Standing<Pair> {
+  readonly pair: Pair;
+  readonly kind: LockKind;
+  readonly state: 'holds' | 'waits' | 'unknown';
+  /** An older key that it waits for, or may wait for, and that is not one of this lock. */
+  readonly behind?: Bytes;
+}
+
+/** One character for each byte, so that keys which are not UTF-8 stay distinct. */
+export const keyChars = (key: Bytes): string => key.reduce((chars, byte) => chars + String.fromCharCode(byte), '');
+
+const uuid = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+const lastPartBytesMax = 36;
+const slash = 0x2f;
+
+/** Recognizes the key of a holder or a waiter. `readValue` is called only if the key alone does not tell. */
+export function lockKeyOf(key: Bytes, lease: bigint, readValue: () => Bytes): LockKey | undefined {
+  const end = key.lastIndexOf(slash);
+  if (lease === 0n || end < 0 || key.length - end - 1 > lastPartBytesMax) return undefined;
+  const [folder, id] = [key.subarray(0, end), keyChars(key.subarray(end + 1))];
+  // Go prints a negative ID with its sign.
+  const hexIds = [BigInt.asIntN(64, lease).toString(16), BigInt.asUintN(64, lease).toString(16)];
+  if (hexIds.includes(id)) return { name: folder, kind: 'lock' };
+  const isOfGo = /^\d{19}$/.test(id);
+  if (!isOfGo && !uuid.test(id)) return undefined;
+  if (!isOfGo && permitOf(readValue()) !== undefined) return { name: folder, kind: 'permit' };
+  const kind = (['read', 'write'] as const).find((each) => keyChars(folder.subarray(-6)).endsWith(`/${each}`));
+  return kind && { name: folder.subarray(0, -kind.length - 1), kind, isOfGo };
+}
+
+const permitOf = (value: Bytes) => (value.length > 32 ? undefined : permitIn(text(value)));
+
+export const lockKeyIn = ({ key, lease, value }: LeasedPair): LockKey | undefined => lockKeyOf(key, lease, () => value);
+
+/**
+ * Returns the holders and waiters of one lock, oldest first. `pairs` are keys that begin with `NAME/`, in any order. They
+ * must include the oldest such key, and the lock's own keys up to the last one of interest.
+ */
+export function standingsOf<Pair extends LeasedPair>(name: Bytes, pairs: readonly Pair[]): Standing<Pair>[] {
+  const chars = keyChars(name);
+  const all = pairs
+    .map((pair) => ({ pair, key: keyChars(pair.key), lock: lockKeyIn(pair) }))
+    .map((each) => ({ ...each, lock: each.lock && keyChars(each.lock.name) === chars ? each.lock : undefined }))
+    .sort((a, b) => a.pair.createRevision - b.pair.createRevision);
+  const oldest = (test: KeyTest, needsLease: boolean) =>
+    all.find(({ key, pair }) => test(key) && (pair.lease !== 0n || !needsLease));
+  const ours = {
+    lock: oldest(rivalsOfLock(chars), true),
+    read: oldest(rivalsOfReader(chars), true),
+    write: oldest(rivalsOfWriter(chars), true),
+  };
+  const ofGo = { lock: all[0], write: all[0], read: oldest((key) => key.startsWith(`${chars}/write`), false) };
+  const permits = permitStates(all.filter(({ key }) => rivalsOfLock(chars)(key)).map(({ pair }) => pair));
+  return all.flatMap(({ pair, lock }): Standing<Pair>[] => {
+    if (lock === undefined) return [];
+    const { kind, isOfGo } = lock;
+    if (kind === 'permit') return [{ pair, kind, state: permits.get(pair) ?? 'unknown' }];
+    const [certain, possible] = [(isOfGo ? ofGo : ours)[kind], kind === 'lock' ? ofGo.lock : undefined];
+    const rival = [certain, possible].find((each) => each && each.pair.createRevision < pair.createRevision);
+    if (rival === undefined) return [{ pair, kind, state: 'holds' }];
+    const state = rival === certain ? 'waits' : 'unknown';
+    return [{ pair, kind, state, ...(rival.lock === undefined && { behind: rival.pair.key }) }];
+  });
+}
+
+/** The first `size` keys of a semaphore hold its permits. */
+function permitStates(queue: readonly LeasedPair[]): ReadonlyMap<LeasedPair, Standing<never>['state']> {
+  const permits = queue.map(({ value }) => permitOf(value));
+  const anySize = permits.find((permit) => permit?.size !== undefined)?.size;
+  const lastHolder = Math.max(
+    0,
+    permits.findLastIndex((permit) => permit?.holds),
+  );
+  return new Map(
+    queue.map((pair, ahead) => {
+      const size = permits[ahead]?.size ?? anySize;
+      return [pair, ahead <= lastHolder ? 'holds' : size === undefined ? 'unknown' : ahead < size ? 'holds' : 'waits'];
+    }),
+  );
+}

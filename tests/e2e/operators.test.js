@@ -140,6 +140,7 @@ test('any member names the user that holds a lock, and a bundle has no keys or s
   for (const member of [members[0], members[2]]) member.resume();
   await slow;
   const { stdout, stderr } = await ctl('doctor', '--bundle=report.tar.gz');
+  match(stdout, /^Releases: Quorate [\d.]+ on m1, m2; etcd 3\.7\.\d+ on m3\.$/m);
   match(stdout, /Saved report\.tar\.gz/);
   match(stderr, /the bundle lacks settings of m3: it runs etcd/);
   const names = await outputOf(['tar', 'tzf', 'report.tar.gz'], { cwd: home });

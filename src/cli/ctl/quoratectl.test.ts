@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { productVersion } from '../../base/version.js';
 import { startTestedMember, type TestedMember } from '../../host/fixtures/member.js';
 import { outcomeOf } from '../fixtures/outcome.js';
 import { run as runCtl } from './quoratectl.js';
@@ -229,6 +230,10 @@ test('a prefix can be any bytes', { skip: process.platform !== 'linux' }, async 
 });
 
 test('a member alone is well, and top shows it', { timeout: 300_000 }, async () => {
-  deepEqual(await runInTime('doctor'), { code: 0, out: 'All is well with the only member.\n', err: '' });
+  deepEqual(await runInTime('doctor'), {
+    code: 0,
+    out: `All is well with the only member.\nReleases: Quorate ${productVersion} on default.\n`,
+    err: '',
+  });
   match((await runInTime('top')).out, /^1 of 1 members up .*\n\nMEMBER .*\ndefault +leader /);
 });

@@ -1,6 +1,7 @@
 /** Metrics of the member that etcd does not have. Those of the process are in `process-metrics.ts`. */
 
 import type { ClientCounters, Counters, DiskCounters, MvccCounters, ServerCounters } from '../../base/counters.js';
+import { productVersion } from '../../base/version.js';
 import { reasons } from '../../member/proposals/admission.js';
 import { backupRows } from '../backup-status.js';
 import { areaFamilies, type Rows } from './metric-rows.js';
@@ -148,8 +149,16 @@ function verdictsFamily({ admissionVerdicts }: ServerCounters): Family {
   };
 }
 
+const buildFamily: Family = {
+  name: 'quorate_build_info',
+  help: "Always 1. The label 'version' is the release of Quorate that this member runs.",
+  type: 'gauge',
+  samples: () => [[{ version: productVersion }, 1]],
+};
+
 export function ownFamilies({ server, client, disk, mvcc, backup }: Counters): readonly Family[] {
   return [
+    buildFamily,
     ...areaFamilies(server, serverRows),
     verdictsFamily(server),
     ...areaFamilies(client, clientRows),

@@ -69,7 +69,7 @@ test('a member with other data is found, and the others are believed', async () 
   const etcd = connect(clientUrl('x'));
   await etcd.put('owner', 'alice');
   const before = await doctor();
-  equal(before.out, 'All is well with all 3 members.\n');
+  match(before.out, /^All is well with all 3 members.\nReleases: Quorate [\d.]+ on x, y, z.\n$/);
   await running.get('z')?.close();
   await addChange(join(home, 'z'));
   await start('z');

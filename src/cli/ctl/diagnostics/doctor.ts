@@ -12,7 +12,7 @@ import { text } from '../../flags.js';
 import { BackupApi, problemLines } from '../backup/backup-reports.js';
 import { colored } from '../color.js';
 import { addressingOf } from '../context/addressing.js';
-import { badArguments, exitCode, Failure } from '../failure.js';
+import { badArguments, errorText, exitCode, Failure, isExpected } from '../failure.js';
 import { groups } from '../groups.js';
 import { fetchPage } from '../metrics.js';
 import { inSession, type Session } from '../session.js';
@@ -21,7 +21,7 @@ import { compareData } from './data-comparison.js';
 import { type ClusterObservations, diagnose, stateOf } from './diagnosis.js';
 import { clientCertificateExpirations } from './expirations.js';
 import { backupLine, type Finding } from './finding-text.js';
-import { fetchMemberInfo, findMembers } from './member-info.js';
+import { fetchMemberInfo, findMembers, type MemberInfo } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
 import { readinessFindings } from './readiness.js';
 import { SupportBundle } from './support-bundle.js';
@@ -44,7 +44,13 @@ It exits with 1 if something is broken.`,
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('doctor takes no arguments');
     if (session.isGiven('bundle')) requireNewFile(session.text('bundle'));
-    const examined = await examine(session);
+    session.configure();
+    const examined = await examine(session).catch(async (cause: unknown) => {
+      // An outage is when a report is needed most.
+      if (session.isGiven('bundle') && isExpected(cause))
+        await saveBundle(session, undefined, [{ level: 'broken', text: errorText(cause), remedy: [] }]);
+      throw cause;
+    });
     const { members } = examined;
     const findings = await findingsOf(session, examined);
     for (const { level, text, remedy } of findings) {
@@ -52,21 +58,32 @@ It exits with 1 if something is broken.`,
       session.print(remedy.map((line) => `    ${line}\n`));
     }
     if (findings.length === 0) session.print(colored('green', `All is well with ${nameOf(members.length)}.\n`));
+    session.print(releaseLine(members));
     const backups = backupAgesOf(stateOf(examined));
     if (backups !== undefined) session.print(`${backupLine(backups)}\n`);
     session.print(await backupProblems(session, examined));
     session.print(await busyClients(session, examined));
-    if (session.isGiven('bundle')) await saveBundle(session, examined, findings);
+    if (session.isGiven('bundle')) await saveBundle(session, members, findings);
     if (findings.some(({ level }) => level === 'broken')) throw new Failure('', exitCode.error);
   }),
 };
+
+function releaseLine(members: readonly MemberInfo[]): string {
+  const releaseOf = ({ release = 'unknown' }: MemberInfo) => release;
+  const groups = [...new Set(members.map(releaseOf))].map((release) => {
+    const names = members.filter((member) => releaseOf(member) === release).map(({ name }) => name);
+    return `${release} on ${names.join(', ')}`;
+  });
+  return `Releases: ${visibleText(groups.join('; '))}.\n`;
+}
 
 function requireNewFile(path: string): void {
   if (path === '' || existsSync(path)) throw badArguments('--bundle needs the name of a file that does not exist yet');
   accessSync(dirname(path), constants.W_OK);
 }
 
-async function saveBundle(session: Session, { members }: ClusterObservations, findings: readonly Finding[]) {
+/** `members` is undefined if no member could list them. */
+async function saveBundle(session: Session, members: readonly MemberInfo[] | undefined, findings: readonly Finding[]) {
   const path = session.text('bundle');
   const lines = findings.flatMap(({ level, text, remedy }) => [
     `${level}: ${text}`,
@@ -117,7 +134,6 @@ async function findingsOf(session: Session, examined: ClusterObservations): Prom
 const timeoutMsOf = (session: Session): number => Math.max(timeoutMsMin, session.durationMs('dial-timeout'));
 
 async function examine(session: Session): Promise<ClusterObservations> {
-  session.configure();
   const timeoutMs = timeoutMsOf(session);
   const collector = new MetricsCollector(session, timeoutMs);
   const facts = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);

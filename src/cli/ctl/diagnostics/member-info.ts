@@ -51,6 +51,8 @@ export interface MemberInfo {
   readonly clusterId: bigint | undefined;
   /** The fields from here on are filled in by `MetricsCollector`. */
   readonly repair?: RepairProgress | undefined;
+  /** Such as `Quorate 0.5.0` or `etcd 3.6.4`. Only the metrics tell the two programs apart. */
+  readonly release?: string;
   readonly vitals?: Vitals;
   readonly counters?: CounterSample;
 }

@@ -37,7 +37,7 @@ export class MetricsCollector {
       const timeoutMs = fault === '' ? silentMs : undefined;
       const [repair, page] = await Promise.all([repairNow(timeoutMs), metricsNow(timeoutMs)]);
       const vitals = vitalsOf(samplesIn(page ?? ''));
-      if (vitals.waitsForSpace === 1) return { ...member, vitals };
+      if (vitals.waitsForSpace === 1) return { ...member, vitals, ...releaseIn(page) };
       if (repair !== undefined || fault === '') return { ...member, repair };
     }
     const page = status && (await metricsNow());
@@ -50,6 +50,7 @@ export class MetricsCollector {
       ...member,
       repair,
       vitals: { ...vitals, certificates },
+      ...releaseIn(page),
       ...(page && { counters: counterSampleOf(samplesOf) }),
     };
   }
@@ -65,4 +66,12 @@ export class MetricsCollector {
     this.#presented.set(id, { atMs, found });
     return found;
   }
+}
+
+export function releaseIn(page = ''): Pick<MemberInfo, 'release'> {
+  const label = (metric: string, name: string) => samplesIn(page)(metric)[0]?.[0][name];
+  const [own, ofEtcd] = [label('quorate_build_info', 'version'), label('etcd_server_version', 'server_version')];
+  if (own !== undefined) return { release: `Quorate ${own}` };
+  if (/^quorate_/m.test(page)) return { release: 'Quorate 0.4.0 or older' };
+  return ofEtcd === undefined ? {} : { release: `etcd ${ofEtcd}` };
 }

@@ -10,6 +10,7 @@ import { hidden, redactValue, withoutCredentials } from '../../../base/redact.js
 import { productVersion } from '../../../base/version.js';
 import { visibleJson, visibleLines } from '../../../base/visible-text.js';
 import type { MemberReports, Setting, SlowRequest } from '../../../http/ui-api/views.js';
+import { endpointsOf } from '../connect.js';
 import { errorText } from '../failure.js';
 import { requestAt } from '../metrics.js';
 import type { Session } from '../session.js';
@@ -43,10 +44,11 @@ export class SupportBundle {
   readonly missing: string[] = [];
   readonly #files = new Map<string, string>();
   readonly #session: Session;
-  readonly #members: readonly MemberInfo[];
+  readonly #members: readonly MemberInfo[] | undefined;
   readonly #timeoutMs: number;
 
-  constructor(session: Session, members: readonly MemberInfo[], timeoutMs: number) {
+  /** Without `members`, it asks the session's endpoints for what needs no quorum. */
+  constructor(session: Session, members: readonly MemberInfo[] | undefined, timeoutMs: number) {
     this.#session = session;
     this.#members = members;
     this.#timeoutMs = timeoutMs;
@@ -55,38 +57,46 @@ export class SupportBundle {
   /** Collects what the members tell, and writes the archive. It never replaces a file. */
   async save(path: string, findings: string): Promise<void> {
     const { version: node, platform, arch } = process;
-    const members = this.#members.map(({ counters: _counters, vitals: _vitals, ...member }) => member);
+    const members = (this.#members ?? []).map(({ counters: _counters, vitals: _vitals, ...member }) => member);
     this.#files.set('findings.txt', visibleLines(findings));
     this.#files.set(
       'cluster.json',
       jsonOf({ time: new Date(), quoratectl: productVersion, node, platform, arch, members }),
     );
-    await Promise.all([
-      ...this.#members.map((member) => this.#addMetrics(member)),
-      this.#addReports('configuration', 'settings', safeSetting),
-      this.#addReports('slow', 'slow-requests', safeRequest),
-    ]);
+    await (this.#members === undefined ? this.#addEndpoints() : this.#addMembers(this.#members));
     this.missing.sort();
     if (this.missing.length > 0) this.#files.set('missing.txt', visibleLines(`${this.missing.join('\n')}\n`));
     const files = [...this.#files].map(([name, text]) => [`quorate-bundle/${name}`, withoutCredentials(text)] as const);
     writeFileSync(path, gzipSync(tarOf(new Map(files.sort()), Date.now())), { flag: 'wx', mode: 0o600 });
   }
 
-  async #addMetrics(member: MemberInfo): Promise<void> {
-    const request = { method: 'GET', path: '/metrics', timeoutMs: this.#timeoutMs };
-    const reply = await requestAt(this.#session, member.endpoint, request).catch(errorText);
-    if (typeof reply !== 'string' && reply.status === 200)
-      this.#files.set(`${folderOf(member)}/metrics.txt`, reply.body);
-    else
-      this.missing.push(`metrics of ${member.name}: ${typeof reply === 'string' ? reply : `status ${reply.status}`}`);
+  async #addMembers(members: readonly MemberInfo[]): Promise<void> {
+    await Promise.all([
+      ...members.map((member) => this.#addMetrics(member.name, member.endpoint, folderOf(member))),
+      this.#addReports(members, 'configuration', 'settings', safeSetting),
+      this.#addReports(members, 'slow', 'slow-requests', safeRequest),
+    ]);
   }
 
-  async #addReports<T>(route: string, name: string, safe: (item: T) => object): Promise<void> {
-    const endpoints = this.#members.filter(({ status }) => status !== undefined).map(({ endpoint }) => endpoint);
+  async #addEndpoints(): Promise<void> {
+    this.missing.push('the status, settings and slow requests of all members: no member list could be fetched');
+    const endpoints = await endpointsOf(this.#session).catch(() => []);
+    await Promise.all(endpoints.map((endpoint, at) => this.#addMetrics(endpoint, endpoint, `endpoint-${at + 1}`)));
+  }
+
+  async #addMetrics(name: string, endpoint: string, folder: string): Promise<void> {
+    const request = { method: 'GET', path: '/metrics', timeoutMs: this.#timeoutMs };
+    const reply = await requestAt(this.#session, endpoint, request).catch(errorText);
+    if (typeof reply !== 'string' && reply.status === 200) this.#files.set(`${folder}/metrics.txt`, reply.body);
+    else this.missing.push(`metrics of ${name}: ${typeof reply === 'string' ? reply : `status ${reply.status}`}`);
+  }
+
+  async #addReports<T>(members: readonly MemberInfo[], route: string, name: string, safe: (item: T) => object) {
+    const endpoints = members.filter(({ status }) => status !== undefined).map(({ endpoint }) => endpoint);
     const api = new ViewApi(this.#session, name, endpoints);
     try {
       const reports: MemberReports<T> = Object(await api.ask('GET', `/quorate/${route}`, this.#timeoutMs));
-      for (const member of this.#members) {
+      for (const member of members) {
         const told = reports.members.find(({ id }) => id === idToHex(member.id))?.told;
         if (told) this.#files.set(`${folderOf(member)}/${name}.json`, jsonOf(told.map(safe)));
         else this.missing.push(`${name} of ${member.name}: it runs etcd, or did not respond`);

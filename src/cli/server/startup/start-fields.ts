@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { quotaBytesOf } from '../../../apply/quota.js';
 import type { Fields } from '../../../base/logger.js';
-import { apiVersion } from '../../../base/version.js';
+import { apiVersion, productVersion } from '../../../base/version.js';
 import { initialMembers, printMembers } from '../../../cluster/initial.js';
 import { logFolderOf } from '../../../disk/member-folders.js';
 import { logExists } from '../../../disk/wal.js';
@@ -16,6 +16,7 @@ export function startFields(config: Config, localAddress: string | undefined): F
   const memberDir = join(config.dataDir, 'member');
   return {
     'etcd-version': apiVersion,
+    'quorate-version': productVersion,
     'node-version': process.version,
     'node-os': process.platform,
     'node-arch': process.arch,

@@ -91,11 +91,11 @@ const reports = {
   }),
 };
 
-/** The members at the positions `silent` do not respond. */
-async function open(names, { silent = [], ...options }) {
+/** The members at the positions `silent` do not respond. `change` makes the state of the others. */
+async function open(names, { silent = [], change: viewOf = hardView, ...options }) {
   const opened = await openPage(browser, `${member.url}/ui/#/console`, options);
   const cluster = (own, i) =>
-    silent.includes(i) ? { state: 'silent', isConnected: false, view: null } : hardView(own, i);
+    silent.includes(i) ? { state: 'silent', isConnected: false, view: null } : viewOf(own, i);
   for (const [path, change] of Object.entries({ ...reports, cluster }))
     await opened.page.route(`**/quorate/${path}*`, async (route) => {
       const response = await route.fetch();
@@ -160,6 +160,63 @@ for (const [set, options, hashes] of variants) {
     deepEqual([...faults, ...found], []);
   });
 }
+
+test('a failover keeps the latency that led to it, and no text overlaps during or after it', async () => {
+  let phase = 'before';
+  const { page, faults } = await open(nameSets.aws, {
+    change(own, i) {
+      if (i === 1 && phase === 'during') return { state: 'silent', isConnected: false, view: null };
+      const { view } = hardView(own, i);
+      // Only the old leader has measured anything, and it comes back without its samples.
+      const all = (value) => view.seconds.writes.map(() => (i === 1 && phase === 'before' ? value : null));
+      return { view: { ...view, seconds: { ...view.seconds, commitP50: all(777), commitP99: all(888) } } };
+    },
+  });
+  const latency = page.locator('.channel.tall');
+  /** Whether the cursor finds the old leader's latency anywhere near the end of the chart. */
+  const hasHistory = async () => {
+    await page.setViewportSize(screens.desktop);
+    await page.goto(`${member.url}/ui/#/live`);
+    const plot = latency.locator('.u-over');
+    await plot.hover();
+    const { x, y, width } = await plot.boundingBox();
+    for (let left = width - 1; left > 0; left -= 2) {
+      await page.mouse.move(x + left, y + 20);
+      if ((await latency.locator('.readout').textContent()).includes('777')) return true;
+    }
+    return false;
+  };
+  await page.goto(`${member.url}/ui/#/live`);
+  await latency.getByText('777').waitFor();
+  for (phase of ['during', 'after']) {
+    await page.goto(`${member.url}/ui/#/maintenance`);
+    await page.waitForFunction(
+      (count) => document.querySelectorAll('.files .file').length === count,
+      phase === 'during' ? 6 : 7,
+    );
+    equal(await hasHistory(), true, phase);
+    await page.mouse.move(0, 0);
+    for (const hash of ['live', 'members', 'maintenance']) {
+      await page.goto(`${member.url}/ui/#/${hash}`);
+      await page.locator(pages[hash]).first().waitFor();
+      await inspect(page, `${phase}-failover-${hash}`, faults);
+    }
+  }
+  await closePage(page);
+  deepEqual(faults, []);
+});
+
+test('without a quota, the bar compares the database with its disk', async () => {
+  const { page, faults } = await openPage(browser, `${member.url}/ui/#/maintenance`);
+  await page.getByText(/no quota, .* free on disk/).waitFor();
+  const percent = await page
+    .locator('.file > div')
+    .first()
+    .evaluate(({ style }) => Number.parseFloat(style.width));
+  equal(Math.round(percent), 0);
+  await closePage(page);
+  deepEqual(faults, []);
+});
 
 test('a rename shows what it would overwrite, and does not overwrite what has changed since', async () => {
   await etcd.put(`old/${long}`, 'moved');

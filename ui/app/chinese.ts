@@ -163,6 +163,8 @@ export const chinese = {
   'Database size and quota of each member': '各成员的数据库与配额',
   '{size} in use, {free} reclaimable': '已用 {size}，文件中空闲 {free}',
   quota: '配额',
+  'no quota': '无配额',
+  'no quota, {size} free on disk': '无配额，磁盘剩余 {size}',
   '{n} writes': '{n} 次写入',
   Role: '角色',
   'Behind the leader': '落后领导者',

@@ -4,10 +4,10 @@ import { signal } from '@preact/signals';
 import type { MetricName, Row } from '../../src/http/ui-api/views';
 import { cluster } from '../api/cluster';
 import { drawnRowOf } from './time-range';
-import { secondsShown } from './time-series';
+import { recordedIds, secondsShown } from './time-series';
 
-const rowsOf = (metric: MetricName): readonly Row[] =>
-  (cluster.value?.members ?? []).filter(({ view }) => view !== null).map(({ id }) => drawnRowOf(id, metric));
+/** A member that is down keeps its past samples, because they may explain its failure. */
+const rowsOf = (metric: MetricName): readonly Row[] => recordedIds().map((id) => drawnRowOf(id, metric));
 
 const across = (rows: readonly Row[], value: (column: readonly (number | null)[]) => number | null): Row =>
   Array.from({ length: secondsShown }, (_, i) => value(rows.map((row) => row[i] ?? null)));

@@ -9,7 +9,7 @@ import { clock, rate, withMs } from '../components/format';
 import { Chart, type Line, type Tone } from './chart';
 import { cursorIndex, highest, median, total } from './chart-data';
 import { drawnEnd, drawnRowOf, loadTimeRange, type Period, period, setPeriod } from './time-range';
-import { secondsShown } from './time-series';
+import { recordedIds, secondsShown } from './time-series';
 
 /** The reload interval of the hour and day ranges. */
 const reloadMs = 6000;
@@ -102,7 +102,7 @@ function Requests({ kind }: { kind: 'writes' | 'reads' }) {
 }
 
 function Disks() {
-  const members = (cluster.value?.members ?? []).filter(({ view }) => view !== null);
+  const members = (cluster.value?.members ?? []).filter(({ id }) => recordedIds().includes(id));
   const rows = members.map(({ id }) => drawnRowOf(id, 'syncP99'));
   const leads = (id: string) => id === leader.value?.id;
   return (

@@ -32,9 +32,21 @@ export async function loadTimeRange(): Promise<void> {
   if (requested === 1) return;
   const { members } = await fetchJson<Cluster>(`quorate/cluster?seconds=0&minutes=0&period=${requested}`);
   if (period.value !== requested) return;
-  series.value = new Map(
-    members.flatMap(({ id, view }) => (view?.long === undefined ? [] : [[id, view.long] as const])),
-  );
+  const loaded = new Map(series.value);
+  for (const { id, view } of members) if (view?.long !== undefined) loaded.set(id, merged(loaded.get(id), view.long));
+  series.value = loaded;
+}
+
+/** A member forgets its samples when it restarts, so those that the page has already fill the gap. */
+function merged(old: Series<MetricName> | undefined, fresh: Series<MetricName>): Series<MetricName> {
+  if (old === undefined) return fresh;
+  const at = (row: Row | undefined, i: number) => row?.[row.length - secondsShown + i] ?? null;
+  const rows = Object.entries(fresh).map(([name, row]) => {
+    if (typeof row === 'number') return [name, row];
+    const before = old[name as MetricName];
+    return [name, Array.from({ length: secondsShown }, (_, i) => at(row, i) ?? at(before, i + fresh.last - old.last))];
+  });
+  return Object.fromEntries(rows);
 }
 
 export function setPeriod(next: Period): void {

@@ -37,6 +37,9 @@ export function lastOf(id: string, metric: MetricName) {
   return at < 0 ? undefined : { value: row[at] as number, ageSeconds: row.length - 1 - at };
 }
 
+/** Every member that has ever sent samples, including those that are down or have been removed since. */
+export const recordedIds = (): readonly string[] => [...timeSeries.keys()];
+
 export const minutesOf = (id: string): Row => timeSeries.get(id)?.minutes ?? [];
 
 /**

@@ -81,8 +81,16 @@ function unfinishedMove(): Action[] {
   return [{ label: t('Finalize the migration from etcd'), about, command: 'quoratectl migrate finalize' }];
 }
 
-function File({ sizeBytes, inUseBytes, quotaBytes }: View) {
-  const whole = Math.max(quotaBytes ?? 0, sizeBytes, 1);
+/** The bar ends where the database would be full: at its quota, or without one at the end of its disk. */
+function File({ sizeBytes, inUseBytes, quotaBytes, vitals }: View) {
+  const roomBytes = vitals?.diskSizeBytes ? vitals.diskAvailableBytes : undefined;
+  const whole = Math.max(quotaBytes ?? sizeBytes + (roomBytes ?? Infinity), sizeBytes, 1);
+  const limit =
+    quotaBytes !== null
+      ? `${t('quota')} ${size(quotaBytes)}`
+      : roomBytes === undefined
+        ? t('no quota')
+        : t('no quota, {size} free on disk', { size: size(roomBytes) });
   const share = (bytes: number) => `${(bytes / whole) * 100}%`;
   const free = sizeBytes - inUseBytes;
   return (
@@ -93,7 +101,7 @@ function File({ sizeBytes, inUseBytes, quotaBytes }: View) {
       </div>
       <span>
         {t('{size} in use, {free} reclaimable', { size: size(inUseBytes), free: size(free) })}
-        {quotaBytes !== null && `, ${t('quota')} ${size(quotaBytes)}`}
+        {`, ${limit}`}
       </span>
     </>
   );

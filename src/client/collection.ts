@@ -28,7 +28,7 @@ import {
 } from './kv/requests.js';
 import type { Space } from './kv/space.js';
 import { Txn } from './kv/txn.js';
-import { Mirror } from './mirror.js';
+import { Mirror, type MirrorOptions } from './mirror.js';
 import type { ClientParts } from './parts.js';
 import { type Limits, sharedLimit } from './time-limit.js';
 import { follow, type Step } from './watch/follow.js';
@@ -197,8 +197,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *
    * Aborting `signal` closes the mirror. `timeoutMs` applies only to the wait for `ready`.
    */
-  mirror(keys: Keys, limits: Limits = {}): Mirror<Read> {
+  mirror(keys: Keys, options: MirrorOptions = {}): Mirror<Read> {
     const lastError = () => this.parts.monitor.lastError;
-    return new Mirror((begun) => this.#follow(keys, limits, begun), limits.signal, lastError);
+    return new Mirror((begun) => this.#follow(keys, options, begun), options.signal, lastError, options.keepLastGood);
   }
 }

@@ -60,7 +60,7 @@ export {
 } from './lock/wait-queue.js';
 export { WaitQueueEntry } from './lock/wait-queue-entry.js';
 export type { ClientLogger } from './log.js';
-export { Mirror, type MirrorEvents } from './mirror.js';
+export { Mirror, type MirrorEvents, type MirrorOptions } from './mirror.js';
 export { Namespace } from './namespace.js';
 export { retry } from './retry.js';
 export { type Limits, signalOf } from './time-limit.js';

@@ -143,3 +143,42 @@ test('a mirror also ends quietly with its signal', async () => {
   stop.abort();
   await failed;
 });
+
+test('a bad value names its key, and can be ignored in favor of the last good one', async () => {
+  const rates = etcd.collection<number>('rates/');
+  await etcd.put('rates/never', '{');
+  await rates.put('kept', 1);
+  await rates.put('recreated', 2);
+  using relay = await Relay.to(member.clientUrl);
+  await using behind = connect(relay.url);
+  using plain = rates.mirror({ prefix: '' });
+  using careful = behind.collection<number>('rates/').mirror({ prefix: '' }, { keepLastGood: true });
+  const told: string[] = [];
+  careful.on('invalid', (cause, pair) => told.push(`${(cause as Error).name} ${pair.key}`));
+  careful.on('change', ({ type, key, isLast }) => told.push(`${type} ${key} ${isLast}`));
+  await Promise.all([plain.ready, careful.ready]);
+  await rejects(async () => plain.get('never')?.value, { name: 'SyntaxError', message: /^the value of 'never': / });
+  const values = () => Object.fromEntries([...careful].map(([key, pair]) => [key, pair.value]));
+  deepEqual(told.splice(0), ['put kept true', 'put recreated true', 'SyntaxError never']);
+
+  const writes = [etcd.at('rates/new').put('3'), etcd.at('rates/kept').put('oops'), etcd.at('rates/never').delete()];
+  await careful.reached(
+    (
+      await etcd
+        .txn()
+        .then(...writes)
+        .commit()
+    ).revision,
+  );
+  deepEqual(values(), { kept: 1, recreated: 2, new: 3 });
+  deepEqual(told.splice(0), ['put new true', 'SyntaxError kept']);
+
+  relay.stick();
+  await etcd.delete('rates/recreated');
+  await etcd.put('rates/recreated', 'oops');
+  const { revision } = await etcd.put('other', '');
+  await etcd.compact(revision);
+  relay.unstick();
+  await careful.reached(revision);
+  deepEqual(values(), { kept: 1, new: 3 });
+});

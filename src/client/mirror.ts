@@ -16,6 +16,15 @@ const progressMsMax = 2_000;
 /** Yields the steps of `follow`, and reports each underlying watch as it is opened. */
 export type StepSource<Value> = (begun: (watch: Watch<Value>) => void) => AsyncIterator<Step<Value>, undefined>;
 
+/** Options for `mirror`. */
+export interface MirrorOptions extends Limits {
+  /**
+   * Ignores a write whose value cannot be decoded, and emits `invalid` for it. The map keeps the key's last good pair,
+   * or lacks the key if the mirror has seen none. Reading `value` then never throws. Default: false.
+   */
+  readonly keepLastGood?: boolean | undefined;
+}
+
 /** The events that a `Mirror` emits. */
 export interface MirrorEvents<Value> {
   /**
@@ -23,6 +32,8 @@ export interface MirrorEvents<Value> {
    * process unless there is an `unhandledRejection` or `uncaughtException` handler.
    */
   change: [change: Change<Value>];
+  /** With `keepLastGood`: `pair` was ignored, because decoding its value threw `cause`. A reload reports it again. */
+  invalid: [cause: unknown, pair: Pair<Value>];
   /** The mirror failed, for example because the user lost read permission. */
   error: [cause: unknown];
   /** The mirror was closed by `close`, by its `signal`, or by closing the client. */
@@ -49,6 +60,7 @@ export class Mirror<Value = Uint8Array>
   readonly #signal: AbortSignal | undefined;
   /** Returns the error that is currently blocking the client's calls. */
   readonly #lastError: (() => unknown) | undefined;
+  readonly #keepsLastGood: boolean;
   /** Resolves when the initial load is complete. */
   readonly ready: Promise<void>;
   /** The revision of the last listing or change. */
@@ -63,8 +75,9 @@ export class Mirror<Value = Uint8Array>
   #isClosed = false;
 
   /** Aborting `signal` closes the mirror. */
-  constructor(following: StepSource<Value>, signal?: AbortSignal, lastError?: () => unknown) {
+  constructor(following: StepSource<Value>, signal?: AbortSignal, lastError?: () => unknown, keepLastGood = false) {
     super();
+    this.#keepsLastGood = keepLastGood;
     this.#lastError = lastError;
     this.#signal = signal;
     this.#steps = following((watch) => this.#watches(watch));
@@ -104,6 +117,13 @@ export class Mirror<Value = Uint8Array>
 
   #replace(listed: Map<string, Pair<Value>>, revision: number): void {
     const old = this.#pairs;
+    const faults = [...listed.values()].flatMap((pair) => this.#faultsOf(pair));
+    for (const [, { key, createRevision }] of faults) {
+      const good = old.get(key);
+      // A key that was deleted in the meantime has no last good value.
+      if (good?.createRevision === createRevision) listed.set(key, good);
+      else listed.delete(key);
+    }
     this.#pairs = listed;
     this.#incoming = [];
     if (this.#watch?.wasReset === true) this.#listedFor = 0;
@@ -120,6 +140,21 @@ export class Mirror<Value = Uint8Array>
       if (listed.has(key)) continue;
       this.#tell({ type: 'delete', key, keyBytes: previous.keyBytes, revision, isLast, pair: undefined, previous });
     }
+    this.#tellFaults(faults);
+  }
+
+  /** Returns the `invalid` event of a pair that must be ignored, or nothing. */
+  #faultsOf(pair: Pair<Value>): MirrorEvents<Value>['invalid'][] {
+    try {
+      if (this.#keepsLastGood) void pair.value;
+      return [];
+    } catch (cause) {
+      return [[cause, pair]];
+    }
+  }
+
+  #tellFaults(faults: readonly MirrorEvents<Value>['invalid'][]): void {
+    for (const [cause, pair] of faults) isolated(() => this.emit('invalid', cause, pair));
   }
 
   #reach(revision: number): void {
@@ -128,12 +163,7 @@ export class Mirror<Value = Uint8Array>
   }
 
   #tell(change: Change<Value>): void {
-    try {
-      this.emit('change', change);
-    } catch (cause) {
-      // Report a listener's error as an unhandled rejection, so that the remaining changes are still delivered.
-      void Promise.reject(cause);
-    }
+    isolated(() => this.emit('change', change));
   }
 
   async #follow(): Promise<void> {
@@ -164,14 +194,21 @@ export class Mirror<Value = Uint8Array>
 
   /** Applies all changes to the map before notifying any listener. */
   #apply(changes: readonly Change<Value>[]): void {
-    const told = changes.map((change) => {
+    const faults: MirrorEvents<Value>['invalid'][] = [];
+    const told = changes.flatMap((change) => {
       const previous = this.#pairs.get(change.key);
-      if (change.type === 'put') this.#pairs.set(change.key, change.pair.detached());
-      else this.#pairs.delete(change.key);
-      return { ...change, previous };
+      if (change.type === 'put') {
+        const pair = change.pair.detached();
+        const found = this.#faultsOf(pair);
+        faults.push(...found);
+        if (found.length > 0) return [];
+        this.#pairs.set(change.key, pair);
+      } else if (!this.#pairs.delete(change.key) && this.#keepsLastGood) return [];
+      return [{ ...change, previous }];
     });
     this.#reach(changes.at(-1)?.revision ?? this.#revision);
-    for (const change of told) this.#tell(change);
+    for (const [at, change] of told.entries()) this.#tell({ ...change, isLast: at === told.length - 1 });
+    this.#tellFaults(faults);
   }
 
   get size(): number {
@@ -262,6 +299,15 @@ export class Mirror<Value = Uint8Array>
 
   [Symbol.dispose](): void {
     this.close();
+  }
+}
+
+/** Reports a listener's error as an unhandled rejection, so that the remaining events are still delivered. */
+function isolated(emit: () => void): void {
+  try {
+    emit();
+  } catch (cause) {
+    void Promise.reject(cause);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Encodes and decodes values as raw bytes, JSON, or schema-validated JSON. */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
+import { visibleText } from '../../base/visible-text.js';
 import { bytesOf } from './keys.js';
 
 /** Converts values to the bytes that are stored, and back. */
@@ -39,9 +40,21 @@ export interface SchemaIssue {
 export class InvalidValueError extends Error {
   override readonly name = 'InvalidValue';
 
-  constructor(readonly issues: readonly SchemaIssue[]) {
-    super(issues.map(issueText).join('; '));
+  constructor(
+    readonly issues: readonly SchemaIssue[],
+    /** The key whose value was read. Undefined for a write. */
+    readonly key?: string,
+  ) {
+    super(aboutKey(key) + issues.map(issueText).join('; '));
   }
+}
+
+const aboutKey = (key: string | undefined): string => (key === undefined ? '' : `the value of '${visibleText(key)}': `);
+
+/** Returns a decoding error that names its key, and has the same class. @internal */
+export function withKey(cause: unknown, key: string): unknown {
+  if (cause instanceof InvalidValueError) return new InvalidValueError(cause.issues, key);
+  return cause instanceof SyntaxError ? new SyntaxError(aboutKey(key) + cause.message, { cause }) : cause;
 }
 
 function issueText({ message, path = [] }: SchemaIssue): string {

@@ -190,6 +190,7 @@ test('a collection has values of one type, which its schema checks', async () =>
   const [, , eve] = await gathered(users.range({ prefix: '' }));
   equal(eve?.key, 'eve');
   await rejects(async () => eve?.value, InvalidValueError);
+  await rejects(async () => eve?.value, { key: 'eve', message: "the value of 'eve': name: expected a text" });
 });
 
 test('without a schema, a collection has JSON', async () => {

@@ -2,7 +2,7 @@
 import { type Bytes, text } from '../../base/bytes.js';
 import type { KeyValue } from '../../gen/api.js';
 import { jsonOf } from '../printable.js';
-import type { Codec } from './codec.js';
+import { type Codec, withKey } from './codec.js';
 
 /** A key and its value, with the revisions and the lease that etcd stores for them. */
 export class Pair<Value = Uint8Array> {
@@ -38,11 +38,15 @@ export class Pair<Value = Uint8Array> {
   /**
    * The value, normally as raw bytes. If the pair was read through a `Collection`, this is the parsed JSON value
    * instead. Reading this property then throws if the value is not JSON, and throws `InvalidValueError` if it fails
-   * schema validation. The value is decoded only when you first read it, so one bad value does not end a watch or a
-   * listing.
+   * schema validation. Both errors name the key. The value is decoded only when you first read it, so one bad value
+   * does not end a watch or a listing.
    */
   get value(): Value {
-    this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };
+    try {
+      this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };
+    } catch (cause) {
+      throw withKey(cause, this.key);
+    }
     return this.#value.decoded;
   }
 

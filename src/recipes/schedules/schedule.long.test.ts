@@ -97,9 +97,16 @@ test('work that throws is reported, and comes again', async () => {
   // Without a listener, an error ends the process, also between those that are looked at.
   failing.on('error', () => {});
   for (const run of [1, 2]) {
-    const [cause] = await once(failing, 'error');
+    const [cause, failed] = await once(failing, 'error');
+    ok(failed.due instanceof Date);
     equal(cause.message, `run ${run}`);
   }
+});
+
+test('the end of a schedule is reported without a run', async () => {
+  await using ended = schedule(etcd, 'ended', often, () => {}, { ttlSeconds: 1e10 });
+  const [cause, run] = await once(ended, 'error');
+  deepEqual([/too large/.test(cause.message), run], [true, undefined]);
 });
 
 test('a schedule that makes no sense is refused at once', () => {

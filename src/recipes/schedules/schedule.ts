@@ -43,10 +43,11 @@ export interface ScheduledRun {
 /** The events that a `Schedule` emits. */
 export interface ScheduleEvents {
   /**
-   * The job threw, or the cluster rejected a request. If the job threw, later runs still take place. As with any
-   * `error` event, the process ends if there is no listener.
+   * If `run` is given, the job threw in that run, and later runs still take place. If it is undefined, the schedule has
+   * ended in this process, for example because the user lost permission. As with any `error` event, the process ends if
+   * there is no listener.
    */
-  error: [cause: unknown];
+  error: [cause: unknown, run?: ScheduledRun];
 }
 
 /** The longest wait between clock checks, because the machine may sleep or its clock may be adjusted. */
@@ -110,7 +111,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     try {
       await this.#work(run);
     } catch (cause) {
-      if (!run.signal.aborted) this.emit('error', cause);
+      if (!run.signal.aborted) this.emit('error', cause, run);
     }
   }
 

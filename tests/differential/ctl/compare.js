@@ -13,7 +13,9 @@ export function differencesOf(theirs, ours) {
 function plain(text) {
   if (typeof text !== 'string') return text;
   // The log has a line for each call that failed, and the programs are right to log different things.
-  const lines = withPlainSpaces(text.replaceAll('quoratectl', 'etcdctl')).split('\n');
+  // A command that quoratectl suggests names its cluster.
+  const renamed = text.replace(/quoratectl(?: --endpoints=\S+(?= del ))?/g, 'etcdctl');
+  const lines = withPlainSpaces(renamed).split('\n');
   const masked = lines.filter((line) => ![isLog, isOwn, isAdvice].some((kind) => kind.test(line))).map(withoutMetrics);
   return masked.join('\n');
 }

@@ -96,3 +96,12 @@ test('names, URLs and versions stay text, also in suggested commands', () => {
   const command = String.raw`member add $'a\x1b[2J\xe2\x80\xae' --peer-urls='http://h:1;reboot'`;
   equal(lines.filter((line) => line.endsWith(command)).length, 1);
 });
+
+test('a command that is too long for a line is still one command for a shell', () => {
+  const flag = `--endpoints=${'https://member.example:2379,'.repeat(4)}`;
+  const address = (command: string) => command.replace('quoratectl', `$& ${flag}`);
+  const lines = renderFrame([sample(0, [member(1), member(2), gone(3)])], 80, address).map(({ text }) => text);
+  ok(lines.every(({ length }) => length <= 80));
+  const joined = lines.join('\n').replaceAll('\\\n', '').replace(/ +/g, ' ');
+  ok(joined.includes(`quoratectl ${flag} member remove 3`), joined);
+});

@@ -25,7 +25,7 @@ import { dataFormat, recordFormat } from './data-format.js';
 import { defragment, defragmentAtStart } from './defragmentation.js';
 import { NodeDisk } from './disk.js';
 import { type DamageHandler, StorageFaults } from './faults.js';
-import { hasGoDatabase, replaceOldNotice } from './go-data-dir.js';
+import { hasGoDatabase, refuseFilledPlaceholder, renewPlaceholder } from './go-data-dir.js';
 import type { Io } from './io.js';
 import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
@@ -85,6 +85,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const isNew = !logExists(directory, io);
   if (options.walDir !== '') refuseStaleLog(dir, directory);
   const budget = memoryPlanOf(options);
+  refuseFilledPlaceholder(dir, io);
   if (hasGoDatabase(dir, io)) await convertFromEtcd({ ...options, budget, dataDir: dir, walDir: directory });
   const applied = checkCatalog(folderInUse(valuesFolderOf(dir), io), io);
   if (isNew && applied > 0) throw withoutLog(directory);
@@ -114,7 +115,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     refuseGap(io, folders, applied, memberLog.startIndex);
     refuseMigrationWithoutRoom(io, folders.values, space.data.spareBytes());
     if (recordFormat(dir, io) && applied > 0) log.info('raised the data format', { 'data-format': dataFormat });
-    replaceOldNotice(dir, io);
+    renewPlaceholder(dir, io);
     snaps.clean();
     const beganMs = io.nowMs();
     const onFatal = (cause: unknown) => {

@@ -2,15 +2,23 @@
  * Detects the data directory of a Go etcd. We can read its log, but its state is in a database from which our members
  * cannot serve.
  *
- * After a conversion, a dangling link takes the place of that database. A Go etcd can neither open nor create it, so it
- * never serves stale data. A script that copies the file as a backup fails too. Release 0.2.0 wrote a short text
- * instead, and so do we on a file system without links.
+ * After a conversion, a folder takes the place of that database. A Go etcd cannot open it, so it never serves
+ * stale data. A script that copies the file as a backup fails too, but a copy of the whole directory works, such as the
+ * one that `kubeadm upgrade` makes.
+ *
+ * Releases 0.3.0 and 0.4.0 left a dangling link, and 0.2.0 a short text. They take a folder for a database, so a
+ * rollback puts theirs back.
+ *
+ * No rename turns a file into a folder. While the path is vacant, the folder waits beside it, and the next start moves
+ * it in. etcd finds no database then, and so no stale data either.
  */
 import { basename, dirname, join } from 'node:path';
 import { text, utf8 } from '../base/bytes.js';
-import { type Io, readFileNow } from './io.js';
+import { Unservable } from '../base/unservable.js';
+import { type Io, readFileNow, writeFileNow } from './io.js';
 import { snapFolderOf, valuesFolderOf } from './member-folders.js';
 import { nodeIo } from './node-io.js';
+import { codeOf } from './platform.js';
 import { UnfinishedFile } from './unfinished-file.js';
 import { catalogIn } from './values/catalog-entries.js';
 import { folderInUse } from './values/replacement.js';
@@ -21,11 +29,16 @@ const firstWords = 'This is not a database';
 const notice = `${firstWords}: Quorate has converted this data directory, and etcd cannot use it.
 For a backup, run "etcdctl snapshot save". To go back to etcd, run "quorateutl export".
 `;
+/** Explains the folder, and keeps it from being dropped by a copy that omits empty ones. */
+const readme = 'README';
 /** The size limit of the placeholder text. Every database is larger. */
 const noticeBytesMax = 1000;
 
 /** The file with a Go etcd's state. */
 export const databaseIn = (dir: string): string => join(snapFolderOf(dir), 'db');
+
+const waitingIn = (dir: string): string => `${databaseIn(dir)}.new`;
+const isFolder = (io: Io, path: string): boolean => io.exists(path) && io.statNow(path)?.isFolder === true;
 
 function isNotice(io: Io, path: string): boolean {
   const stats = io.exists(path) ? io.statNow(path) : undefined;
@@ -35,26 +48,71 @@ function isNotice(io: Io, path: string): boolean {
 }
 
 export const hasGoDatabase = (dir: string, io = nodeIo): boolean =>
-  io.exists(databaseIn(dir)) && !isNotice(io, databaseIn(dir));
+  io.exists(databaseIn(dir)) && !isFolder(io, databaseIn(dir)) && !isNotice(io, databaseIn(dir));
 
 /** Call this before startup creates any missing files. */
 export const isGoDataDir = (dir: string, io = nodeIo): boolean =>
   hasGoDatabase(dir, io) && !io.exists(catalogIn(folderInUse(valuesFolderOf(dir), io), io));
 
-/** Atomically replaces etcd's database, if there is one, with a placeholder that keeps etcd from starting. */
+/** Replaces etcd's database, if there is one, with a placeholder that keeps etcd from starting. */
 export function blockEtcdStartup(dir: string, io = nodeIo): void {
-  if (replaceByLink(io, databaseIn(dir))) return;
-  const file = new UnfinishedFile(databaseIn(dir), '.tmp', io);
+  const [path, waiting] = [databaseIn(dir), waitingIn(dir)];
+  if (isFolder(io, path)) return;
+  if (!isFolder(io, waiting)) io.makeFolderNow(waiting);
+  writeFileNow(io, join(waiting, readme), utf8(notice));
+  io.syncFolderNow(dirname(path));
+  io.removeNow(path);
+  io.renameNow(waiting, path);
+  io.syncFolderNow(dirname(path));
+}
+
+/** Replaces the placeholder of an older release, or completes an interrupted replacement. */
+export function renewPlaceholder(dir: string, io = nodeIo): void {
+  const path = databaseIn(dir);
+  const isOld = isNotice(io, path) || io.linkTargetOf(path)?.endsWith(linkTarget) === true;
+  try {
+    if (isOld || isFolder(io, waitingIn(dir))) blockEtcdStartup(dir, io);
+  } catch (cause) {
+    // A full disk must not keep a member from starting. The next start tries again.
+    if (codeOf(cause) !== 'ENOSPC' && codeOf(cause) !== 'EDQUOT') throw cause;
+  }
+}
+
+/** Some runbooks restore by copying a backup to the path of the database, which puts it into the folder. */
+export function refuseFilledPlaceholder(dir: string, io = nodeIo): void {
+  const path = databaseIn(dir);
+  const name = isFolder(io, path)
+    ? io.listNow(path).find((each) => each !== readme && !each.startsWith('.'))
+    : undefined;
+  if (name === undefined) return;
+  throw new Unservable(
+    `${join(path, name)} is not part of this member's data, and a backup is not restored by putting it there; nothing was changed`,
+    'move the file away; to restore a backup, use quorateutl snapshot restore',
+  );
+}
+
+/** Puts back the placeholder that releases up to 0.4.0 know. The folder must have no files of the user's. */
+export function restoreOldPlaceholder(dir: string, io = nodeIo): void {
+  const [path, waiting] = [databaseIn(dir), waitingIn(dir)];
+  if (isFolder(io, path)) {
+    io.removeNow(waiting);
+    io.renameNow(path, waiting);
+    io.syncFolderNow(dirname(path));
+  }
+  if (!isFolder(io, waiting)) return;
+  if (!replaceByLink(io, path)) replaceByNotice(io, path);
+  io.removeNow(waiting);
+  io.syncFolderNow(dirname(path));
+}
+
+function replaceByNotice(io: Io, path: string): void {
+  const file = new UnfinishedFile(path, '.tmp', io);
   try {
     file.write(utf8(notice));
     file.finish();
   } finally {
     file.drop();
   }
-}
-
-export function replaceOldNotice(dir: string, io = nodeIo): void {
-  if (isNotice(io, databaseIn(dir))) replaceByLink(io, databaseIn(dir));
 }
 
 /** Returns false if no link can be created. */
@@ -69,10 +127,11 @@ function replaceByLink(io: Io, path: string): boolean {
 
 /** Throws with advice if `path` is the `member/snap/db` of one of our members, or a copy of it. */
 export function refuseDatabasePlaceholder(path: string): void {
-  const isOurs = nodeIo.exists(path)
-    ? isNotice(nodeIo, path)
-    : nodeIo.linkTargetOf(path)?.endsWith(linkTarget) ||
-      (basename(path) === 'db' && nodeIo.exists(join(path, '../values')));
+  const isOurs =
+    nodeIo.exists(path) && !isFolder(nodeIo, path)
+      ? isNotice(nodeIo, path)
+      : nodeIo.linkTargetOf(path)?.endsWith(linkTarget) ||
+        (basename(path) === 'db' && nodeIo.exists(join(path, '../values')));
   if (!isOurs) return;
   throw new Error(
     `${path} is not a database, because Quorate keeps no data in member/snap/db. ` +

@@ -1,6 +1,15 @@
 // Proves: steps from runbooks and deployments that cannot work say so, and name the remedy.
-import { deepEqual, doesNotMatch, equal, match, throws } from 'node:assert/strict';
-import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok, throws } from 'node:assert/strict';
+import {
+  closeSync,
+  copyFileSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { folderPlace, untilSaved } from '../harness/backup-places.js';
@@ -26,7 +35,7 @@ test('member/snap/db cannot be copied, also if the last release converted the di
   await switchTo('quorate-2b833e84');
   copyFileSync(database, copy);
   await switchTo('quorate');
-  throws(() => readFileSync(database), /ENOENT/);
+  throws(() => readFileSync(database), /EISDIR/);
   for (const path of [database, copy])
     match((await run(commandOf('quorateutl', 'snapshot', 'status', path))).stderr, /quoratectl snapshot save/);
   await member.stop();
@@ -36,6 +45,28 @@ test('member/snap/db cannot be copied, also if the last release converted the di
   await outputOf(commandOf('quorateutl', 'rollback', '--to-format=3', '--data-dir', member.dataDir));
   await switchTo('quorate-2b833e84');
   equal((await member.connect().list({ prefix: 'a' })).pairs.length, 1);
+});
+
+test('every entry of a converted directory can be opened, and 0.4.0 starts on it after a rollback', async (t) => {
+  const member = await startMember(t, { program: 'etcd' });
+  await member.connect().put('a', 'b');
+  const switchTo = (program) => Object.assign(member, { program }).restart();
+  const database = join(member.dataDir, 'member/snap/db');
+  await switchTo('quorate-4993b24f');
+  for (let round = 0; round < 2; round++) {
+    ok(lstatSync(database).isSymbolicLink());
+    await switchTo('quorate');
+    await member.stop();
+    // kubeadm copies a directory in this way.
+    for (const name of readdirSync(member.dataDir, { recursive: true })) {
+      const path = join(member.dataDir, name);
+      if (!lstatSync(path).isDirectory()) closeSync(openSync(path));
+    }
+    notEqual((await run(['cp', database, join(tempDir(t), 'copy')])).code, 0);
+    await outputOf(commandOf('quorateutl', 'rollback', '--to-format=4', '--data-dir', member.dataDir));
+    await Object.assign(member, { program: 'quorate-4993b24f' }).start().ready();
+    equal((await member.connect().list({ prefix: 'a' })).pairs.length, 1);
+  }
 });
 
 test('a backup that is put in place of member/snap/db is reported and kept', async (t) => {

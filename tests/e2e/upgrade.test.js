@@ -38,11 +38,12 @@ function documented(beginning, values, ...flags) {
 }
 
 async function rollBack({ dataDir }, release) {
-  if (release.dataFormat === dataFormat) return;
+  if (release === current) return;
   const flags = release.dataFormat === oldestFormat ? [] : [`--to-format=${release.dataFormat}`];
   const { code, stdout, stderr } = await documented('quorateutl rollback', { DATA_DIR: dataDir }, ...flags);
   equal(code, 0, stderr);
-  ok(stdout.includes(`now has data format ${release.dataFormat}. Start Quorate `), stdout);
+  const isLowered = release.dataFormat < dataFormat;
+  ok(stdout.includes(isLowered ? `now has data format ${release.dataFormat}. Start Quorate ` : 'can start'), stdout);
 }
 
 async function handOver(cluster, leader) {

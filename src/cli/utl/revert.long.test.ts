@@ -89,7 +89,7 @@ test('it refuses an older etcd, a running member, an outdated database and an em
   }
   await exportInside(dir);
   await addKeys(dir, 100, 100);
-  rmSync(databaseIn(dir), { force: true });
+  rmSync(databaseIn(dir), { force: true, recursive: true });
   cpSync(databaseIn(join(dir, 'reverting')), databaseIn(dir));
   await refuses(dir, /older than Quorate's data/);
   await refuses(mkdtempSync(join(home, 'empty-')), /has no member's data/);

@@ -2,7 +2,8 @@
 
 import { quotaAdvice } from '../../apply/quota.js';
 import { faultText } from '../../base/fault.js';
-import { type OlderFormat, rollBack } from '../../disk/offline/rollback.js';
+import { Unservable } from '../../base/unservable.js';
+import { type OlderFormat, rollBack, rollBackPlaceholder } from '../../disk/offline/rollback.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
 import { withRequirements } from './arguments.js';
@@ -26,18 +27,26 @@ export const rollbackCommand: Command = {
     walDirFlag,
     text(
       'to-format',
-      `Target data format: 2 for Quorate ${releaseWithFormat[2]}, or 3 for ${releaseWithFormat[3]}. Later releases need no rollback`,
+      `Target data format: 2 for Quorate ${releaseWithFormat[2]}, 3 for ${releaseWithFormat[3]}, or 4 for 0.3.0 and 0.4.0`,
       String(defaultFormat),
     ),
   ],
   run: withRequirements({ flags: ['data-dir'], args: 0 }, async (_args, flags, output) => {
     const [dataDir, walDir] = [flags.get('data-dir') ?? '', flags.get('wal-dir') ?? ''];
     const format = Number(flags.get('to-format') ?? defaultFormat);
-    if (format !== 2 && format !== 3) return failed(output, exitCode.failed, '--to-format must be 2 or 3');
+    if (format !== 2 && format !== 3 && format !== 4)
+      return failed(output, exitCode.failed, '--to-format must be 2, 3 or 4');
     const refusal = await dataDirError(dataDir);
     if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
     const line = new ProgressLine(`reading ${dataDir}`);
     try {
+      if (format === 4) {
+        await withDataDir(dataDir, flags.get('timeout') ?? '', async () => rollBackPlaceholder(dataDir));
+        output.out(
+          `Quorate 0.3.0 and 0.4.0 can start on ${dataDir}. If a newer release starts on it first, repeat this.\n`,
+        );
+        return 0;
+      }
       const sizeBytes = await withDataDir(dataDir, flags.get('timeout') ?? '', () =>
         rollBack({ dataDir, walDir, progress: line.report }, format).finally(() => line.end()),
       );
@@ -48,7 +57,8 @@ export const rollbackCommand: Command = {
       );
       return 0;
     } catch (cause) {
-      return failed(output, exitCode.failed, faultText(cause));
+      const advice = cause instanceof Unservable ? `; ${cause.whatToDo}` : '';
+      return failed(output, exitCode.failed, faultText(cause) + advice);
     }
   }),
 };

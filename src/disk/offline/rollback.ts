@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { printBytes } from '../../base/go-text.js';
 import { buckets, savedIndexKey } from '../../mvcc/buckets.js';
 import { checkFormat, formatFileOf, oldLockOf, writeFormat } from '../data-format.js';
-import { hasGoDatabase } from '../go-data-dir.js';
+import { hasGoDatabase, refuseFilledPlaceholder, restoreOldPlaceholder } from '../go-data-dir.js';
 import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
 import { nativeFault } from '../native-packages.js';
 import { nodeIo } from '../node-io.js';
@@ -62,7 +62,8 @@ export async function rollBack(options: VerifyOptions, format: OlderFormat): Pro
   const [member, folder, oldLock] = [join(dataDir, 'member'), valuesFolderOf(dataDir), oldLockOf(dataDir)];
   const hasLockFolder = statSync(oldLock, { throwIfNoEntry: false })?.isDirectory() === true;
   const isOlder = (checkFormat(dataDir) ?? (hasLockFolder ? 3 : 2)) <= format && !existsSync(manifestIn(folder));
-  if (isOlder && !hasGoDatabase(dataDir)) return undefined;
+  if (isOlder && !hasGoDatabase(dataDir)) return void rollBackPlaceholder(dataDir);
+  refuseFilledPlaceholder(dataDir);
   const obstacle = nativeFault('lmdb') ?? obstacleTo(options) ?? lackOfSpace(folderInUse(folder));
   if (obstacle !== undefined) throw new Error(`${obstacle}; nothing was changed`);
   const sizeBytes = await decompress(dataDir);
@@ -71,6 +72,7 @@ export async function rollBack(options: VerifyOptions, format: OlderFormat): Pro
     rmSync(path, { force: true });
   syncFolderNow(folder);
   rmSync(incomingFolderIn(snapFolderOf(dataDir)), { recursive: true, force: true });
+  restoreOldPlaceholder(dataDir);
   if (format === 3) writeFormat(dataDir, format);
   else {
     for (const name of removedNames) rmSync(join(member, name), { recursive: true, force: true });
@@ -80,6 +82,15 @@ export async function rollBack(options: VerifyOptions, format: OlderFormat): Pro
   }
   return sizeBytes;
 }
+
+/** Prepares a locked directory for 0.3.0 and 0.4.0, which have this release's format but another placeholder. */
+export function rollBackPlaceholder(dataDir: string): void {
+  if (hasGoDatabase(dataDir)) throw new Error(`${needsNoRollback(dataDir)}; nothing was changed`);
+  refuseFilledPlaceholder(dataDir);
+  restoreOldPlaceholder(dataDir);
+}
+
+const needsNoRollback = (dataDir: string) => `${dataDir} contains a Go etcd database, which needs no rollback`;
 
 async function decompress(dataDir: string): Promise<number> {
   const values = openStoppedValues(dataDir, 'undo');
@@ -151,7 +162,7 @@ function lackOfSpace(folder: string): string | undefined {
 
 function obstacleTo(options: VerifyOptions): string | undefined {
   const { dataDir } = options;
-  if (hasGoDatabase(dataDir)) return `${dataDir} contains a Go etcd database, which needs no rollback`;
+  if (hasGoDatabase(dataDir)) return needsNoRollback(dataDir);
   const member = join(dataDir, 'member');
   const names = readdirSync(member).filter((name) => !name.startsWith('.'));
   if (names.includes('repair') || names.includes('replacing'))

@@ -10,7 +10,7 @@
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { compareVersions, parseVersion, shortVersion, type Version } from '../../cluster/version.js';
+import { compareVersions, parseVersion, shortVersion, type Version, versionText } from '../../cluster/version.js';
 import { hasGoDatabase } from '../go-data-dir.js';
 import { valuesFolderOf } from '../member-folders.js';
 import { removeEmpty, revertFolderOf } from '../new-directory.js';
@@ -76,7 +76,7 @@ export async function exportAside(
   if (needed !== undefined && compareVersions(needed, etcd) > 0) {
     rmSync(to, { recursive: true });
     throw new Error(
-      `the cluster has version ${shortVersion(clusterVersion)}, which this etcd cannot run; nothing was changed`,
+      `the cluster has version ${shortVersion(clusterVersion)}, which this etcd cannot run (--etcd-version is ${shortVersion(versionText(etcd))}); nothing was changed`,
     );
   }
   let kept = join(dataDir, keptName);

@@ -98,6 +98,13 @@ async function metricsOf(node) {
   return (await fetch(`http://${pod.sandbox?.address}:${pod.portOf('metrics')}/metrics`)).text();
 }
 
+/** Makes the saved values those of a release whose chart has made up root's password. */
+const forgetPassword = (/** @type {Guide} */ guide) =>
+  guide.shell(`sed -i 's/rootPassword: .*/rootPassword: ""/' old-values.yaml`);
+
+const storedPassword = async (/** @type {Guide} */ guide) =>
+  atob(await guide.shell("kubectl get secret $NAME -o jsonpath='{.data.etcd-root-password}'"));
+
 for (const { replicas, tag, ttlSeconds } of [
   { replicas: 3, tag: '3.5.21', ttlSeconds: 15 },
   { replicas: 3, tag: '3.6.4', ttlSeconds: 15 },
@@ -155,7 +162,9 @@ for (const { replicas, tag, ttlSeconds } of [
     await isUnchanged();
     equal((await admin.maintenance.status()).version.slice(0, 3), tag.slice(0, 3));
 
-    await guide.follow('Return to the old chart');
+    await forgetPassword(guide);
+    for (const index of [0, 1]) await guide.follow('Return to the old chart', index);
+    equal(await storedPassword(guide), rootPassword);
     ok(node.members.every(({ object }) => object.spec.initContainers === undefined));
     await runs('etcd', 'old chart');
     await isUnchanged();
@@ -213,6 +222,8 @@ test('mistakes stop the move without harm', async (t) => {
   deepEqual(node.members, first);
   await guide.shell('kubectl delete statefulset $NAME --cascade=orphan');
 
+  await rejects(guide.shell(`${upgrade} --set-string takeover.etcdVersion=3.6`), /etcd-takeover/);
+  match(node.takeFaults(), /runs etcd 3.5, but the way back is prepared for 3.6/);
   await rejects(guide.shell(`${upgrade} --set quotaBackendBytes=0`), /etcd-takeover/);
   match(node.takeFaults(), /quota would drop from 3000000000 to 2147483648/);
   await getsStuck(`${upgrade} --set persistence.path=wrong`, /--require-data is set/);
@@ -317,33 +328,61 @@ test('certificates that etcd has generated stay in use', async (t) => {
   await runs('etcd', 'back');
 });
 
-test('the chart replaces a subchart', async (t) => {
-  /** @type {(guide: Guide, chart: string, name: string, values: string) => void} */
-  const writeParent = ({ dir }, chart, name, values) => {
-    const parent = join(dir, 'parent');
-    rmSync(parent, { recursive: true, force: true });
-    mkdirSync(parent);
-    cpSync(chart, join(parent, 'charts', name), { recursive: true });
-    const dependencies = [{ name, version: '>0.0.0', alias: 'etcd' }];
-    writeFileSync(
-      join(parent, 'Chart.yaml'),
-      JSON.stringify({ apiVersion: 'v2', name: 'app', version: '1.0.0', dependencies }),
-    );
-    writeFileSync(join(parent, 'values.yaml'), `etcd:\n${values.replace(/^/gm, '  ')}`);
-  };
+/** @type {(guide: Guide, chart: string, name: string, values: string) => void} */
+function writeParent({ dir }, chart, name, values) {
+  const parent = join(dir, 'parent');
+  rmSync(parent, { recursive: true, force: true });
+  mkdirSync(parent);
+  cpSync(chart, join(parent, 'charts', name), { recursive: true });
+  const dependencies = [{ name, version: '>0.0.0', alias: 'etcd', condition: 'etcd.enabled' }];
+  writeFileSync(
+    join(parent, 'Chart.yaml'),
+    JSON.stringify({ apiVersion: 'v2', name: 'app', version: '1.0.0', dependencies }),
+  );
+  writeFileSync(join(parent, 'values.yaml'), `etcd:\n${values.replace(/^/gm, '  ')}`);
+}
+
+/**
+ * Installs a parent chart. The old chart comes back without being told root's password.
+ *
+ * @param {TestContext} t
+ * @param {string} namespace
+ */
+async function startParent(t, namespace) {
   const values = oldValues({ replicas: 1, tag: '3.5.21', hasTls: false });
-  const { guide, runs } = await startOld(t, 'parent', { hasUsers: true, ttlSeconds: 60 }, (guide) => {
+  const { guide, runs } = await startOld(t, namespace, { hasUsers: true, ttlSeconds: 60 }, (guide) => {
     writeParent(guide, oldChart, 'etcd', JSON.stringify(values));
     return guide.shell('helm install $OLD $PARENT_CHART');
   });
   await guide.follow('Get the values');
   await guide.follow('Check the cluster');
   await guide.follow(detach, 0);
-  writeParent(guide, newChart, 'quorate', readFileSync(join(guide.dir, 'values.yaml'), 'utf8'));
-  await guide.follow('Replace a subchart');
+  const returns = async () => {
+    writeParent(guide, oldChart, 'etcd', JSON.stringify({ ...values, auth: { ...values.auth, rbac: {} } }));
+    await guide.follow('Return to a subchart');
+    equal(await storedPassword(guide), rootPassword);
+    await runs('etcd', 'old subchart');
+  };
+  return { guide, runs, returns };
+}
+
+test('a subchart moves out of its parent and back', async (t) => {
+  const { guide, runs, returns } = await startParent(t, 'detached');
+  writeFileSync(join(guide.dir, 'external-etcd.yaml'), 'externalEtcd: { host: etcd }\n');
+  await guide.follow('Detach a subchart');
+  await guide.follow('Move');
   await runs('quorate', 'move');
-  await guide.shell('helm upgrade $OLD $PARENT_CHART --set etcd.takeover.revert=true');
-  await runs('etcd', 'back');
+  await guide.follow('Return to the old chart', 0);
+  await returns();
+});
+
+test('the chart replaces a subchart', async (t) => {
+  const { guide, runs, returns } = await startParent(t, 'parent');
+  writeParent(guide, newChart, 'quorate', readFileSync(join(guide.dir, 'values.yaml'), 'utf8'));
+  await guide.follow('Replace a subchart', 0);
+  await runs('quorate', 'move');
+  await guide.follow('Replace a subchart', 1);
+  await returns();
 });
 
 test('a hand-written StatefulSet moves the same way', async (t) => {

@@ -8,6 +8,7 @@ needed to fix a member.
 {{- if and .Values.takeover.enabled (not (or .Values.takeover.revert .Values.skipQuorumCheck $isInstalled)) }}
 {{- $args := list "migrate" "check" "--command-timeout=1m" (print "--endpoints=" (include "quorate.endpoint" .)) }}
 {{- $args = append $args (print "--members=" (include "quorate.initialCluster" .)) }}
+{{- $args = append $args (print "--etcd-version=" .Values.takeover.etcdVersion) }}
 {{- if .Values.auth.enabled }}{{ $args = concat $args (list "--user=root" "--password-file=/auth/password") }}{{ end }}
 {{- if not (kindIs "string" .Values.quotaBackendBytes) }}
 {{- $args = concat $args (list "--" (printf "--name=%s-0" (include "quorate.name" .)) "--data-dir=/var/lib/quorate" (printf "--quota-backend-bytes=%d" (int64 .Values.quotaBackendBytes))) }}

@@ -63,6 +63,7 @@ It exits with 0 if the cluster is ready, 1 if something blocks the migration, an
     text('wal-dir', "The member's WAL directory (default: from its configuration, or inside --data-dir)"),
     text('config-file', 'Check this etcd configuration file'),
     text('members', 'Require exactly these members (name=peer URL,...) and no lower quota, and print no steps'),
+    text('etcd-version', 'Require that the members of etcd run this version, such as 3.5'),
     text('password-file', 'Read the password of --user from this file'),
   ],
   run: inSession(async (session) => (await import('./migrate/check.js')).check(session)),
@@ -75,13 +76,16 @@ const statefulSetCommand: Command = {
 
 It changes nothing, and reads the objects of the namespace from standard input:
 
-  kubectl get -o json sts,pod,pvc,svc,sa,cm,secret,pdb,netpol,cronjob,role,rolebinding |
+  kubectl get -o json sts,pod,pvc,svc,sa,cm,secret,pdb,netpol,cronjob,role,rolebinding,sc,pv,pc,runtimeclass |
     quoratectl migrate statefulset etcd > values.yaml
 
 If a script or a configuration file sets up etcd, give the first pod's settings as flags after --.
 See docs/how-to/takeover.md.`,
   isOwn: true,
-  flags: [text('image', "Quorate's image, with or without a tag, for the values")],
+  flags: [
+    text('image', "Quorate's image, with or without a tag, for the values"),
+    text('etcd-version', "The version of etcd that the pods run, such as 3.5 (default: from their image's tag)"),
+  ],
   run: inSession(async (session) => (await import('./migrate/check.js')).checkStatefulSet(session)),
 };
 

@@ -49,6 +49,7 @@ export async function checkStatefulSet(session: Session): Promise<void> {
   const [name, ...flags] = session.args;
   if (name === undefined || name.startsWith('-') || (flags.length > 0 && !session.line.argv.includes('--')))
     throw badArguments("migrate statefulset takes the name of a StatefulSet, and etcd's flags after --");
+  const etcdVersion = etcdVersionOf(session);
   const text = process.stdin.isTTY ? undefined : savedText(await readInput());
   const items = fieldOf(parseJson(text?.ok ? text.value : ''), 'items');
   if (!Array.isArray(items)) throw invalidInput('standard input must be the output of kubectl get -o json: see --help');
@@ -56,11 +57,20 @@ export async function checkStatefulSet(session: Session): Promise<void> {
     name,
     flags,
     image: session.text('image'),
+    etcdVersion,
   });
   const report = reportOf(undefined, findings);
   session.output.err(textOf(report));
   if (report.verdict !== 'ready') throw new Failure('', exitCode.error);
   session.print(valuesFile);
+}
+
+/** The value of `--etcd-version` without its patch level, or an empty string. */
+function etcdVersionOf(session: Session): string {
+  if (!session.isGiven('etcd-version')) return '';
+  const version = /^v?(3\.\d+)(\.\d+\S*)?$/.exec(session.text('etcd-version').trim())?.[1];
+  if (version === undefined) throw badArguments('--etcd-version must be a version such as 3.5');
+  return version;
 }
 
 function checkArguments(session: Session): void {
@@ -71,8 +81,8 @@ function checkArguments(session: Session): void {
   for (const flag of ['data-dir', 'wal-dir', 'config-file', 'members'])
     if (session.isGiven(flag) && session.text(flag) === '')
       throw badArguments(`empty string is passed to --${flag} option`);
-  if (session.isGiven('members') && session.isGiven('data-dir'))
-    throw badArguments('--members needs a running cluster');
+  for (const flag of ['members', 'etcd-version'])
+    if (session.isGiven(flag) && session.isGiven('data-dir')) throw badArguments(`--${flag} needs a running cluster`);
   if (session.isGiven('wal-dir') && !session.isGiven('data-dir')) throw badArguments('--wal-dir needs --data-dir');
 }
 
@@ -94,7 +104,10 @@ async function flagsOf(session: Session): Promise<MemberFlags | undefined> {
 
 async function examine(session: Session, flags: MemberFlags | undefined): Promise<Examination> {
   if (!session.isGiven('data-dir'))
-    return examineCluster(session, flags?.config && Number(flags.config.quotaBackendBytes));
+    return examineCluster(session, {
+      quotaBytes: flags?.config && Number(flags.config.quotaBackendBytes),
+      etcdVersion: etcdVersionOf(session),
+    });
   const { examineMember } = await etcdFiles();
   const config = flags?.config;
   return examineMember({

@@ -46,8 +46,14 @@ interface Pages {
 const asRoot = 'Run as root: --user=root, or a certificate of a user with that role.';
 const isDenial = (text: string) => text === errors.permissionDenied.text || text === errors.userEmpty.text;
 
-/** `quotaBytes` is the value of `--quota-backend-bytes` that the members will get, if it is known. */
-export async function examineCluster(session: Session, quotaBytes?: number): Promise<Examination> {
+export interface Expected {
+  /** The value of `--quota-backend-bytes` that the members will get, if it is known. */
+  readonly quotaBytes: number | undefined;
+  /** The version that the way back is prepared for, such as `3.5`, or an empty string. */
+  readonly etcdVersion: string;
+}
+
+export async function examineCluster(session: Session, { quotaBytes, etcdVersion }: Expected): Promise<Examination> {
   session.configure();
   const timeoutMs = session.durationMs('command-timeout');
   const members = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
@@ -63,11 +69,23 @@ export async function examineCluster(session: Session, quotaBytes?: number): Pro
     : [];
   const findings = [
     ...listed,
+    ...otherVersionFindings(pages, etcdVersion),
     ...health,
     ...pageFindings(pages),
     ...(hasQuorum ? await accountsFindings(session) : []),
   ];
   return { cluster: clusterOf(members, pages), findings };
+}
+
+function otherVersionFindings(pages: readonly Pages[], expected: string): Finding[] {
+  return pages.flatMap(({ member: { name, status }, isQuorate, fault }) => {
+    const found = shortVersion(status?.version ?? '');
+    if (expected === '' || isQuorate || fault !== undefined || found === expected) return [];
+    return obstacle(
+      `${name} runs etcd ${found}, but the way back is prepared for ${expected}.`,
+      `In the chart's values, set takeover.etcdVersion to "${found}".`,
+    );
+  });
 }
 
 /** One member with a lower quota can stop the writes of the whole cluster. */

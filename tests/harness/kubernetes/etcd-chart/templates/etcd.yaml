@@ -12,7 +12,7 @@
 apiVersion: v1
 kind: Secret
 metadata: { name: {{ $name }}, labels: {{ $labels }} }
-stringData: { etcd-root-password: {{ quote .Values.auth.rbac.rootPassword }} }
+stringData: { etcd-root-password: {{ .Values.auth.rbac.rootPassword | default (randAlphaNum 10) | quote }} }
 ---
 apiVersion: v1
 kind: Secret

@@ -77,12 +77,14 @@ export interface PodSpec {
   readonly initContainers?: readonly Container[];
   readonly volumes?: readonly Volume[];
   readonly serviceAccountName?: string;
+  readonly priorityClassName?: string;
+  readonly runtimeClassName?: string;
   readonly imagePullSecrets?: readonly Named[];
   readonly securityContext?: Identity;
   readonly [field: string]: unknown;
 }
 
-interface Metadata extends Named {
+export interface Metadata extends Named {
   readonly namespace?: string;
   readonly labels?: Labels;
   readonly annotations?: Labels;
@@ -97,7 +99,11 @@ export interface KubernetesObject {
 
 interface Claim {
   readonly metadata: Named;
-  readonly spec: { readonly storageClassName?: string; readonly resources?: { readonly requests?: Labels } };
+  readonly spec: {
+    readonly storageClassName?: string;
+    readonly volumeName?: string;
+    readonly resources?: { readonly requests?: Labels };
+  };
 }
 
 /** The fields that each kind has besides those of every object. */
@@ -119,6 +125,7 @@ interface Kinds {
     readonly status?: {
       readonly conditions?: readonly { readonly type: string; readonly status: string }[];
       readonly containerStatuses?: readonly (Named & {
+        readonly imageID?: string;
         readonly user?: { readonly linux?: { readonly uid: number; readonly gid: number } };
       })[];
     };
@@ -147,12 +154,16 @@ interface Kinds {
   CronJob: unknown;
   Role: unknown;
   RoleBinding: unknown;
+  PersistentVolume: Pick<Claim, 'spec'>;
+  StorageClass: unknown;
+  PriorityClass: unknown;
+  RuntimeClass: unknown;
 }
 
 export type Kind = keyof Kinds;
 export type ObjectOf<K extends Kind> = KubernetesObject & Kinds[K];
 
-/** The objects of one namespace. */
+/** The objects of one namespace, and some that have none. */
 export class Objects {
   constructor(readonly items: readonly KubernetesObject[]) {}
 

@@ -8,6 +8,12 @@ export function* workloadFindings(workload: Workload): Generator<Finding> {
   yield* podFindings(workload);
   yield* claimFindings(workload);
   yield* networkFindings(workload);
+  const unseen = workload.clusterWideNames.filter(({ kind, name }) => !workload.objects.find(kind, name));
+  if (unseen.length > 0)
+    yield note(
+      `The input lacks ${unseen.map(({ kind, name }) => referenceTo({ kind, metadata: { name } })).join(', ')}, which the pods use.`,
+      'If the old release has created any of them, annotate it like the kept objects, or detaching deletes it.',
+    );
   for (const kind of ['ConfigMap', 'Role', 'RoleBinding'] as const)
     if (workload.objects.find(kind, workload.name))
       yield obstacle(`The ${kind} ${workload.name} has a name that the chart needs.`, 'Rename it.');
@@ -53,6 +59,12 @@ function* podFindings({ objects, set, podNames, pod: template, etcd }: Workload)
       'Remove the hook, and wait until all pods have restarted without it.',
       "In Bitnami's chart before version 11, set removeMemberOnContainerTermination=false.",
     );
+  for (const { name, image, command } of [...template.containers, ...(template.initContainers ?? [])])
+    if (/etcdbrctl|etcd-backup-restore/.test(`${image} ${command}`))
+      yield obstacle(
+        `The container ${name} runs Gardener's etcdbrctl, which would delete Quorate's data as corrupt.`,
+        "Remove it first, and use Quorate's backups afterwards.",
+      );
   if (template.hostNetwork === true)
     yield obstacle("The pods use the host's network, which the chart does not support.");
   const dropped = [

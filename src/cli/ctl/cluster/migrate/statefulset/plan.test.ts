@@ -40,8 +40,9 @@ function namespace() {
   );
   const setEnv = (more: Record<string, string>) =>
     env.push(...Object.entries(more).map(([name, value]) => ({ name, value })));
-  const plan = (...flags: string[]) => planTakeover(items, { name: 'db', flags, image: 'registry:5000/quorate:1.0' });
-  return { items, add, set, etcd, volumes, service, pods, claims, setEnv, plan };
+  const request = { name: 'db', image: 'registry:5000/quorate:1.0', etcdVersion: '' };
+  const plan = (...flags: string[]) => planTakeover(items, { ...request, flags });
+  return { request, items, add, set, etcd, volumes, service, pods, claims, setEnv, plan };
 }
 
 type Namespace = ReturnType<typeof namespace>;
@@ -151,6 +152,38 @@ test('Jobs get the label that a network policy asks of clients, and a budget is 
 const change = (object: object | undefined, fields: object) => Object.assign(object ?? {}, fields);
 const preStop = { lifecycle: { preStop: { exec: { command: ['leave'] } } } };
 const owned = { ownerReferences: [{ kind: 'Cluster', name: 'x' }] };
+
+test('with a tag that names no version, the way back has the given version and the running image', () => {
+  const found = namespace();
+  found.etcd.image = 'registry/etcd:latest';
+  found.request.etcdVersion = '3.6';
+  const wayBack = () => valuesOf(found).takeover;
+  deepEqual([wayBack().etcdVersion, wayBack().podTemplate.spec.containers[0].image], ['3.6', found.etcd.image]);
+  const containerStatuses = [{ name: 'etcd', imageID: 'docker-pullable://registry/etcd@sha256:ab' }];
+  for (const pod of found.pods) change(pod.status, { containerStatuses });
+  equal(wayBack().podTemplate.spec.containers[0].image, 'registry/etcd@sha256:ab');
+});
+
+test('classes and volumes are kept if the same release has made them, and named if the input lacks them', () => {
+  const found = namespace();
+  change(found.set.spec.volumeClaimTemplates[0]?.spec, { storageClassName: 'local' });
+  change(found.claims[0]?.spec, { volumeName: 'bound' });
+  change(found.set.spec.template.spec, { priorityClassName: 'high' });
+  const notes = () => found.plan().findings.map(({ text }) => text);
+  match(notes().join(), /lacks storageclass\/local, persistentvolume\/bound, priorityclass\/high,/);
+  const add = (kind: string, name: string, spec = {}) =>
+    change(found.add(kind, name, { spec }).metadata, { namespace: undefined });
+  add('StorageClass', 'local');
+  add('StorageClass', 'unused');
+  add('PersistentVolume', 'bound');
+  add('PersistentVolume', 'spare', { storageClassName: 'local' });
+  const annotations = { 'meta.helm.sh/release-name': 'old', 'meta.helm.sh/release-namespace': 'other' };
+  change(add('PriorityClass', 'high'), { annotations });
+  equal(/lacks/.test(notes().join()), false);
+  const kept = found.plan().valuesFile.match(/(?<=^# keep ).*/gm);
+  deepEqual(kept?.slice(2), ['storageclass/local', 'persistentvolume/bound', 'persistentvolume/spare']);
+});
+
 const refusals: [RegExp, (found: Namespace) => unknown][] = [
   [/no StatefulSet db/, ({ items }) => items.shift()],
   [/one namespace only/, ({ service }) => change(service.metadata, { namespace: 'other' })],
@@ -159,6 +192,8 @@ const refusals: [RegExp, (found: Namespace) => unknown][] = [
     /from Quorate's chart/,
     ({ set }) => change(set.spec.template.spec, { initContainers: [{ command: ['quorateutl'] }] }),
   ],
+  [/does not name etcd's version/, ({ etcd }) => change(etcd, { image: 'registry:3.5/etcd:latest' })],
+  [/etcdbrctl/, ({ set }) => change(set.spec.template.spec, { initContainers: [{ image: 'gardener/etcdbrctl:v1' }] })],
   [/preStop hook/, ({ etcd }) => change(etcd, preStop)],
   [/may remove its member/, ({ pods }) => change(pods[1]?.spec.containers[0], preStop)],
   [/db-2 is not ready/, ({ pods }) => change(pods[2], { status: {} })],

@@ -6,13 +6,14 @@
  */
 import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
-import { type Finding, note, obstacle } from '../findings.js';
+import { type Finding, obstacle } from '../findings.js';
 import { examineFlags } from '../member-flags.js';
 import { MemberValues } from './member-values.js';
 import { type KubernetesObject, Objects, referenceTo } from './objects.js';
 import { workloadFindings } from './obstacles.js';
 import { podValues } from './pod-values.js';
 import { settingsOf } from './settings.js';
+import { wayBack } from './way-back.js';
 import { etcdContainerOf, Workload } from './workload.js';
 
 export interface Plan {
@@ -29,9 +30,12 @@ export interface Request {
   readonly flags: readonly string[];
   /** Empty for the chart's default. */
   readonly image: string;
+  /** Such as `3.5`. Empty if the tag of etcd's image is to tell. */
+  readonly etcdVersion: string;
 }
 
-export function planTakeover(items: readonly KubernetesObject[], { name, flags, image }: Request): Plan {
+export function planTakeover(items: readonly KubernetesObject[], request: Request): Plan {
+  const { name, flags, image } = request;
   const objects = new Objects(items);
   const sets = objects.all('StatefulSet');
   const set = objects.find('StatefulSet', name);
@@ -42,7 +46,7 @@ export function planTakeover(items: readonly KubernetesObject[], { name, flags, 
         `It has: ${sets.map(({ metadata }) => metadata.name).join(', ') || 'none'}`,
       ),
     );
-  if (items.some((item) => item?.metadata?.namespace !== set.metadata.namespace))
+  if (items.some((item) => !item?.metadata || ![undefined, set.metadata.namespace].includes(item.metadata.namespace)))
     return refused(obstacle('The input must have the objects of one namespace only.'));
   const etcd = etcdContainerOf(set.spec.template.spec);
   if (etcd === undefined) return refused(obstacle('No container is named etcd or has the port 2380.'));
@@ -66,18 +70,14 @@ export function planTakeover(items: readonly KubernetesObject[], { name, flags, 
   if (config === undefined) return refused(...findings, ...ofFlags);
   const member = new MemberValues(workload, found, config);
   const ofMember = member.values();
+  const { etcdVersion, podTemplate } = wayBack(workload, request.etcdVersion, findings);
   const values = {
     image: { ...imageValues(image), pullSecrets: workload.pod.imagePullSecrets?.map((secret) => secret.name) },
     fullnameOverride: name,
     replicaCount: workload.podNames.length,
     ...ofMember,
     ...podValues(workload, ofMember.extraVolumeMounts, findings),
-    takeover: {
-      enabled: true,
-      etcdVersion: versionOf(workload, findings),
-      replicaCount: workload.podNames.length,
-      podTemplate: set.spec.template,
-    },
+    takeover: { enabled: true, etcdVersion, replicaCount: workload.podNames.length, podTemplate },
   };
   return {
     findings: [...findings, ...ofFlags.filter(isRelevant), ...member.findings],
@@ -91,18 +91,6 @@ const isRelevant = ({ text }: Finding): boolean => !text.includes('on single por
 function imageValues(image: string) {
   const [, repository, tag, digest] = /^(.+?)(?::([^:/@]+))?(?:@(.+))?$/.exec(image) ?? [];
   return { repository, tag, digest };
-}
-
-function versionOf({ etcd: { image = '' } }: Workload, findings: Finding[]): string {
-  const tagged = /:v?(3\.\d+)\b[^/]*$/.exec(image.replace(/@.*/, ''))?.[1];
-  if (tagged === undefined)
-    findings.push(
-      note(
-        `The image ${image} has no version in its tag, so 3.5 is assumed.`,
-        'Correct takeover.etcdVersion, or going back may be refused.',
-      ),
-    );
-  return tagged ?? '3.5';
 }
 
 function fileOf({ name, kept }: Workload, { takeover, ...values }: { readonly takeover: object }): string {

@@ -2,6 +2,7 @@
 import { posix } from 'node:path';
 import {
   type Container,
+  type Kind,
   type KubernetesObject,
   type Labels,
   type Mount,
@@ -94,7 +95,39 @@ export class Workload {
       .flatMap((kind): KubernetesObject[] => objects.all(kind))
       .filter((object) => chartOf(set) !== undefined && chartOf(object) === chartOf(set));
     const all = [set, ...this.services, ...this.budgets, ...this.policies, ...this.#referenced(), ...jobs];
-    return [...new Set(all)].filter((object) => releaseOf(set) === undefined || releaseOf(object) === releaseOf(set));
+    return [
+      ...[...new Set(all)].filter((object) => releaseOf(set) === undefined || releaseOf(object) === releaseOf(set)),
+      // Others may share these, so they are listed only if they come from the same source.
+      ...this.#clusterWide().filter((object) => sourceOf(set) !== undefined && sourceOf(object) === sourceOf(set)),
+    ];
+  }
+
+  /** The objects outside the namespace that the pods and their claims name. */
+  get clusterWideNames(): { readonly kind: Kind; readonly name: string }[] {
+    const { objects, set, pod, podNames } = this;
+    const templates = set.spec.volumeClaimTemplates ?? [];
+    const claims = templates
+      .flatMap(({ metadata }) => podNames.map((name) => `${metadata.name}-${name}`))
+      .concat(pod.volumes?.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []) ?? [])
+      .flatMap((name) => objects.find('PersistentVolumeClaim', name) ?? []);
+    const named = (kind: Kind, names: readonly (string | undefined)[]) =>
+      [...new Set(names)].flatMap((name) => (name ? { kind, name } : []));
+    const classes = [...templates, ...claims].map(({ spec }) => spec.storageClassName);
+    // A further member, or one that has lost its volume, may need a volume that is not bound yet.
+    const spare = objects.all('PersistentVolume').filter(({ spec }) => classes.includes(spec.storageClassName ?? ''));
+    return [
+      ...named('StorageClass', classes),
+      ...named('PersistentVolume', [
+        ...claims.map(({ spec }) => spec.volumeName),
+        ...spare.map(({ metadata }) => metadata.name),
+      ]),
+      ...named('PriorityClass', [pod.priorityClassName]),
+      ...named('RuntimeClass', [pod.runtimeClassName]),
+    ];
+  }
+
+  #clusterWide(): KubernetesObject[] {
+    return this.clusterWideNames.flatMap(({ kind, name }) => this.objects.find(kind, name) ?? []);
   }
 
   #referenced(): KubernetesObject[] {
@@ -122,6 +155,19 @@ export class Workload {
       this.objects.find('ServiceAccount', serviceAccountName),
     ].filter((object) => object !== undefined);
   }
+}
+
+/** Identifies the Helm release, Argo CD application or Flux Kustomization that an object comes from. */
+function sourceOf({ metadata }: KubernetesObject): string | undefined {
+  const marks = { ...metadata.labels, ...metadata.annotations };
+  const named = (name: string, namespace: string) => marks[name] && `${marks[namespace]}/${marks[name]}`;
+  return (
+    named('meta.helm.sh/release-name', 'meta.helm.sh/release-namespace') ??
+    named('kustomize.toolkit.fluxcd.io/name', 'kustomize.toolkit.fluxcd.io/namespace') ??
+    marks['argocd.argoproj.io/tracking-id']?.replace(/:.*/, '') ??
+    marks['argocd.argoproj.io/instance'] ??
+    marks['app.kubernetes.io/instance']
+  );
 }
 
 export function etcdContainerOf({ containers }: PodSpec): Container | undefined {

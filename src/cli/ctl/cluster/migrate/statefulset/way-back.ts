@@ -1,0 +1,42 @@
+/** The etcd that the pods go back to: its version, and a pod template that runs exactly that version. */
+import { shellCommand } from '../../../../../base/shell-word.js';
+import { type Finding, note, obstacle } from '../findings.js';
+import type { Workload } from './workload.js';
+
+/** `given` is the value of `--etcd-version`, or empty. The chart's check compares the result with the members. */
+export function wayBack(workload: Workload, given: string, findings: Finding[]) {
+  const { set, etcd, firstPod } = workload;
+  const { image = '' } = etcd;
+  const tagged = /:v?(3\.\d+)\b[^/]*$/.exec(image.replace(/@.*/, ''))?.[1];
+  if (tagged === undefined && given === '')
+    findings.push(
+      obstacle(
+        `The tag of ${image} does not name etcd's version, which going back depends on.`,
+        'Ask the pod, and repeat this command with the answer as --etcd-version:',
+        `${shellCommand('kubectl exec', firstPod, { namespace: set.metadata.namespace ?? 'default', container: etcd.name })} -- etcd --version`,
+      ),
+    );
+  const isFixed = tagged !== undefined || image.includes('@');
+  return { etcdVersion: given || tagged, podTemplate: isFixed ? set.spec.template : pinned(workload, findings) };
+}
+
+/** A tag such as `latest` may name another version by the time of going back. */
+function pinned({ objects, set, etcd, pod, podNames }: Workload, findings: Finding[]) {
+  const running = podNames.map((name) => {
+    const status = objects.find('Pod', name)?.status?.containerStatuses?.find((each) => each.name === etcd.name);
+    return status?.imageID?.replace(/^[\w-]+:\/\//, '');
+  });
+  const [image] = running;
+  if (!image?.includes('@sha256:') || running.some((other) => other !== image)) {
+    findings.push(
+      note(
+        `Going back runs whatever ${etcd.image} is by then, because the pods do not report one digest.`,
+        'Name an exact image in takeover.podTemplate.',
+      ),
+    );
+    return set.spec.template;
+  }
+  findings.push(note(`Going back runs ${image}, which the pods run now.`));
+  const containers = pod.containers.map((container) => (container === etcd ? { ...container, image } : container));
+  return { ...set.spec.template, spec: { ...pod, containers } };
+}

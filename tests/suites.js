@@ -214,6 +214,12 @@ export const suites = [
     proves: 'under each fault, users fare no worse than with Go etcd',
   },
   {
+    name: 'failover',
+    args: nodeTest('tests/chaos/matrix/failover/cells.test.js'),
+    needs: ['go', 'unshare', 'mount', 'python3', 'micromamba', 'haproxy'],
+    proves: 'a member that cannot serve is no worse than a stopped etcd for Patroni, JSON clients and load balancers',
+  },
+  {
     name: 'departures',
     args: oneByOne('tests/e2e/departures/cluster.test.js', 'tests/e2e/departures/limits.test.js'),
     needs: ['go', 'prlimit', 'unshare', 'mount'],

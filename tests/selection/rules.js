@@ -86,14 +86,14 @@ export const rules = [
   rule(
     'storage',
     'src/disk/',
-    `wal crash damage* repair scrub soak failpoints robustness matrix formats upgrade directories *-disk in-place moving*
+    `wal crash damage* repair scrub soak failpoints robustness matrix failover formats upgrade directories *-disk in-place moving*
      migrate-check snapshot utl runbooks replacement catch-up memory overload limits departures platform wine vm-power-*
      backup-repair backup-restore etcd-e2e`,
   ),
   rule(
     'connections and TLS',
     'src/net/',
-    `h2spec grpc* gateway v2 proxy network tls certificates* guards peers bad-peers mixed failures matrix catch-up discovery
+    `h2spec grpc* gateway v2 proxy network tls certificates* guards peers bad-peers mixed failures matrix failover catch-up discovery
      floods limits neighbors overload watch-framing client* ctl etcd-e2e etcd-common documents tracing`,
   ),
   rule(
@@ -105,7 +105,7 @@ export const rules = [
   rule(
     'the proxies',
     'src/proxy/ src/cli/grpc-proxy/ src/cli/tcp-gateway/',
-    'proxy grpc-proxy watch-framing limits guards certificates-in-programs etcd-e2e',
+    'proxy grpc-proxy failover watch-framing limits guards certificates-in-programs etcd-e2e',
   ),
   rule('backups', 'src/backup/', 'backup-* helm* vm-chart release'),
   rule('the rules of doctor', 'src/diagnosis/', `alerts screens operators usage repair runbooks helm* ${dashboards}`),

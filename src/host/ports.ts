@@ -127,6 +127,11 @@ export class Ports {
     for (const listener of [this.#client, this.#clientHttp]) listener.serve({ http1: this.#http1(serve) });
   }
 
+  /** From now on, clients that arrive before `serveClients` or `standBy` are disconnected. */
+  stopHoldingClients(): void {
+    for (const listener of [this.#client, this.#clientHttp]) listener.stopHolding();
+  }
+
   /** Serves calls in flight for up to `graceMs`, then closes all client connections. */
   async closeToClients(graceMs: number): Promise<void> {
     await Promise.all([this.#client.close(graceMs), this.#clientHttp.close(graceMs)]);

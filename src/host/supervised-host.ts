@@ -88,6 +88,8 @@ export class SupervisedHost implements Host, SupervisedMachine {
     this.#peerPort = stoppedPeerPort(this.#supervisor);
     this.#ticker = new Ticker(heartbeatMs, () => this.#attempt(() => this.#supervisor.tick()));
     if (options.isBackground === true) this.#ticker.unref();
+    // Clients of a member that has peers are better off with one of those than with a start that takes long.
+    if (directory?.knowsPeers === true) setTimeout(() => parts.ports.stopHoldingClients(), electionMs).unref();
     this.#supervisor.start(options.forceNewCluster === true);
   }
 

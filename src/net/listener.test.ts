@@ -310,6 +310,20 @@ test("a quiet connection's grace period counts from the drain, not from its last
   await closed;
 });
 
+test('a listener that has stopped holding closes its connections until it serves', async () => {
+  const listener = new Listener();
+  const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });
+  const held = await dial(port);
+  while (listener.connections === 0) await new Promise(setImmediate);
+  listener.stopHolding();
+  deepEqual([await held.toArray(), await (await dial(port)).toArray()], [[], []]);
+  listener.serve({ grpc: createGrpcServer(services) });
+  const served = await dial(port);
+  served.write(preface);
+  await once(served, 'data');
+  await listener.close(0);
+});
+
 test('a connection that never shows its protocol is closed', async () => {
   const listener = serving({ grpc: createGrpcServer(services), http1: http1() }, { handshakeTimeoutMs: 30 });
   const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });

@@ -95,6 +95,7 @@ export class Listener {
   readonly #bindings = new Map<string, Binding>();
   /** Connections that wait for `serve`. */
   readonly #held = new Map<Socket, Binding>();
+  #holds = true;
   readonly #firstBytes = new FirstBytes();
   readonly #sockets = new Set<MachineSocket<ServerCall>>();
   /** The position in the connection list at which the next tick continues. */
@@ -118,6 +119,12 @@ export class Listener {
     this.#serving = serving;
     for (const [socket, binding] of this.#held) this.#begin(socket, binding);
     this.#held.clear();
+  }
+
+  /** Closes the connections that wait for `serve`, and those that arrive before it. */
+  stopHolding(): void {
+    this.#holds = false;
+    for (const socket of this.#held.keys()) socket.destroy();
   }
 
   #drain(): void {
@@ -206,6 +213,7 @@ export class Listener {
     if (socket.destroyed) return;
     this.#ticker.wake();
     if (this.#serving !== undefined) return this.#begin(socket, binding);
+    if (!this.#holds) return void socket.destroy();
     this.#held.set(socket, binding);
     socket.on('error', () => socket.destroy());
     socket.on('close', () => this.#held.delete(socket));

@@ -18,7 +18,7 @@ const methodNotAllowed = 405;
 
 type ProbedParts = Pick<
   Assembled,
-  'member' | 'members' | 'events' | 'peers' | 'alarms' | 'store' | 'restoring' | 'boundary' | 'options'
+  'member' | 'members' | 'events' | 'peers' | 'alarms' | 'store' | 'restoring' | 'boundary' | 'options' | 'background'
 >;
 type Done = (error: string | undefined) => void;
 
@@ -26,7 +26,7 @@ export class MemberProbe implements HealthProbe {
   readonly #parts: ProbedParts;
   /** Reads that have not been answered, oldest first, with the times at which they fail. */
   readonly #waiting = new Map<Done, number>();
-  /** Those of them that wait only for a commit. */
+  /** Those of them that wait only for a commit, which may be that of this member's publication. */
   readonly #confirmed = new Set<Done>();
   /** An entry of the log that was not committed yet at this time. */
   #uncommitted = { index: 0, sinceMs: 0 };
@@ -63,7 +63,7 @@ export class MemberProbe implements HealthProbe {
       confirmed: () => {
         boundary.run(() => store.get(someKey));
         if (boundary.isHalted) this.#answer(done, errors.stopped.text);
-        else if (!this.#isCommitOverdue) this.#answer(done, undefined);
+        else if (this.#isPublished && !this.#isCommitOverdue) this.#answer(done, undefined);
         else if (this.#waiting.has(done)) this.#confirmed.add(done);
       },
       failed: (error) => this.#answer(done, errors[error].text),
@@ -93,6 +93,11 @@ export class MemberProbe implements HealthProbe {
     if (this.#waiting.delete(done)) done(error);
   }
 
+  /** Until then the client port is not served, although the metrics port answers probes. */
+  get #isPublished(): boolean {
+    return this.#parts.background.publication.done;
+  }
+
   /** A new leader may have truncated the log. */
   get #awaitsCommit(): boolean {
     const { log } = this.#parts.member.node.raft;
@@ -107,7 +112,7 @@ export class MemberProbe implements HealthProbe {
   tick(nowMs: number): void {
     if (!this.#awaitsCommit) {
       this.#uncommitted = { index: this.#parts.member.node.raft.log.lastIndex(), sinceMs: nowMs };
-      for (const done of this.#confirmed) this.#answer(done, undefined);
+      if (this.#isPublished) for (const done of this.#confirmed) this.#answer(done, undefined);
     }
     for (const [done, untilMs] of this.#waiting) {
       if (untilMs > nowMs) return;

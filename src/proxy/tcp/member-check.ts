@@ -1,6 +1,6 @@
 /**
- * Finds out whether a member that accepts connections also serves clients. One that is starting holds its connections,
- * and one under repair keeps its port open for probes.
+ * Finds out whether a member that accepts connections also serves clients. One that is starting holds or closes
+ * them, and one under repair keeps its port open for probes.
  *
  * The gateway has no client certificate, so it cannot ask for `/readyz`. It sends the first bytes of a request instead:
  *

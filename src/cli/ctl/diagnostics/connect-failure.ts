@@ -52,7 +52,7 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
   if (serving !== undefined)
     return `a server at ${serving.endpoint} answers HTTP, but not gRPC. If that port is only for metrics or HTTP, use one of the --listen-client-urls. If the member is busy, raise --command-timeout`;
   const nobody = `no response from ${session.text('endpoints')}: start a member there, or choose another with --endpoints`;
-  const isHeld = asked.some(({ fault }) => /timeout|deadline|aborted/.test(fault));
+  const isHeld = asked.some(({ fault }) => /timeout|deadline|aborted|reset|hang up|EOF|EPIPE/.test(fault));
   return isHeld ? `${nobody}. A restarted member does not respond until it has found a leader` : nobody;
 }
 

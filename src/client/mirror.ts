@@ -87,7 +87,8 @@ export class Mirror<Value = Uint8Array>
   }
 
   /**
-   * The revision that the map reflects. The map never shows a partial transaction. After the cluster is restored from a
+   * The revision that the map reflects. The map never shows a partial transaction, apart from the values that
+   * `keepLastGood` keeps. After the cluster is restored from a
    * backup, `revision` is 0 until the keys have been reloaded.
    */
   get revision(): number {

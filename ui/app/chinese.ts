@@ -100,6 +100,7 @@ export const chinese = {
   '(may be waiting)': '（可能仍在等待）',
   'It waits for the key {key}.': '它在等待键 {key}。',
   'etcdctl and Go clients wait for the older key {key}.': 'etcdctl 和 Go 客户端会等待更早的键 {key}。',
+  'The keys of this lease have changed, so it was not revoked.': '该租约的键已变化，因此未撤销。',
   'Other keys of this lease that will be deleted: {n}.': '该租约的其他键也会被删除：{n} 个。',
   'Some keys belong to locks or elections: {names}. A waiter would take over while the holder goes on working.':
     '部分键属于锁或选举：{names}。持有者仍在工作时，等待者就会接替。',

@@ -106,4 +106,5 @@ export const contextSettings = (): ReadonlyMap<string, string> => new Map();
 const isQuestion = (request: Json): boolean => request.action === AlarmRequestAlarmAction.GET;
 
 /** The browser cannot query DNS. `openChannel` rejects `--discovery-srv`. */
+export const usesDiscovery = (): boolean => false;
 export const endpointsOf = () => Promise.resolve([ownEndpoint]);

@@ -24,14 +24,20 @@ const keysShown = 3;
 const readCoordination = async () => (await import('./locks')).readCoordination();
 
 /** Opens the dialog that revokes a lease. */
-type End = (lease: { readonly id: string; readonly name: string; readonly consequence: string }) => void;
+type End = (lease: {
+  readonly id: string;
+  readonly name: string;
+  readonly consequence: string;
+  /** Throws if `consequence` is no longer true. */
+  readonly recheck?: () => Promise<void>;
+}) => void;
 
 export function Leases() {
   const [part, setPart] = useState('');
   const [progress, setProgress] = useState<readonly [done: number, all: number]>([0, 0]);
   const read = async () => ({ ...(await readLeases(part, (done, count) => setProgress([done, count]))), part });
   const [all, locks] = [usePolled(read, part), usePolled(readCoordination)];
-  const end: End = ({ id, name, consequence }) =>
+  const end: End = ({ id, name, consequence, recheck }) =>
     showConfirmation({
       title: t('Revoke the lease of {name}?', { name }),
       consequence,
@@ -39,6 +45,7 @@ export function Leases() {
       label: t('Revoke lease'),
       isDanger: true,
       async run() {
+        await recheck?.();
         await fetchJson('v3/lease/revoke', { ID: decimalOf(id) });
         all.refresh();
         locks.refresh();
@@ -113,14 +120,24 @@ function WaitListRow({ list: { name, holders, waiting, more, items, behind }, cl
   );
   // One lease can carry several locks, and other keys.
   const release = async ({ lease, key }: Contender) => {
-    const { keys } = await leaseOf(decimalOf(lease), true).catch(() => ({ keys: undefined }));
-    const others = keys?.map(shownKey).filter((each) => each !== shownKey(key));
+    const readKeys = () =>
+      leaseOf(decimalOf(lease), true).then(
+        ({ keys }) => keys.map(shownKey).sort(),
+        () => undefined,
+      );
+    const keys = await readKeys();
+    const recheck = async () => {
+      const isSame =
+        JSON.stringify(await readKeys()) === JSON.stringify(keys) && keys?.includes(shownKey(key)) !== false;
+      if (!isSame) throw new Error(t('The keys of this lease have changed, so it was not revoked.'));
+    };
+    const others = keys?.filter((each) => each !== shownKey(key));
     const loss =
       others?.length === 0
         ? ''
         : ` ${t('Other keys of this lease that will be deleted: {n}.', { n: others?.length ?? '?' })}`;
     const named = others?.slice(0, keysShown).join(', ') ?? '';
-    end({ id: lease, name: visibleText(name), consequence: `${consequence}${loss} ${named}`.trimEnd() });
+    end({ id: lease, name: visibleText(name), consequence: `${consequence}${loss} ${named}`.trimEnd(), recheck });
   };
   return (
     <tr>

@@ -36,11 +36,17 @@ export async function openChannel(
   }
 }
 
-/** Returns the endpoints from DNS if `--discovery-srv` is set, and from `--endpoints` otherwise. */
+/** As in etcdctl, discovery wins over endpoints. But a variable does not overrule endpoints that the user has typed. */
+export function usesDiscovery(session: Session): boolean {
+  const { given } = session.line;
+  return session.text('discovery-srv') !== '' && (given.has('discovery-srv') || !given.has('endpoints'));
+}
+
+/** Returns the endpoints from DNS or from `--endpoints`. */
 export async function endpointsOf(session: Session): Promise<readonly string[]> {
   const domain = session.text('discovery-srv');
   const given = session.text('endpoints').split(',');
-  if (domain === '') return given.map((endpoint) => endpoint.trim());
+  if (!usesDiscovery(session)) return given.map((endpoint) => endpoint.trim());
   const { srvEndpoints } = await import('../../client/srv-endpoints.js');
   const found = await srvEndpoints(domain, session.text('discovery-srv-name')).catch((cause: unknown) => {
     throw new Failure(faultText(cause), exitCode.error);

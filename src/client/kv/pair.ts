@@ -57,7 +57,11 @@ export class Pair<Value = Uint8Array> {
 
   /** Parses the value as JSON. Use a `collection` to validate its type as well. */
   json<T = unknown>(): T {
-    return JSON.parse(this.text()) as T;
+    try {
+      return JSON.parse(this.text()) as T;
+    } catch (cause) {
+      throw withKey(cause, this.key);
+    }
   }
 
   /** Copies the pair, so that retaining it does not keep the whole response in memory. @internal */

@@ -5,7 +5,7 @@ import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { errorText, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
-import { inSession } from '../session.js';
+import { inSession, type Session } from '../session.js';
 import { chosenEndpoints, clusterFlag } from './endpoints.js';
 
 export const defragCommand: Command = {
@@ -16,10 +16,15 @@ export const defragCommand: Command = {
   run: inSession(async (session) => {
     let failures = 0;
     // Defragment one member at a time, because it may be unresponsive meanwhile.
-    for (const endpoint of await chosenEndpoints(session)) {
+    const endpoints = await chosenEndpoints(session);
+    const clusterId = session.isOn('cluster') ? await clusterIdAt(session) : undefined;
+    for (const endpoint of endpoints) {
       const beganMs = performance.now();
       const took = () => `etcd member[${endpoint}]. took ${printDuration(performance.now() - beganMs)}`;
       try {
+        // An advertised URL such as localhost may lead elsewhere from this machine.
+        if (clusterId !== undefined && (await clusterIdAt(session, endpoint)) !== clusterId)
+          throw new Failure('a member of another cluster answers at this URL', exitCode.error);
         await session.call(maintenanceService.defragment, {}, { endpoint });
         session.print(`Finished defragmenting ${took()}\n`);
       } catch (cause) {
@@ -30,3 +35,8 @@ export const defragCommand: Command = {
     if (failures > 0) throw new Failure('', exitCode.error);
   }),
 };
+
+async function clusterIdAt(session: Session, endpoint?: string): Promise<bigint | undefined> {
+  const { header } = await session.call(maintenanceService.status, {}, endpoint === undefined ? {} : { endpoint });
+  return header?.clusterId;
+}

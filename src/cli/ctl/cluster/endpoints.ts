@@ -2,7 +2,7 @@
 import { clusterService } from '../../../gen/api.js';
 import type { CommandFlag } from '../../command-tree.js';
 import { on } from '../../flags.js';
-import { endpointsOf } from '../connect.js';
+import { endpointsOf, usesDiscovery } from '../connect.js';
 import { errorText, exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
 
@@ -12,8 +12,10 @@ export const clusterFlag: CommandFlag = on('cluster', 'use all endpoints from th
 export async function chosenEndpoints(session: Session): Promise<readonly string[]> {
   session.configure();
   // etcdctl ignores discovery here, and so would act on whatever listens at the default endpoint.
+  const isTyped = (flag: string) => session.line.given.has(flag);
+  const isNamed = session.isGiven('endpoints') && (isTyped('endpoints') || !isTyped('discovery-srv'));
   if (!session.isOn('cluster'))
-    return session.isGiven('discovery-srv') ? endpointsOf(session) : session.text('endpoints').split(',');
+    return usesDiscovery(session) && !isNamed ? endpointsOf(session) : session.text('endpoints').split(',');
   try {
     const { members } = await session.call(clusterService.memberList, { linearizable: true });
     return members.flatMap(({ clientURLs }) => clientURLs);

@@ -2,13 +2,15 @@
 // advice that it prints when that is pasted into a shell.
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect } from '../../../client/connect.js';
 import { startTestedMember } from '../../../host/fixtures/member.js';
+import { freePort } from '../../../net/fixtures/free-ports.js';
 import { runCommand } from '../../command-tree.js';
 import { outcomeOf } from '../../fixtures/outcome.js';
 import { globalFlags } from '../global-flags.js';
@@ -30,6 +32,7 @@ const contexts = {
   staging: { endpoints: staging.clientUrl },
   secure: { endpoints: 'a:2379,https://b:2379', cacert: '/my ca.crt', user: 'root', 'password-file': '/pw' },
   found: { 'discovery-srv': 'example.invalid' },
+  named: { 'discovery-srv': 'example.invalid', 'discovery-srv-name': 'prod' },
 };
 writeContexts({ current: 'prod', contexts: new Map(Object.entries(contexts)) });
 
@@ -64,6 +67,7 @@ test('a variable cannot redirect a context that was named', async () => {
     [['--context=staging'], { QUORATECTL_ENDPOINTS: `${staging.clientUrl},${prod.clientUrl}` }],
     [['--context=staging'], { ETCDCTL_DISCOVERY_SRV: 'example.invalid' }],
     [['--context=found'], { ETCDCTL_DISCOVERY_SRV_NAME: 'prod' }],
+    [['--context=named'], { ETCDCTL_DISCOVERY_SRV: 'example.invalid' }],
     [['--context=secure'], { ETCDCTL_ENDPOINTS: 'http://a:2379' }],
     [[], { QUORATECTL_CONTEXT: 'staging', ETCDCTL_ENDPOINTS: prod.clientUrl }],
   ];
@@ -126,4 +130,41 @@ test('doctor, top and migrate check name the cluster in every command', async (t
     match(said, /quoratectl --context=staging /, command);
     doesNotMatch(said, /quoratectl (?!--context=staging |migrate check --data-dir)/, command);
   }
+});
+
+test('a domain takes no name from a context, and a variable with a domain overrules no typed endpoint', async () => {
+  const domain = '--discovery-srv=example.invalid';
+  equal(await suggested('quoratectl x', ['--context=named', domain]), `quoratectl ${domain} x`);
+  for (const command of ['get a', 'endpoint status', 'defrag']) {
+    const line = `quoratectl --endpoints=${staging.clientUrl} ${command}`;
+    const { failed, said } = await shell(line, { ETCDCTL_DISCOVERY_SRV: 'example.invalid' });
+    ok(!failed, said);
+  }
+});
+
+test('an advertised URL that leads to another cluster is neither examined nor defragmented', async (t) => {
+  const port = await freePort();
+  const url = `http://127.0.0.1:${port}`;
+  const flags = [`--listen-client-urls=${url}`, `--advertise-client-urls=${prod.clientUrl}`];
+  const peer = `http://127.0.0.1:${await freePort()}`;
+  flags.push(`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`, `--initial-cluster=hidden=${peer}`);
+  const server = execFile(process.execPath, [program.replace('ctl.js', '.js'), '--name=hidden', ...flags], {
+    cwd: home,
+  });
+  t.after(async () => {
+    server.kill('SIGKILL');
+    await once(server, 'exit');
+  });
+  while ((await shell(`quoratectl --endpoints=${url} put a b`)).failed) ok(server.exitCode === null);
+  const alarm = { action: 'ACTIVATE', alarm: 'NOSPACE', memberID: '1' };
+  await fetch(`${url}/v3/maintenance/alarm`, { method: 'POST', body: JSON.stringify(alarm) });
+  doesNotMatch((await shell(`quoratectl --endpoints=${url} doctor`)).said, /All is well|another cluster/);
+  match((await shell(`quoratectl --endpoints=${url} defrag --cluster`)).said, /another cluster answers at this URL/);
+});
+
+test('a mistyped endpoint, which may have a password, writes no bundle', async () => {
+  const path = join(home, 'bundle.tar.gz');
+  const { said } = await shell(`quoratectl --endpoints=root:secret@127.0.0.1:1 doctor --bundle=${path}`);
+  doesNotMatch(said, /secret/);
+  equal(existsSync(path), false);
 });

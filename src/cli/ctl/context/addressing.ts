@@ -6,6 +6,9 @@
  */
 import { withoutCredentials } from '../../../base/redact.js';
 import { shellCommand } from '../../../base/shell-word.js';
+import { clustersOf, majorityOf } from '../../../diagnosis/groups.js';
+import { usesDiscovery } from '../connect.js';
+import type { MemberInfo } from '../diagnostics/member-info.js';
 import { variablesOf } from '../environment.js';
 import type { Session } from '../session.js';
 import { contextFlags } from './context-file.js';
@@ -18,21 +21,34 @@ const program = 'quoratectl';
 const placeFlags = ['endpoints', 'discovery-srv', 'discovery-srv-name'];
 const accessFlags = contextFlags.filter((flag) => !placeFlags.includes(flag) && flag !== 'password-file');
 
-export function addressingOf(session: Session): Addressing {
+/** `members` are those that the running command has examined. */
+export function addressingOf(session: Session, members: readonly MemberInfo[] = []): Addressing {
   session.configure();
+  const narrowed = withoutStrangers(members);
   return (command) => {
     if (!command.startsWith(`${program} `)) return command;
     const own = flagsIn(command);
-    const flags = Object.entries(connectionOf(session, own.get('endpoints'))).filter(([flag]) => !own.has(flag));
+    const endpoints = own.get('endpoints') ?? narrowed;
+    const connection = { ...connectionOf(session, endpoints), ...(endpoints !== undefined && { endpoints }) };
+    const flags = Object.entries(connection).filter(([flag]) => !own.has(flag));
     // A flag is refused beside a variable with another value. Discovery would win over the endpoints.
-    const overruled = [...own.keys(), ...(own.has('endpoints') ? ['discovery-srv'] : [])];
-    const unset = overruled.flatMap((flag) => variablesOf(process.env, flag)).map((variable) => `-u ${variable} `);
+    const overruled = [...own.keys(), ...(endpoints === undefined ? [] : ['endpoints', 'discovery-srv'])];
+    const unset = [...new Set(overruled)]
+      .flatMap((flag) => variablesOf(process.env, flag))
+      .map((variable) => `-u ${variable} `);
     const start = `${unset.length > 0 ? 'env ' : ''}${unset.join('')}${program}`;
     return shellCommand(start, Object.fromEntries(flags)) + command.slice(program.length);
   };
 }
 
-/** `member` is the endpoint that the command names itself, if it is meant for one member. */
+/** The endpoints of the cluster's own members, if one of the user's may lead to a member that has joined another. */
+function withoutStrangers(members: readonly MemberInfo[]): string | undefined {
+  const clusters = clustersOf(members);
+  const own = clusters.length > 1 ? majorityOf(clusters, members) : undefined;
+  return own?.map(({ endpoint }) => endpoint).join();
+}
+
+/** `member` has the endpoints of a command that is meant for certain members. */
 function connectionOf(session: Session, member: string | undefined): Record<string, string> {
   const context = session.text('context');
   const usesContext = context !== '' && (member === undefined || isListedIn(context, member));
@@ -44,7 +60,7 @@ function connectionOf(session: Session, member: string | undefined): Record<stri
     ? ['context', ...placeFlags.filter(isTyped)]
     : member !== undefined
       ? []
-      : session.text('discovery-srv') === ''
+      : !usesDiscovery(session)
         ? ['endpoints']
         : placeFlags.filter((flag) => session.isGiven(flag));
   const shown = (flag: string) =>

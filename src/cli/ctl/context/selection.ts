@@ -36,8 +36,9 @@ export function contextSettings(session: Session): ReadonlyMap<string, string> {
   if (outside !== undefined) {
     const variable = session.line.given.has(outside) ? undefined : variablesOf(process.env, outside).at(-1);
     const why = visibleText(`${variable ?? `--${outside}`} names endpoints outside the context ${name}`);
-    if (isNamed && variable !== undefined)
-      throw new Failure(`${why}: unset the variable, or name no context`, exitCode.error);
+    // Without the context, a name alone would leave the command with the default endpoint.
+    if (variable !== undefined && (isNamed || !(session.isGiven('endpoints') || session.isGiven('discovery-srv'))))
+      throw new Failure(`${why}: unset the variable${isNamed ? ', or name no context' : ''}`, exitCode.error);
     if (isNamed || (variable !== undefined && mayChange))
       session.output.err(`Warning: the context is not used, because ${why}.\n`);
     return new Map(isNamed ? [['context', '']] : []);
@@ -71,13 +72,14 @@ function chosenContext(session: Session): { readonly name: string; readonly cont
 
 /** Returns the given flag that leads to endpoints which the context does not list. */
 function flagOutside(session: Session, context: Context): string | undefined {
-  const differs = (flag: string) => session.isGiven(flag) && session.text(flag) !== (context[flag] ?? '');
-  if (differs('discovery-srv')) return 'discovery-srv';
+  const [domain, name] = ['discovery-srv', 'discovery-srv-name'] as const;
+  const differs = (flag: string) => session.text(flag) !== (context[flag] ?? '');
+  // One domain can have the records of several clusters, so a given domain never takes the context's name.
+  if (session.isGiven(domain) && differs(domain)) return domain;
+  if (session.isGiven(domain) && differs(name)) return session.isGiven(name) ? name : domain;
   if (session.isGiven('endpoints') && !listsEndpoints(context, session.text('endpoints'))) return 'endpoints';
-  // One domain can have the records of several clusters. As a flag, the name adjusts the context on purpose.
-  const name = 'discovery-srv-name';
-  const isStray = differs(name) && !session.line.given.has(name) && session.text('context') !== '';
-  return context['discovery-srv'] && isStray ? name : undefined;
+  // As a flag, a name alone adjusts the context on purpose.
+  return context[domain] && session.isGiven(name) && differs(name) && !session.line.given.has(name) ? name : undefined;
 }
 
 /** Whether the context lists all of these endpoints, however they are spelled. */

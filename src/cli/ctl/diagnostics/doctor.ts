@@ -47,7 +47,8 @@ It exits with 1 if something is broken.`,
     session.configure();
     const examined = await examine(session).catch(async (cause: unknown) => {
       // An outage is when a report is needed most.
-      if (session.isGiven('bundle') && isExpected(cause))
+      const isMistyped = cause instanceof Failure && cause.exitCode === exitCode.badArguments;
+      if (session.isGiven('bundle') && isExpected(cause) && !isMistyped)
         await saveBundle(session, undefined, [{ level: 'broken', text: errorText(cause), remedy: [] }]);
       throw cause;
     });
@@ -107,7 +108,7 @@ async function busyClients(session: Session, { members }: ClusterObservations): 
   const endpoints = members.filter(({ status }) => status?.leader).map(({ endpoint }) => endpoint);
   if (endpoints.length === 0) return [];
   const usage = await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session));
-  return heavyClientLines(usage, addressingOf(session)('quoratectl top'));
+  return heavyClientLines(usage, addressingOf(session, members)('quoratectl top'));
 }
 
 /** Fetches the backup error messages, which are not in the metrics and which only root may read. */
@@ -123,7 +124,7 @@ async function backupProblems(session: Session, { members }: ClusterObservations
 }
 
 async function findingsOf(session: Session, examined: ClusterObservations): Promise<readonly Finding[]> {
-  const findings = diagnose(examined, addressingOf(session));
+  const findings = diagnose(examined, addressingOf(session, examined.members));
   // Skip the readiness check, because an existing failure already explains why a member is not ready.
   if (findings.some(({ level }) => level === 'broken')) return findings;
   const readyzAt = (endpoint: string) => fetchPage(session, endpoint, '/readyz', readyzMs + timeoutMsOf(session));

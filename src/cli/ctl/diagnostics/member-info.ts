@@ -132,12 +132,34 @@ async function proxyFailure(session: Session, timeoutMs: number): Promise<Failur
 const isOfProxy = (members: readonly Member[]): boolean => members.every(({ ID }) => ID === 0n);
 
 /** Fetches each member's status within `timeoutMs`, and probes the peer port of those that do not respond. */
-export function fetchMemberInfo(
+export async function fetchMemberInfo(
   session: Session,
   members: readonly Member[],
   timeoutMs: number,
 ): Promise<readonly MemberInfo[]> {
-  return Promise.all(members.map(async (member) => withCluster(session, await askMember(session, member, timeoutMs))));
+  const all = await Promise.all(
+    members.map(async (member) => withCluster(session, await findMember(session, member, timeoutMs))),
+  );
+  // Members that all advertise one load balancer answer for each other.
+  const isForeign = (each: MemberInfo) =>
+    isStranger(each) && !members.some(({ ID }) => ID === each.status?.header?.memberId);
+  // A few foreign members are reported as such. If they were the majority, they would pass for this cluster.
+  if (2 * all.filter(isForeign).length < all.filter(({ status }) => status !== undefined).length) return all;
+  const fault = 'a member of another cluster answers at its client URL';
+  return all.map((each) => (isForeign(each) ? { ...each, status: undefined, clusterId: undefined, fault } : each));
+}
+
+const isStranger = ({ id, status }: MemberInfo): boolean => status !== undefined && status.header?.memberId !== id;
+
+/** From this machine, an advertised URL such as localhost may lead to another member, and a given endpoint to this one. */
+async function findMember(session: Session, member: Member, timeoutMs: number): Promise<MemberInfo> {
+  const advertised = await askMember(session, member, timeoutMs);
+  if (!isStranger(advertised)) return advertised;
+  const endpoints = await endpointsOf(session);
+  const asked = await Promise.all(
+    endpoints.map((url) => askMember(session, { ...member, clientURLs: [url] }, timeoutMs)),
+  );
+  return asked.find((each) => each.status !== undefined && !isStranger(each)) ?? advertised;
 }
 
 async function askMember(session: Session, member: Member, timeoutMs: number): Promise<MemberInfo> {

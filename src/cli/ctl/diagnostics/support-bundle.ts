@@ -6,7 +6,7 @@
 import { writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { idToHex } from '../../../base/ids.js';
-import { hidden, redactValue, withoutCredentials } from '../../../base/redact.js';
+import { hidden, redactValue, withoutCredentials, withoutPassword } from '../../../base/redact.js';
 import { productVersion } from '../../../base/version.js';
 import { visibleJson, visibleLines } from '../../../base/visible-text.js';
 import type { MemberReports, Setting, SlowRequest } from '../../../http/ui-api/views.js';
@@ -81,7 +81,9 @@ export class SupportBundle {
   async #addEndpoints(): Promise<void> {
     this.missing.push('the status, settings and slow requests of all members: no member list could be fetched');
     const endpoints = await endpointsOf(this.#session).catch(() => []);
-    await Promise.all(endpoints.map((endpoint, at) => this.#addMetrics(endpoint, endpoint, `endpoint-${at + 1}`)));
+    await Promise.all(
+      endpoints.map((endpoint, at) => this.#addMetrics(withoutPassword(endpoint), endpoint, `endpoint-${at + 1}`)),
+    );
   }
 
   async #addMetrics(name: string, endpoint: string, folder: string): Promise<void> {

@@ -1,5 +1,5 @@
 /** Decides which changes make a cluster's roles and users match a file. There are none if they match already. */
-import { type Bytes, equalBytes } from '../../../base/bytes.js';
+import { type Bytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import type { PermissionType } from '../../../gen/api.js';
 
 /** A permission as the server stores it. Ranges are compared as bytes, because text would not tell all of them apart. */
@@ -49,9 +49,9 @@ export type Change =
 export const isSameRange = (a: Grant, b: Grant): boolean =>
   equalBytes(a.key, b.key) && equalBytes(a.rangeEnd, b.rangeEnd);
 
-/** Whether a user has a password is fixed when it is created. Returns a user in use for whom the file would change that. */
-export function unchangeableUser({ users }: Desired, observed: Observed): DesiredUser | undefined {
-  return users.find(
+/** Whether a user has a password is fixed when it is created. Returns the users in use for whom the file would change that. */
+export function unchangeableUsers({ users }: Desired, observed: Observed): readonly DesiredUser[] {
+  return users.filter(
     ({ name, password }) => observed.users.get(name)?.password === (password === undefined ? 'differs' : 'absent'),
   );
 }
@@ -66,21 +66,36 @@ export function changesFor({ roles, users }: Desired, observed: Observed): Chang
   ];
 }
 
-/** Grants come before revocations where they can, so that clients do not briefly lose access. */
+/** Grants come before revocations, so that clients do not briefly lose access. */
 function roleChanges({ name: role, grants }: DesiredRole, held: readonly Grant[]): Change[] {
   const granting = grants.flatMap((grant): Change[] => {
     const [same, ...copies] = held.filter((each) => isSameRange(each, grant));
     if (copies.length === 0 && same?.permType === grant.permType) return [];
     // etcd replaces only the first of the permissions that start at one key. For any other, it adds a second entry.
     const isReplaced = copies.length === 0 && same === held.find(({ key }) => equalBytes(key, grant.key));
-    const kinds = same === undefined || isReplaced ? (['grant'] as const) : (['revoke', 'grant'] as const);
-    return kinds.map((kind) => ({ kind, role, grant }));
+    const all = (kind: 'grant' | 'revoke', some: readonly Grant[]) => some.map((each) => ({ kind, role, grant: each }));
+    if (same === undefined || isReplaced) return all('grant', [grant]);
+    const bridge = piecesOf(grant).filter((piece) => ![...held, ...grants].some((each) => isSameRange(each, piece)));
+    return [...all('grant', bridge), ...all('revoke', [grant]), ...all('grant', [grant]), ...all('revoke', bridge)];
   });
   // One revocation removes all entries of a range.
   const surplus = held.filter(
     (grant, at) => ![...grants, ...held.slice(0, at)].some((each) => isSameRange(each, grant)),
   );
   return [...granting, ...surplus.map((grant): Change => ({ kind: 'revoke', role, grant }))];
+}
+
+/** Other ranges that together have the same keys. They keep the access while the range itself is revoked and granted again. */
+function piecesOf(grant: Grant): readonly Grant[] {
+  const next = concatBytes([grant.key, Uint8Array.of(0)]);
+  if (grant.rangeEnd.length === 0) return [{ ...grant, rangeEnd: next }];
+  const first = { ...grant, rangeEnd: noBytes };
+  return equalBytes(grant.rangeEnd, next)
+    ? [first]
+    : [
+        { ...grant, rangeEnd: next },
+        { ...grant, key: next },
+      ];
 }
 
 function userChanges({ name: user, roles, password }: DesiredUser, observed: Observed): Change[] {

@@ -20,7 +20,7 @@ import {
   type Grant,
   type Observed,
   type PasswordState,
-  unchangeableUser,
+  unchangeableUsers,
 } from './user-changes.js';
 import { readNewPassword, readUsersFile } from './users-file.js';
 
@@ -33,11 +33,13 @@ export async function reconcileUsers(session: Session): Promise<void> {
   if (!session.isGiven('root-password-file')) throw badArguments('reconcile users needs --root-password-file');
   const password = readNewPassword(session, session.text('root-password-file'));
   const desired = { roles, users: [{ name: 'root', roles: ['root'], password }, ...users] };
+  let keepingPasswords: readonly DesiredUser[] = [];
   await retryUntilDone(session, async (_etcd, caller) => {
     for (let round = 0; ; round++) {
       const observed = await observe(session, caller, desired);
-      const unchangeable = unchangeableUser(desired, observed);
-      if (unchangeable !== undefined) throw failure(unchangeableText(unchangeable));
+      keepingPasswords = unchangeableUsers(desired, observed);
+      const lockedOut = keepingPasswords.find((user) => user.password !== undefined);
+      if (lockedOut !== undefined) throw failure(unchangeableText(lockedOut));
       const changes = changesFor(desired, observed);
       const [first] = changes;
       if (first === undefined) return;
@@ -46,7 +48,9 @@ export async function reconcileUsers(session: Session): Promise<void> {
       for (const change of changes) await carryOut(caller, change);
     }
   });
-  session.print(`Auth is enabled. Roles and users now match ${visibleText(path)}\n`);
+  for (const user of keepingPasswords) session.output.err(`Warning: ${visibleText(unchangeableText(user))}.\n`);
+  const apart = keepingPasswords.length > 0 ? ', apart from passwords that cannot be removed' : '';
+  session.print(`Auth is enabled. Roles and users now match ${visibleText(path)}${apart}\n`);
 }
 
 const failure = (text: string) => new Failure(visibleText(text), exitCode.error);

@@ -13,22 +13,23 @@ function clusterOf(options = {}) {
   return { few, leader, victim, other };
 }
 
-test('a new leader sends its entries to a stalled follower once', () => {
+test('a new leader sends a stalled follower its entries again only when they have doubled', () => {
   const { few, leader, victim, other } = clusterOf();
   victim.isStalled = true;
   leader.replica.transferLeader(other.id);
   const sent: number[] = [];
   few.lose = ({ type, from, to, entries }) => {
-    if (type === messageType.app && from === other.id && to === victim.id)
-      sent.push(...entries.map(({ index }) => index));
+    if (type === messageType.app && from === other.id && to === victim.id) sent.push(entries.length);
     return false;
   };
   few.until(() => other.replica.isLeader, 'the transfer');
-  other.put('key');
-  few.pass(5000);
-  deepEqual(sent, [...new Set(sent)]);
+  for (let i = 0; i < 10; i++, few.pass(500)) other.put('key');
+  deepEqual(
+    sent.filter((count) => count > 0),
+    [1, 2, 4, 8],
+  );
   victim.isStalled = false;
-  few.until(() => victim.replica.revision === 2, 'the follower');
+  few.until(() => victim.replica.revision === 11, 'the follower');
 });
 
 test('a follower that refuses snapshots gets few, and one at once after it was away', () => {

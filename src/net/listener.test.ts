@@ -321,6 +321,7 @@ test('a listener that has stopped holding closes its connections until it serves
   const served = await dial(port);
   served.write(preface);
   await once(served, 'data');
+  served.destroy();
   await listener.close(0);
 });
 

@@ -42,7 +42,7 @@ export interface Config {
   /**
    * Repeat an unanswered probe at most once per heartbeat interval, instead of at every heartbeat response. Each round
    * of reads causes a response, and a follower that has stalled sends thousands of them at once. The repeated probe has
-   * no entries, because a follower that cannot store them would be sent the same ones for as long as that lasts.
+   * no entries unless their number has doubled, because a follower that cannot store them would be sent the same ones for as long as that lasts.
    */
   readonly paceProbes?: boolean;
   /**

@@ -32,8 +32,8 @@ export class Progress {
   flowPaused = false;
   /** Whether a probe with entries was sent in this heartbeat interval. */
   wasProbed = false;
-  /** Whether the entries from `next` were sent in a probe that has not been answered. */
-  hasProbeInFlight = false;
+  /** While a probe is unanswered, the next one has entries only if the log has reached this index. Otherwise 0. */
+  nextFullProbeAt = 0;
   readonly inflights: Inflights;
 
   constructor(
@@ -82,7 +82,7 @@ export class Progress {
   sentEntries(count: number, bytes: number): void {
     check(this.state !== 'snapshot', 'no append is sent while a snapshot is on its way');
     if (this.state === 'probe') {
-      if (count > 0 || this.hasProbeInFlight) this.flowPaused = this.wasProbed = true;
+      if (count > 0 || this.nextFullProbeAt > 0) this.flowPaused = this.wasProbed = true;
       return;
     }
     if (count > 0) {
@@ -119,13 +119,15 @@ export class Progress {
     // Only one append is in flight while probing, so a current rejection must answer that one.
     if (rejected !== this.next - 1) return false;
     this.#sendFrom(Math.max(Math.min(rejected, hint + 1), this.match + 1));
-    this.flowPaused = this.hasProbeInFlight = false;
+    this.flowPaused = false;
+    this.nextFullProbeAt = 0;
     return true;
   }
 
   #enter(state: ProgressState): void {
     this.state = state;
-    this.flowPaused = this.wasProbed = this.hasProbeInFlight = false;
+    this.flowPaused = this.wasProbed = false;
+    this.nextFullProbeAt = 0;
     this.pendingSnapshot = 0;
     this.inflights.clear();
   }

@@ -19,7 +19,7 @@ export function sendAppend(raft: Raft, to: Progress, evenEmpty: boolean): boolea
   if (typeof beforeTerm !== 'number') return sendSnapshot(raft, to);
   // While the window is full or a probe is out, only empty appends are sent. If everything in flight was lost, the response to one of
   // them reveals it.
-  const room = to.state === 'replicate' ? !to.inflights.full : !to.hasProbeInFlight;
+  const room = to.state === 'replicate' ? !to.inflights.full : log.lastIndex() >= to.nextFullProbeAt;
   const entries = room ? log.entriesFrom(to.next, raft.config.maxMessageBytes) : noEntries;
   if (typeof entries === 'string') return evenEmpty ? sendSnapshot(raft, to) : false;
   if (entries.length === 0 && !evenEmpty) return false;
@@ -30,7 +30,12 @@ export function sendAppend(raft: Raft, to: Progress, evenEmpty: boolean): boolea
   message.commit = log.committed;
   raft.send(message);
   to.sentEntries(entries.length, payloadSizeOf(entries));
-  if (to.state === 'probe' && entries.length > 0) to.hasProbeInFlight = raft.config.paceProbes === true;
+  if (to.state === 'probe' && entries.length > 0 && raft.config.paceProbes === true) {
+    // A probe is repeated with entries only if it would have twice as many. A follower finds by them whether its log
+    // belongs to another history, and the first probe of a term may have no more than the empty entry.
+    const isCapped = before + entries.length < log.lastIndex();
+    to.nextFullProbeAt = isCapped ? Number.POSITIVE_INFINITY : before + 2 * entries.length;
+  }
   to.sentCommit = log.committed;
   return true;
 }

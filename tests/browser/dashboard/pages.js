@@ -148,6 +148,12 @@ export const pages = {
     await row.getByText('Go clients wait for the older key batch/0/').waitFor();
     await row.getByRole('button', { name: 'Release…' }).click();
     await page.getByText('will be deleted: 1. companion/').waitFor();
+    await take('later', outer);
+    await page.getByRole('button', { name: 'Revoke lease' }).click();
+    await page.getByText('The keys of this lease have changed').waitFor();
+    await page.keyboard.press('Escape');
+    await row.getByRole('button', { name: 'Release…' }).click();
+    await page.getByText('will be deleted: 2. companion/').waitFor();
     await page.getByRole('button', { name: 'Revoke lease' }).click();
     await row.waitFor({ state: 'detached' });
     // Revoking a lease that is gone would fail.

@@ -117,7 +117,7 @@ export class Ports {
   serveClients({ grpc, http }: Server): void {
     const isApart = this.clientHttpAddresses.length > 0;
     this.#client.serve({ grpc, ...(!isApart && { http1: this.#http1(http.client) }) });
-    this.#clientHttp.serve({ http1: this.#http1(http.client) });
+    this.#clientHttp.serve({ http1: this.#http1(http.client), isForClients: true });
   }
 
   /**

@@ -67,7 +67,11 @@ export interface ListenOptions {
  */
 export type Serving =
   | { readonly grpc: GrpcServer; readonly http1?: Http1Server }
-  | { readonly grpc?: undefined; readonly http1: Http1Server };
+  /** `isForClients` marks a port for HTTP only, as opposed to a port whose member cannot serve. */
+  | { readonly grpc?: undefined; readonly http1: Http1Server; readonly isForClients?: boolean };
+
+/** Such a port accepts this protocol in a TLS handshake, which tells the TCP gateway that its member serves. */
+export const servingProtocol = 'quorate-serving';
 
 /** A listening address. If a plaintext and a TLS URL share it, each connection's first byte selects between them. */
 interface Binding {
@@ -306,9 +310,10 @@ export class Listener {
   }
 }
 
-function protocolsOf({ grpc, http1 }: Partial<Serving> = {}): readonly string[] {
+function protocolsOf(serving: Serving | undefined): readonly string[] {
   const protocols: string[] = [];
-  if (grpc !== undefined) protocols.push(alpn.http2);
-  if (http1 !== undefined) protocols.push(alpn.http1);
+  if (serving?.grpc !== undefined) protocols.push(alpn.http2);
+  if (serving?.http1 !== undefined) protocols.push(alpn.http1);
+  if (serving?.grpc === undefined && serving?.isForClients === true) protocols.push(servingProtocol);
   return protocols;
 }

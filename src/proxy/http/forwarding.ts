@@ -102,13 +102,13 @@ class Forwarding implements Receiver {
     this.#try(urls, 0, body);
   }
 
-  #try(urls: readonly string[], at: number, body: Bytes): void {
+  #try(urls: readonly string[], at: number, body: Bytes, hasAnswered = false): void {
     const url = urls[at];
     if (url === undefined) return this.#giveUp(urls.length);
     const { head } = this.#exchange;
     const { http, timeouts, upstreams, counts, log } = this.#parts;
     // A member under repair breaks the connection, and so leaves it open whether it has seen the POST.
-    const isTrial = head.method === 'POST' && upstreams.isSuspect(url);
+    const isTrial = head.method === 'POST' && !hasAnswered && !upstreams.isAnswering(url);
     const request = isTrial
       ? { method: 'GET', path: '/version', headers: { via: `1.1 ${this.#parts.name}` }, body: noBytes }
       : { method: head.method, path: targetOf(head), headers: headersFor(head, body, this.#parts.name), body };
@@ -123,7 +123,7 @@ class Forwarding implements Receiver {
       upstreams.answered(url);
       if (!isTrial) return this.#relay(response);
       response.on('error', () => {}).resume();
-      this.#try(urls, at, body);
+      this.#try(urls, at, body, true);
     };
     this.#attempt = new Attempt(http, url, request, timeouts, answered, failed);
   }

@@ -124,7 +124,8 @@ test('members that do not answer are passed over, and then left out', async () =
 
 test('a request that a member may have seen is repeated, unless it is a POST', async () => {
   const seen: string[] = [];
-  const crashing: RequestListener = (asked) => {
+  const crashing: RequestListener = (asked, response) => {
+    if (asked.url === '/version') return void response.setHeader('Connection', 'close').end();
     seen.push(asked.method ?? '');
     asked.socket.destroy();
   };
@@ -138,20 +139,19 @@ test('a request that a member may have seen is repeated, unless it is a POST', a
   }
 });
 
-test('a member that has failed gets no POST until it answers again', async () => {
+test('a POST goes on to the next member if one breaks every connection, as during a repair', async () => {
   const seen: string[] = [];
-  let isRepairing = true;
-  const repairing: RequestListener = ({ method, url, socket }, response) => {
-    seen.push(`${method} ${url}`);
-    if (isRepairing) socket.destroy();
-    else response.end();
+  const repairing: RequestListener = ({ method, socket }) => {
+    seen.push(method ?? '');
+    socket.destroy();
   };
-  const { url } = await proxyFor([await start(repairing)], { failureWaitMs: 0 });
-  const post = async () => (await fetch(`${url}/v2/keys`, { method: 'POST', body: 'value=1' })).status;
-  deepEqual([await post(), await post()], [502, 502]);
-  isRepairing = false;
-  deepEqual([await post(), await post()], [200, 200]);
-  deepEqual(seen, ['POST /v2/keys', 'GET /version', 'GET /version', 'POST /v2/keys', 'POST /v2/keys']);
+  const urls = [await start(repairing), await start(mirror)];
+  // Each proxy chooses its first member at random.
+  while (seen.length === 0) {
+    const { url } = await proxyFor(urls, { failureWaitMs: 0 });
+    for (let i = 0; i < 2; i++) equal((await fetch(`${url}/v2/keys`, { method: 'POST', body: 'value=1' })).status, 201);
+  }
+  deepEqual(seen, ['GET', 'GET']);
 });
 
 test('a kept connection that the member has just closed is no failure', async () => {

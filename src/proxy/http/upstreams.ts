@@ -2,10 +2,13 @@
 import { performance } from 'node:perf_hooks';
 import { Random } from '../../base/random.js';
 
+const recentMs = 250;
+
 export class Upstreams {
   #urls: readonly string[] = [];
   /** When each URL that has failed may be used again. */
   readonly #failedUntilMs = new Map<string, number>();
+  readonly #answeredMs = new Map<string, number>();
   readonly #failureWaitMs: number;
   readonly #random: Random;
   readonly #nowMs: () => number;
@@ -19,7 +22,8 @@ export class Upstreams {
   /** Replaces the URLs and shuffles them, so that proxies do not all use the same member. */
   replace(urls: readonly string[]): void {
     this.#urls = this.#random.shuffle([...urls]);
-    for (const url of this.#failedUntilMs.keys()) if (!urls.includes(url)) this.#failedUntilMs.delete(url);
+    for (const times of [this.#failedUntilMs, this.#answeredMs])
+      for (const url of times.keys()) if (!urls.includes(url)) times.delete(url);
   }
 
   /** The usable URLs, in the order to try them. */
@@ -28,16 +32,17 @@ export class Upstreams {
     return this.#urls.filter((url) => (this.#failedUntilMs.get(url) ?? 0) <= nowMs);
   }
 
-  /** Whether the URL has failed, and has not answered since. */
-  isSuspect(url: string): boolean {
-    return this.#failedUntilMs.has(url);
+  /** Whether the URL has answered so recently that its member probably still serves. */
+  isAnswering(url: string): boolean {
+    return this.#nowMs() - (this.#answeredMs.get(url) ?? Number.NEGATIVE_INFINITY) < recentMs;
   }
 
   answered(url: string): void {
-    this.#failedUntilMs.delete(url);
+    this.#answeredMs.set(url, this.#nowMs());
   }
 
   failed(url: string): void {
+    this.#answeredMs.delete(url);
     this.#failedUntilMs.set(url, this.#nowMs() + this.#failureWaitMs);
   }
 }

@@ -21,7 +21,7 @@ const host = '127.0.0.1';
 const limits = http1Limits(1 << 20);
 const answering = bodiless((_, respond) => respond({ status: 200, headers: {}, body: 'served' }));
 
-async function member(scheme: string, isRepairing: boolean) {
+async function member(scheme: string, isRepairing: boolean, isHttpOnly = false) {
   const log = new RecordingLogger();
   const listener = new Listener({ warnings: tlsWarnings(log, 'client') });
   const tls = scheme === 'https' ? { ...ofServer, ca: testCa.cert, requestCert: true } : undefined;
@@ -29,6 +29,7 @@ async function member(scheme: string, isRepairing: boolean) {
   after(() => listener.close(0));
   const repairing = repairingPort(() => stoppedReport(undefined), answering);
   if (isRepairing) listener.serve({ http1: new Http1Server(repairing, limits) });
+  else if (isHttpOnly) listener.serve({ http1: new Http1Server(answering, limits), isForClients: true });
   else listener.serve({ grpc: createGrpcServer(new Map()), http1: new Http1Server(answering, limits) });
   return { log, endpoint: { host, port, priority: 0, weight: 0, needsProof: false } };
 }
@@ -57,16 +58,17 @@ for (const scheme of ['http', 'https']) {
     return gateway.own.port;
   };
 
-  test(`${scheme}: a member under repair is skipped`, async () => {
-    const [repairing, serving] = [await member(scheme, true), await member(scheme, false)];
-    const port = await gatewayTo([repairing, serving]);
-    for (let i = 0; i < 4; i++) equal(await statusOf(port, '/v3/kv/range'), 200);
-    // A handshake that just ends is logged only at the level `debug`.
-    deepEqual(
-      serving.log.lines.filter(({ fields }) => fields.error !== 'EOF'),
-      [],
-    );
-  });
+  for (const isHttpOnly of [false, true])
+    test(`${scheme}: a member under repair is skipped${isHttpOnly ? ' on a port for HTTP only' : ''}`, async () => {
+      const [repairing, serving] = [await member(scheme, true), await member(scheme, false, isHttpOnly)];
+      const port = await gatewayTo([repairing, serving]);
+      for (let i = 0; i < 4; i++) equal(await statusOf(port, '/v3/kv/range'), 200);
+      // A handshake that just ends is logged only at the level `debug`.
+      deepEqual(
+        serving.log.lines.filter(({ fields }) => fields.error !== 'EOF'),
+        [],
+      );
+    });
 
   test(`${scheme}: if all are under repair, probes are answered, and requests of both APIs are disconnected`, async () => {
     const port = await gatewayTo([await member(scheme, true), await member(scheme, true)]);

@@ -6,14 +6,15 @@
  *
  *     protocol    the gateway sends                  a member under repair
  *     plaintext   GET /version                       closes the connection. Version 0.4.0 answers with status 503
- *     TLS         a ClientHello that offers only h2  refuses that protocol
+ *     TLS         a ClientHello without HTTP/1.1     refuses the protocols that it offers
  *
- * A member that serves logs no warning for either, nor does etcd.
+ * A member that serves logs no warning for either, nor does etcd 3.7.
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
+import { servingProtocol } from '../../net/listener.js';
 import type { Dialer } from './dialer.js';
 import type { Remote } from './remotes.js';
 
@@ -92,7 +93,10 @@ function clientHello(): Promise<Buffer> {
       resolve(Buffer.from(hello));
       setImmediate(() => client.destroy());
     };
-    const client = connect({ socket: new Duplex({ read() {}, write }), ALPNProtocols: ['h2'] }).on('error', () => {});
+    const client = connect({ socket: new Duplex({ read() {}, write }), ALPNProtocols: ['h2', servingProtocol] }).on(
+      'error',
+      () => {},
+    );
   });
 }
 

@@ -293,7 +293,6 @@ class DiskStorage implements Storage {
   }
 
   receiveFiles(): IncomingFiles {
-    this.#parts.space.lacksRoomForSnapshot = false;
     return IncomingFiles.in(this.values.io, this.#parts.snapFolder);
   }
 
@@ -301,10 +300,9 @@ class DiskStorage implements Storage {
     const { snapFolder, faults, space } = this.#parts;
     const { io } = this.values;
     if (!io.exists(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
-    space.lacksRoomForSnapshot = false;
     const lackedRoom = () => {
       // After a transfer of files, the leader tries etcd's format, which may be smaller.
-      space.lacksRoomForSnapshot = transfer === undefined;
+      if (transfer === undefined) space.snapshotRefused();
     };
     const parts = { io, counters: this.#options.counters, room: space.data, lackedRoom };
     return new ReceivedDatabase(snapFolder, index, parts, transfer);

@@ -164,10 +164,11 @@ export class ReceivedDatabase implements DatabaseIntake {
     };
     act().then(
       () => over(undefined),
-      (cause: unknown) => {
-        if (isDiskFull(cause)) this.#lackedRoom?.();
-        return this.#discard().then(() => over(faultText(cause)));
-      },
+      (cause: unknown) =>
+        this.#discard().then(() => {
+          if (isDiskFull(cause)) this.#lackedRoom?.();
+          over(faultText(cause));
+        }),
     );
   }
 

@@ -15,6 +15,7 @@ import { SimpleTokens } from '../auth/simple-tokens.js';
 import type { AuthStore } from '../auth/store.js';
 import type { Tokens } from '../auth/tokens.js';
 import { Counters } from '../base/counters.js';
+import type { MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import type { Member as ClusterMember } from '../cluster/member.js';
 import type { MembershipStore } from '../cluster/store.js';
@@ -296,7 +297,8 @@ function backgroundTasksOf(
   });
   const watched = { ...core, peers: world.peers, background, log, counters: counters.server };
   const memoryLimitBytes = world.memoryLimitBytes ?? (() => options.memoryLimitBytes);
-  const resources = new ResourceMonitor(core.budget, { ...watched, memoryLimitBytes });
+  const isCatchingUp = (id: MemberId) => member.loop.isCatchingUp(id);
+  const resources = new ResourceMonitor(core.budget, { ...watched, memoryLimitBytes, isCatchingUp });
   const { values } = world;
   return {
     resources,

@@ -179,6 +179,11 @@ export class RaftLoop {
     return lowest;
   }
 
+  /** Whether this member leads, and has yet to find where the follower's log continues its own. */
+  isCatchingUp(id: MemberId): boolean {
+    return this.leader.isOwn && this.node.raft.tracker.get(id)?.state !== 'replicate';
+  }
+
   /** Makes raft's clock advance by this many heartbeat intervals at once. */
   advance(ticks: number): void {
     if (this.isStopped) return;

@@ -43,3 +43,16 @@ test('a request stops counting once it is written, even if it was deleted before
   values.appendedBytes += 18 * mebibyte;
   ok(space.admits(18 * mebibyte));
 });
+
+test('a member waits for space after a snapshot that did not fit, until the disk has more', async (t) => {
+  const { space, stats } = spaceOf(t, 3);
+  const isWaiting = async () => {
+    await new Promise(setImmediate);
+    ok(space.headroom > -1);
+    return space.isWaiting;
+  };
+  space.snapshotRefused();
+  equal(await isWaiting(), true);
+  stats.bavail = 40;
+  equal(await isWaiting(), false);
+});

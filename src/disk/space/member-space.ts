@@ -51,8 +51,8 @@ export class MemberSpace implements DiskSpace {
   readonly data: Volume;
   readonly log: Volume;
   mayFill = false;
-  /** Set from the refusal of a snapshot until the leader sends another one, or entries. */
-  lacksRoomForSnapshot = false;
+  /** The space that was too little for the leader's snapshot. It is forgotten when there is more, or the log grows. */
+  #refusedSnapshotBytes: number | undefined;
   #shortage: Fields | undefined;
   /** Whether free space has already been measured during the current call. */
   #isMeasured = false;
@@ -144,7 +144,13 @@ export class MemberSpace implements DiskSpace {
   }
 
   get isWaiting(): boolean {
-    return this.data.isWaiting || this.log.isWaiting || this.lacksRoomForSnapshot;
+    return this.data.isWaiting || this.log.isWaiting || this.#refusedSnapshotBytes !== undefined;
+  }
+
+  /** Called when a snapshot did not fit, and its file has been removed. */
+  snapshotRefused(): void {
+    this.data.measure();
+    this.#refusedSnapshotBytes = this.data.availableBytes + this.data.reservedBytes;
   }
 
   get fullestPath(): string {
@@ -176,7 +182,7 @@ export class MemberSpace implements DiskSpace {
 
   /** Called for each write of the log. */
   logWritten(bytes: number): void {
-    this.lacksRoomForSnapshot = false;
+    this.#refusedSnapshotBytes = undefined;
     this.#writtenBytes += bytes;
     if (this.#writtenBytes >= this.#io.scaled(measureBytes)) this.#measure(0);
   }
@@ -215,6 +221,8 @@ export class MemberSpace implements DiskSpace {
       volume.measure();
       volume.recover();
     }
+    const gainedBytes = this.data.availableBytes + this.data.reservedBytes - (this.#refusedSnapshotBytes ?? 0);
+    if (gainedBytes > this.#io.scaled(mebibyte)) this.#refusedSnapshotBytes = undefined;
     const appendedBytes = this.#users?.values.appendedBytes ?? this.#appendedBytes;
     this.#inFlightBytes = Math.max(0, this.#inFlightBytes - (appendedBytes - this.#appendedBytes));
     this.#appendedBytes = appendedBytes;

@@ -30,7 +30,7 @@ import { askForMembers, membersTimeoutMs } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { type Discovery, discover } from './discovery/discovery.js';
 import { pollPeers } from './peer-poll.js';
-import { answerAsEmpty, type EarlyPorts, stateOf } from './peer-states.js';
+import { answerAsEmpty, type EarlyPorts, learnersMaxOf, stateOf } from './peer-states.js';
 import type { JoinResult, Replacement } from './replacement/replacement.js';
 
 export interface BootstrapOptions extends Local {
@@ -127,7 +127,13 @@ async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   const why = await incompatibilityWith(others, ask, log);
   if (why !== undefined && why.bound !== 'unknown') throw new Error(incompatible);
   const request = { own, cluster, loggedId: logged?.memberId, stateOf: (member: Member) => stateOf(member, ask) };
-  return bootstrapOf(await replacement.join({ ...request, learnersMax: options.learnersMax }));
+  return bootstrapOf(
+    await replacement.join({
+      ...request,
+      learnersMax: options.learnersMax,
+      learnersMaxOf: (member) => learnersMaxOf(member, ask),
+    }),
+  );
 }
 
 /** `mayRebuild`: the flags may be those of a new cluster. */

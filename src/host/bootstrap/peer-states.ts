@@ -6,11 +6,14 @@
  */
 import { faultText } from '../../base/fault.js';
 import { type ClusterId, idFromHex, idToHex } from '../../base/ids.js';
+import { parseJson } from '../../base/json.js';
 import type { PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { errorResponse, type HttpResponse, notFound, textType } from '../../http/message.js';
 import { hashKvPath } from '../../member/background/peer-hashes.js';
+import { countOf } from '../../member/repair/status.js';
+import { repairPath } from '../../member/repair/survey.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { clusterIn } from '../../net/running-cluster.js';
 
@@ -83,4 +86,9 @@ function probeAnswer(path: string, isReplacing: boolean): HttpResponse {
   const gauge = (name: string, value: number) => `# TYPE ${name} gauge\n${name} ${value}\n`;
   const gauges = gauge('etcd_server_has_leader', 0) + gauge('quorate_repair_in_progress', Number(isReplacing));
   return page(gauges, 'text/plain; version=0.0.4; charset=utf-8');
+}
+
+export async function learnersMaxOf({ peerUrls }: Member, ask: RequestOptions): Promise<number | undefined> {
+  const answer = await Promise.any(peerUrls.map((url) => get(url, repairPath, ask))).catch(() => undefined);
+  return (answer?.status === 200 && countOf(parseJson(answer.body), 'learnersMax')) || undefined;
 }

@@ -220,9 +220,12 @@ export class Reconfiguration {
       const staying = members.list().flatMap(({ id, isLearner }) => (isLearner || id === nodeId ? [] : [id]));
       const voters = addsVoter ? [...staying, nodeId] : staying;
       const connected = voters.filter((id) => id === member.memberId || world.peers.activeSinceMs(id) !== undefined);
-      const unhealthy = connected.filter((id) =>
-        id === member.memberId ? member.isStalled : survey.has(id) && survey.get(id)?.isHealthy !== true,
-      );
+      const unhealthy = connected.filter((id) => {
+        if (id === member.memberId) return member.isStalled;
+        const { isHealthy = false, isStarting = false } = survey.get(id) ?? { isHealthy: true };
+        // How far a learner has caught up was checked already.
+        return !isHealthy || (isStarting && id !== nodeId);
+      });
       if (unhealthy.length === 0 || connected.length - unhealthy.length >= quorumOf(voters.length))
         return this.#propose(change, waiter);
       const asked = { 'member-id': idToHex(nodeId), 'unhealthy-members': unhealthy.map(idToHex).join() };

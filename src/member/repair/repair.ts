@@ -169,6 +169,8 @@ export class Repair {
       isCorrupt: alarms.corrupt,
       lacksV2: v2.state === 'lost',
       isStalled: member.isStalled,
+      isStarting: link?.lifecycle.state === 'starting',
+      learnersMax: this.#options.learnersMax,
       ...(mark && { history: judgeHistory(mark, ownHistory(this.#parts)) }),
     };
   }

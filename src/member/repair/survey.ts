@@ -36,6 +36,10 @@ export interface RepairReport extends WalMetadata {
   readonly lacksV2?: boolean;
   /** Its disk is full or has stalled, so that it cannot store entries. */
   readonly isStalled?: boolean;
+  /** It has not caught up since its start, so nobody knows yet whether its disk can hold the data. */
+  readonly isStarting?: boolean;
+  /** Its `--max-learners`. */
+  readonly learnersMax?: number;
   readonly history?: HistoryVerdict;
   readonly mayBeIntact?: boolean;
 }
@@ -71,6 +75,7 @@ export interface Surveyed {
   readonly mayBeIntact?: boolean;
   /** A quorum can count on it: it votes, and stores entries. */
   readonly isHealthy?: boolean;
+  readonly isStarting?: boolean;
   /** Undefined if it does not say. */
   readonly hasLeader?: boolean;
   readonly isCopy?: boolean;
@@ -128,6 +133,7 @@ function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Survey
     members: phase === 'done' ? membersOfJson(fieldOf(json, 'members')) : undefined,
     history: historyVerdicts.find((each) => each === fieldOf(json, 'history')),
     isHealthy: isHealthy({ answers: true, repair: repairIn(json) }) && !says('isStalled'),
+    isStarting: says('isStarting'),
     hasLeader: says('hasLeader'),
     mayBeIntact: says('mayBeIntact'),
     isCopy: says('isCopy'),

@@ -34,6 +34,12 @@ for (const [what, leader, peers, decision, learners = 0] of [
   ['a member beside an absent one', 2, [healthy, silent], 'stay'],
   ['a member beside one that cannot store entries', 2, [healthy, stalled], 'stay'],
   ['a member beside one that the leader does not reach', 2, [healthy, cutOff], 'stay'],
+  [
+    'a member beside one that has not caught up since its start',
+    2,
+    [healthy, { ...healthy, isStarting: true }],
+    'stay',
+  ],
   ['the second of five to fill up', 2, [healthy, healthy, healthy, silent], 'exit'],
   ['the third of five to fill up', 2, [healthy, healthy, silent, silent], 'stay'],
   ['a member whose leader cannot store entries', 2, [stalled, healthy, healthy, healthy], 'stay'],

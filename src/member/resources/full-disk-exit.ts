@@ -34,7 +34,10 @@ export interface ExitFacts {
 export type ExitDecision = 'stay' | 'transferLeadership' | 'exit';
 
 export function decideExit({ own, leader, members, survey }: ExitFacts): ExitDecision {
-  const canCommit = (id: MemberId) => survey.get(id)?.isHealthy === true && survey.get(id)?.hasLeader !== false;
+  const canCommit = (id: MemberId) => {
+    const { isHealthy = false, isStarting = false, hasLeader = true } = survey.get(id) ?? {};
+    return isHealthy && !isStarting && hasLeader;
+  };
   if (leader === noMember || (leader !== own && !canCommit(leader))) return 'stay';
   // A member that cannot store entries may have missed a membership change.
   const voters = (survey.get(leader)?.members ?? members).filter(({ isLearner }) => !isLearner);

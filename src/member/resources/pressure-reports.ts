@@ -20,6 +20,8 @@ export interface PressureReportParts {
   readonly member: { readonly memberId: MemberId; readonly clusterId: ClusterId; nowMs(): number };
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Peers;
+  /** True on a leader for a follower that it cannot send new entries to, such as one that needs a snapshot. */
+  isCatchingUp(id: MemberId): boolean;
 }
 
 interface Peer {
@@ -61,7 +63,8 @@ export class PressureReports {
     const voterOf = (id: MemberId): Voter => {
       if (id === member.memberId) return { id, room: own, isPresent: true };
       const peer = this.#peer(id);
-      const sinceMs = peers.activeSinceMs(id);
+      // A member whose disk is too small for the snapshot cannot know that before it has received most of it.
+      const sinceMs = this.#parts.isCatchingUp(id) ? undefined : peers.activeSinceMs(id);
       const room = nowMs - peer.heardMs < lifetimeMs ? peer.heard : 'ok';
       if (sinceMs !== undefined) peer.seenMs = isFull({ room }) ? Number.NEGATIVE_INFINITY : nowMs;
       const isPresent = sinceMs === undefined ? peer.seenMs - nowMs > connectedMs : nowMs - sinceMs >= connectedMs;

@@ -9,6 +9,7 @@ import { AlarmRequest_AlarmAction, AlarmType, Auth, KV, Lease, Maintenance } fro
 import { pressureRoute } from '../../http/pressure.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { errors } from '../../wire/errors.js';
+import { messageType } from '../../wire/raftpb/types.js';
 
 const noSpace = errors.noSpace.text;
 const all = [1, 2, 3];
@@ -239,6 +240,25 @@ test('a voter that has left with a full disk is not counted on, whoever restarts
   }
   cluster.start(2);
   hasAlarmThroughout(4000);
+});
+
+test('a voter that is connected but takes no entries does not end the alarm', () => {
+  const cluster = new Cluster();
+  const leader = Number(cluster.untilLed().id);
+  const [away = 0, needed = 0] = all.filter((number) => number !== leader);
+  const hasAlarm = () => cluster.member(leader).parts.alarms.noSpace;
+  cluster.setDisk(away, 'waiting');
+  cluster.stop(away);
+  cluster.member(leader).replica.loop.unreachable(cluster.member(away).id);
+  cluster.setDisk(needed, 'atMargin');
+  cluster.setDisk(away, 'roomy', 0);
+  cluster.lose = ({ type, to }) => type === messageType.app && to === cluster.member(away).id;
+  cluster.start(away);
+  cluster.wait(10_000);
+  ok(hasAlarm());
+  cluster.lose = () => false;
+  cluster.wait(1000);
+  ok(!hasAlarm());
 });
 
 test('a full member that is cut off from one other raises no alarm', () => {

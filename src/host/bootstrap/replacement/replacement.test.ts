@@ -21,6 +21,7 @@ const clusterId = 9n as ClusterId;
 class Cluster implements AdminClient {
   members = [own, memberOf('b', 2), memberOf('c', 3)];
   learnersMax = 1;
+  learnersMaxOfOthers = (): number | undefined => this.learnersMax;
   states: Record<string, PeerState> = {};
   after: () => Promise<void> = async () => {};
   #lastId = 10n;
@@ -60,6 +61,7 @@ class Cluster implements AdminClient {
       cluster: current(),
       loggedId,
       learnersMax: this.learnersMax,
+      learnersMaxOf: async () => this.learnersMaxOfOthers(),
       stateOf,
     });
     await replacement.promote(entered.own.id, current, new AbortController().signal);
@@ -127,6 +129,20 @@ test('nothing is removed or added while another learner has the only place', asy
   checkReplaced(cluster, await cluster.run());
   ok(calls > 10);
 });
+
+for (const limit of [1, undefined])
+  test(`nothing is removed beside a learner while the limit of the others is ${limit}`, async () => {
+    const cluster = new Cluster();
+    cluster.learnersMax = 2;
+    await cluster.addLearner(['http://d:2380']);
+    let asked = 0;
+    cluster.learnersMaxOfOthers = () => {
+      ok(cluster.members.includes(own), 'the old member is still there');
+      return ++asked < 5 ? limit : 2;
+    };
+    await cluster.run();
+    ok(asked >= 5 && !cluster.members.includes(own));
+  });
 
 test('refusals change nothing', async () => {
   const failing = (name: 'noLeader' | 'permissionDenied') => () => Promise.reject(EtcdError.of(name));

@@ -47,6 +47,8 @@ export interface JoinRequest {
   readonly loggedId: MemberId | undefined;
   readonly learnersMax: number;
   stateOf(member: Member): Promise<PeerState | string>;
+  /** Undefined if the member does not say, as etcd and version 0.4.0 do not. */
+  learnersMaxOf(member: Member): Promise<number | undefined>;
 }
 
 export interface JoinResult {
@@ -70,6 +72,18 @@ function checkCanAdd({ own, learnersMax }: JoinRequest, others: readonly Member[
     `the cluster has reached --max-learners: promote or remove ${learners.map(describe).join(' or ')}, ` +
       'or raise the limit on all members',
   );
+}
+
+/** Each member checks its own limit when it applies the addition, so this member's limit proves nothing about the others. */
+async function checkOthersCanAdd({ learnersMaxOf }: JoinRequest, others: readonly Member[]): Promise<void> {
+  const learners = others.filter(({ isLearner }) => isLearner);
+  if (learners.length === 0) return;
+  for (const voter of others.filter(({ isLearner }) => !isLearner)) {
+    const limit = await learnersMaxOf(voter);
+    if (limit !== undefined && limit > learners.length) continue;
+    const why = limit === undefined ? 'does not report its --max-learners' : `has --max-learners=${limit}`;
+    throw new Error(`${describe(voter)} ${why}: promote or remove ${learners.map(describe).join(' or ')}`);
+  }
 }
 
 const describe = ({ id, name, peerUrls }: Member): string => `member ${idToHex(id)} (${name}, ${peerUrls.join(', ')})`;
@@ -124,10 +138,9 @@ export class Replacement {
     const state = await stateOf(old);
     if (typeof state !== 'string' && state.kind === 'running')
       throw new Refused(`${shown} is still running, so this server duplicates its name or URL; nothing was changed`);
-    checkCanAdd(
-      request,
-      cluster.members.filter((member) => member !== old),
-    );
+    const others = cluster.members.filter((member) => member !== old);
+    checkCanAdd(request, others);
+    await checkOthersCanAdd(request, others);
     await changes.remove(old.id);
     log.info('removed the member that has lost its data', { 'removed-member-id': idToHex(old.id) });
     this.#parts.counters.replacements++;

@@ -85,7 +85,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const isNew = !logExists(directory, io);
   if (options.walDir !== '') refuseStaleLog(dir, directory);
   const budget = memoryPlanOf(options);
-  refuseFilledPlaceholder(dir, io);
+  refuseFilledPlaceholder(dir, io, { ignoresHidden: true });
   if (hasGoDatabase(dir, io)) await convertFromEtcd({ ...options, budget, dataDir: dir, walDir: directory });
   const applied = checkCatalog(folderInUse(valuesFolderOf(dir), io), io);
   if (isNew && applied > 0) throw withoutLog(directory);

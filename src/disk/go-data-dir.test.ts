@@ -34,10 +34,10 @@ const states: Record<string, (dir: string) => void> = {
   'the folder': (dir) => blockEtcdStartup(dir),
   'the link': leaveLink,
   'the text': (dir) => writeFileSync(databaseIn(dir), 'This is not a database'),
-  'a waiting folder': (dir) => mkdirSync(`${databaseIn(dir)}.new`),
+  'a waiting folder': (dir) => mkdirSync(`${databaseIn(dir)}.quorate-new`),
   'a waiting folder and the link': (dir) => {
     leaveLink(dir);
-    mkdirSync(`${databaseIn(dir)}.new`);
+    mkdirSync(`${databaseIn(dir)}.quorate-new`);
   },
 };
 
@@ -68,6 +68,17 @@ test('a backup that was copied into the folder stops a start and a rollback', ()
   writeFileSync(join(path, 'backup.db'), 'keys');
   for (const act of [refuseFilledPlaceholder, rollBackPlaceholder]) throws(() => act(dir), /backup\.db is not part/);
   ok(readdirSync(path).includes('backup.db'));
+});
+
+test("a start and a rollback keep the user's files beside the folder, and hidden ones in it", () => {
+  const { dir, path, names } = directory();
+  writeFileSync(`${path}.new`, 'keys');
+  leaveLink(dir);
+  renewPlaceholder(dir);
+  deepEqual(names(), ['db', 'db.new']);
+  writeFileSync(join(path, '.backup'), 'keys');
+  refuseFilledPlaceholder(dir, nodeIo, { ignoresHidden: true });
+  throws(() => rollBackPlaceholder(dir), /\.backup is not part/);
 });
 
 test('on a full disk, the link stays', () => {

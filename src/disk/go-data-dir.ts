@@ -37,7 +37,7 @@ const noticeBytesMax = 1000;
 /** The file with a Go etcd's state. */
 export const databaseIn = (dir: string): string => join(snapFolderOf(dir), 'db');
 
-const waitingIn = (dir: string): string => `${databaseIn(dir)}.new`;
+const waitingIn = (dir: string): string => `${databaseIn(dir)}.quorate-new`;
 const isFolder = (io: Io, path: string): boolean => io.exists(path) && io.statNow(path)?.isFolder === true;
 
 function isNotice(io: Io, path: string): boolean {
@@ -78,11 +78,14 @@ export function renewPlaceholder(dir: string, io = nodeIo): void {
   }
 }
 
-/** Some runbooks restore by copying a backup to the path of the database, which puts it into the folder. */
-export function refuseFilledPlaceholder(dir: string, io = nodeIo): void {
+/**
+ * Some runbooks restore by copying a backup to the path of the database, which puts it into the folder. A start ignores
+ * hidden files, such as a file manager's. A rollback does not, because it deletes the folder.
+ */
+export function refuseFilledPlaceholder(dir: string, io = nodeIo, { ignoresHidden = false } = {}): void {
   const path = databaseIn(dir);
   const name = isFolder(io, path)
-    ? io.listNow(path).find((each) => each !== readme && !each.startsWith('.'))
+    ? io.listNow(path).find((each) => each !== readme && !(ignoresHidden && each.startsWith('.')))
     : undefined;
   if (name === undefined) return;
   throw new Unservable(

@@ -146,6 +146,8 @@ for (const { replicas, tag, ttlSeconds } of [
 
     await guide.follow('Move', 0);
     await guide.follow('Move', 1);
+    // The release is gone, so this must not replace its saved values.
+    await guide.follow(detach, 0);
     await runs('quorate', 'move');
     await isUnchanged();
     const env = node
@@ -369,7 +371,11 @@ async function startParent(t, namespace) {
 test('a subchart moves out of its parent and back', async (t) => {
   const { guide, runs, returns } = await startParent(t, 'detached');
   writeFileSync(join(guide.dir, 'external-etcd.yaml'), 'externalEtcd: { host: etcd }\n');
+  const savedValues = () => readFileSync(join(guide.dir, 'old-values.yaml'), 'utf8');
+  const saved = savedValues();
   await guide.follow('Detach a subchart');
+  await guide.follow(detach, 0);
+  equal(savedValues(), saved, 'a second attempt keeps the values that have etcd');
   await guide.follow('Move');
   await runs('quorate', 'move');
   await guide.follow('Return to the old chart', 0);

@@ -78,14 +78,20 @@ export async function examineCluster(session: Session, { quotaBytes, etcdVersion
 }
 
 function otherVersionFindings(pages: readonly Pages[], expected: string): Finding[] {
-  return pages.flatMap(({ member: { name, status }, isQuorate, fault }) => {
-    const found = shortVersion(status?.version ?? '');
-    if (expected === '' || isQuorate || fault !== undefined || found === expected) return [];
-    return obstacle(
-      `${name} runs etcd ${found}, but the way back is prepared for ${expected}.`,
-      `In the chart's values, set takeover.etcdVersion to "${found}".`,
-    );
-  });
+  const versions = new Map<string, string>();
+  for (const { member, isQuorate, fault } of pages)
+    if (!isQuorate && fault === undefined) versions.set(shortVersion(member.status?.version ?? ''), member.name);
+  const [found = expected] = versions.keys();
+  if (expected === '' || (versions.size <= 1 && found === expected)) return [];
+  const running = [...versions].map(([version, name]) => `${name} runs etcd ${version}`).join(' and ');
+  return [
+    obstacle(
+      `${running}, but the way back is prepared for ${expected}.`,
+      versions.size > 1
+        ? 'Going back runs one image on all pods. Have them all run the same version, and get the values again.'
+        : `In the chart's values, set takeover.etcdVersion to "${found}".`,
+    ),
+  ];
 }
 
 /** One member with a lower quota can stop the writes of the whole cluster. */

@@ -13,6 +13,8 @@ import { World } from './fixtures/simulation/world.js';
 import { inventoryOf } from './inventory.js';
 import { Repository } from './repository.js';
 import { choosePoint, pointAt } from './restore/restore-point.js';
+import { OtherWriters } from './upload/other-writers.js';
+import type { UploadParts } from './upload/parts.js';
 
 const schedule = { intervalMs: 2000, snapshotIntervalMs: 600_000, retentionMs: 3_600_000, verifyIntervalMs: 0 };
 
@@ -68,6 +70,18 @@ test('the original adds nothing to a chain that its copy has continued', async (
   ok(await isBackedUp(original));
   const { index, hash } = await latest((await chains())[0]?.name);
   equal(hash, clone.cluster.at(index).hash);
+});
+
+test("a file that could not be judged for lack of a leader's confirmation is judged again", async () => {
+  const repository = new Repository(new MemoryStore(), undefined);
+  const chain = await readChain(repository, await putChain(repository, 'S1 2-5 6-7'));
+  const position = { index: 5, confirmedMs: 0 };
+  const parts = { repository, member: { position: async () => position } } as unknown as UploadParts;
+  ok(chain.head);
+  const others = new OtherWriters(parts, { ...chain.head, first: 2, index: 5 });
+  await others.merge(chain, []);
+  position.confirmedMs = 1;
+  await rejects(others.merge(chain, []), /has forked/);
 });
 
 /** A busy member whose copy uploads a few entries between two of its own uploads. The copy's files arrive late. */
@@ -166,6 +180,6 @@ for (const [files, first, last, refused, exact] of [
     const { ranges } = await inventoryOf(repository, await readChain(repository, name));
     equal(ranges[0]?.end.revision, exact);
     for (const { snapshot, end } of ranges)
-      for (let revision = snapshot.revision + 1; revision <= end.revision; revision++) ok(await at(revision));
+      for (let revision = snapshot.revision; revision <= end.revision; revision++) ok(await at(revision));
   });
 }

@@ -41,10 +41,16 @@ const differs = (own: Entry, stored: Entry | undefined): boolean =>
 
 const confirmMs = 500;
 
-/** Whether this member's log contradicts any of the files, which have just been listed. */
-export async function isAnyForeign(parts: UploadParts, files: readonly StoredChanges[]): Promise<boolean> {
-  if (files.length === 0) return false;
+/**
+ * Compares files that have just been listed with this member's log. The verdict is `pending` if none contradicts it, but
+ * one is ahead of it and no leader has confirmed its position. Those files must be compared again.
+ */
+export async function compareWithLog(
+  parts: UploadParts,
+  files: readonly StoredChanges[],
+): Promise<'foreign' | 'pending' | 'accepted'> {
+  if (files.length === 0) return 'accepted';
   const position = await parts.member.position(confirmMs);
-  for (const file of files) if ((await descentOf(parts, position, file)) === 'foreign') return true;
-  return false;
+  for (const file of files) if ((await descentOf(parts, position, file)) === 'foreign') return 'foreign';
+  return files.some(({ index }) => index > position.index) ? 'pending' : 'accepted';
 }

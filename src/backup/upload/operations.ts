@@ -4,7 +4,7 @@ import { check } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
 import { type Chain, hasForked, readChain } from '../chain.js';
 import { BackupError, Fork } from '../errors.js';
-import { beganMsOf, type Mark } from '../format/names.js';
+import type { Mark } from '../format/names.js';
 import { timesOf } from '../inventory.js';
 import { forkRefusal } from '../restore/file-set.js';
 import type { AgreedFiles, ForkDamage } from '../restore/forks.js';
@@ -19,7 +19,7 @@ import type {
   UploadResult,
 } from '../uploader/protocol.js';
 import type { ChangeWriter } from './change-writer.js';
-import { isAnyForeign } from './descent.js';
+import { compareWithLog } from './descent.js';
 import type { UploadParts } from './parts.js';
 import { Retention, removeUnfinished } from './retention.js';
 import { beginChain, type Continuation, chainsOfCluster, findChain, keyIdBefore, linkChains } from './takeover.js';
@@ -127,13 +127,15 @@ export class Operations {
     const isChecked = head === undefined || (this.#writer?.chain === name && this.#writer.knows(head));
     const refusal = await this.#forkIn(chain);
     const isForked =
-      refusal !== undefined || hasForked(name, others) || (!isChecked && (await isAnyForeign(this.#parts, [head])));
+      refusal !== undefined ||
+      hasForked(name, others) ||
+      (!isChecked && (await compareWithLog(this.#parts, [head])) === 'foreign');
     const restorable = refusal === undefined ? chain.tail?.end : (refusal.fork.before ?? chain.tail?.snapshot);
     return {
       chain,
       isSuperseded,
       isForked,
-      restorableMs: restorable?.timeMs ?? beganMsOf(name),
+      restorableMs: restorable?.timeMs ?? 0,
       verifiedMs: await repository.verifiedMs(name),
       contents: contentsOf(chain),
       demands: await member.demands(),

@@ -10,7 +10,7 @@ import { mergeCoverage, type Span } from '../coverage.js';
 import { Fork } from '../errors.js';
 import { type ChangeSpan, changesName } from '../format/names.js';
 import type { NamedChain } from '../repository.js';
-import { isAnyForeign } from './descent.js';
+import { compareWithLog } from './descent.js';
 import type { UploadParts } from './parts.js';
 
 /** How many of this member's files to look back, because another writer's upload may arrive late. */
@@ -42,12 +42,13 @@ export class OtherWriters {
   async merge(chain: NamedChain, own: readonly Span[]): Promise<readonly Span[]> {
     let coverage = own;
     const files = await newestFiles(this.#unknownFiles(chain));
-    if (await isAnyForeign(this.#parts, files)) throw new Fork(`chain ${chain.name} has forked: ${forkText}`);
+    const verdict = await compareWithLog(this.#parts, files);
+    if (verdict === 'foreign') throw new Fork(`chain ${chain.name} has forked: ${forkText}`);
     for (const file of files) {
       const theirs = await coverageIn(this.#parts.repository, [file]);
       if (typeof theirs !== 'string') coverage = mergeCoverage(coverage, theirs);
       this.sequence = Math.max(this.sequence, file.sequence);
-      this.#known.push(file);
+      if (verdict === 'accepted') this.#known.push(file);
     }
     return coverage;
   }

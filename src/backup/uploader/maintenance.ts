@@ -12,7 +12,7 @@ import { printBytes, printDuration } from '../../base/go-text.js';
 import { type Chain, differsText, forkText, gapText } from '../chain.js';
 import { clockStepMsMax } from '../coverage.js';
 import { differenceOf } from '../fingerprint.js';
-import { beganMsOf, databaseBytesOf } from '../format/names.js';
+import { databaseBytesOf } from '../format/names.js';
 import type { ClockReading } from '../member/source.js';
 import { clockStepMs } from '../member/timeline.js';
 import type { Schedule } from '../options.js';
@@ -230,14 +230,10 @@ export class Maintenance {
     now: ClockReading,
   ): Ending | undefined {
     if (result.kind === 'failed') return void this.#failed('verification', result.why, now);
-    if (result.kind !== 'restored') return this.#foundBroken(session, result.why, now);
+    if (result.kind !== 'restored') return this.#foundBroken(result.why, now);
     const difference = differenceOf(live.fingerprint, result.fingerprint);
     if (difference !== undefined)
-      return this.#foundBroken(
-        session,
-        `in a test restore to revision ${live.revision}, ${differsText}: ${difference}`,
-        now,
-      );
+      return this.#foundBroken(`in a test restore to revision ${live.revision}, ${differsText}: ${difference}`, now);
     const { chain } = session;
     const { revision, hash } = live.fingerprint;
     const cost = { took: tookSince(beganMs, now), memory: printBytes(result.peakBytes) };
@@ -246,8 +242,8 @@ export class Maintenance {
     return undefined;
   }
 
-  #foundBroken({ chain }: Session, reason: string, now: ClockReading): Ending {
-    this.#status.retract(Math.max(this.#status.report.verifiedMs, beganMsOf(chain)));
+  #foundBroken(reason: string, now: ClockReading): Ending {
+    this.#status.retract(this.#status.report.verifiedMs);
     this.#backOff('verification', now);
     return { kind: 'broken', reason };
   }

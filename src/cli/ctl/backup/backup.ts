@@ -57,7 +57,8 @@ async function restorePrefix(session: Session): Promise<void> {
   const prefix = argumentBytes(session.text('prefix'));
   // Read from the cluster first, so that an unreachable cluster is detected before the download.
   const key = prefix.length > 0 ? prefix : Uint8Array.of(0);
-  const { header } = await session.call(kvService.range, { key, countOnly: true });
+  const headerNow = async () => (await session.call(kvService.range, { key, countOnly: true })).header;
+  const header = await headerNow();
   const chains = choice.value.chain ? [] : await new BackupApi(session).chains();
   const wanted = { ...choice.value, cluster: { id: idToHex(header?.clusterId ?? 0n), chains: chains ?? [] } };
   const restore = new PrefixRestore(session);
@@ -66,6 +67,7 @@ async function restorePrefix(session: Session): Promise<void> {
     await withBackup(source.value, wanted, session.output, async (state, description) => {
       session.print(`From ${description}:\n`);
       if (!choice.value.chain && !chains?.length) unconfirmedChain(session, chains !== undefined);
+      else if (!choice.value.chain) refuseLaterPoint(state.revision, Number((await headerNow())?.revision));
       await restore.run(prefix, state.pairs(prefix));
     });
   } catch (cause) {
@@ -92,6 +94,16 @@ function unconfirmedChain(session: Session, isDenied: boolean): void {
   if ((isDenied || session.isOn('overwrite') || session.isOn('delete')) && !session.isOn('dry-run'))
     throw new Failure(`${doubt}: to use it anyway, select it with --chain`, exitCode.error);
   session.output.err(`Warning: ${doubt}\n`);
+}
+
+/** An idle cluster takes some time to notice that a copy of it has continued its chain. */
+function refuseLaterPoint(restored: number, current: number): void {
+  if (restored > current)
+    throw new Failure(
+      `this point has revision ${restored}, but the cluster is only at ${current}, so a copy of the cluster has written it: ` +
+        'choose an earlier point, or select the chain with --chain to use it anyway',
+      exitCode.error,
+    );
 }
 
 type BackupReading = typeof import('../../backup-reading.js');

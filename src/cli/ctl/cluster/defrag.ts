@@ -25,7 +25,9 @@ export const defragCommand: Command = {
         // An advertised URL such as localhost may lead elsewhere from this machine.
         if (clusterId !== undefined && (await clusterIdAt(session, endpoint)) !== clusterId)
           throw new Failure('a member of another cluster answers at this URL', exitCode.error);
-        await session.call(maintenanceService.defragment, {}, { endpoint });
+        // Single members with default settings all have the same ID, so only the user's endpoint is sure to be right.
+        const isAlone = clusterId !== undefined && endpoints.length === 1;
+        await session.call(maintenanceService.defragment, {}, isAlone ? {} : { endpoint });
         session.print(`Finished defragmenting ${took()}\n`);
       } catch (cause) {
         session.output.err(`Failed to defragment ${took()}. (${errorText(cause)})\n`);

@@ -14,8 +14,12 @@ export async function chosenEndpoints(session: Session): Promise<readonly string
   // etcdctl ignores discovery here, and so would act on whatever listens at the default endpoint.
   const isTyped = (flag: string) => session.line.given.has(flag);
   const isNamed = session.isGiven('endpoints') && (isTyped('endpoints') || !isTyped('discovery-srv'));
-  if (!session.isOn('cluster'))
-    return usesDiscovery(session) && !isNamed ? endpointsOf(session) : session.text('endpoints').split(',');
+  if (!session.isOn('cluster')) {
+    if (isNamed || !usesDiscovery(session)) return session.text('endpoints').split(',');
+    const found = await endpointsOf(session);
+    if (found.length === 0) throw new Failure('discovery found no endpoint that may be used', exitCode.error);
+    return found;
+  }
   try {
     const { members } = await session.call(clusterService.memberList, { linearizable: true });
     return members.flatMap(({ clientURLs }) => clientURLs);

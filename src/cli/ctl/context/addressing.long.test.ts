@@ -82,6 +82,12 @@ test('only the endpoints that a context lists get its credentials', async () => 
     equal(await via(other), `quoratectl --endpoints=${other} x`);
 });
 
+test('a command with its own endpoints and certificate takes no user from the current context', async () => {
+  const flags = [`--endpoints=${prod.clientUrl}`, '--cert=/app.crt', '--key=/app.key'];
+  doesNotMatch(await suggested('quoratectl x', flags), /--context/);
+  match(await suggested('quoratectl x', ['--context=prod', ...flags]), /--context=prod /);
+});
+
 test('advice has what is needed to log in, but no secret', async () => {
   const defrag = (member: string) => suggested(`quoratectl defrag --endpoints=${member}`, ['--context=secure']);
   equal(await defrag('https://b:2379'), 'quoratectl --context=secure defrag --endpoints=https://b:2379');
@@ -134,7 +140,7 @@ test('doctor, top and migrate check name the cluster in every command', async (t
 
 test('a domain takes no name from a context, and a variable with a domain overrules no typed endpoint', async () => {
   const domain = '--discovery-srv=example.invalid';
-  equal(await suggested('quoratectl x', ['--context=named', domain]), `quoratectl ${domain} x`);
+  equal(await suggested('quoratectl x', ['--context=named', domain]), `quoratectl ${domain} --discovery-srv-name='' x`);
   for (const command of ['get a', 'endpoint status', 'defrag']) {
     const line = `quoratectl --endpoints=${staging.clientUrl} ${command}`;
     const { failed, said } = await shell(line, { ETCDCTL_DISCOVERY_SRV: 'example.invalid' });
@@ -160,6 +166,12 @@ test('an advertised URL that leads to another cluster is neither examined nor de
   await fetch(`${url}/v3/maintenance/alarm`, { method: 'POST', body: JSON.stringify(alarm) });
   doesNotMatch((await shell(`quoratectl --endpoints=${url} doctor`)).said, /All is well|another cluster/);
   match((await shell(`quoratectl --endpoints=${url} defrag --cluster`)).said, /another cluster answers at this URL/);
+
+  // The longer member list decides which cluster is examined.
+  await shell(`quoratectl --endpoints=${url} member add new --learner --peer-urls=http://127.0.0.1:2`);
+  const { said } = await shell(`quoratectl --endpoints=${prod.clientUrl},${url} doctor`);
+  ok(said.includes(`The endpoint ${prod.clientUrl} leads to another cluster`), said);
+  ok(said.includes(`quoratectl --endpoints=${url} member remove`), said);
 });
 
 test('a mistyped endpoint, which may have a password, writes no bundle', async () => {

@@ -24,7 +24,7 @@ const accessFlags = contextFlags.filter((flag) => !placeFlags.includes(flag) && 
 /** `members` are those that the running command has examined. */
 export function addressingOf(session: Session, members: readonly MemberInfo[] = []): Addressing {
   session.configure();
-  const narrowed = withoutStrangers(members);
+  const narrowed = withoutStrangers(session, members);
   return (command) => {
     if (!command.startsWith(`${program} `)) return command;
     const own = flagsIn(command);
@@ -41,11 +41,15 @@ export function addressingOf(session: Session, members: readonly MemberInfo[] = 
   };
 }
 
-/** The endpoints of the cluster's own members, if one of the user's may lead to a member that has joined another. */
-function withoutStrangers(members: readonly MemberInfo[]): string | undefined {
+/**
+ * The endpoints of the cluster's own members, if one of the user's may lead to another cluster. If nobody can tell which
+ * cluster is meant, the user has to fill them in.
+ */
+function withoutStrangers(session: Session, members: readonly MemberInfo[]): string | undefined {
   const clusters = clustersOf(members);
-  const own = clusters.length > 1 ? majorityOf(clusters, members) : undefined;
-  return own?.map(({ endpoint }) => endpoint).join();
+  if (clusters.length <= 1 && new Set(session.clusterIds.values()).size <= 1) return undefined;
+  const own = clusters.length === 1 ? clusters[0] : majorityOf(clusters, members);
+  return own?.map(({ endpoint }) => endpoint).join() ?? 'URL';
 }
 
 /** `member` has the endpoints of a command that is meant for certain members. */
@@ -62,7 +66,8 @@ function connectionOf(session: Session, member: string | undefined): Record<stri
       ? []
       : !usesDiscovery(session)
         ? ['endpoints']
-        : placeFlags.filter((flag) => session.isGiven(flag));
+        : // An empty name is printed too, so that a variable with another one is refused.
+          placeFlags.filter((flag) => flag !== 'endpoints' || session.isGiven(flag));
   const shown = (flag: string) =>
     flag === 'user' ? session.text(flag).replace(/:.*/s, '') : withoutCredentials(session.text(flag));
   return Object.fromEntries([...place, ...access].map((flag) => [flag, shown(flag)]));

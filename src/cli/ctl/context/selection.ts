@@ -43,6 +43,8 @@ export function contextSettings(session: Session): ReadonlyMap<string, string> {
       session.output.err(`Warning: the context is not used, because ${why}.\n`);
     return new Map(isNamed ? [['context', '']] : []);
   }
+  // A command with its own endpoints and certificate must not gain the rights of a user that it never named.
+  if (!isNamed && session.isGiven('endpoints') && session.isGiven('cert')) return new Map();
   const place = session.isGiven('endpoints') ? session.text('endpoints') : placeOf(context);
   if (mayChange) session.output.err(`${visibleText(`Context: ${name} (${place})`)}\n`);
   const settings = Object.entries(context).filter(

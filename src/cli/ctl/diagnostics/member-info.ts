@@ -73,13 +73,14 @@ function requireUser(cause: unknown): void {
 /** Lists the members, sorted by name. This works without a leader. */
 async function listAt(
   session: Session,
-  options: CallOptions,
+  { onCluster, ...options }: CallOptions & { readonly onCluster?: (id: bigint) => void },
   method: Method<MemberListRequest, MemberListResponse> = clusterService.memberList,
 ): Promise<readonly Member[]> {
   const request = { linearizable: false };
   const longTimeouts = { ...options, loginMs: loginMsOf(session) };
   const calls = await (method === clusterService.memberList ? session.memberCalls() : session.channel());
-  const { members } = await calls.call(method, request, longTimeouts);
+  const { header, members } = await calls.call(method, request, longTimeouts);
+  if (header !== undefined && !isOfProxy(members)) onCluster?.(header.clusterId);
   return members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -93,7 +94,8 @@ export async function findMembers(session: Session, timeoutMs: number): Promise<
     },
   );
   const endpoints = await endpointsOf(session);
-  return longestList(session, endpoints.length === 1 ? [] : endpoints, timeoutMs, first);
+  const record = (endpoint: string, id: bigint) => session.clusterIds.set(endpoint, id);
+  return longestList(session, endpoints.length === 1 ? [] : endpoints, timeoutMs, first, record);
 }
 
 /** Refreshes the member list by querying the known members. */
@@ -108,10 +110,10 @@ async function longestList(
   endpoints: readonly string[],
   timeoutMs: number,
   first: readonly Member[],
+  record?: (endpoint: string, clusterId: bigint) => void,
 ): Promise<readonly Member[]> {
-  const lists = await Promise.all(
-    endpoints.map((endpoint) => listAt(session, { endpoint, timeoutMs }).catch((): readonly Member[] => [])),
-  );
+  const ask = (endpoint: string) => listAt(session, { endpoint, timeoutMs, onCluster: (id) => record?.(endpoint, id) });
+  const lists = await Promise.all(endpoints.map((endpoint) => ask(endpoint).catch((): readonly Member[] => [])));
   const [longest] = [first, ...lists].filter((list) => !isOfProxy(list)).toSorted((a, b) => b.length - a.length);
   if (longest !== undefined) return longest;
   throw await proxyFailure(session, timeoutMs);
@@ -138,11 +140,16 @@ export async function fetchMemberInfo(
   timeoutMs: number,
 ): Promise<readonly MemberInfo[]> {
   const all = await Promise.all(
-    members.map(async (member) => withCluster(session, await findMember(session, member, timeoutMs))),
+    members.map(async (member) =>
+      withCluster(session, await findMember(session, member, members.length === 1, timeoutMs)),
+    ),
   );
-  // Members that all advertise one load balancer answer for each other.
+  // Members that all advertise one load balancer answer for each other. A cluster at one of the user's endpoints is a
+  // part of a split, which the diagnosis reports.
   const isForeign = (each: MemberInfo) =>
-    isStranger(each) && !members.some(({ ID }) => ID === each.status?.header?.memberId);
+    isStranger(each) &&
+    !members.some(({ ID }) => ID === each.status?.header?.memberId) &&
+    ![...session.clusterIds.values()].some((id) => id === each.clusterId);
   // A few foreign members are reported as such. If they were the majority, they would pass for this cluster.
   if (2 * all.filter(isForeign).length < all.filter(({ status }) => status !== undefined).length) return all;
   const fault = 'a member of another cluster answers at its client URL';
@@ -151,16 +158,23 @@ export async function fetchMemberInfo(
 
 const isStranger = ({ id, status }: MemberInfo): boolean => status !== undefined && status.header?.memberId !== id;
 
-/** From this machine, an advertised URL such as localhost may lead to another member, and a given endpoint to this one. */
-async function findMember(session: Session, member: Member, timeoutMs: number): Promise<MemberInfo> {
+/**
+ * From this machine, an advertised URL such as localhost may lead to another member, and a given endpoint to this one.
+ * Single members with the default name and peer URL all have the same IDs, so for them the given endpoint decides.
+ */
+async function findMember(session: Session, member: Member, isAlone: boolean, timeoutMs: number): Promise<MemberInfo> {
   const advertised = await askMember(session, member, timeoutMs);
-  if (!isStranger(advertised)) return advertised;
+  if (advertised.status === undefined || !(isAlone || isStranger(advertised))) return advertised;
   const endpoints = await endpointsOf(session);
+  if (!isStranger(advertised) && endpoints.every((url) => hostOf(url) === hostOf(advertised.endpoint)))
+    return advertised;
   const asked = await Promise.all(
     endpoints.map((url) => askMember(session, { ...member, clientURLs: [url] }, timeoutMs)),
   );
   return asked.find((each) => each.status !== undefined && !isStranger(each)) ?? advertised;
 }
+
+const hostOf = (endpoint: string) => endpoint.replace(/^\w+:\/\/|\/$/g, '').replace(/^localhost:/, '127.0.0.1:');
 
 async function askMember(session: Session, member: Member, timeoutMs: number): Promise<MemberInfo> {
   const { ID, name, isLearner, clientURLs, peerURLs } = member;

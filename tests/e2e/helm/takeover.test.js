@@ -373,6 +373,12 @@ test('a subchart moves out of its parent and back', async (t) => {
   writeFileSync(join(guide.dir, 'external-etcd.yaml'), 'externalEtcd: { host: etcd }\n');
   const savedValues = () => readFileSync(join(guide.dir, 'old-values.yaml'), 'utf8');
   const saved = savedValues();
+  const refused = join(guide.dir, 'parent', 'templates', 'refused.yaml');
+  mkdirSync(join(refused, '..'), { recursive: true });
+  writeFileSync(refused, JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'no-ports' } }));
+  await rejects(guide.follow('Detach a subchart'), /no-ports/);
+  await rejects(guide.follow('Move'), /^The last upgrade of etcd has not succeeded/m);
+  rmSync(refused);
   await guide.follow('Detach a subchart');
   await guide.follow(detach, 0);
   equal(savedValues(), saved, 'a second attempt keeps the values that have etcd');
@@ -387,6 +393,8 @@ test('the chart replaces a subchart', async (t) => {
   writeParent(guide, newChart, 'quorate', readFileSync(join(guide.dir, 'values.yaml'), 'utf8'));
   await guide.follow('Replace a subchart', 0);
   await runs('quorate', 'move');
+  const misnamed = guide.blockOf('Replace a subchart', 1).replace('--set $SUB', '--set other');
+  await rejects(guide.shell(misnamed), /^The pods do not convert their data back/m);
   await guide.follow('Replace a subchart', 1);
   await returns();
 });

@@ -87,9 +87,17 @@ export class Guide {
    * @param {number} index
    */
   follow(heading, index = 0) {
+    return this.shell(this.blockOf(heading, index));
+  }
+
+  /**
+   * @param {string} heading
+   * @param {number} index
+   */
+  blockOf(heading, index) {
     const block = this.#blocks.get(heading)?.[index];
     if (block === undefined) throw new Error(`the guide has no block ${index} under "${heading}"`);
-    return this.shell(block);
+    return block;
   }
 
   /** @param {string} script */

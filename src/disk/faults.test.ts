@@ -39,7 +39,7 @@ function outcome(t: TestContext, cause: Error, { canClose = true, canRepair = tr
       if (canRepair) Object.assign(seen, { end: 'repair', path });
       return canRepair;
     },
-    isHalted: () => false,
+    abandonsWrites: () => false,
     advice: () => 'advice',
   };
   faults.failed({ message: 'stopping', path: '/wal', cause, canClose });

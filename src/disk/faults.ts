@@ -22,8 +22,8 @@ const deletedAdvice =
 export interface DamageHandler {
   /** Begins a repair, which closes the storage. Returns false if no repair is possible. */
   repairs(damage: DamagedFile): boolean;
-  /** Whether the server has halted, so that nobody waits for its writes. */
-  isHalted(): boolean;
+  /** Called when a write gives up its wait for space. Returns whether the server has halted, so that nobody needs it. */
+  abandonsWrites(): boolean;
   /** Advice for the operator, in case the process has to exit. */
   advice(): string;
 }
@@ -58,7 +58,7 @@ export class StorageFaults {
 
   /** Closing the storage ends the writes that wait for space. After a halt, the next start applies the log again. */
   isAbandoned(cause: unknown): boolean {
-    return isDiskFull(cause) && this.handler?.isHalted() === true;
+    return isDiskFull(cause) && this.handler?.abandonsWrites() === true;
   }
 
   /** Handles an error in essential work. Begins a repair, or ends the process. */

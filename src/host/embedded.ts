@@ -42,6 +42,7 @@ export async function startEmbedded(
     async lockDataDir() {
       lock = await takeDataDir(dir, log);
     },
+    isEmbedded: true,
     isBackground: options.isBackground ?? false,
     backup: options.backup && { ...options.backup, walDir: '' },
     urls: {

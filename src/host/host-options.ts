@@ -32,6 +32,8 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly reusePort?: boolean;
   /** If true, the member does not keep the process alive. */
   readonly isBackground?: boolean;
+  /** The process belongs to another program. */
+  readonly isEmbedded?: boolean;
   /** Feature gate InitialCorruptCheck: a restarted member compares its data with the other members before it serves. */
   readonly initialCorruptCheck?: boolean;
   /** Continues as a single-member cluster, ignoring the membership in the log. */

@@ -77,7 +77,7 @@ export class RunningServer {
     this.#lifecycle.restored(storage.identity, store.revision, members.version);
     ports.servePeers((exchange) => this.#peers.serve(exchange) ?? server.http.peer(exchange));
     this.#lifecycle.servingPeers(ports.peerAddresses);
-    watchStorage(storage, server, link);
+    watchStorage(storage, server, link, { isEmbedded: this.#options.isEmbedded === true });
   }
 
   serveClients(): void {

@@ -10,7 +10,12 @@ import type { Server } from '../server/server.js';
 import { adviceFor } from './repair/damage-advice.js';
 
 /** Starts the scrub and the saving of the key index, which run until the storage is closed, and reports damage. */
-export function watchStorage(storage: Storage, server: Server, link: LifecycleLink | undefined, io = nodeIo): void {
+export function watchStorage(
+  storage: Storage,
+  server: Server,
+  link: LifecycleLink | undefined,
+  { io = nodeIo, isEmbedded = false } = {},
+): void {
   const { options, boundary } = server.assembled;
   const { scrubIntervalMs: intervalMs, autoRepair } = options;
   const directory = link?.directory;
@@ -33,7 +38,11 @@ export function watchStorage(storage: Storage, server: Server, link: LifecycleLi
       if (directory.canRepair && link?.lifecycle.state !== 'stopping') boundary.caught(found);
       return boundary.isHalted;
     },
-    isHalted: () => boundary.isHalted,
+    abandonsWrites() {
+      // The alternative is status 74, which would end the program that has closed its member.
+      if (isEmbedded && link?.lifecycle.state === 'stopping') boundary.halt();
+      return boundary.isHalted;
+    },
     advice: () => adviceFor(directory, autoRepair),
   });
 }

@@ -184,6 +184,13 @@ export class RaftLoop {
     return this.leader.isOwn && this.node.raft.tracker.get(id)?.state !== 'replicate';
   }
 
+  /** Whether this member leads, and its log no longer reaches back to the follower's. */
+  needsSnapshot(id: MemberId): boolean {
+    const { tracker, log } = this.node.raft;
+    const progress = this.leader.isOwn ? tracker.get(id) : undefined;
+    return progress !== undefined && (progress.state === 'snapshot' || progress.next < log.firstIndex());
+  }
+
   /** Makes raft's clock advance by this many heartbeat intervals at once. */
   advance(ticks: number): void {
     if (this.isStopped) return;

@@ -2,8 +2,11 @@
 // afterwards, and does not count as healthy when it changes the membership.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { utf8 } from '../base/bytes.js';
+import { jsonText } from '../base/json.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
+import { askPeers, reportJson, type SurveyParts } from './repair/survey.js';
 
 function clusterOf(options = {}) {
   const few = new MemoryCluster(3, options);
@@ -60,4 +63,26 @@ test('a member whose disk has stalled does not count on itself when it removes a
   few.pass(500);
   deepEqual(errors, ['unhealthy']);
   equal(victim.parts.repair.describe().isStalled, true);
+});
+
+test('no member counts on a follower between two snapshots that fail', () => {
+  const { few, leader, victim, other } = clusterOf({ snapshotCount: 20, catchUpEntries: 5 });
+  few.isolate(Number(victim.id));
+  few.pass(5000);
+  for (let i = 0; i < 100; i++, few.pass(20)) leader.put(`key${i}`);
+  few.lose = ({ type }) => type === messageType.snap;
+  few.heal();
+  few.pass(20_000);
+  few.answer = (member, _, answered) =>
+    answered({ status: 200, body: utf8(jsonText(reportJson(member.parts.repair.describe()))) });
+  const errors: string[] = [];
+  for (const { parts, replica, activeSince } of few.members) {
+    for (const { id } of few.members) activeSince.set(id, 0);
+    // Members without a data directory ask nobody.
+    const peers: SurveyParts['peers'] = { ask: (...asked) => few.ask(replica.memberId, ...asked) };
+    parts.repair.survey = (done) => askPeers({ peers, own: replica, timeoutMs: 500 }, parts.members.list(), done);
+    parts.reconfiguration.remove(other.id, { changed() {}, failed: (error) => errors.push(error) });
+  }
+  few.pass(500);
+  deepEqual(errors, ['unhealthy', 'unhealthy', 'unhealthy']);
 });

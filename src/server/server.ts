@@ -237,8 +237,7 @@ export class Server {
 
   /** Call this after `stop`. It commits the applied state, so that the next start need not apply entries again. */
   finish(finished: () => void): void {
-    if (this.assembled.boundary.isHalted) finished();
-    else this.assembled.committer.finish(finished);
+    this.#untilHalt(finished, () => this.assembled.committer.finish(finished));
   }
 
   /** How calls are counted, limited and logged, over gRPC and through the JSON gateway. */

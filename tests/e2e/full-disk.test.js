@@ -413,6 +413,31 @@ test('an embedded member that waits for space ends, and its program goes on', as
   equal((await own.get('meanwhile'))?.text(), 'data');
 });
 
+test('closing an embedded member that waits for space does not end its program', async (t) => {
+  const disk = await SmallDisk.mount(t, { megabytes: 32 });
+  const lines = [];
+  const record = (message) => lines.push(message);
+  const log = { debug() {}, info: record, warn: record, error: record };
+  const member = await embed({ dir: join(disk.path, 'data'), log });
+  const etcd = connect(member.clientUrl, { timeoutMs: 2000 });
+  defer(t, () => etcd.close());
+  await etcd.put('kept', 'data');
+  const stopFilling = keepFull(t, disk);
+  const waits = async () => {
+    await etcd.delete(randomBytes(500_000)).catch(() => {});
+    return lines.some((line) => /waiting for space/.test(line));
+  };
+  await waitFor('a wait for space', waits, timeoutMs);
+  await member.close();
+  stopFilling();
+  disk.clear();
+  const again = await embed({ dir: join(disk.path, 'data') });
+  defer(t, () => again.close());
+  const own = connect(again.clientUrl);
+  defer(t, () => own.close());
+  equal((await own.get('kept'))?.text(), 'data');
+});
+
 test('as root, a member uses the blocks that ext4 reserves', async (t) => {
   const disk = await SmallDisk.mount(t, { megabytes: 512, type: 'ext4', reservedPercent: 50 });
   await outputOf(['fallocate', '--length', String(disk.freeBytes), join(disk.foreign, 'large')]);

@@ -21,7 +21,7 @@ import { membershipTexts } from '../../cluster/texts.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
 import type { PeerAnswer } from '../peers/peers.js';
-import type { Survey } from '../repair/survey.js';
+import { isBehind, type Survey } from '../repair/survey.js';
 import type { Replica } from '../replica.js';
 import type { World } from '../world.js';
 import { askLearnerIndex } from './learner-progress.js';
@@ -209,7 +209,10 @@ export class Reconfiguration {
     this.#forwarded = this.#forwarded.filter((other) => other !== forwarded);
   }
 
-  /** etcd's checks count connections. A member under repair, or with a full or stalled disk, is connected too. */
+  /**
+   * etcd's checks count connections. A member under repair, with a full or stalled disk, or between two
+   * snapshots that fail, is connected too.
+   */
   #proposeIfHealthy(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): void {
     const { member, members, world } = this.#parts;
     const { type, nodeId } = change;
@@ -221,10 +224,10 @@ export class Reconfiguration {
       const voters = addsVoter ? [...staying, nodeId] : staying;
       const connected = voters.filter((id) => id === member.memberId || world.peers.activeSinceMs(id) !== undefined);
       const unhealthy = connected.filter((id) => {
-        if (id === member.memberId) return member.isStalled;
-        const { isHealthy = false, isStarting = false } = survey.get(id) ?? { isHealthy: true };
         // How far a learner has caught up was checked already.
-        return !isHealthy || (isStarting && id !== nodeId);
+        if (id !== nodeId && (member.loop.needsSnapshot(id) || isBehind(survey, id, member.leader))) return true;
+        if (id === member.memberId) return member.isStalled;
+        return survey.has(id) && survey.get(id)?.isHealthy !== true;
       });
       if (unhealthy.length === 0 || connected.length - unhealthy.length >= quorumOf(voters.length))
         return this.#propose(change, waiter);

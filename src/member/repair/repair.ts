@@ -170,6 +170,7 @@ export class Repair {
       lacksV2: v2.state === 'lost',
       isStalled: member.isStalled,
       isStarting: link?.lifecycle.state === 'starting',
+      needingSnapshot: raft.members.flatMap(({ id }) => (member.loop.needsSnapshot(id) ? id : [])),
       learnersMax: this.#options.learnersMax,
       ...(mark && { history: judgeHistory(mark, ownHistory(this.#parts)) }),
     };

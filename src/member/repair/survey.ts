@@ -38,6 +38,8 @@ export interface RepairReport extends WalMetadata {
   readonly isStalled?: boolean;
   /** It has not caught up since its start, so nobody knows yet whether its disk can hold the data. */
   readonly isStarting?: boolean;
+  /** If it leads: the followers that its log cannot bring up to date. */
+  readonly needingSnapshot?: readonly MemberId[];
   /** Its `--max-learners`. */
   readonly learnersMax?: number;
   readonly history?: HistoryVerdict;
@@ -51,8 +53,12 @@ export function stoppedReport(identity: StoredIdentity | undefined): RepairRepor
 }
 
 export function reportJson(report: RepairReport): JsonOut {
-  const { memberId, clusterId, members, repair } = report;
-  const ids = { memberId: idToHex(memberId), clusterId: idToHex(clusterId) };
+  const { memberId, clusterId, members, repair, needingSnapshot = [] } = report;
+  const ids = {
+    memberId: idToHex(memberId),
+    clusterId: idToHex(clusterId),
+    needingSnapshot: needingSnapshot.map(idToHex),
+  };
   return { ...report, ...ids, members: members.map(memberJson), repair: repair ?? null, offersRevisions: true };
 }
 
@@ -76,6 +82,8 @@ export interface Surveyed {
   /** A quorum can count on it: it votes, and stores entries. */
   readonly isHealthy?: boolean;
   readonly isStarting?: boolean;
+  /** Their IDs in hexadecimal. */
+  readonly needingSnapshot?: readonly unknown[];
   /** Undefined if it does not say. */
   readonly hasLeader?: boolean;
   readonly isCopy?: boolean;
@@ -87,6 +95,10 @@ export interface Surveyed {
 }
 
 export type Survey = ReadonlyMap<MemberId, Surveyed>;
+
+/** Whether a member says that it has not caught up since its start, or the leader says that it needs a snapshot. */
+export const isBehind = (survey: Survey, id: MemberId, leader: MemberId): boolean =>
+  survey.get(id)?.isStarting === true || survey.get(leader)?.needingSnapshot?.includes(idToHex(id)) === true;
 
 const silent: Surveyed = { state: { kind: 'silent' } };
 
@@ -125,6 +137,7 @@ function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Survey
   const says = (name: string) => fieldOf(json, name) === true;
   const { phase = 'done', votes = true } = repairOf(json) ?? {};
   const position = { applied: countOf(json, 'applied'), revision: countOf(json, 'revision') };
+  const needingSnapshot = fieldOf(json, 'needingSnapshot');
   const isIntact = votes && (phase === 'done' || phase === 'catching-up');
   return {
     state: isIntact
@@ -134,6 +147,7 @@ function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Survey
     history: historyVerdicts.find((each) => each === fieldOf(json, 'history')),
     isHealthy: isHealthy({ answers: true, repair: repairIn(json) }) && !says('isStalled'),
     isStarting: says('isStarting'),
+    needingSnapshot: Array.isArray(needingSnapshot) ? needingSnapshot : [],
     hasLeader: says('hasLeader'),
     mayBeIntact: says('mayBeIntact'),
     isCopy: says('isCopy'),

@@ -15,7 +15,7 @@ import type { Boundary } from '../lifecycle/boundary.js';
 import type { MemberApi } from '../member-api.js';
 import type { MemberOptions } from '../options.js';
 import type { Repair } from '../repair/repair.js';
-import type { Survey } from '../repair/survey.js';
+import { isBehind, type Survey } from '../repair/survey.js';
 import type { ResourceMonitor } from './resource-monitor.js';
 
 /** Space may return within this many election timeouts, for example when a log file is deleted. */
@@ -35,8 +35,8 @@ export type ExitDecision = 'stay' | 'transferLeadership' | 'exit';
 
 export function decideExit({ own, leader, members, survey }: ExitFacts): ExitDecision {
   const canCommit = (id: MemberId) => {
-    const { isHealthy = false, isStarting = false, hasLeader = true } = survey.get(id) ?? {};
-    return isHealthy && !isStarting && hasLeader;
+    const { isHealthy = false, hasLeader = true } = survey.get(id) ?? {};
+    return isHealthy && hasLeader && !isBehind(survey, id, leader);
   };
   if (leader === noMember || (leader !== own && !canCommit(leader))) return 'stay';
   // A member that cannot store entries may have missed a membership change.

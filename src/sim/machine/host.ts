@@ -113,7 +113,7 @@ export class SimHost implements PeerProcess {
     if (options.fault === 'abstainerCounted') this.assembled.repair.survey = (done) => done(new Map());
     this.#alive = this.assembled;
     this.#nextTickMs = world.nowMs + world.random.below(memberDefaults.heartbeatMs);
-    watchStorage(storage, this.server, link, io);
+    watchStorage(storage, this.server, link, { io });
     world.turns.isServing = () => this.ready;
     assembled?.(this);
     this.server.start();

@@ -135,6 +135,7 @@ for (const limit of [1, undefined])
     const cluster = new Cluster();
     cluster.learnersMax = 2;
     await cluster.addLearner(['http://d:2380']);
+    cluster.states = { b: { kind: 'running', cluster: { id: clusterId, members: [own] }, isCurrent: false } };
     let asked = 0;
     cluster.learnersMaxOfOthers = () => {
       ok(cluster.members.includes(own), 'the old member is still there');
@@ -143,6 +144,16 @@ for (const limit of [1, undefined])
     await cluster.run();
     ok(asked >= 5 && !cluster.members.includes(own));
   });
+
+test('voters that do not run keep nobody from being replaced beside a learner', async () => {
+  const cluster = new Cluster();
+  cluster.learnersMax = 2;
+  await cluster.addLearner(['http://d:2380']);
+  let asked = 0;
+  cluster.learnersMaxOfOthers = () => (++asked < 10 ? undefined : 2);
+  await cluster.run();
+  ok(asked < 10 && !cluster.members.includes(own));
+});
 
 test('refusals change nothing', async () => {
   const failing = (name: 'noLeader' | 'permissionDenied') => () => Promise.reject(EtcdError.of(name));

@@ -8,7 +8,7 @@
  */
 
 import type { Logger } from './base/logger.js';
-import type { MemberOptions as AllOptions } from './member/options.js';
+import type { MemberOptions as AllOptions } from './member/config/options.js';
 
 export type { BackupOptions, S3Options } from './backup/options.js';
 export type { Logger } from './base/logger.js';

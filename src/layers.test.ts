@@ -35,6 +35,29 @@ const layers = [
   'testing',
   'cli',
 ];
+/** The folders of `member/`, from the bottom up. The files directly in `member/` come last, and assemble the others. */
+const memberLayers = [
+  'config',
+  'ports',
+  'records',
+  'log',
+  'state',
+  'resources',
+  'proposals',
+  'reads',
+  'applying',
+  'snapshot',
+  'peers',
+  'replica',
+  'leadership',
+  'leases',
+  'damage',
+  'lifecycle',
+  'repair',
+  'hashes',
+  'membership',
+  'root',
+];
 const outside = new Set(['disk', 'net', 'client', 'recipes', 'proxy', 'backup', 'host', 'testing', 'cli']);
 
 /** What decides about backups follows the rules of the core. */
@@ -82,6 +105,17 @@ test('imports go only downwards', () => {
     const code = readFileSync(join(source, file), 'utf8');
     for (const target of importsOf(file, code))
       if (layers.indexOf(layerOf(target)) > layers.indexOf(layer)) upward.push(`${file} imports ${target}`);
+  }
+  deepEqual(upward, []);
+});
+
+test('imports go only downwards within a member too, also those of types', () => {
+  const upward: string[] = [];
+  const rankOf = (path: string) => memberLayers.indexOf(layerOf(path.slice('member/'.length)));
+  for (const file of files.filter((each) => layerOf(each) === 'member' && !isForTests(each))) {
+    if (rankOf(file) < 0) upward.push(`${file}: no such layer`);
+    for (const target of importsOf(file, readFileSync(join(source, file), 'utf8')))
+      if (layerOf(target) === 'member' && rankOf(target) > rankOf(file)) upward.push(`${file} imports ${target}`);
   }
   deepEqual(upward, []);
 });

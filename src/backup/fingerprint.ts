@@ -2,7 +2,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { withBudget } from '../base/work.js';
-import type { ReplicatedState } from '../member/replicated-state.js';
+import type { ReplicatedState } from '../member/state/replicated-state.js';
 import { hashKv } from '../mvcc/store-hashes.js';
 import { BackupError } from './errors.js';
 

@@ -1,10 +1,10 @@
 /** Connects the repair logic to the local disk: locates the files, and recognizes errors that indicate damage. */
 import { join, resolve } from 'node:path';
 import type { Logger } from '../base/logger.js';
-import { RepairDirectory, refuseIncomplete } from '../member/repair/directory.js';
+import { RepairDirectory, refuseIncomplete } from '../member/damage/directory.js';
+import { identityFileIn, removeIdentity } from '../member/damage/identity-file.js';
+import type { Damage } from '../member/damage/status.js';
 import { isUnreadable } from '../member/repair/examination.js';
-import { identityFileIn, removeIdentity } from '../member/repair/identity-file.js';
-import type { Damage } from '../member/repair/status.js';
 import { segmentBytes } from '../wire/wal/format.js';
 import { checksum } from './checksum.js';
 import { DamagedFile } from './damage.js';

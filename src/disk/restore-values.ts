@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { uint64Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { Unservable } from '../base/unservable.js';
-import { hasOldClientData, trustMembers } from '../member/membership/trusted-members.js';
+import { hasOldClientData, trustMembers } from '../member/records/trusted-members.js';
 import { DatabaseImport } from '../member/snapshot/database-import.js';
 import { appliedKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Bytes } from '../base/bytes.js';
 import { sha256 } from '../base/digest.js';
-import type { DatabaseDump } from '../member/snapshot/database-dump.js';
+import type { DatabaseDump } from '../member/ports/database-dump.js';
 import { requireRoom } from './offline/tool-failure.js';
 import type { Progress } from './offline/verify/findings.js';
 import { UnfinishedFile } from './unfinished-file.js';

@@ -11,7 +11,7 @@ import { Worker } from 'node:worker_threads';
 import type { PasswordCall, Passwords } from '../auth/passwords.js';
 import { hostOfPeer } from '../base/usage.js';
 import { nativeFault } from '../disk/native-packages.js';
-import { fullPlan } from '../member/resources/memory-plan.js';
+import { fullPlan } from '../member/config/memory-plan.js';
 import type { PasswordTask } from './password-worker.js';
 
 /** Source: bcrypt in Go. A cost of 10 takes about 50 ms. */

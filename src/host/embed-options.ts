@@ -3,7 +3,7 @@ import { type BackupOptions, backupFaults, type S3Options } from '../backup/opti
 import { quote } from '../base/go-text.js';
 import { type Logger, silentLogger } from '../base/logger.js';
 import { type ClientLogger, loggerOf } from '../client/log.js';
-import { type MemberOptions, memberDefaults } from '../member/options.js';
+import { type MemberOptions, memberDefaults } from '../member/config/options.js';
 import { isSecure } from '../net/address.js';
 import type { TlsSettings } from '../net/tls/tls-settings.js';
 import type { SrvDiscovery } from './bootstrap/discovery/by-srv.js';

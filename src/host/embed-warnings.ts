@@ -7,7 +7,7 @@
 import { quote } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import { nearest } from '../base/nearest.js';
-import { memberDefaults } from '../member/options.js';
+import { memberDefaults } from '../member/config/options.js';
 import type { EmbedOptions } from './embed-options.js';
 
 /** These are part of `MemberOptions`, but the member sets them itself. */

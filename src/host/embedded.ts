@@ -2,7 +2,7 @@
 import { defaultClusterToken } from '../cluster/initial.js';
 import { takeDataDir } from '../disk/data-dir.js';
 import type { DataDirLock } from '../disk/data-dir-lock.js';
-import { memberDefaults, requestDefaults } from '../member/options.js';
+import { memberDefaults, requestDefaults } from '../member/config/options.js';
 import type { Server } from '../server/server.js';
 import { bcryptCosts } from './bcrypt-passwords.js';
 import { tokensOf } from './credentials/auth-token.js';

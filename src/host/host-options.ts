@@ -1,7 +1,7 @@
 /** The options of a host, as the program `quorate` and `startMember` give them. */
 import type { Tokens } from '../auth/tokens.js';
 import type { DiskStorageOptions } from '../disk/disk-storage.js';
-import type { MemberOptions } from '../member/options.js';
+import type { MemberOptions } from '../member/config/options.js';
 import type { StreamTimeouts } from '../net/peers/peer-setup.js';
 import type { ServerOptions } from '../server/server.js';
 import type { HostBackup } from './backups.js';

@@ -4,7 +4,7 @@ import type { CreateBackups } from '../backup/member/service.js';
 import type { Counters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
 import type { Identity, Storage } from '../disk/storage.js';
-import { memoryPlanOf } from '../member/resources/memory-plan.js';
+import { memoryPlanOf } from '../member/config/memory-plan.js';
 import { shareDescriptors } from '../net/connections.js';
 import { http1Limits } from '../net/http1/server.js';
 import { type PeerEvents, streamTimeoutMsMin } from '../net/peers/peer-setup.js';

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupService } from '../backup/member/service.js';
 import type { Storage } from '../disk/storage.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
-import type { World } from '../member/world.js';
+import type { World } from '../member/ports/world.js';
 import { http1Limits } from '../net/http1/server.js';
 import { inflaters } from '../net/inflate.js';
 import type { PeerEvents } from '../net/peers/peer-setup.js';

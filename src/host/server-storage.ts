@@ -3,9 +3,9 @@ import { fileBytesOf, type Io } from '../disk/io.js';
 import { nodeIo } from '../disk/node-io.js';
 import type { FileCheck } from '../disk/scrub/file-check.js';
 import type { Storage } from '../disk/storage.js';
+import type { RepairDirectory } from '../member/damage/directory.js';
+import { decodeIdentity, identityFileIn } from '../member/damage/identity-file.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
-import type { RepairDirectory } from '../member/repair/directory.js';
-import { decodeIdentity, identityFileIn } from '../member/repair/identity-file.js';
 import type { Server } from '../server/server.js';
 import { adviceFor } from './repair/damage-advice.js';
 

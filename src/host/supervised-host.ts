@@ -9,17 +9,12 @@ import { stoppedFiles } from '../disk/scrub/stopped-files.js';
 import { bodiless, type Serve } from '../http/exchange.js';
 import { scrapeHandler } from '../http/metrics/scrape.js';
 import { repairFamilies, repairingPort, stoppedPeerPort } from '../http/repair.js';
+import type { RepairDirectory } from '../member/damage/directory.js';
+import type { Damage } from '../member/damage/status.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import type { Ending } from '../member/lifecycle/lifecycle.js';
-import {
-  type Stored,
-  type SupervisedMachine,
-  type SupervisedMember,
-  Supervisor,
-} from '../member/lifecycle/supervisor.js';
 import type { PeerConnection } from '../member/repair/contacts.js';
-import type { RepairDirectory } from '../member/repair/directory.js';
-import type { Damage } from '../member/repair/status.js';
+import { type Stored, type SupervisedMachine, type SupervisedMember, Supervisor } from '../member/supervisor.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';

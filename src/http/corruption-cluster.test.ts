@@ -6,9 +6,9 @@ import { noBytes } from '../base/bytes.js';
 import { silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
-import { CorruptionChecker } from '../member/background/corruption.js';
-import { kvHashing } from '../member/background/kv-hashing.js';
-import type { Peers } from '../member/peers/peers.js';
+import { CorruptionChecker } from '../member/hashes/corruption.js';
+import { kvHashing } from '../member/hashes/kv-hashing.js';
+import type { Peers } from '../member/ports/peers.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { hashKvHandler } from './hash-kv-peers.js';
 

@@ -4,9 +4,9 @@
  */
 import { type ClusterId, idToHex } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
-import { checkYourselfPath, type HashCheck } from '../member/background/hash-check.js';
-import type { KvHashing } from '../member/background/kv-hashing.js';
-import { hashKvRefusals } from '../member/background/peer-hashes.js';
+import { checkYourselfPath, type HashCheck } from '../member/hashes/hash-check.js';
+import type { KvHashing } from '../member/hashes/kv-hashing.js';
+import { hashKvRefusals } from '../member/peers/peer-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse } from '../wire/messages/hash-kv-json.js';
 import { errorResponse, type Handler, okEmpty } from './message.js';
 import { onlyGet } from './router.js';

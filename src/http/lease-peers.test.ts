@@ -15,7 +15,7 @@ import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from '../gen/
 import { Deadlines } from '../lease/deadlines.js';
 import { type LeaderLessor, Lessor } from '../lease/lessor.js';
 import { LeaseStore } from '../lease/store.js';
-import type { ReadWaiter } from '../member/member-api.js';
+import type { ReadWaiter } from '../member/ports/member-api.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { decodeLeaseBatch, encodeLeaseBatch, renewAlone } from '../wire/peer/lease-batch.js';
 import { leasePeerRoutes } from './lease-peers.js';

@@ -10,7 +10,7 @@ import type { LeaseId } from '../base/ids.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalRequestSchema } from '../gen/leasepb/lease_pb.js';
 import type { Lessor } from '../lease/lessor.js';
-import { leaseBodyType, leaseNotFound, leasesInternalPath, leasesPath } from '../member/peers/peer-lessor.js';
+import { leaseBodyType, leaseNotFound, leasesInternalPath, leasesPath } from '../member/leases/peer-lessor.js';
 import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { decodeGenerated } from '../wire/messages/generated.js';

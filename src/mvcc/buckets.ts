@@ -19,16 +19,16 @@
  *     members_removed    id of a member, in hex   "removed"                    cluster/store.ts
  *     meta               "consistent_index"       number: the applied index    member/applying/applier.ts
  *                        "term"                   number: the term of that     member/applying/applier.ts
- *                        "confState"              JSON: voters and learners    member/membership/conf-state-record.ts
+ *                        "confState"              JSON: voters and learners    member/records/conf-state-record.ts
  *                        "scheduledCompactRev"    revision                     mvcc/compaction.ts
  *                        "finishedCompactRev"     revision                     mvcc/compaction.ts
  *                        "storageVersion"         text, such as 3.7.0          member/background tasks/storage-version.ts
  *     ─────────────────  ───────────────────────  ───────────────────────────  ─────────────────────────────────
  *     v2                 (see v2/records.ts)      events and nodes             v2/records.ts
  *     local              "skippedEntries"         text: marks of log entries   member/applying/skipped-entries.ts
- *                        "carriedV2"              number: an index of the log  member/old-v2-store.ts
+ *                        "carriedV2"              number: an index of the log  member/log/old-v2-store.ts
  *                        "appliedRevision"        an index and its revision    member/applying/applied-revision.ts
- *                        "compactionSamples"      ages and revisions           member/background/auto-compaction.ts
+ *                        "compactionSamples"      ages and revisions           member/state/auto-compaction.ts
  *                        "indexCheckpoint"        checksum                     unused since format 4
  *
  * The bucket `key` exists only in databases in etcd's format, which are snapshots and backups. The value store keeps

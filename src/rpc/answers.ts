@@ -13,7 +13,7 @@ import { allowAllGuard, type Guard, type Refusal } from '../auth/guard.js';
 import type { LocalLogins } from '../auth/local-logins.js';
 import type { Bytes } from '../base/bytes.js';
 import { noMember } from '../base/ids.js';
-import type { MemberApi } from '../member/member-api.js';
+import type { MemberApi } from '../member/ports/member-api.js';
 import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { type Call, grpcCode } from '../wire/grpc/service.js';

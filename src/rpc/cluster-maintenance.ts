@@ -9,8 +9,8 @@ import {
   MoveLeaderRequestSchema,
   MoveLeaderResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { TransferWaiter } from '../member/background/leader-transfer.js';
-import type { Ended } from '../member/background/own-requests.js';
+import type { TransferWaiter } from '../member/leadership/leader-transfer.js';
+import type { Ended } from '../member/ports/own-requests.js';
 import { errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';

@@ -14,7 +14,7 @@ import {
   MemberUpdateRequestSchema,
   MemberUpdateResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { ChangeWaiter } from '../member/background/reconfiguration.js';
+import type { ChangeWaiter } from '../member/membership/reconfiguration.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
 import { generatedHeader, generatedMethod, type Reply, unguardedMethod, whenConfirmed } from './generated-method.js';

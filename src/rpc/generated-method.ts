@@ -8,7 +8,7 @@ import { create, type DescMessage, type MessageInitShape, type MessageShape, toB
 import type { Outcome } from '../apply/outcome.js';
 import type { Caller } from '../auth/caller.js';
 import type { Demand } from '../auth/demands.js';
-import type { ProposalWaiter, ReadWaiter } from '../member/member-api.js';
+import type { ProposalWaiter, ReadWaiter } from '../member/ports/member-api.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';

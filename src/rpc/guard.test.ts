@@ -11,7 +11,7 @@ import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { HealthCheckRequestSchema, HealthListRequestSchema } from '../gen/grpc/health/v1/health_pb.js';
 import * as election from '../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema, UnlockRequestSchema } from '../gen/v3lockpb/v3lock_pb.js';
-import { requestField } from '../member/member-api.js';
+import { requestField } from '../member/ports/member-api.js';
 import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';

@@ -6,7 +6,7 @@
  * Source: etcd's `monitorLeader`.
  */
 import { noMember } from '../base/ids.js';
-import type { MemberApi } from '../member/member-api.js';
+import type { MemberApi } from '../member/ports/member-api.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { refuse } from './answers.js';
 

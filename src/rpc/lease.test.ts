@@ -27,7 +27,7 @@ import {
   LeaseTimeToLiveResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { Lessor, type RenewWaiter, type TimeToLiveWaiter } from '../lease/lessor.js';
-import { type ReadWaiter, requestField } from '../member/member-api.js';
+import { type ReadWaiter, requestField } from '../member/ports/member-api.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';

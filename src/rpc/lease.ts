@@ -21,7 +21,7 @@ import type { Deadlines } from '../lease/deadlines.js';
 import type { Lessor } from '../lease/lessor.js';
 import type { Renewers } from '../lease/renewers.js';
 import type { LeaseStore } from '../lease/store.js';
-import { requestField } from '../member/member-api.js';
+import { requestField } from '../member/ports/member-api.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';

@@ -21,8 +21,8 @@ import {
   StatusRequestSchema,
   StatusResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { KvHashing } from '../member/background/kv-hashing.js';
-import { type MemberApi, requestField } from '../member/member-api.js';
+import type { KvHashing } from '../member/hashes/kv-hashing.js';
+import { type MemberApi, requestField } from '../member/ports/member-api.js';
 import { errors } from '../wire/errors.js';
 import { grpcCode, type Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';

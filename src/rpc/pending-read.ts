@@ -1,4 +1,4 @@
-import type { ReadWaiter } from '../member/member-api.js';
+import type { ReadWaiter } from '../member/ports/member-api.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import { refuse } from './answers.js';

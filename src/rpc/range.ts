@@ -10,7 +10,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import type { TaskQueue } from '../base/task-queue.js';
-import type { MemberApi } from '../member/member-api.js';
+import type { MemberApi } from '../member/ports/member-api.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';

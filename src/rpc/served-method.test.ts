@@ -7,7 +7,7 @@ import type { Credentials } from '../auth/caller.js';
 import { allowAllGuard } from '../auth/guard.js';
 import { type Bytes, utf8 } from '../base/bytes.js';
 import { type MemberId, noMember } from '../base/ids.js';
-import type { ReadWaiter } from '../member/member-api.js';
+import type { ReadWaiter } from '../member/ports/member-api.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { testVerdicts } from '../server/fixtures/test-admission.js';
 import type { Call, Method } from '../wire/grpc/service.js';

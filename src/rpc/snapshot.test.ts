@@ -8,7 +8,7 @@ import { concatBytes, noBytes } from '../base/bytes.js';
 import { silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { SnapshotResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
-import type { DatabaseDump } from '../member/snapshot/database-dump.js';
+import type { DatabaseDump } from '../member/ports/database-dump.js';
 import { beginDump } from '../member/snapshot/dump.js';
 import { emptyConfState } from '../raft/memory-storage.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';

@@ -11,7 +11,7 @@ import { sha256 } from '../base/digest.js';
 import { printBytes, printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import type { TaskQueue } from '../base/task-queue.js';
-import type { DatabaseDump } from '../member/snapshot/database-dump.js';
+import type { DatabaseDump } from '../member/ports/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type Answers, refuse } from './answers.js';

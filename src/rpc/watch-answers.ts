@@ -7,7 +7,7 @@
 
 import { check } from '../base/check.js';
 import { ServerCounters } from '../base/counters.js';
-import type { MemberApi } from '../member/member-api.js';
+import type { MemberApi } from '../member/ports/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import { headRoomBytes } from '../mvcc/watch/event-batch.js';
 import type { Watcher } from '../mvcc/watch/watcher.js';

@@ -11,7 +11,7 @@ import {
   type WatchResponse,
   WatchResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { MemberApi } from '../member/member-api.js';
+import type { MemberApi } from '../member/ports/member-api.js';
 import { WatchHub } from '../mvcc/watch/hub.js';
 import { PlainHistory } from '../server/fixtures/plain-history.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';

@@ -13,7 +13,7 @@ import { compareBytes, text } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import { endOfKey } from '../base/range-ends.js';
 import type { Usage } from '../base/usage.js';
-import type { MemberApi } from '../member/member-api.js';
+import type { MemberApi } from '../member/ports/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
 import { endOfGroup } from '../mvcc/watch/ranges.js';

@@ -11,7 +11,7 @@ import type { Caller } from '../auth/caller.js';
 import type { Refusal } from '../auth/guard.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { TaskQueue } from '../base/task-queue.js';
-import type { MemberApi, ProposalWaiter } from '../member/member-api.js';
+import type { MemberApi, ProposalWaiter } from '../member/ports/member-api.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';

@@ -35,8 +35,8 @@ import { KeyRequests, keyRequestFamilies, storeFamilies } from '../http/v2/metri
 import { v2Api } from '../http/v2/routes.js';
 import type { Writes } from '../http/v2/writes.js';
 import type { Assembled } from '../member/assembly.js';
-import { progressJson } from '../member/background/learner-progress.js';
-import { hashKvPath } from '../member/background/peer-hashes.js';
+import { progressJson } from '../member/membership/learner-progress.js';
+import { hashKvPath } from '../member/peers/peer-hashes.js';
 import { internalLeases } from '../v2/internal-leases.js';
 import { readMetrics } from './member-metrics.js';
 import type { MemberProbe } from './member-probe.js';

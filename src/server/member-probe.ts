@@ -9,8 +9,8 @@ import { utf8 } from '../base/bytes.js';
 import { idToHex, noMember } from '../base/ids.js';
 import type { HealthProbe } from '../http/health-probe.js';
 import type { Assembled } from '../member/assembly.js';
-import { leasesPath } from '../member/peers/peer-lessor.js';
-import { getRequest } from '../member/peers/peers.js';
+import { leasesPath } from '../member/leases/peer-lessor.js';
+import { getRequest } from '../member/ports/peers.js';
 import { errors } from '../wire/errors.js';
 
 const someKey = utf8('health');

@@ -10,7 +10,7 @@
  * The other timers belong to the host, because they need files, sockets or the process, or must outlive a server. Most
  * of them share the heartbeat's wake-ups (net/wake-ups.ts):
  *
- *     each heartbeat       the lifecycle begins a repair's step if it is due   member/lifecycle/supervisor.ts
+ *     each heartbeat       the lifecycle begins a repair's step if it is due   member/supervisor.ts
  *     five times a second  the event loop's delay and the garbage are checked  host/process/
  *     twice a second       connections check deadlines and keepalives          net/listener.ts
  *     twice a second       the key index is saved, if enough has changed       disk/saved-index.ts

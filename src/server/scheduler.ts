@@ -10,7 +10,7 @@
 import { noMember } from '../base/ids.js';
 import { TaskQueue } from '../base/task-queue.js';
 import type { Boundary } from '../member/lifecycle/boundary.js';
-import type { MemberApi } from '../member/member-api.js';
+import type { MemberApi } from '../member/ports/member-api.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 
 /** A task is held while no leader is known, while this member does not lead, or while the store is being replaced. */

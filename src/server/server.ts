@@ -17,7 +17,7 @@ import { countMethods } from '../http/metrics/grpc-metrics.js';
 import { Recorder } from '../http/ui-api/recorder.js';
 import { SlowRequests } from '../http/ui-api/slow-requests.js';
 import { type Assembled, type AssemblyParts, assemble } from '../member/assembly.js';
-import type { MemberOptions } from '../member/options.js';
+import type { MemberOptions } from '../member/config/options.js';
 import type { Store } from '../mvcc/store.js';
 import type { AuditSink } from '../rpc/clients/audit-log.js';
 import { learnerServices } from '../rpc/learner.js';

@@ -5,7 +5,7 @@
 import type { Slices, TaskQueue } from '../base/task-queue.js';
 import { withBudget } from '../base/work.js';
 import type { Assembled } from '../member/assembly.js';
-import { hashSliceBytes, kvHashing } from '../member/background/kv-hashing.js';
+import { hashSliceBytes, kvHashing } from '../member/hashes/kv-hashing.js';
 import { hashAll } from '../mvcc/store-hashes.js';
 import type { StoreMaintenance } from '../rpc/maintenance.js';
 

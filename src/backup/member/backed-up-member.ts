@@ -1,14 +1,14 @@
 /** The parts of a member that its backups read. */
 import type { Counters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
+import type { MemberOptions } from '../../member/config/options.js';
 import type { Boundary } from '../../member/lifecycle/boundary.js';
-import type { MemberOptions } from '../../member/options.js';
-import type { Peers } from '../../member/peers/peers.js';
+import type { DatabaseDump } from '../../member/ports/database-dump.js';
+import type { Peers } from '../../member/ports/peers.js';
 import type { Repair } from '../../member/repair/repair.js';
-import type { Replica } from '../../member/replica.js';
-import type { ReplicatedState } from '../../member/replicated-state.js';
-import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
+import type { Replica } from '../../member/replica/replica.js';
 import type { Restoring } from '../../member/snapshot/restoring.js';
+import type { ReplicatedState } from '../../member/state/replicated-state.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 
 export interface BackedUpMember

@@ -3,8 +3,8 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { backupStatusPath } from '../../http/backup-status.js';
-import { getRequest } from '../../member/peers/peers.js';
-import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
+import type { DatabaseDump } from '../../member/ports/database-dump.js';
+import { getRequest } from '../../member/ports/peers.js';
 import { BackupError } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';
 import type { BackedUpMember } from './backed-up-member.js';

@@ -2,7 +2,7 @@
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
-import type { PeerAnswer } from '../../member/peers/peers.js';
+import type { PeerAnswer } from '../../member/ports/peers.js';
 import { clusterOf, isTime } from '../format/names.js';
 import type { PeerStatus, SharedSettings } from './source.js';
 

@@ -12,7 +12,7 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text, utf8 } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
-import { Replay } from '../../member/log/replay.js';
+import { Replay } from '../../member/replay.js';
 import { appliedKey, buckets, clusterVersionKey, readRecordedNumber, v2OpenKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';

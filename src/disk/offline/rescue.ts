@@ -14,7 +14,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { emptyLog, type RecoveredLog } from '../../member/log/recovered-log.js';
-import { Replay } from '../../member/log/replay.js';
+import { Replay } from '../../member/replay.js';
 import { appliedKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { ErrorName } from '../../wire/errors.js';

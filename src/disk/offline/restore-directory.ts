@@ -15,7 +15,7 @@ import { clusterIdOf } from '../../cluster/ids.js';
 import { encodeContext, encodeMember, type Member } from '../../cluster/member.js';
 import { snapshotImage } from '../../cluster/snapshot-image.js';
 import { MembershipStore } from '../../cluster/store.js';
-import { encodeConfState } from '../../member/membership/conf-state-record.js';
+import { encodeConfState } from '../../member/records/conf-state-record.js';
 import { DatabaseImport } from '../../member/snapshot/database-import.js';
 import { appliedKey, authEnabledKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import { scheduleCompaction } from '../../mvcc/compaction.js';

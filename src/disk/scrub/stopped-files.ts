@@ -2,9 +2,9 @@
 import { dirname } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
+import { blocksFolderIn, type MemberFiles } from '../../member/damage/replacement.js';
+import type { Damage } from '../../member/damage/status.js';
 import type { StoppedFiles } from '../../member/repair/examination.js';
-import { blocksFolderIn, type MemberFiles } from '../../member/repair/replacement.js';
-import type { Damage } from '../../member/repair/status.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { fileBytesOf, type Io } from '../io.js';
 import { valuesFolderOf } from '../member-folders.js';

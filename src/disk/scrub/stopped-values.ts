@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
+import type { Damage } from '../../member/damage/status.js';
 import type { DamagedBlock, ExaminedValues } from '../../member/repair/examination.js';
 import {
   compareRevisions,
@@ -14,7 +15,6 @@ import {
   type Revisions,
   type Row,
 } from '../../member/repair/revisions.js';
-import type { Damage } from '../../member/repair/status.js';
 import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
 import { Compressor, type Viewed, viewed } from '../../wire/lz.js';
 import { DamagedFile, damagedBytes } from '../damage.js';

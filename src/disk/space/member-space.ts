@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import type { Fields, Logger } from '../../base/logger.js';
-import { asideFolderIn } from '../../member/repair/replacement.js';
+import { asideFolderIn } from '../../member/damage/replacement.js';
 import type { Io } from '../io.js';
 import { nodeIo } from '../node-io.js';
 import type { LogTrimmer } from './log-trimmer.js';

@@ -14,7 +14,7 @@ import { check } from '../../base/check.js';
 import { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import { faultText } from '../../base/fault.js';
-import { fullCaches } from '../../member/resources/memory-plan.js';
+import { fullCaches } from '../../member/config/memory-plan.js';
 import type { RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import type { Io } from '../io.js';

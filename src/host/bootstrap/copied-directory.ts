@@ -9,7 +9,7 @@ import { shellCommand } from '../../base/shell-word.js';
 import { hasStalePeerUrls, type Member } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
-import { loadMembers } from '../../member/membership/recorded-members.js';
+import { loadMembers } from '../../member/records/recorded-members.js';
 
 export interface ConfiguredMember {
   readonly name: string;

@@ -10,7 +10,7 @@ import type { Member } from '../../cluster/member.js';
 import { quorumOf } from '../../cluster/readiness.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
-import { loadMembers } from '../../member/membership/recorded-members.js';
+import { loadMembers } from '../../member/records/recorded-members.js';
 import { clusterAt } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 

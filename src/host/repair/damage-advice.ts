@@ -5,9 +5,9 @@ import { shellCommand } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
 import { DiskFull } from '../../disk/space/room.js';
+import type { RepairDirectory } from '../../member/damage/directory.js';
 import type { Ending } from '../../member/lifecycle/lifecycle.js';
 import { conflictAdvice } from '../../member/repair/conflict-alarm.js';
-import type { RepairDirectory } from '../../member/repair/directory.js';
 import { damageAdvice } from '../../wire/wal/open.js';
 
 /**

@@ -10,9 +10,9 @@ import { ReceivedDatabase } from '../../disk/received-database.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
 import { type FileIntake, IncomingFiles } from '../../disk/transfer/incoming-files.js';
 import { freeBytesOf } from '../../disk/values/held-files.js';
-import type { RepairDirectory } from '../../member/repair/directory.js';
-import { snapFolderIn } from '../../member/repair/replacement.js';
-import { noSpaceFailure } from '../../member/repair/status.js';
+import type { RepairDirectory } from '../../member/damage/directory.js';
+import { snapFolderIn } from '../../member/damage/replacement.js';
+import { noSpaceFailure } from '../../member/damage/status.js';
 
 /** Smaller changes in free space are ignored, because other programs can cause them. */
 const notableBytes = 1 << 20;

@@ -5,7 +5,7 @@
  */
 
 import { type Bytes, concatBytes } from '../../base/bytes.js';
-import { fullPlan } from '../../member/resources/memory-plan.js';
+import { fullPlan } from '../../member/config/memory-plan.js';
 import type { ApiError } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Exchange, Receiver } from '../exchange.js';

@@ -6,7 +6,7 @@
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
-import { askEach, getRequest, type PeerAnswer } from '../../member/peers/peers.js';
+import { askEach, getRequest, type PeerAnswer } from '../../member/ports/peers.js';
 import type { ViewedMember } from './viewed-member.js';
 import type { Member } from './views.js';
 

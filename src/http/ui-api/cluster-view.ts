@@ -6,7 +6,7 @@ import { jsonText } from '../../base/json.js';
 import type { TaskQueue } from '../../base/task-queue.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Renewers } from '../../lease/renewers.js';
-import type { HashCheck } from '../../member/background/hash-check.js';
+import type { HashCheck } from '../../member/hashes/hash-check.js';
 import type { Meter } from '../../rpc/clients/meter.js';
 import { askAll, membersJson } from './all-members.js';
 import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js';

@@ -7,7 +7,7 @@ import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
 import { type RepairProgress, repairIn } from '../../diagnosis/repair.js';
-import { getRequest } from '../../member/peers/peers.js';
+import { getRequest } from '../../member/ports/peers.js';
 import type { MemberAnswer } from './all-members.js';
 import type { ViewedMember } from './viewed-member.js';
 

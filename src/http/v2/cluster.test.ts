@@ -4,7 +4,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { requestField } from '../../apply/request-field.js';
 import type { MemberId } from '../../base/ids.js';
-import type { MemberOptions } from '../../member/options.js';
+import type { MemberOptions } from '../../member/config/options.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { askV2, serveV2, type V2Answer } from '../../server/fixtures/v2-member.js';

@@ -8,7 +8,7 @@
 import type { Outcome } from '../../apply/outcome.js';
 import { v2Cost } from '../../apply/v2-requests.js';
 import type { Caller } from '../../auth/caller.js';
-import { type ProposalWaiter, requestField } from '../../member/member-api.js';
+import { type ProposalWaiter, requestField } from '../../member/ports/member-api.js';
 import { reasons } from '../../member/proposals/admission.js';
 import type { Fault } from '../../v2/errors.js';
 import { writeRefusal } from '../../v2/marker-leases.js';

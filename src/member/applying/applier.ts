@@ -28,19 +28,13 @@ import { errors } from '../../wire/errors.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import { type ConfState, type Entry, entryType } from '../../wire/raftpb/types.js';
-import type { ClusterEvents } from '../membership/cluster-events.js';
-import { encodeConfState } from '../membership/conf-state-record.js';
-import type { CommittedState } from '../snapshot/state-committer.js';
+import type { AppliedPosition } from '../log/recovered-log.js';
+import { encodeConfState } from '../records/conf-state-record.js';
+import type { ClusterEvents } from '../state/cluster-events.js';
+import type { CommittedState } from '../state/state-committer.js';
 import { recordAppliedRevision } from './applied-revision.js';
 import { entryMark } from './entry-mark.js';
 import type { SkippedEntries } from './skipped-entries.js';
-
-/** The position of the state in the log. It is read from the records at the start. */
-export interface AppliedPosition {
-  readonly index: number;
-  readonly term: number;
-  readonly confState: ConfState;
-}
 
 export class Applier implements CommittedState {
   readonly #machine: StateMachine;

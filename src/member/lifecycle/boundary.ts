@@ -4,8 +4,8 @@
  *
  * Invariant: a halted server runs no more code, because its memory may hold half of an entry.
  */
-import type { RepairDirectory } from '../repair/directory.js';
-import type { Damage } from '../repair/status.js';
+import type { RepairDirectory } from '../damage/directory.js';
+import type { Damage } from '../damage/status.js';
 import type { Lifecycle, LifecycleEvent } from './lifecycle.js';
 
 /** The lifecycle as a server sees it. */

@@ -1,6 +1,6 @@
 /** A dump reads all values, and so may find damage. Its reader must then fail, and not take what it has for the whole. */
 import { noBytes } from '../../base/bytes.js';
-import type { DatabaseDump } from '../snapshot/database-dump.js';
+import type { DatabaseDump } from '../ports/database-dump.js';
 import type { Boundary } from './boundary.js';
 
 export function guardedDump(dump: DatabaseDump, boundary: Boundary): DatabaseDump {

@@ -1,8 +1,8 @@
 // Proves: files are rebuilt only after damage is proven, and no verdict outlasts the evidence against it.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { markIn } from '../repair/history.js';
-import type { Damage } from '../repair/status.js';
+import { markIn } from '../damage/history.js';
+import type { Damage } from '../damage/status.js';
 import { type Facts, firstTransition, type LifecycleEvent, type Recorded, transition } from './lifecycle.js';
 
 const damage: Damage = { cause: 'values', path: 'file', error: 'wrong bytes' };

@@ -22,8 +22,8 @@
  * Invariant: files are changed only in `rebuilding`, which is reached through `halted`, and in `replacing`, which is
  * reached only before the process has served.
  */
-import type { Conflict } from '../repair/history.js';
-import type { Damage } from '../repair/status.js';
+import type { Conflict } from '../damage/history.js';
+import type { Damage } from '../damage/status.js';
 
 /** Damage is proven when this many reads in a row have found it. */
 const proofReads = 3;

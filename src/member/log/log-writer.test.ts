@@ -8,7 +8,7 @@ import { type MemberId, noMember } from '../../base/ids.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
 import { localAppendThread, newMessage } from '../../raft/message.js';
 import { type Message, messageType, type Snapshot } from '../../wire/raftpb/types.js';
-import type { WalBatch } from '../world.js';
+import type { WalBatch } from '../ports/world.js';
 import { LogWriter } from './log-writer.js';
 
 class Stage {

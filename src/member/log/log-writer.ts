@@ -14,7 +14,7 @@ import { check } from '../../base/check.js';
 import { noMember } from '../../base/ids.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 import { type HardState, type Message, messageType, type Snapshot } from '../../wire/raftpb/types.js';
-import type { WalBatch, World } from '../world.js';
+import type { WalBatch, World } from '../ports/world.js';
 
 const slowDiskBytesPerMs = 4000;
 

@@ -4,8 +4,7 @@ import { appliedKey, buckets, confStateKey, readRecordedNumber, termKey } from '
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
 import type { ConfState, Entry, HardState } from '../../wire/raftpb/types.js';
-import type { AppliedPosition } from '../applying/applier.js';
-import { decodeConfState } from '../membership/conf-state-record.js';
+import { decodeConfState } from '../records/conf-state-record.js';
 
 export interface RecoveredLog {
   readonly snapshot: { readonly index: number; readonly term: number; readonly confState: ConfState | undefined };
@@ -13,6 +12,13 @@ export interface RecoveredLog {
   readonly entries: readonly Entry[];
   /** Applied entries up to this index may lack their data, so raft must not get them. */
   readonly omittedTo?: number;
+}
+
+/** The position of the state in the log. It is read from the records at the start. */
+export interface AppliedPosition {
+  readonly index: number;
+  readonly term: number;
+  readonly confState: ConfState;
 }
 
 export const emptyLog: RecoveredLog = {

@@ -3,7 +3,7 @@
  * reason in `quorate_admission_verdicts_total`, and is logged at the level `debug`.
  *
  * A write is judged three times, as more becomes known about it: when it arrives, when it is decoded, and when it is
- * proposed. `reasons` lists what can stop it at each of these points. `../resources/memory-plan.ts` has the limits in
+ * proposed. `reasons` lists what can stop it at each of these points. `../config/memory-plan.ts` has the limits in
  * bytes, and `docs/how-to/monitoring.md` says what to do about each reason.
  *
  * These refusals are decided elsewhere, and are not counted here:

@@ -6,7 +6,7 @@ import type { Outcome } from '../../apply/outcome.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { ConfChange } from '../../wire/raftpb/types.js';
-import type { ProposalWaiter } from '../member-api.js';
+import type { ProposalWaiter } from '../ports/member-api.js';
 import { Proposals } from './proposals.js';
 import type { RequestIds } from './request-ids.js';
 

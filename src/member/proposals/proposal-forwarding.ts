@@ -18,7 +18,7 @@ import { payloadSizeOf } from '../../raft/entry-size.js';
 import { newMessage } from '../../raft/message.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { entryType, type Message, messageType } from '../../wire/raftpb/types.js';
-import type { World } from '../world.js';
+import type { World } from '../ports/world.js';
 import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
 

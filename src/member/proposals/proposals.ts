@@ -9,7 +9,7 @@ import type { Bytes } from '../../base/bytes.js';
 import { SerialMap } from '../../base/serial-map.js';
 import type { Usage } from '../../base/usage.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { ProposalWaiter } from '../member-api.js';
+import type { ProposalWaiter } from '../ports/member-api.js';
 import type { InFlight } from './writes-in-flight.js';
 
 class Pending {

@@ -7,7 +7,7 @@ import { beginRequest } from '../../apply/request-span.js';
 import { thisMember } from '../../auth/caller.js';
 import type { Bytes } from '../../base/bytes.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { ProposalWaiter, RequestField } from '../member-api.js';
+import type { ProposalWaiter, RequestField } from '../ports/member-api.js';
 import { admitProposal, type Verdicts } from './admission.js';
 import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';

@@ -1,7 +1,7 @@
 /** The reason why a proposal timed out, as far as this member can tell. Source: etcd `parseProposeCtxErr`. */
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { MembershipStore } from '../../cluster/store.js';
-import type { Peers } from '../peers/peers.js';
+import type { Peers } from '../ports/peers.js';
 
 export interface TimeoutFacts {
   readonly own: MemberId;

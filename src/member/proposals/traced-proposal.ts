@@ -6,7 +6,7 @@ import type { Outcome } from '../../apply/outcome.js';
 import type { Caller } from '../../auth/caller.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import type { Span } from '../../wire/traces/span.js';
-import type { ProposalWaiter } from '../member-api.js';
+import type { ProposalWaiter } from '../ports/member-api.js';
 
 export class TracedProposal implements ProposalWaiter {
   /** `own` is the span of the request. Without one, its events belong to the call. */

@@ -3,7 +3,7 @@
  * Each waits for a limited time.
  */
 import type { ErrorName } from '../../wire/errors.js';
-import type { ReadWaiter } from '../member-api.js';
+import type { ReadWaiter } from '../ports/member-api.js';
 
 /** Source: etcd `applyTimeout`. */
 const waitMs = 1000;

@@ -9,7 +9,7 @@ import type { Logger } from '../../base/logger.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { ReadState } from '../../raft/read-only.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { ReadWaiter } from '../member-api.js';
+import type { ReadWaiter } from '../ports/member-api.js';
 import type { RequestIds } from '../proposals/request-ids.js';
 import { Reads, retryMs } from './reads.js';
 

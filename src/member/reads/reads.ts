@@ -9,7 +9,7 @@
  * long, the next one starts anyway, and a repeated question stands for all unanswered rounds.
  */
 import type { ErrorName } from '../../wire/errors.js';
-import type { ReadWaiter } from '../member-api.js';
+import type { ReadWaiter } from '../ports/member-api.js';
 
 /** A round that takes longer than this no longer delays the next one, because its message may be lost. */
 const roundAloneMs = 20;

@@ -8,7 +8,7 @@ import { InternalRaftRequestSchema } from '../../gen/etcdserverpb/raft_internal_
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { newMessage } from '../../raft/message.js';
 import { entryType, messageType } from '../../wire/raftpb/types.js';
-import type { Conflict } from './history.js';
+import type { Conflict } from '../damage/history.js';
 import type { RebuildParts } from './rebuild.js';
 import type { Survey } from './survey.js';
 

@@ -1,9 +1,9 @@
 /** The peers of a member whose server does not run. It follows their membership, because its own may be stale. */
 import type { MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
-import type { World } from '../world.js';
-import type { HistoryMark } from './history.js';
-import type { StoredIdentity } from './identity-file.js';
+import type { HistoryMark } from '../damage/history.js';
+import type { StoredIdentity } from '../damage/identity-file.js';
+import type { World } from '../ports/world.js';
 import { askPeers, type Survey, type Surveyed } from './survey.js';
 
 export type PeerConnection = Pick<World['peers'], 'add' | 'update' | 'ask'> & Pick<World, 'send'>;

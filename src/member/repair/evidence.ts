@@ -3,10 +3,10 @@
 import { equalBytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
-import { askPeerHashes } from '../background/peer-hashes.js';
+import type { HistoryMark } from '../damage/history.js';
+import { askPeerHashes } from '../peers/peer-hashes.js';
 import type { Contacts } from './contacts.js';
 import type { ExaminedValues } from './examination.js';
-import type { HistoryMark } from './history.js';
 import type { Agreement } from './plan.js';
 import { type AskRevisions, compareRevisions, type Row, successorOf } from './revisions.js';
 import type { Survey } from './survey.js';

@@ -6,11 +6,11 @@ import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
 import { damageAdvice, type OpenOptions, type OpenWal, openWalAt } from '../../wire/wal/open.js';
 import type { PayloadLimits } from '../../wire/wal/replay.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
-import type { RepairDirectory } from './directory.js';
-import { type HistoryMark, lastRequestOf, valueSumOf } from './history.js';
-import { type MemberFiles, snapFolderIn } from './replacement.js';
+import type { RepairDirectory } from '../damage/directory.js';
+import { type HistoryMark, lastRequestOf, valueSumOf } from '../damage/history.js';
+import { type MemberFiles, snapFolderIn } from '../damage/replacement.js';
+import type { Damage } from '../damage/status.js';
 import type { RevisionRange, Revisions, Row } from './revisions.js';
-import type { Damage } from './status.js';
 
 const payloadBytesMax = 8 << 20;
 

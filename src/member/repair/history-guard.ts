@@ -6,12 +6,12 @@
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Store } from '../../mvcc/store.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
+import type { RepairDirectory } from '../damage/directory.js';
+import { contradictionIn, type HistoryMark, markOf, type OwnHistory } from '../damage/history.js';
 import type { Boundary } from '../lifecycle/boundary.js';
-import type { Replica } from '../replica.js';
+import type { World } from '../ports/world.js';
+import type { Replica } from '../replica/replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
-import type { World } from '../world.js';
-import type { RepairDirectory } from './directory.js';
-import { contradictionIn, type HistoryMark, markOf, type OwnHistory } from './history.js';
 import { contradictedRevision } from './snapshot-history.js';
 import { askPeer } from './survey.js';
 

@@ -10,8 +10,8 @@ import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { quorumOf } from '../../cluster/readiness.js';
 import { compareHashes } from '../../diagnosis/hash-verdict.js';
+import type { HistoryVerdict } from '../damage/history.js';
 import type { Candidate } from './examination.js';
-import type { HistoryVerdict } from './history.js';
 import type { Survey, Surveyed } from './survey.js';
 
 /**

@@ -9,16 +9,16 @@ import { type Logger, silentLogger } from '../../base/logger.js';
 import { type Message, messageType, type Snapshot } from '../../wire/raftpb/types.js';
 import type { OpenWal } from '../../wire/wal/open.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
+import type { RepairDirectory, Replacement } from '../damage/directory.js';
+import { type NewLog, snapFolderIn } from '../damage/replacement.js';
+import { type Damage, noSpaceFailure } from '../damage/status.js';
 import type { LifecycleEvent } from '../lifecycle/lifecycle.js';
-import { askEach } from '../peers/peers.js';
+import { askEach } from '../ports/peers.js';
 import type { Contacts } from './contacts.js';
-import type { RepairDirectory, Replacement } from './directory.js';
 import { gatherAgreement, gatherHashes } from './evidence.js';
 import { type Candidate, type DamagedBlock, type Examination, examine, type StoppedFiles } from './examination.js';
 import { type Agreement, chooseBlock, type Evidence, type Plan, planRepair, type Situation } from './plan.js';
-import { type NewLog, snapFolderIn } from './replacement.js';
 import { type AskRevisions, revisionsFrom } from './revisions.js';
-import { type Damage, noSpaceFailure } from './status.js';
 import { repairPath, type Survey } from './survey.js';
 
 /** The pause before a database is requested again doubles up to this. A peer ignores the request while it is sending. */

@@ -10,8 +10,8 @@ import { crc32c } from '../../base/crc32c.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import { fieldOf, jsonText } from '../../base/json.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import type { Peers } from '../peers/peers.js';
-import { countOf } from './status.js';
+import { countOf } from '../damage/status.js';
+import type { Peers } from '../ports/peers.js';
 
 export const revisionsPath = '/quorate/revisions';
 /** An answer ends with the row that passes this size. */

@@ -8,18 +8,13 @@ import { equalBytes, utf8 } from '../../base/bytes.js';
 import { buckets, scheduledCompactionKey } from '../../mvcc/buckets.js';
 import { decodeRevision, encodeRevision, RevisionKey } from '../../mvcc/revision-bytes.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import type { BoltEntry, BoltFile } from '../../wire/bolt/bolt-file.js';
+import type { BoltFile } from '../../wire/bolt/bolt-file.js';
+import type { SnapshotSample } from '../ports/world.js';
 
 export interface OwnRevisions {
   readonly revision: number;
   readonly compactedRevision: number;
   readonly values: Pick<ValueStore, 'get'>;
-}
-
-/** What a snapshot has of the revisions up to some point. */
-export interface SnapshotSample {
-  readonly newest: BoltEntry | undefined;
-  readonly compactedRevision: number;
 }
 
 export const sampleOf = (snapshot: BoltFile, revision: number): SnapshotSample => ({

@@ -7,10 +7,10 @@ import { type Member, memberJson, membersOfJson } from '../../cluster/member.js'
 import { isHealthy } from '../../diagnosis/membership.js';
 import { repairIn } from '../../diagnosis/repair.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
-import { askEach, getRequest, type PeerAnswer, type Peers } from '../peers/peers.js';
-import { type HistoryMark, type HistoryVerdict, historyVerdicts } from './history.js';
-import type { StoredIdentity } from './identity-file.js';
-import { countOf, type RepairStatus, repairOf } from './status.js';
+import { type HistoryMark, type HistoryVerdict, historyVerdicts } from '../damage/history.js';
+import type { StoredIdentity } from '../damage/identity-file.js';
+import { countOf, type RepairStatus, repairOf } from '../damage/status.js';
+import { askEach, getRequest, type PeerAnswer, type Peers } from '../ports/peers.js';
 
 export const repairPath = '/quorate/repair';
 /** Has a `HistoryMark` in JSON. The report then says whether the member has that history. */

@@ -5,7 +5,7 @@
 import { noBytes } from '../../base/bytes.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import type { MembershipStore } from '../../cluster/store.js';
-import type { Peers } from '../peers/peers.js';
+import type { Peers } from '../ports/peers.js';
 import { isFull, type Room, type Voter } from './pressure.js';
 
 /** Followed by `MEMBER/REPORT`. */

@@ -5,7 +5,7 @@
  */
 import type { ServerCounters } from '../../base/counters.js';
 import { idToHex } from '../../base/ids.js';
-import { type MemoryPlan, memoryPlanOf } from './memory-plan.js';
+import { type MemoryPlan, memoryPlanOf } from '../config/memory-plan.js';
 import {
   areMostLow,
   clusterRoomOf,

@@ -10,9 +10,9 @@ import type { AlarmStore } from '../../apply/alarm-store.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import { proposeAlarm } from '../background/own-requests.js';
-import type { MemberApi } from '../member-api.js';
-import type { Peers } from '../peers/peers.js';
+import type { MemberApi } from '../ports/member-api.js';
+import { proposeAlarm } from '../ports/own-requests.js';
+import type { Peers } from '../ports/peers.js';
 import { clusterRoomOf, hasQuorum, hasRoomAgain, isFull, type Voter } from './pressure.js';
 
 export interface SpaceAlarmParts {

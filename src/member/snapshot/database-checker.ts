@@ -18,8 +18,8 @@ import { decodeRevision } from '../../mvcc/revision-bytes.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
-import { decodeConfState } from '../membership/conf-state-record.js';
-import { confStateFault } from '../membership/trusted-members.js';
+import { decodeConfState } from '../records/conf-state-record.js';
+import { confStateFault } from '../records/trusted-members.js';
 import type { DatabaseSink } from './database-import.js';
 
 export class DatabaseChecker implements DatabaseSink {

@@ -30,10 +30,10 @@ import { scanRecords, scanValues } from '../../mvcc/sliced-scans.js';
 import type { ValueStore, ValuesView } from '../../mvcc/value-store.js';
 import { type BoltLayout, BoltPlan, BoltWriter, defaultPageBytes } from '../../wire/bolt/bolt-writer.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
-import type { AppliedPosition } from '../applying/applier.js';
-import { encodeConfState } from '../membership/conf-state-record.js';
+import type { AppliedPosition } from '../log/recovered-log.js';
+import type { DatabaseDump } from '../ports/database-dump.js';
+import { encodeConfState } from '../records/conf-state-record.js';
 import { CopiedRecords } from './copied-records.js';
-import type { DatabaseDump } from './database-dump.js';
 import { snapshotKey } from './long-names.js';
 
 /** The cost of visiting an entry, in addition to its bytes. */

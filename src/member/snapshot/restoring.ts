@@ -25,10 +25,10 @@ import type { WatchHub } from '../../mvcc/watch/hub.js';
 import type { V2Store } from '../../v2/store.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
-import type { ClusterEvents } from '../membership/cluster-events.js';
-import { loadMembers } from '../membership/recorded-members.js';
-import type { World } from '../world.js';
-import type { StateCommitter } from './state-committer.js';
+import type { World } from '../ports/world.js';
+import { loadMembers } from '../records/recorded-members.js';
+import type { ClusterEvents } from '../state/cluster-events.js';
+import type { StateCommitter } from '../state/state-committer.js';
 
 /** Loading this many revisions or leases takes a few milliseconds. */
 const sliceRevisions = 4000;

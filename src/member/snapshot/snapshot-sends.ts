@@ -13,8 +13,8 @@ import type { Logger } from '../../base/logger.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
-import type { World } from '../world.js';
-import type { DatabaseDump } from './database-dump.js';
+import type { DatabaseDump } from '../ports/database-dump.js';
+import type { World } from '../ports/world.js';
 
 /** Source: etcd `releaseDelayAfterSnapshot`. */
 const keepMs = 30_000;

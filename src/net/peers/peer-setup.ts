@@ -8,7 +8,7 @@ import { apiVersion, minClusterVersion } from '../../base/version.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import type { FileIntake } from '../../disk/transfer/incoming-files.js';
-import { peerFeatures } from '../../member/peers/peers.js';
+import { peerFeatures } from '../../member/ports/peers.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { SecureDialing } from '../tls/secure-dialing.js';
 import type { Turn } from '../turn.js';

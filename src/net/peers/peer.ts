@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net';
 import type { PeerCount } from '../../base/counters.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
-import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
+import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import { describeMessageType } from '../../raft/describe.js';
 import { AppendDecoder, AppendEncoder } from '../../wire/peer/append-stream.js';
 import { MessageDecoder, MessageEncoder } from '../../wire/peer/message-stream.js';

@@ -12,7 +12,7 @@ import { printBytes } from '../../base/go-text.js';
 import { idToHex } from '../../base/ids.js';
 import { checksum } from '../../disk/checksum.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
-import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
+import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import { MessageEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import type { Message } from '../../wire/raftpb/types.js';

@@ -9,7 +9,7 @@ import { afterEach, test } from 'node:test';
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import { type ClusterId, idToHex } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
-import { getRequest, type PeerAnswer } from '../../member/peers/peers.js';
+import { getRequest, type PeerAnswer } from '../../member/ports/peers.js';
 import { writeUint64 } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { messageSize, writeMessage } from '../../wire/raftpb/codec.js';

@@ -6,8 +6,8 @@
  */
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Receiver } from '../../http/exchange.js';
-import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/peers/peers.js';
-import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
+import type { DatabaseDump } from '../../member/ports/database-dump.js';
+import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/ports/peers.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { Peer } from './peer.js';

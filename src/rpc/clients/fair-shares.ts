@@ -11,9 +11,9 @@
 
 import type { TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
+import { fullPlan } from '../../member/config/memory-plan.js';
 import type { RefusalReason, Verdicts } from '../../member/proposals/admission.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
-import { fullPlan } from '../../member/resources/memory-plan.js';
 import type { Call } from '../../wire/grpc/service.js';
 import { refuse } from '../answers.js';
 

@@ -13,7 +13,7 @@
 import { crc32c } from '../../base/crc32c.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
-import type { WalBatch } from '../../member/world.js';
+import type { WalBatch } from '../../member/ports/world.js';
 import { describeConfiguration } from '../../raft/configuration.js';
 import type { MemoryStorage } from '../../raft/index.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';

@@ -7,7 +7,7 @@
  */
 import { equalBytes } from '../../base/bytes.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
-import type { WalBatch } from '../../member/world.js';
+import type { WalBatch } from '../../member/ports/world.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import type { LogObserver } from '../machine/world.js';

@@ -8,7 +8,7 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type LeaseId, type MemberId, noMember } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
 import { LeaseRevokeRequestSchema, WatchResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
-import { requestField } from '../../member/member-api.js';
+import { requestField } from '../../member/ports/member-api.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { newMessage } from '../../raft/index.js';
 import type { RecordingCall } from '../../server/fixtures/recording-call.js';

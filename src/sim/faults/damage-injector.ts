@@ -10,7 +10,7 @@ import { crc32c } from '../../base/crc32c.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
-import { decodeIdentity, identityFileIn } from '../../member/repair/identity-file.js';
+import { decodeIdentity, identityFileIn } from '../../member/damage/identity-file.js';
 import { repairPath } from '../../member/repair/survey.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { sectorBytes } from '../../wire/wal/format.js';

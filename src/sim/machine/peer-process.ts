@@ -5,7 +5,7 @@ import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import type { FileIntake } from '../../disk/transfer/incoming-files.js';
 import type { Serve } from '../../http/exchange.js';
 import { ask } from '../../http/fixtures/value-exchange.js';
-import type { PeerAnswer, PeerRequest } from '../../member/peers/peers.js';
+import type { PeerAnswer, PeerRequest } from '../../member/ports/peers.js';
 import type { Message } from '../../wire/raftpb/types.js';
 
 export interface PostedSnapshot {

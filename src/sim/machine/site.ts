@@ -2,8 +2,8 @@
 import type { ClusterId } from '../../base/ids.js';
 import { clusterIdOf, memberIdOf } from '../../cluster/ids.js';
 import type { Member as ClusterMember } from '../../cluster/member.js';
-import { noPeers } from '../../member/peers/peers.js';
-import type { World } from '../../member/world.js';
+import { noPeers } from '../../member/ports/peers.js';
+import type { World } from '../../member/ports/world.js';
 import type { PeerProcess } from './peer-process.js';
 
 /** The member of a machine, and the members that it can reach. */

@@ -4,8 +4,8 @@
  */
 import { type Fields, type Logger, silentLogger } from '../../base/logger.js';
 import { transition } from '../../member/lifecycle/lifecycle.js';
-import type { SupervisorParts } from '../../member/lifecycle/supervisor.js';
 import { type Plan, planRepair, type Situation } from '../../member/repair/plan.js';
+import type { SupervisorParts } from '../../member/supervisor.js';
 import { rule } from '../checkers/checker.js';
 import type { Fault } from '../faults/faults.js';
 import type { SimWorld } from './world.js';

@@ -7,9 +7,9 @@
 import type { Random } from '../../base/random.js';
 import { blockBytesMax } from '../../disk/values/block.js';
 import { defaultFileBytes } from '../../disk/values/stored-values.js';
+import type { MemberOptions } from '../../member/config/options.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
-import type { MemberOptions } from '../../member/options.js';
-import type { WalBatch } from '../../member/world.js';
+import type { WalBatch } from '../../member/ports/world.js';
 import { segmentBytes as fullSegmentBytes } from '../../wire/wal/format.js';
 import { chargePromises } from '../checkers/codec-work.js';
 import { TurnMeter, turnLimits } from '../checkers/turns.js';

@@ -10,8 +10,8 @@
  */
 import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
-import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/peers/peers.js';
-import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
+import type { DatabaseDump } from '../../member/ports/database-dump.js';
+import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/ports/peers.js';
 import { AppendDecoder, AppendEncoder } from '../../wire/peer/append-stream.js';
 import { MessageDecoder, MessageEncoder } from '../../wire/peer/message-stream.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';

@@ -2,7 +2,7 @@
 import { type Bytes, concatBytes, noBytes, text } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
-import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
+import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import { type FileLink, receiveFiles, sendFiles } from '../../net/peers/snapshot-files.js';
 import { writeUint64 } from '../../wire/peer/message-stream.js';
 import { SnapshotPostReader } from '../../wire/peer/snapshot-post.js';

@@ -9,7 +9,7 @@
 import { noMember } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { clusterIdOf } from '../../cluster/ids.js';
-import type { MemberOptions } from '../../member/options.js';
+import type { MemberOptions } from '../../member/config/options.js';
 import { rule, same } from '../checkers/checker.js';
 import { ClusterChecker } from '../checkers/cluster-checker.js';
 import { Inspection } from '../checkers/inspection.js';

@@ -12,7 +12,7 @@ import type { MemberId } from '../../base/ids.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { type Request, RequestSchema } from '../../gen/etcdserverpb/etcdserver_pb.js';
 import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
-import { memberDefaults } from '../../member/options.js';
+import { memberDefaults } from '../../member/config/options.js';
 import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';

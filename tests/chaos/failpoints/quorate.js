@@ -7,7 +7,7 @@
 import './raft-points.js';
 import './request-points.js';
 import './storage-points.js';
-import { RaftLoop } from '../../../dist/member/raft-loop.js';
+import { RaftLoop } from '../../../dist/member/replica/raft-loop.js';
 import { RawNode } from '../../../dist/raft/raw-node.js';
 import { startFailpoints } from './failpoint.js';
 import { around } from './wrap.js';

@@ -1,6 +1,6 @@
 /** Clustering options: members, discovery, and automatic compaction. */
 
-import { memberDefaults } from '../../../member/options.js';
+import { memberDefaults } from '../../../member/config/options.js';
 import { inFlagsOnly, none, option } from './option.js';
 import { boolean, duration, int, oneOf, someOf, text, uniqueTexts, urls } from './value-types.js';
 

@@ -1,5 +1,5 @@
 /** Options of a single member: files, limits and sockets. */
-import { memberDefaults, requestDefaults } from '../../../member/options.js';
+import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
 import type { FeatureGates } from '../feature-gates.js';
 import { none, option } from './option.js';
 import { boolean, duration, features, int, int64, text, uint, uint32, uint64, urls, wordOf } from './value-types.js';

@@ -1,5 +1,5 @@
 /** Operational options: metrics, logs, traces, background tasks, and unsafe flags. */
-import { memberDefaults, requestDefaults } from '../../../member/options.js';
+import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
 import { none, option } from './option.js';
 import { boolean, duration, entryMarks, int, ownDuration, text, uint, uniqueTexts, urls } from './value-types.js';
 

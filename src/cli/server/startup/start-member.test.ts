@@ -1,7 +1,7 @@
 // Proves: flags reach the member's options by their names, and no option of the table takes another's name by accident.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { memberDefaults } from '../../../member/options.js';
+import { memberDefaults } from '../../../member/config/options.js';
 import { anyOption, defaultConfig, optionNames } from '../options.js';
 import { memberOptions } from './start-member.js';
 

@@ -26,7 +26,7 @@ import { BlockIndex } from '../../../../dist/disk/values/block-index.js';
 import { pageOf, scanPages } from '../../../../dist/disk/values/entry-table.js';
 import { encodeHeader, headerBytes, readManifest, sealFrame } from '../../../../dist/disk/values/manifest-format.js';
 import { encodeLease, leaseKey } from '../../../../dist/lease/record.js';
-import { encodeConfState } from '../../../../dist/member/membership/conf-state-record.js';
+import { encodeConfState } from '../../../../dist/member/records/conf-state-record.js';
 import { DatabaseChecker } from '../../../../dist/member/snapshot/database-checker.js';
 import { DatabaseImport } from '../../../../dist/member/snapshot/database-import.js';
 import { appliedKey, confStateKey, finishedCompactionKey } from '../../../../dist/mvcc/buckets.js';

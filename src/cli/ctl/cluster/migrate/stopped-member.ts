@@ -21,14 +21,14 @@ import { verify } from '../../../../disk/offline/verify/verify.js';
 import { freeBytesOf } from '../../../../disk/values/held-files.js';
 import { logExists } from '../../../../disk/wal.js';
 import { AlarmType } from '../../../../gen/api.js';
-import { loadMembers } from '../../../../member/membership/recorded-members.js';
+import { carryV2Store } from '../../../../member/log/old-v2-store.js';
+import { loadMembers } from '../../../../member/records/recorded-members.js';
 import {
   type History,
   hasOldClientData,
   replayMembers,
   trustMembers,
-} from '../../../../member/membership/trusted-members.js';
-import { carryV2Store } from '../../../../member/old-v2-store.js';
+} from '../../../../member/records/trusted-members.js';
 import { buckets } from '../../../../mvcc/buckets.js';
 import { MemoryValues } from '../../../../mvcc/memory-values.js';
 import { BoltFile } from '../../../../wire/bolt/bolt-file.js';

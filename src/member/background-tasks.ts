@@ -1,0 +1,118 @@
+/**
+ * The background tasks of a member. Each member publishes itself and raises its own alarms. The leader also sets the
+ * cluster's version, revokes expired leases and compacts history. All of this goes through raft, like a client's
+ * requests.
+ */
+import type { AlarmStore } from '../apply/alarm-store.js';
+import { printBytes } from '../base/go-text.js';
+import { type MemberId, noMember } from '../base/ids.js';
+import type { Logger } from '../base/logger.js';
+import type { MembershipStore } from '../cluster/store.js';
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
+import type { Deadlines } from '../lease/deadlines.js';
+import type { Store } from '../mvcc/store.js';
+import type { MemberOptions } from './config/options.js';
+import { ElectionAdvance } from './leadership/election-advance.js';
+import type { LeaderTransfer } from './leadership/leader-transfer.js';
+import { StalledLeader } from './leadership/stalled-leader.js';
+import type { LeaseTasks } from './leases/lease-tasks.js';
+import type { V2Tasks } from './leases/v2-tasks.js';
+import { ClusterVersionMonitor } from './membership/cluster-version.js';
+import { Publication } from './membership/publication.js';
+import { RemovedAlarms } from './membership/removed-alarms.js';
+import { proposeAlarm } from './ports/own-requests.js';
+import type { World } from './ports/world.js';
+import type { Replica, ReplicaListener } from './replica/replica.js';
+import type { Restoring } from './snapshot/restoring.js';
+import { AutoCompactionTask } from './state/auto-compaction.js';
+import type { StateCommitter } from './state/state-committer.js';
+
+export interface BackgroundTaskParts {
+  readonly member: Replica;
+  readonly world: World;
+  readonly log: Logger;
+  readonly store: Store;
+  readonly restoring: Restoring;
+  readonly committer: StateCommitter;
+  readonly deadlines: Deadlines;
+  readonly leases: LeaseTasks;
+  readonly alarms: AlarmStore;
+  readonly members: MembershipStore;
+  readonly transfer: LeaderTransfer;
+  readonly v2: V2Tasks;
+}
+
+export class BackgroundTasks implements ReplicaListener {
+  readonly #options: MemberOptions;
+  readonly #parts: BackgroundTaskParts;
+  readonly autoCompaction: AutoCompactionTask | undefined;
+  readonly publication: Publication;
+  readonly versions: ClusterVersionMonitor;
+  readonly electionAdvance: ElectionAdvance;
+  readonly stalledLeader: StalledLeader;
+  readonly removedAlarms: RemovedAlarms;
+  readonly v2: V2Tasks;
+  #alarmAsked = false;
+  leaderChanges = 0;
+
+  constructor(options: MemberOptions, parts: BackgroundTaskParts) {
+    this.#options = options;
+    this.#parts = parts;
+    this.autoCompaction = options.autoCompaction && new AutoCompactionTask(options.autoCompaction, parts);
+    this.publication = new Publication(options, parts.member, parts.log);
+    parts.restoring.follow(this.publication);
+    this.versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
+    this.electionAdvance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
+    this.stalledLeader = new StalledLeader(options, parts);
+    this.v2 = parts.v2;
+    this.removedAlarms = new RemovedAlarms(parts);
+  }
+
+  leaderChanged(leader: MemberId, isLeader: boolean): void {
+    if (!isLeader) {
+      this.#parts.deadlines.demote();
+      this.#parts.leases.leadership.ended();
+    }
+    this.#parts.transfer.tick(this.#parts.world.nowMs());
+    if (leader === noMember) return;
+    this.leaderChanges++;
+    this.publication.tick();
+  }
+
+  /**
+   * All entries of earlier terms are applied, so this leader's state is complete, and it can calculate deadlines from
+   * it.
+   */
+  termOpened(): void {
+    this.#parts.deadlines.promote(this.#options.electionMs);
+    this.versions.termOpened();
+  }
+
+  membersChanged(): void {
+    this.removedAlarms.check();
+  }
+
+  /** Raises the NOSPACE alarm for this member's quota. */
+  quotaExceeded(): void {
+    const { member, log, alarms } = this.#parts;
+    if (this.#alarmAsked || alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId)) return;
+    this.#alarmAsked = true;
+    const { quotaBytes } = this.#options;
+    log.warn('message exceeded backend quota; raising alarm', {
+      'quota-size-bytes': quotaBytes,
+      'quota-size': printBytes(quotaBytes),
+      error: 'etcdserver: no space',
+    });
+    proposeAlarm(member, { action: AlarmAction.ACTIVATE, memberId: member.memberId, alarm: AlarmType.NOSPACE }, () => {
+      this.#alarmAsked = false;
+    });
+  }
+
+  /**
+   * Requests in flight at the same time may exceed the quota together, although each of them would fit. One active
+   * alarm is enough.
+   */
+  appliedWithoutRoom(): void {
+    if (!this.#parts.alarms.noSpace) this.quotaExceeded();
+  }
+}

@@ -1,0 +1,130 @@
+/** The configuration of a member, fixed at its start. */
+
+import type { ClusterId, MemberId } from '../../base/ids.js';
+import { sliceCost } from '../../base/work.js';
+import type { AutoCompaction } from '../../mvcc/auto-compaction.js';
+import { fullCaches } from './memory-plan.js';
+
+export interface MemberOptions {
+  readonly memberId: MemberId;
+  readonly clusterId: ClusterId;
+  readonly name: string;
+  readonly clientUrls: readonly string[];
+  readonly heartbeatMs: number;
+  readonly electionMs: number;
+  readonly preVote: boolean;
+  /** Shortens the first election timeout of a member that starts among others. */
+  readonly initialElectionTickAdvance: boolean;
+  readonly maxRequestBytes: number;
+  /** Applying an entry for longer than this is logged. */
+  readonly warningApplyMs: number;
+  readonly learnersMax: number;
+  /** Refuses membership changes that would cost the cluster its quorum. */
+  readonly strictReconfigCheck: boolean;
+  /** Interval at which a leader checks whether a downgrade is complete; 0 for never. */
+  readonly downgradeCheckMs: number;
+  /** Cost limit per turn for applying entries, and for transactions that only read. See `base/work.ts`. */
+  readonly sliceCost: number;
+  /** A simple token expires when it has not been used for this long. */
+  readonly tokenLifetimeMs: number;
+  /** `--client-cert-auth`: without a token, the common name of a verified client certificate is the user. */
+  readonly usersByCertificate: boolean;
+  /** `Infinity` for no quota. */
+  readonly quotaBytes: number;
+  readonly snapshotCount: number;
+  readonly catchUpEntries: number;
+  /** Limit on the bytes of log entries in memory. A snapshot is taken early when they exceed it. */
+  readonly logBytesMax: number;
+  /** The limits for requests in memory are multiplied by this. It is below 1 where memory is short. */
+  readonly bufferScale: number;
+  /** The memory of the process, which `memory-plan.ts` divides. `Infinity` for no limit. */
+  readonly memoryLimitBytes: number;
+  /** Applied values are committed in the background at this interval, or after this many entries. */
+  readonly commitIntervalMs: number;
+  readonly commitEntries: number;
+  /** Commits compete with the log for the disk, so the interval grows until they take this share of the time. */
+  readonly commitShareMax: number;
+  readonly compactionBatchLimit: number;
+  readonly compactionSleepMs: number;
+  readonly autoCompaction: AutoCompaction | undefined;
+  /** Gate FastLeaseKeepAlive: a known lease is renewed without first applying all committed entries. */
+  readonly fastLeaseKeepAlive: boolean;
+  /** @deprecated It has no effect: a lag in applying never keeps a lease from being revoked. */
+  readonly priorityRequests: boolean;
+  /** Gate LeaseCheckpoint: interval at which the remaining time of each lease is recorded; 0 for never. */
+  readonly leaseCheckpointMs: number;
+  /** Gate LeaseCheckpointPersist: the remaining time of leases is stored on disk, whatever the cluster's version. */
+  readonly leaseCheckpointPersist: boolean;
+  /** Interval at which a leader compares the newest history of all members; 0 for never. */
+  readonly corruptCheckMs: number;
+  /** Gate CompactHashCheck: interval at which a leader compares the hashes of compactions; 0 for never. */
+  readonly compactHashCheckMs: number;
+  /** Interval at which each member compares its hashes with the others', to repair itself; 0 for never. */
+  readonly hashCheckMs: number;
+  /** The rest between two passes of the scrub over all files; 0 for no scrub. */
+  readonly scrubIntervalMs: number;
+  /** Gate StopGRPCServiceOnDefrag: the health service reports "not serving" during a defragmentation. */
+  readonly stopServingOnDefrag: boolean;
+  /** Keeps the keys in a plain list. This is for a member that a fault in its usual index keeps from running. */
+  readonly plainIndex: boolean;
+  /** `--auto-repair`: a damaged member rebuilds itself from its peers. */
+  readonly autoRepair: boolean;
+  /** `--enable-v2`: serves etcd's v2 API. */
+  readonly servesV2: boolean;
+  /** Committed requests to skip instead of applying. See `entry-mark.ts`. */
+  readonly skippedEntries: readonly string[];
+}
+
+/** The time limit of a request: 5 s for queues and disks, plus two election timeouts. */
+export const requestTimeoutMsOf = (electionMs: number): number => 5000 + 2 * electionMs;
+
+/** etcd's defaults for the options of `ServerOptions` that concern clients' requests. */
+export const requestDefaults = {
+  maxTxnOps: 128,
+  progressNotifyMs: 600_000,
+  warningUnaryMs: 300,
+};
+
+/** etcd's defaults, for all options except the member's identity. */
+export const memberDefaults = {
+  heartbeatMs: 100,
+  electionMs: 1000,
+  preVote: true,
+  initialElectionTickAdvance: true,
+  maxRequestBytes: 1_572_864,
+  warningApplyMs: 100,
+  learnersMax: 1,
+  strictReconfigCheck: true,
+  downgradeCheckMs: 5000,
+  sliceCost,
+  tokenLifetimeMs: 300_000,
+  usersByCertificate: false,
+  quotaBytes: 2 * 1024 ** 3,
+  snapshotCount: 10_000,
+  catchUpEntries: 5000,
+  logBytesMax: fullCaches.logBytes,
+  bufferScale: 1,
+  memoryLimitBytes: Number.POSITIVE_INFINITY,
+  commitIntervalMs: 100,
+  commitEntries: 10_000,
+  commitShareMax: 0.01,
+  compactionBatchLimit: 1000,
+  compactionSleepMs: 10,
+  autoCompaction: undefined,
+  fastLeaseKeepAlive: true,
+  priorityRequests: false,
+  leaseCheckpointMs: 0,
+  leaseCheckpointPersist: false,
+  corruptCheckMs: 0,
+  compactHashCheckMs: 0,
+  hashCheckMs: 60_000,
+  scrubIntervalMs: 3_600_000,
+  stopServingOnDefrag: false,
+  plainIndex: false,
+  autoRepair: true,
+  servesV2: false,
+  skippedEntries: [],
+} as const satisfies Partial<MemberOptions>;
+
+/** A disk has stalled when a write has taken this many election timeouts. */
+export const stallElections = 2;

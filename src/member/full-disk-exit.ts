@@ -1,0 +1,104 @@
+/**
+ * Ends a member that waits for disk space, once the other members can do without it. etcd exits on a full disk too, so
+ * every client, proxy and tool knows what to do then.
+ *
+ * A single member, or one that the quorum needs, stays up and serves reads. So does a member that is in doubt, or under
+ * repair. Nothing is recorded, so each start decides afresh.
+ */
+import type { DiskSpace } from '../base/disk-space.js';
+import { type MemberId, noMember } from '../base/ids.js';
+import type { Member } from '../cluster/member.js';
+import { quorumOf } from '../cluster/readiness.js';
+import type { MembershipStore } from '../cluster/store.js';
+import type { MemberOptions } from './config/options.js';
+import type { LeaderTransfer } from './leadership/leader-transfer.js';
+import type { Boundary } from './lifecycle/boundary.js';
+import type { MemberApi } from './ports/member-api.js';
+import type { Repair } from './repair/repair.js';
+import { isBehind, type Survey } from './repair/survey.js';
+import type { ResourceMonitor } from './resources/resource-monitor.js';
+
+/** Space may return within this many election timeouts, for example when a log file is deleted. */
+const graceElections = 3;
+/** A transfer of leadership that fails holds up all writes, so it is repeated only after this many election timeouts. */
+const transferElections = 10;
+
+export interface ExitFacts {
+  readonly own: MemberId;
+  readonly leader: MemberId;
+  readonly members: readonly Member[];
+  /** What the other members have just said about themselves. */
+  readonly survey: Survey;
+}
+
+export type ExitDecision = 'stay' | 'transferLeadership' | 'exit';
+
+export function decideExit({ own, leader, members, survey }: ExitFacts): ExitDecision {
+  const canCommit = (id: MemberId) => {
+    const { isHealthy = false, hasLeader = true } = survey.get(id) ?? {};
+    return isHealthy && hasLeader && !isBehind(survey, id, leader);
+  };
+  if (leader === noMember || (leader !== own && !canCommit(leader))) return 'stay';
+  // A member that cannot store entries may have missed a membership change.
+  const voters = (survey.get(leader)?.members ?? members).filter(({ isLearner }) => !isLearner);
+  if (voters.filter(({ id }) => id !== own && canCommit(id)).length < quorumOf(voters.length)) return 'stay';
+  return leader === own ? 'transferLeadership' : 'exit';
+}
+
+export interface FullDiskExitParts {
+  readonly member: Pick<MemberApi, 'memberId' | 'leader' | 'nowMs'>;
+  readonly members: Pick<MembershipStore, 'list'>;
+  readonly values: { readonly space?: DiskSpace | undefined };
+  readonly resources: Pick<ResourceMonitor, 'canOthersCommit'>;
+  readonly repair: Pick<Repair, 'survey' | 'isActive'>;
+  readonly transfer: Pick<LeaderTransfer, 'beforeStop'>;
+  readonly boundary: Pick<Boundary, 'report' | 'run'>;
+}
+
+export class FullDiskExit {
+  readonly #times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>;
+  readonly #parts: FullDiskExitParts;
+  /** Waits that follow each other closely add up, because a few free blocks let one write pass and stop the next. */
+  #waitedMs = 0;
+  #lastWaitMs = Number.NEGATIVE_INFINITY;
+  #nextSurveyMs = 0;
+  #nextTransferMs = 0;
+
+  constructor(times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, parts: FullDiskExitParts) {
+    this.#times = times;
+    this.#parts = parts;
+  }
+
+  tick(nowMs: number): void {
+    const { values, repair, boundary } = this.#parts;
+    if (values.space?.isWaiting !== true) return;
+    const graceMs = graceElections * this.#times.electionMs;
+    this.#waitedMs = nowMs - this.#lastWaitMs < graceMs ? this.#waitedMs + this.#times.heartbeatMs : 0;
+    this.#lastWaitMs = nowMs;
+    if (this.#waitedMs < graceMs || nowMs < this.#nextSurveyMs || !this.#mayExit) return;
+    this.#nextSurveyMs = Number.POSITIVE_INFINITY;
+    repair.survey((survey) => boundary.run(() => this.#surveyed(survey)));
+  }
+
+  /** Version 0.4.0 says that it waits for space only in its reports, and not in a survey. */
+  get #mayExit(): boolean {
+    const { values, resources, repair } = this.#parts;
+    return values.space?.isWaiting === true && resources.canOthersCommit && !repair.isActive;
+  }
+
+  #surveyed(survey: Survey): void {
+    const { member, members, values, transfer, boundary } = this.#parts;
+    const { electionMs } = this.#times;
+    const nowMs = member.nowMs();
+    this.#nextSurveyMs = nowMs + electionMs;
+    if (!this.#mayExit) return;
+    const decision = decideExit({ own: member.memberId, leader: member.leader, members: members.list(), survey });
+    if (decision === 'exit') boundary.report({ kind: 'diskFull', path: values.space?.fullestPath ?? '' });
+    if (decision !== 'transferLeadership' || nowMs < this.#nextTransferMs) return;
+    this.#nextTransferMs = Number.POSITIVE_INFINITY;
+    transfer.beforeStop(() => {
+      this.#nextTransferMs = member.nowMs() + transferElections * electionMs;
+      this.#nextSurveyMs = 0;
+    });
+  }
+}

@@ -1,0 +1,298 @@
+/**
+ * Finds members whose data differ, by comparing hashes. The CORRUPT alarm then names the members that differ.
+ *
+ * There are three checks, as in etcd (`corrupt.go`):
+ *
+ * - A restarted member compares itself with the others before it serves. Unlike in etcd, it serves if a majority has its
+ *   hash. Otherwise one corrupt member would stop all those that start together with it.
+ * - The leader regularly compares its newest history with that of all others.
+ * - The leader also compares the hashes that finished compactions have left, because these no longer change.
+ *
+ * If no key is alive, a hash depends only on how far compactions have come, and not on any data. etcd then reports
+ * members that differ, this server does not.
+ */
+
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import type { Fields } from '../../base/logger.js';
+import { quorumOf } from '../../cluster/readiness.js';
+import { compareHashes } from '../../diagnosis/hash-verdict.js';
+import type { KvHash } from '../../mvcc/compaction-hashes.js';
+import { errors } from '../../wire/errors.js';
+import type { PeerHash } from '../../wire/messages/hash-kv-json.js';
+import { askPeerHashes, type PeerHashAnswer, type PeerHashParts } from '../peers/peer-hashes.js';
+import type { MemberApi } from '../ports/member-api.js';
+import { raiseCorrupt } from '../ports/own-requests.js';
+import type { HashKvAnswer, KvHashing } from './kv-hashing.js';
+
+export interface CorruptionParts extends PeerHashParts {
+  readonly member: Pick<MemberApi, 'readIndex' | 'propose'>;
+  readonly hashing: KvHashing;
+  /** The hashes that finished compactions have left. */
+  compactionHashes(): readonly KvHash[];
+}
+
+type Hashed = Extract<HashKvAnswer, { ok: true }>;
+
+export class CorruptionChecker {
+  readonly #parts: CorruptionParts;
+  /** The newest compaction whose hashes were found equal on all members. */
+  #checkedRevision = 0;
+
+  constructor(parts: CorruptionParts) {
+    this.#parts = parts;
+  }
+
+  /** Checks a member before it serves. `done` gets the reason why the member must not serve, if there is one. */
+  checkAtStart(done: (fault: string | undefined) => void): void {
+    const { log, hashing, requestTimeoutMs } = this.#parts;
+    const own = this.#own();
+    log.info('starting initial corruption check', { ...own, timeout: `${requestTimeoutMs / 1000}s` });
+    hashing.hashKv(0, (local) => {
+      if (!local.ok) return done(`${own['local-member-id']} failed to fetch hash (${errors[local.error].text})`);
+      askPeerHashes(this.#parts, local.revision, (peers) => {
+        let differs = 0;
+        for (const peer of peers) if (this.#differsAtStart(local, peer)) differs++;
+        const sharing = 1 + peers.filter((peer) => peer.kind === 'hash' && peer.hash.hash === local.hash).length;
+        if (differs > 0 && sharing < quorumOf(peers.length + 1))
+          return done(`${own['local-member-id']} found data inconsistency with peers`);
+        log.info('initial corruption checking passed; no corruption', own);
+        done(undefined);
+      });
+    });
+  }
+
+  /** Only hashes of the same revision since the same compaction can be compared. */
+  #differsAtStart(local: Hashed, peer: PeerHashAnswer): boolean {
+    const { log } = this.#parts;
+    const fields: Fields = {
+      ...this.#own(),
+      'local-member-revision': local.revision,
+      'local-member-compact-revision': local.compactRevision,
+      'local-member-hash': local.hash,
+      'remote-peer-id': idToHex(peer.id),
+      'remote-peer-endpoints': peer.peerUrls,
+    };
+    switch (peer.kind) {
+      case 'silent':
+        return false;
+      case 'futureRevision':
+        log.warn('cannot fetch hash from slow remote peer', fields);
+        return false;
+      case 'compacted':
+        log.warn('cannot fetch hash from remote peer; local member is behind', fields);
+        return false;
+      case 'clusterIdMismatch':
+        log.warn('cluster ID mismatch', fields);
+        return false;
+      case 'hash': {
+        const { hash, compactRevision, current } = peer.hash;
+        if (hash === local.hash || local.ofNothing === true) return false;
+        const remote = {
+          'remote-peer-revision': current,
+          'remote-peer-compact-revision': compactRevision,
+          'remote-peer-hash': hash,
+        };
+        const differs = compactRevision === local.compactRevision;
+        if (differs) log.warn('found different hash values from remote peer', { ...fields, ...remote });
+        else log.warn('found different compact revision values from remote peer', { ...fields, ...remote });
+        return differs;
+      }
+    }
+  }
+
+  /**
+   * Compares the leader's newest history with that of all others. `done` gets the reason if the check could not be
+   * completed.
+   */
+  checkNow(done: (fault: string | undefined) => void): void {
+    const { hashing, member } = this.#parts;
+    hashing.hashKv(0, (first) => {
+      if (!first.ok) return done(errors[first.error].text);
+      askPeerHashes(this.#parts, first.revision, (peers) => {
+        member.readIndex({
+          confirmed: () =>
+            hashing.hashKv(0, (second) => {
+              if (!second.ok) return done(errors[second.error].text);
+              this.#compareNow(first, second, peers);
+              done(undefined);
+            }),
+          failed: (error) => done(errors[error].text),
+        });
+      });
+    });
+  }
+
+  /** Raises at most one alarm per check, because further differences may result from the first. */
+  #compareNow(first: Hashed, second: Hashed, peers: readonly PeerHashAnswer[]): void {
+    const { log, memberId } = this.#parts;
+    let suspect = this.#isSteady(first, second) ? undefined : memberId;
+    let checked = 0;
+    for (const peer of peers) {
+      if (peer.kind !== 'hash') continue;
+      checked++;
+      if (!this.#agrees(first, second, peer)) suspect ??= peer.id;
+    }
+    if (suspect !== undefined) raiseCorrupt(this.#parts.member, suspect, log);
+    log.info('finished peer corruption check', { 'number-of-peers-checked': checked });
+  }
+
+  /** False if the hash has changed although nothing was written between the two measurements. */
+  #isSteady(first: Hashed, second: Hashed): boolean {
+    const isSame = first.revision === second.revision && first.compactRevision === second.compactRevision;
+    if (!isSame || first.ofNothing === true || first.hash === second.hash) return true;
+    this.#parts.log.warn('found hash mismatch', {
+      'revision-1': first.revision,
+      'compact-revision-1': first.compactRevision,
+      'hash-1': first.hash,
+      'revision-2': second.revision,
+      'compact-revision-2': second.compactRevision,
+      'hash-2': second.hash,
+    });
+    return false;
+  }
+
+  #agrees(first: Hashed, second: Hashed, { id, hash }: { readonly id: MemberId; readonly hash: PeerHash }): boolean {
+    const { log } = this.#parts;
+    const follower = { 'follower-peer-id': idToHex(id) };
+    let agrees = true;
+    if (hash.current > second.current) {
+      log.warn("revision from follower must be less than or equal to leader's", {
+        'leader-revision': second.current,
+        'follower-revision': hash.current,
+        ...follower,
+      });
+      agrees = false;
+    }
+    const compacted = {
+      'leader-compact-revision': second.compactRevision,
+      'follower-compact-revision': hash.compactRevision,
+    };
+    if (hash.compactRevision > second.compactRevision) {
+      log.warn("compact revision from follower must be less than or equal to leader's", { ...compacted, ...follower });
+      agrees = false;
+    }
+    const isComparable = hash.compactRevision === first.compactRevision && first.ofNothing !== true;
+    if (isComparable && hash.hash !== first.hash) {
+      const hashes = { 'leader-hash': first.hash, 'follower-hash': hash.hash };
+      log.warn('same compact revision then hashes must match', { ...compacted, ...hashes, ...follower });
+      agrees = false;
+    }
+    return agrees;
+  }
+
+  /** Checks the newest compaction that all members remember, unless it was already found equal. */
+  checkCompactions(done: () => void): void {
+    const { log, requestTimeoutMs } = this.#parts;
+    log.info('starting compact hash check', { ...this.#own(), timeout: `${requestTimeoutMs / 1000}s` });
+    const hashes = this.#parts
+      .compactionHashes()
+      .filter(({ revision, ofNothing }) => revision > this.#checkedRevision && ofNothing !== true);
+    this.#checkCompaction(
+      [...hashes].sort((a, b) => b.revision - a.revision),
+      0,
+      done,
+    );
+  }
+
+  #checkCompaction(hashes: readonly KvHash[], at: number, done: () => void): void {
+    const { log } = this.#parts;
+    const local = hashes[at];
+    const finish = (count: number) => {
+      log.info('finished compaction hash check', { 'number-of-hashes-checked': count });
+      done();
+    };
+    if (local === undefined) return finish(hashes.length);
+    askPeerHashes(this.#parts, local.revision, (peers) => {
+      if (peers.length > 0 && this.#compareCompaction(local, peers)) finish(at + 1);
+      else this.#checkCompaction(hashes, at + 1, done);
+    });
+  }
+
+  /** Returns false if some members had no comparable hash. An older compaction may then tell more. */
+  #compareCompaction(local: KvHash, peers: readonly PeerHashAnswer[]): boolean {
+    const byHash = new Map([[local.hash, [this.#parts.memberId]]]);
+    let checked = 0;
+    for (const peer of peers) {
+      const skipped = skipReason(local, peer);
+      if (skipped !== undefined || peer.kind !== 'hash') {
+        this.#logSkipped(peers.length, peer.id, skipped ?? '');
+        continue;
+      }
+      checked++;
+      byHash.set(peer.hash.hash, [...(byHash.get(peer.hash.hash) ?? []), peer.id]);
+    }
+    if (byHash.size === 1) return this.#foundEqual(local, checked, peers.length);
+    this.#accuse(local, byHash, [this.#parts.memberId, ...peers.map(({ id }) => id)]);
+    return true;
+  }
+
+  #logSkipped(count: number, id: MemberId, reason: string): void {
+    const leader = idToHex(this.#parts.memberId);
+    this.#parts.log.warn("Skipped peer's hash", {
+      'number-of-peers': count,
+      'leader-id': leader,
+      'peer-id': idToHex(id),
+      reason,
+    });
+  }
+
+  #foundEqual({ revision, compactRevision }: KvHash, checked: number, count: number): boolean {
+    const { log } = this.#parts;
+    const fields = { revision, compactRevision };
+    if (checked === count) {
+      log.info('successfully checked hash on whole cluster', { 'number-of-peers-checked': checked, ...fields });
+      this.#checkedRevision = Math.max(this.#checkedRevision, revision);
+      return true;
+    }
+    log.warn('skipped revision in compaction hash check; was not able to check all peers', {
+      'number-of-peers-checked': checked,
+      'number-of-peers': count,
+      ...fields,
+    });
+    return false;
+  }
+
+  /**
+   * Raises the alarm for each member that differs from the majority. Without a majority, it is unknown which members
+   * are corrupt, and the alarm is raised for member 0.
+   */
+  #accuse(local: KvHash, byHash: ReadonlyMap<number, readonly MemberId[]>, asked: readonly MemberId[]): void {
+    const { log } = this.#parts;
+    const fields = {
+      'leader-id': idToHex(this.#parts.memberId),
+      'leader-revision': local.revision,
+      'leader-compact-revision': local.compactRevision,
+      'leader-hash': local.hash,
+    };
+    const hashOf = (id: MemberId) => [...byHash].find(([, ids]) => ids.includes(id))?.[0];
+    // As in etcd, learners count here.
+    const verdict = compareHashes(asked.map((id) => ({ id, isLearner: false, hash: hashOf(id) })));
+    const majority = verdict.kind === 'majority' ? verdict.hash : undefined;
+    if (majority === undefined) {
+      const what = 'Detected compaction hash mismatch but cannot identify the corrupted members';
+      log.error(`${what}, so intentionally set the memberID as 0`, fields);
+      raiseCorrupt(this.#parts.member, noMember, log);
+    }
+    for (const [hash, ids] of byHash) {
+      if (hash === majority) continue;
+      if (majority !== undefined) for (const id of ids) raiseCorrupt(this.#parts.member, id, log);
+      log.error('Detected compaction hash mismatch', {
+        ...fields,
+        'peer-hash': hash,
+        'peer-ids': ids.map(idToHex).join(' '),
+        'quorum-exist': majority !== undefined,
+      });
+    }
+  }
+
+  #own() {
+    return { 'local-member-id': idToHex(this.#parts.memberId) };
+  }
+}
+
+function skipReason(local: KvHash, peer: PeerHashAnswer): string | undefined {
+  if (peer.kind !== 'hash') return 'no response';
+  const { compactRevision } = peer.hash;
+  if (compactRevision === local.compactRevision) return undefined;
+  return `the peer's CompactRevision ${compactRevision} doesn't match leader's CompactRevision ${local.compactRevision}`;
+}

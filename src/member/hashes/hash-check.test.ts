@@ -1,0 +1,214 @@
+// Proves: only a difference that full comparisons confirm has consequences, they fall on the right member, and an idle
+// or large member hashes seldom. `tests/chaos/scrub.test.js` does the same with real members.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { fromBinary } from '@bufbuild/protobuf';
+import { noBytes, utf8 } from '../../base/bytes.js';
+import type { ClusterId, MemberId } from '../../base/ids.js';
+import { silentLogger } from '../../base/logger.js';
+import { AlarmRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { KvHash } from '../../mvcc/compaction-hashes.js';
+import { decodeHashKvRequest, encodeHashKvResponse } from '../../wire/messages/hash-kv-json.js';
+import { hashKvRefusals } from '../peers/peer-hashes.js';
+import type { PeerAnswer, PeerRequest } from '../ports/peers.js';
+import { checkYourselfPath, HashCheck, type HashCheckParts } from './hash-check.js';
+
+const minute = 60_000;
+
+class Other {
+  revision = 100;
+  compactRevision = -1;
+  /** The hash that its last compaction has left. */
+  kept: KvHash | undefined;
+  isLearner = false;
+  isCopy = false;
+  isConnected = true;
+  /** Its answer when it is told to check itself. */
+  status = 200;
+  told = 0;
+
+  constructor(public hash: number) {}
+
+  answer({ path, body }: PeerRequest): PeerAnswer {
+    if (path === checkYourselfPath) this.told++;
+    if (path === checkYourselfPath) return { status: this.status, body: noBytes };
+    const asked = decodeHashKvRequest(body) ?? 0;
+    if (asked > this.revision) return { status: 400, body: utf8(hashKvRefusals.futureRevision) };
+    const { hash, compactRevision } = this.kept?.revision === asked ? this.kept : this;
+    return { status: 200, body: encodeHashKvResponse({ hash, compactRevision, revision: 0, current: this.revision }) };
+  }
+}
+
+/** This member has the id 1 and the hash 7. */
+function clusterOf(...hashes: number[]) {
+  const others = hashes.map((hash) => new Other(hash));
+  const otherOf = (id: MemberId) => others[Number(id) - 2];
+  const state = { nowMs: 0, hashed: 0, repairs: 0, alarms: [] as bigint[], canRepair: true, ofNothing: false };
+  const store = {
+    revision: 100,
+    compactedRevision: -1,
+    resets: 0,
+    hashes: { all: [] as KvHash[] },
+    values: { sizeInUseBytes: () => 0 },
+    index: { liveKeys: 10 },
+    counters: { hashMismatches: 0, lastHashMatchSeconds: 0 },
+  };
+  const ids = [1n, ...others.map((_, i) => BigInt(i + 2))] as MemberId[];
+  const blank = { name: '', clientUrls: [], peerUrls: ['http://peer'] };
+  const parts: HashCheckParts = {
+    store,
+    member: {
+      memberId: 1n as MemberId,
+      clusterId: 9n as ClusterId,
+      leader: 2n as MemberId,
+      get revision() {
+        return store.revision;
+      },
+      nowMs: () => state.nowMs,
+      readIndex: (waiter) => waiter.confirmed(),
+      propose: (_field, bytes) => state.alarms.push(fromBinary(AlarmRequestSchema, bytes).memberID),
+    },
+    members: { list: () => ids.map((id) => ({ ...blank, id, isLearner: otherOf(id)?.isLearner === true })) },
+    peers: {
+      activeSinceMs: (id) => (otherOf(id)?.isConnected ? 0 : undefined),
+      ask: (id, request, answered) => answered(otherOf(id)?.answer(request)),
+    },
+    hashing: {
+      hashKv(asked, done) {
+        state.hashed++;
+        const { revision, compactedRevision: compactRevision } = store;
+        const { ofNothing } = state;
+        done({ ok: true, hash: 7, compactRevision, revision: asked || revision, current: revision, ofNothing });
+      },
+    },
+    alarms: { list: () => [] },
+    restoring: { active: false },
+    log: silentLogger,
+    repair: {
+      get isPossible() {
+        return state.canRepair;
+      },
+      isCopy: false,
+      hasDiffered: false,
+      survey: (done) =>
+        done(new Map(ids.map((id) => [id, { state: { kind: 'etcd' }, isCopy: otherOf(id)?.isCopy === true }]))),
+      hashMatched() {},
+      hashDiffers: () => void state.repairs++,
+    },
+    wallMs: () => 5000,
+  };
+  const check = new HashCheck(parts, minute);
+  const pass = (seconds: number, each = () => {}) => {
+    for (let i = 0; i < seconds; i++) {
+      state.nowMs += 1000;
+      each();
+      check.tick(state.nowMs);
+    }
+    return { repairs: state.repairs, alarms: state.alarms };
+  };
+  return { others: others as [Other, Other, ...Other[]], state, store, check, pass };
+}
+
+const nothing = { repairs: 0, alarms: [] };
+
+test('a member that differs from a majority repairs itself, or else names itself', () => {
+  deepEqual(clusterOf(8, 8).pass(70), { repairs: 1, alarms: [] });
+  const { state, pass, check } = clusterOf(8, 8);
+  state.canRepair = false;
+  deepEqual(pass(70), { repairs: 0, alarms: [1n] });
+  equal(check.requested(), false);
+});
+
+test('another member that differs is told, and named only if it does not repair itself', () => {
+  for (const status of [200, 503, 404, 409]) {
+    const { others, pass } = clusterOf(7, 8);
+    others[1].status = status;
+    deepEqual(pass(70), { repairs: 0, alarms: status === 404 || status === 409 ? [3n] : [] });
+    deepEqual([others[0].told, others[1].told], [0, 1]);
+  }
+});
+
+test('without a majority of the voters, the alarm names member 0', () => {
+  deepEqual(clusterOf(8, 9).pass(65), { repairs: 0, alarms: [0n] });
+  const { others, pass } = clusterOf(8, 8);
+  others[1].isLearner = true;
+  deepEqual(pass(65), { repairs: 0, alarms: [0n] });
+});
+
+test('a learner that differs stops nobody', () => {
+  const { others, store, pass } = clusterOf(7, 8);
+  Object.assign(others[1], { isLearner: true, status: 404 });
+  deepEqual(pass(600), nothing);
+  equal(store.counters.hashMismatches > 0, true);
+});
+
+test('a voter that is away may still decide a split', () => {
+  const { others, pass } = clusterOf(8, 8);
+  others[1].isConnected = false;
+  deepEqual(pass(600), nothing);
+  others[1].isConnected = true;
+  deepEqual(pass(65), { repairs: 1, alarms: [] });
+});
+
+test('hashes of other compactions, of an empty store, or of a single moment prove nothing', () => {
+  const compacted = clusterOf(8, 8);
+  for (const other of compacted.others) other.compactRevision = 50;
+  deepEqual(compacted.pass(300), nothing);
+  const empty = clusterOf(8, 8);
+  empty.state.ofNothing = true;
+  deepEqual(empty.pass(300), nothing);
+  const once = clusterOf(8, 8);
+  once.pass(61);
+  for (const other of once.others) other.hash = 7;
+  deepEqual(once.pass(300), nothing);
+});
+
+test('a wrong hash that others remember of a compaction only starts a full comparison', () => {
+  const { others, store, state, pass } = clusterOf(7, 7);
+  store.index.liveKeys = 1_000_000;
+  pass(70);
+  store.compactedRevision = 100;
+  store.hashes.all.push({ hash: 1, compactRevision: -1, revision: 100 });
+  for (const other of others) Object.assign(other, { compactRevision: 100, kept: { ...store.hashes.all[0], hash: 2 } });
+  deepEqual(pass(300), nothing);
+  equal(state.hashed, 2);
+});
+
+test('a member that lacks revisions, or has too many, is found', () => {
+  const behind = clusterOf(7, 7);
+  for (const other of behind.others) other.revision = 101;
+  equal(behind.pass(70).repairs, 1);
+  const ahead = clusterOf(8, 8);
+  ahead.store.revision = 105;
+  ok(ahead.pass(600).repairs > 0);
+});
+
+test('in an hour, an idle member hashes once, and a busy one with a million keys twice', () => {
+  const idle = clusterOf(7, 7);
+  idle.pass(3600);
+  deepEqual([idle.state.hashed, idle.store.counters.lastHashMatchSeconds], [1, 5]);
+  const { store, others, state, pass } = clusterOf(7, 7);
+  store.index.liveKeys = 1_000_000;
+  pass(3600, () => {
+    for (const each of [store, ...others]) each.revision++;
+  });
+  equal(state.hashed, 2);
+});
+
+test('a member with a million keys does not hash in every interval while nobody can compare', () => {
+  const { store, others, state, pass } = clusterOf(7, 7);
+  store.index.liveKeys = 1_000_000;
+  for (const other of others) other.compactRevision = 50;
+  pass(3600);
+  equal(state.hashed, 5);
+});
+
+test('a majority that includes a copy outvotes nobody', () => {
+  const { others, pass } = clusterOf(8, 8);
+  others[0].isCopy = true;
+  deepEqual(pass(70), { repairs: 0, alarms: [0n] });
+});
+
+test('a member that promises to check itself, and goes on differing, is named', () => {
+  deepEqual(clusterOf(7, 8).pass(280), { repairs: 0, alarms: [3n] });
+});

@@ -1,0 +1,307 @@
+/**
+ * Compares this member's data with that of the others, by default. Every member does so, because the leader may be a Go
+ * etcd, or the one that differs.
+ *
+ *     this member differs from a majority      it rebuilds itself; if it cannot, CORRUPT names it
+ *     another one does                         it is asked to check itself; if it does not do that, CORRUPT names it
+ *     no majority, or only one with copies     once all voters have answered, CORRUPT names member 0, as in etcd
+ *
+ * The hash that a compaction leaves costs nothing, so each one is compared. But some versions of etcd remember a wrong
+ * one after an interrupted compaction. So a difference only starts a full comparison, in which everybody hashes anew.
+ * Those also run by themselves, less often the more data there is.
+ *
+ * Rule: nothing is done about a difference until full comparisons have found it twice in a row.
+ */
+
+import type { AlarmStore } from '../../apply/alarm-store.js';
+import { noBytes } from '../../base/bytes.js';
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import { compareHashes, type HashVerdict } from '../../diagnosis/hash-verdict.js';
+import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { KvHash } from '../../mvcc/compaction-hashes.js';
+import type { Store } from '../../mvcc/store.js';
+import type { MemberApi } from '../ports/member-api.js';
+import { raiseCorrupt } from '../ports/own-requests.js';
+import type { Repair } from '../repair/repair.js';
+import { compareHash, type HashRound, type HashRoundParts } from './hash-round.js';
+
+/** On the peer port. A member answers 200 if it checks itself now, and repairs itself if it differs. */
+export const checkYourselfPath = '/quorate/check-hash';
+
+/** What each member may have to hash per interval, for itself and for the others: about 130 ms of work. */
+const bytesPerInterval = 64 << 20;
+/** A key costs as much as this many bytes. */
+const keyBytes = 1000;
+/** While nothing changes, only every so many full comparisons are made. */
+const idleFactor = 60;
+/** A full comparison without a result is repeated after this share of the usual time. */
+const retryShare = 1 / 4;
+/** The time for the others to reach a revision, and between two comparisons of a difference. */
+const settleMsMax = 1000;
+const confirmations = 2;
+/** The requests of others to check this member may start this many comparisons per interval. */
+const requestsPerInterval = 4;
+const requestTimeoutMs = 10_000;
+/** A member that still differs after it was told so often, and so long ago, is not going to repair itself. */
+const ignored = { times: 3, ms: 60_000 };
+/** While somebody looks at the result, it is renewed this often. */
+const refreshMs = 60_000;
+
+export interface HashCheckParts extends HashRoundParts {
+  readonly member: HashRoundParts['member'] & Pick<MemberApi, 'propose' | 'nowMs'>;
+  readonly store: Pick<Store, 'revision' | 'compactedRevision' | 'resets'> & {
+    readonly hashes: { readonly all: readonly KvHash[] };
+    readonly values: { sizeInUseBytes(): number };
+    readonly index: { readonly liveKeys: number };
+    readonly counters: { hashMismatches: number; lastHashMatchSeconds: number };
+  };
+  readonly alarms: Pick<AlarmStore, 'list'>;
+  readonly restoring: { readonly active: boolean };
+  readonly log: Logger;
+  readonly repair: Pick<Repair, 'isPossible' | 'isCopy' | 'hasDiffered' | 'survey' | 'hashMatched' | 'hashDiffers'>;
+  wallMs(): number;
+}
+
+export class HashCheck {
+  /** The last comparison, for the dashboard: the hash of each member that gave one, by its id in hex. */
+  result: { readonly revision: number; readonly hashes: Readonly<Record<string, number>> } | undefined;
+  #refreshAtMs = 0;
+  readonly #told = new Map<MemberId, { readonly times: number; readonly sinceMs: number }>();
+  readonly #parts: HashCheckParts;
+  readonly #intervalMs: number;
+  readonly #settleMs: number;
+  /** The next step, and its time. There is none while an answer is awaited. */
+  #next: (() => void) | undefined = () => this.#begin();
+  #nextMs: number;
+  #isResting = true;
+  #comparedCompaction = 0;
+  /** The last full comparison that had a result: when it ended, and what `#situation` was then. */
+  #fullMs = Number.NEGATIVE_INFINITY;
+  #fullSituation = '';
+  /** When the last one began, with or without a result. */
+  #triedMs = Number.NEGATIVE_INFINITY;
+  #isFullWanted = false;
+  #requestedMs = Number.NEGATIVE_INFINITY;
+  /** How far below its own revision this member compares. It grows while others have not got that far. */
+  #lag = 0;
+  /** The difference that the last comparisons have found, and how many of them. */
+  #suspicion = '';
+  #suspected = 0;
+
+  /** With an interval of 0, nothing is ever compared. */
+  constructor(parts: HashCheckParts, intervalMs: number) {
+    this.#parts = parts;
+    this.#intervalMs = intervalMs > 0 ? intervalMs : Number.POSITIVE_INFINITY;
+    this.#settleMs = Math.min(intervalMs, settleMsMax);
+    this.#nextMs = parts.member.nowMs() + (this.#isUrgent ? 0 : this.#intervalMs);
+  }
+
+  /** Clients wait until a member that differed before its restart has been compared again. */
+  get #isUrgent(): boolean {
+    return this.#parts.repair.hasDiffered && this.#intervalMs < Number.POSITIVE_INFINITY;
+  }
+
+  /** Renews `result` soon, unless it is recent. A large database has only the hash of its last compaction compared. */
+  refresh(): void {
+    const { member, store, restoring, hashing } = this.#parts;
+    if (member.nowMs() < this.#refreshAtMs || restoring.active) return;
+    this.#refreshAtMs = member.nowMs() + refreshMs;
+    const revision = this.#costBytes() <= bytesPerInterval ? store.revision : store.hashes.all.at(-1)?.revision;
+    if (revision !== undefined)
+      hashing.hashKv(revision, (own) => own.ok && own.ofNothing !== true && this.#compare(own, revision, () => {}));
+  }
+
+  #costBytes(): number {
+    const { values, index } = this.#parts.store;
+    return values.sizeInUseBytes() + index.liveKeys * keyBytes;
+  }
+
+  #compare(own: KvHash, asked: number, done: (round: HashRound) => void): void {
+    const { member, repair } = this.#parts;
+    compareHash(this.#parts, own, asked, (round) => {
+      const given = round.hashes.flatMap(({ id, hash }) => (hash === undefined ? [] : [[idToHex(id), hash] as const]));
+      this.result = { revision: round.revision, hashes: Object.fromEntries(given) };
+      if (!repair.isCopy && suspicionOf(compareHashes(round.hashes)) === '') return done(round);
+      // Now it matters who is a witness of its own. A member that does not say has no voice.
+      repair.survey((survey) => {
+        const hashes = round.hashes.map((each) => {
+          if (each.id === member.memberId) return { ...each, isCopy: repair.isCopy };
+          const { state, isCopy = false } = survey.get(each.id) ?? {};
+          return { ...each, isCopy, hash: state?.kind === 'silent' ? undefined : each.hash };
+        });
+        done({ ...round, hashes });
+      });
+    });
+  }
+
+  tick(nowMs: number): void {
+    const { repair } = this.#parts;
+    if (repair.hasDiffered && !this.#isUrgent) repair.hashMatched(false);
+    const next = this.#next;
+    if (nowMs < this.#nextMs || next === undefined) return;
+    this.#next = undefined;
+    this.#isResting = false;
+    next();
+  }
+
+  /** Another member says that this one differs. Returns false if this one will do nothing about it. */
+  requested(): boolean {
+    if (this.#intervalMs === Number.POSITIVE_INFINITY || !this.#parts.repair.isPossible) return false;
+    const nowMs = this.#parts.member.nowMs();
+    if (nowMs - this.#requestedMs < this.#intervalMs / requestsPerInterval) return true;
+    this.#requestedMs = nowMs;
+    this.#isFullWanted = true;
+    if (this.#isResting) this.#nextMs = nowMs;
+    return true;
+  }
+
+  #after(ms: number, next: () => void): void {
+    this.#next = next;
+    this.#nextMs = this.#parts.member.nowMs() + ms;
+  }
+
+  #rest(): void {
+    this.#isResting = true;
+    this.#isFullWanted ||= this.#isUrgent;
+    this.#after(this.#isFullWanted ? this.#settleMs : this.#intervalMs, () => this.#begin());
+  }
+
+  #begin(): void {
+    const { store, members, peers, restoring } = this.#parts;
+    if (restoring.active || members.list().every(({ id }) => peers.activeSinceMs(id) === undefined))
+      return this.#rest();
+    const compaction = store.hashes.all.at(-1);
+    if (this.#isFullWanted || this.#isFullDue()) this.#compareFully();
+    else if (compaction !== undefined && compaction.revision > this.#comparedCompaction) this.#compareKept(compaction);
+    else this.#rest();
+  }
+
+  #isFullDue(): boolean {
+    const { members, member } = this.#parts;
+    const cost = this.#costBytes() * members.list().length;
+    const restMs = Math.ceil(cost / bytesPerInterval) * this.#intervalMs;
+    const isIdle = this.#situation() === this.#fullSituation;
+    const nowMs = member.nowMs();
+    return nowMs - this.#fullMs >= restMs * (isIdle ? idleFactor : 1) && nowMs - this.#triedMs >= restMs * retryShare;
+  }
+
+  /** Changes with the data, and when a member connects, because it may have been started on other data. */
+  #situation(): string {
+    const { store, members, peers } = this.#parts;
+    return [store.revision, store.compactedRevision, ...members.list().map(({ id }) => peers.activeSinceMs(id))].join();
+  }
+
+  #compareKept(own: KvHash): void {
+    this.#comparedCompaction = own.revision;
+    if (own.ofNothing === true) return this.#rest();
+    this.#compare(own, own.revision, ({ hashes }) => {
+      const verdict = compareHashes(hashes);
+      if (suspicionOf(verdict) !== '') this.#isFullWanted = true;
+      else if (verdict.kind === 'majority') this.#matched();
+      this.#rest();
+    });
+  }
+
+  #compareFully(): void {
+    const { store, hashing } = this.#parts;
+    const { resets } = store;
+    const situation = this.#situation();
+    this.#isFullWanted = false;
+    this.#triedMs = this.#parts.member.nowMs();
+    // For the revision of a compaction, members answer with the hash that it has left. For 0, they do not.
+    const wanted = Math.max(store.revision - this.#lag, store.compactedRevision + 1, 1);
+    const asked = wanted > store.revision ? 0 : wanted;
+    hashing.hashKv(asked, (own) => {
+      if (own.ok && own.ofNothing === true) this.#parts.repair.hashMatched(false);
+      if (!own.ok || own.ofNothing === true) return this.#rest();
+      this.#after(this.#settleMs, () =>
+        this.#compare(own, asked, (round) => {
+          // A snapshot has replaced the data that was hashed.
+          if (store.resets !== resets || this.#parts.restoring.active) this.#suspicion = '';
+          else this.#compared(round, situation);
+          this.#rest();
+        }),
+      );
+    });
+  }
+
+  #compared(round: HashRound, situation: string): void {
+    const verdict = compareHashes(round.hashes);
+    const isWhole = this.#lag === 0;
+    this.#lag = round.wasEarly && verdict.kind === 'unknown' ? 8 * this.#lag + 1 : 0;
+    if (verdict.kind === 'unknown') return;
+    if (verdict.kind === 'majority') {
+      const { member, repair } = this.#parts;
+      for (const id of this.#told.keys()) if (!verdict.differing.includes(id)) this.#told.delete(id);
+      if (!verdict.differing.includes(member.memberId)) repair.hashMatched(verdict.isVouched && isWhole);
+    }
+    const suspicion = suspicionOf(verdict);
+    this.#suspected = suspicion === this.#suspicion ? this.#suspected + 1 : 1;
+    this.#suspicion = suspicion;
+    if (suspicion === '') {
+      this.#fullMs = this.#parts.member.nowMs();
+      this.#fullSituation = situation;
+      this.#matched();
+    } else if (this.#suspected < confirmations) this.#isFullWanted = true;
+    else this.#confirmed(verdict, round);
+  }
+
+  #matched(): void {
+    this.#parts.store.counters.lastHashMatchSeconds = Math.floor(this.#parts.wallMs() / 1000);
+  }
+
+  #confirmed(verdict: Exclude<HashVerdict, { kind: 'unknown' }>, { revision, hashes }: HashRound): void {
+    const { member, store, log, repair } = this.#parts;
+    // The next interval compares again, whatever that costs.
+    this.#fullMs = this.#triedMs = Number.NEGATIVE_INFINITY;
+    this.#suspicion = '';
+    store.counters.hashMismatches++;
+    const fields = { revision, hashes: Object.fromEntries(hashes.map(({ id, hash }) => [idToHex(id), hash ?? null])) };
+    if (verdict.kind === 'split') {
+      log.error('the data of members differs, and no majority agrees', fields);
+      // A voter that has not answered may still decide the split.
+      if (verdict.isFinal) this.#raise(noMember);
+      return;
+    }
+    log.error('the data of members differs from the majority', { members: verdict.differing.map(idToHex), ...fields });
+    const error = `its hash at revision ${revision} differs from that of a majority`;
+    if (!verdict.differing.includes(member.memberId)) for (const id of verdict.differing) this.#tell(id);
+    else if (repair.isPossible) repair.hashDiffers(error);
+    else this.#raise(member.memberId);
+  }
+
+  /** A member that does not answer may have stopped to repair itself. If not, the next comparison finds it again. */
+  #tell(id: MemberId): void {
+    const nowMs = this.#parts.member.nowMs();
+    const { times = 0, sinceMs = nowMs } = this.#told.get(id) ?? {};
+    this.#told.set(id, { times: times + 1, sinceMs });
+    if (times >= ignored.times && nowMs - sinceMs >= ignored.ms) this.#raise(id);
+    const headers = { 'Content-Length': '0' };
+    const request = {
+      method: 'POST',
+      path: checkYourselfPath,
+      headers,
+      body: noBytes,
+      timeoutMs: requestTimeoutMs,
+    } as const;
+    this.#parts.peers.ask(id, request, (answer) => {
+      if (answer?.status === 404 || answer?.status === 409) this.#raise(id);
+    });
+  }
+
+  #raise(memberID: MemberId): void {
+    const { member, members, alarms, log } = this.#parts;
+    // The alarm stops every member's writes, and the voters do not depend on a learner.
+    if (members.list().some(({ id, isLearner }) => id === memberID && isLearner)) return;
+    if (alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === memberID)) return;
+    log.warn('raising the CORRUPT alarm', { 'member-id': idToHex(memberID) });
+    raiseCorrupt(member, memberID, log);
+  }
+}
+
+/** The same text for the same difference, and an empty one for none. */
+function suspicionOf(verdict: HashVerdict): string {
+  if (verdict.kind === 'majority') return verdict.differing.join();
+  return verdict.kind === 'split' ? 'split' : '';
+}

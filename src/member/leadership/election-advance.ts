@@ -1,0 +1,94 @@
+/**
+ * Shortens the first election timeout of a member that starts among others (`--initial-election-tick-advance`).
+ *
+ * Such a member need not wait a whole election timeout to find out that there is no leader. As soon as it is connected
+ * to two others, most of that time counts as passed. The rest is long enough for a leader's heartbeat to arrive first.
+ */
+import { printDuration } from '../../base/go-text.js';
+import { idToHex, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import type { MemberOptions } from '../config/options.js';
+import type { Peers } from '../ports/peers.js';
+import type { RaftLoop } from '../replica/raft-loop.js';
+import type { Replica } from '../replica/replica.js';
+
+/** A member that has not connected to the others within this time waits for the whole timeout. */
+const waitMs = 5000;
+
+export interface ElectionAdvanceParts {
+  readonly member: Pick<Replica, 'memberId' | 'leader'> & { readonly loop: Pick<RaftLoop, 'advance'> };
+  readonly members: Pick<MembershipStore, 'list'>;
+  readonly peers: Pick<Peers, 'activeSinceMs'>;
+  readonly log: Logger;
+}
+
+type ElectionAdvanceOptions = Pick<MemberOptions, 'electionMs' | 'heartbeatMs' | 'initialElectionTickAdvance'>;
+
+export class ElectionAdvance {
+  readonly #options: ElectionAdvanceOptions;
+  readonly #parts: ElectionAdvanceParts;
+  #untilMs: number | undefined;
+  #done = false;
+
+  constructor(options: ElectionAdvanceOptions, parts: ElectionAdvanceParts) {
+    this.#options = options;
+    this.#parts = parts;
+  }
+
+  tick(nowMs: number): void {
+    if (this.#done) return;
+    if (this.#untilMs === undefined) this.#begin(nowMs);
+    else if (nowMs >= this.#untilMs) this.#done = true;
+    else this.#look();
+  }
+
+  get #electionTicks(): number {
+    return Math.floor(this.#options.electionMs / this.#options.heartbeatMs);
+  }
+
+  #begin(nowMs: number): void {
+    this.#untilMs = nowMs + waitMs;
+    const { member, members, log } = this.#parts;
+    if (members.list().length === 1) {
+      // A sole voter has campaigned already.
+      this.#done = true;
+      return log.info('started as single-node; fast-forwarding election ticks', {
+        'local-member-id': idToHex(member.memberId),
+        ...this.#forwarded(this.#electionTicks - 1),
+      });
+    }
+    const ticks = { 'election-ticks': this.#electionTicks };
+    this.#done = !this.#options.initialElectionTickAdvance;
+    if (this.#done) log.info('skipping initial election tick advance', ticks);
+    else log.info('starting initial election tick advance', ticks);
+  }
+
+  #look(): void {
+    const { member, members, peers, log } = this.#parts;
+    // The clock must not advance if this member knows a leader or is one. A leader would soon miss its quorum, and a
+    // follower would campaign against its leader.
+    this.#done = member.leader !== noMember;
+    if (this.#done) return;
+    const active = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined).length;
+    if (active < 2) return;
+    this.#done = true;
+    const forward = this.#electionTicks - 2;
+    log.info('initialized peer connections; fast-forwarding election ticks', {
+      'local-member-id': idToHex(member.memberId),
+      ...this.#forwarded(forward),
+      'active-remote-members': active,
+    });
+    member.loop.advance(forward);
+  }
+
+  #forwarded(ticks: number) {
+    const { heartbeatMs } = this.#options;
+    return {
+      'forward-ticks': ticks,
+      'forward-duration': printDuration(ticks * heartbeatMs),
+      'election-ticks': this.#electionTicks,
+      'election-timeout': printDuration(this.#electionTicks * heartbeatMs),
+    };
+  }
+}

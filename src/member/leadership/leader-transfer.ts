@@ -1,0 +1,149 @@
+/**
+ * Transfers leadership, because a client requests it or because this leader is stopping. Raft does not report a failed
+ * transfer, so each waiter waits until the new leader is known or its time is over.
+ */
+import { printDuration } from '../../base/go-text.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import { type ErrorName, errors } from '../../wire/errors.js';
+import type { Peers } from '../ports/peers.js';
+import type { Replica } from '../replica/replica.js';
+
+export interface TransferWaiter {
+  /** Whether the client has gone. */
+  gone(): boolean;
+  moved(): void;
+  failed(error: ErrorName): void;
+}
+
+interface Transfer {
+  readonly from: MemberId;
+  readonly to: MemberId;
+  readonly waiter: TransferWaiter;
+  readonly beganMs: number;
+  readonly beforeStop: boolean;
+  readonly untilMs: number;
+}
+
+export interface TransferParts {
+  readonly member: Replica;
+  readonly members: MembershipStore;
+  readonly peers: Peers;
+  readonly log: Logger;
+  readonly heartbeatMs: number;
+}
+
+export class LeaderTransfer {
+  readonly #parts: TransferParts;
+  #waiting: Transfer[] = [];
+  /** Stops that wait after their transfer. */
+  readonly #lingering: { readonly untilMs: number; readonly done: () => void }[] = [];
+
+  constructor(parts: TransferParts) {
+    this.#parts = parts;
+  }
+
+  /** Transfers leadership from this member to the voter `to`. Fails if that takes until `untilMs`. */
+  move(to: MemberId, untilMs: number, waiter: TransferWaiter): void {
+    const { member, members } = this.#parts;
+    if (!member.isLeader) return waiter.failed('notLeader');
+    const target = members.member(to);
+    if (target === undefined || target.isLearner) return waiter.failed('badLeaderTransferee');
+    this.#begin({ from: member.leader, to, waiter, beganMs: member.nowMs(), untilMs, beforeStop: false });
+  }
+
+  #begin(transfer: Transfer): void {
+    const { member, log } = this.#parts;
+    log.info('leadership transfer starting', {
+      'local-member-id': idToHex(member.memberId),
+      'current-leader-member-id': idToHex(transfer.from),
+      'transferee-member-id': idToHex(transfer.to),
+    });
+    this.#waiting.push(transfer);
+    member.transferLeader(transfer.to);
+    this.#look();
+  }
+
+  /** Called when the leader has changed or is lost, and regularly for the timeouts. */
+  tick(nowMs: number): void {
+    while ((this.#lingering[0]?.untilMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#lingering.shift()?.done();
+    if (this.#waiting.length === 0) return;
+    this.#waiting = this.#waiting.filter(({ waiter }) => !waiter.gone());
+    this.#look();
+    const { peers, member } = this.#parts;
+    for (const transfer of this.#waiting) {
+      if (transfer.untilMs <= nowMs) this.#fail(transfer, 'timeoutLeaderTransfer');
+      // If members stop together, they must not wait for each other.
+      else if (transfer.beforeStop && peers.activeSinceMs(transfer.to) === undefined) this.#fail(transfer, 'unhealthy');
+      else if (transfer.beforeStop && member.isLeader && !member.isHandingOver)
+        this.#fail(transfer, 'timeoutLeaderTransfer');
+    }
+  }
+
+  #fail(transfer: Transfer, error: ErrorName): void {
+    this.#waiting = this.#waiting.filter((other) => other !== transfer);
+    transfer.waiter.failed(error);
+  }
+
+  #look(): void {
+    const { member, log } = this.#parts;
+    for (const transfer of this.#waiting.filter(({ to }) => to === member.leader)) {
+      this.#waiting = this.#waiting.filter((other) => other !== transfer);
+      log.info('leadership transfer finished', {
+        'local-member-id': idToHex(member.memberId),
+        'old-leader-member-id': idToHex(transfer.from),
+        'new-leader-member-id': idToHex(transfer.to),
+        took: printDuration(member.nowMs() - transfer.beganMs),
+      });
+      transfer.waiter.moved();
+    }
+  }
+
+  /**
+   * Transfers leadership before a leader stops, to one connected voter after the other until one takes it. The member
+   * then stays for a moment, to pass on the proposals that were already on their way to it.
+   */
+  beforeStop(done: () => void): void {
+    const { member, members, log } = this.#parts;
+    const local = { 'local-member-id': idToHex(member.memberId) };
+    const ids = { ...local, 'current-leader-member-id': idToHex(member.leader) };
+    const voters = members.list().filter(({ isLearner }) => !isLearner);
+    if (!member.isLeader) {
+      log.info('skipped leadership transfer; local server is not leader', ids);
+      return done();
+    }
+    if (voters.length < 2) {
+      log.info('skipped leadership transfer for single voting member cluster', ids);
+      return done();
+    }
+    const untilMs = member.nowMs() + member.requestTimeoutMs;
+    const untried = new Set(voters.map(({ id }) => id));
+    const attempt = (error: ErrorName): void => {
+      const beganMs = member.nowMs();
+      const to = beganMs < untilMs ? this.#successorAmong(untried) : undefined;
+      if (to === undefined) {
+        log.warn('leadership transfer failed', { ...local, error: errors[error].text });
+        return done();
+      }
+      untried.delete(to);
+      const moved = () => {
+        const lingerMs = Math.max(this.#parts.heartbeatMs, member.nowMs() - beganMs);
+        this.#lingering.push({ untilMs: member.nowMs() + lingerMs, done });
+      };
+      const waiter = { gone: () => false, moved, failed: attempt };
+      this.#begin({ from: member.leader, to, waiter, beganMs, untilMs, beforeStop: true });
+    };
+    attempt('unhealthy');
+  }
+
+  /** The connected member with the most entries. Among equals, as in etcd, the one that has been connected longest. */
+  #successorAmong(ids: ReadonlySet<MemberId>): MemberId | undefined {
+    const { member, peers } = this.#parts;
+    const connected = member.node.status().progress.flatMap(({ id, match }) => {
+      const sinceMs = peers.activeSinceMs(id);
+      return sinceMs === undefined || !ids.has(id) ? [] : [{ id, match, sinceMs }];
+    });
+    return connected.sort((a, b) => b.match - a.match || a.sinceMs - b.sinceMs)[0]?.id;
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Decides whether a member that considers itself the leader may act as one.
+ *
+ * A member that hung or is cut off does not know that it was deposed. By then, another leader may have revoked leases
+ * that this one would renew. So it asks a quorum whether it still leads, with one read-index round. For an election
+ * timeout after hearing from its leader, a member votes for no other. The confirmation is therefore valid for about
+ * that long, counted from the question, by a clock that continues while the process hangs. etcd's `ensureLeadership`
+ * asks only while its own ticks are late.
+ *
+ * Leadership transfers are an exception. The members vote at once for a successor that the leader has chosen, and it
+ * may campaign long after it was told to. So once a transfer has begun, the leader asks every time, until its term
+ * ends.
+ *
+ * Source: thesis section 6.4.1 for confirmations that stay valid, 3.10 for leadership transfers.
+ */
+import type { MemberApi, ReadWaiter } from '../ports/member-api.js';
+
+export interface LeadershipMember extends Pick<MemberApi, 'isLeader' | 'nowMs' | 'readIndex' | 'term'> {
+  readonly isHandingOver: boolean;
+}
+
+/** A voter's first tick may be shorter than a whole one, and so may this member's. */
+const ticksUncertain = 2;
+
+export interface LeadershipTimes {
+  readonly heartbeatMs: number;
+  readonly electionMs: number;
+}
+
+export class Leadership {
+  readonly #member: LeadershipMember;
+  readonly #holdsMs: number;
+  /** When the newest successful question was asked. */
+  #provenMs = Number.NEGATIVE_INFINITY;
+
+  /** The last term in which a transfer has begun. Confirmations in that term are valid only for the moment. */
+  #handingOverTerm = 0;
+  readonly #waiting = new Set<{ readonly waiter: ReadWaiter }>();
+
+  constructor(member: LeadershipMember, { heartbeatMs, electionMs }: LeadershipTimes) {
+    this.#member = member;
+    this.#holdsMs = electionMs - ticksUncertain * heartbeatMs;
+  }
+
+  /** True if this member, provided that it leads, certainly still does. `whenSure` then confirms at once. */
+  get isSure(): boolean {
+    const member = this.#member;
+    if (member.isHandingOver || member.term === this.#handingOverTerm) return false;
+    return member.nowMs() - this.#provenMs < this.#holdsMs;
+  }
+
+  /** Must be called once per heartbeat interval. A transfer takes longer than that, or it ends the term. */
+  tick(): void {
+    if (this.#member.isHandingOver) this.#handingOverTerm = this.#member.term;
+  }
+
+  /** Confirms if this member still led after the call, or if it cannot have been deposed yet. Otherwise, it fails. */
+  whenSure(waiter: ReadWaiter): void {
+    if (this.isSure) return waiter.confirmed();
+    if (!this.#member.isLeader) return waiter.failed('notPrimaryLessor');
+    const askedMs = this.#member.nowMs();
+    const question = { waiter };
+    this.#waiting.add(question);
+    const confirmed = () => {
+      if (!this.#waiting.delete(question)) return;
+      if (!this.#member.isLeader) return waiter.failed('notPrimaryLessor');
+      this.#provenMs = Math.max(this.#provenMs, askedMs);
+      waiter.confirmed();
+    };
+    this.#member.readIndex({
+      // Applying waits for this member's disk, and says nothing about who leads.
+      leaderConfirmed: confirmed,
+      confirmed,
+      failed: (error) => {
+        if (this.#waiting.delete(question)) waiter.failed(error === 'stopped' ? error : 'notPrimaryLessor');
+      },
+    });
+  }
+
+  /** This member no longer leads. Its waiters fail now, because a stalled disk would hold up their answers. */
+  ended(): void {
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    for (const { waiter } of waiting) waiter.failed('notPrimaryLessor');
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Makes a leader hand over when its disk has stalled. Its heartbeats do not depend on the disk, so no follower would
+ * campaign. But it applies nothing, and so can neither answer its clients nor keep track of new leases.
+ *
+ * It waits until an entry has been on its way to the disk for two election timeouts, because each new leader restarts
+ * the time to live of all leases. That takes one long write, or two slow ones in a row, and etcd's followers replace a
+ * leader with such a disk too. It stays unless another voter would do better: a quorum must work without this member,
+ * and the successor must be caught up and much quicker than the stall is long.
+ */
+import { printDuration } from '../../base/go-text.js';
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import { type MemberOptions, stallElections } from '../config/options.js';
+import type { Replica } from '../replica/replica.js';
+import type { StateCommitter } from '../state/state-committer.js';
+import type { LeaderTransfer } from './leader-transfer.js';
+
+/** A successor acknowledges entries in this share of the stall. */
+const promptShare = 1 / 4;
+const warnEveryMs = 60_000;
+/** A large commit of the values takes long on a healthy disk too. */
+const valuesFactor = 2.5;
+
+export interface StalledLeaderParts {
+  readonly member: Replica;
+  readonly committer: Pick<StateCommitter, 'committingSinceMs'>;
+  readonly transfer: Pick<LeaderTransfer, 'move'>;
+  readonly log: Logger;
+}
+
+export class StalledLeader {
+  readonly #parts: StalledLeaderParts;
+  readonly #times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>;
+  #tickMs = Number.NEGATIVE_INFINITY;
+  #committedAtTick = 0;
+  #handOverMs = Number.NEGATIVE_INFINITY;
+  #lastSuccessor: MemberId = noMember;
+  #warnedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, parts: StalledLeaderParts) {
+    this.#times = times;
+    this.#parts = parts;
+  }
+
+  tick(nowMs: number): void {
+    const { member } = this.#parts;
+    if (member.isLeader && !member.isHandingOver) this.#check(nowMs);
+    this.#tickMs = nowMs;
+    this.#committedAtTick = member.committed;
+  }
+
+  #check(nowMs: number): void {
+    const { member, committer } = this.#parts;
+    const { electionMs, heartbeatMs } = this.#times;
+    const limitMs = stallElections * electionMs;
+    // A failed transfer holds up all writes for an election timeout.
+    if (nowMs - this.#handOverMs < electionMs + limitMs) return;
+    // A late tick may come before the news that a write has ended. Only the time up to the previous one is certain.
+    const certainMs = Math.min(nowMs, this.#tickMs + heartbeatMs);
+    const logMs = certainMs - member.logWaitsSinceMs;
+    // Values matter only once writes wait for them. A new leader gets the whole time, because the other members' disks
+    // may be no better.
+    const valuesMs = member.isStoreBehind ? certainMs - Math.max(committer.committingSinceMs, member.leaderSinceMs) : 0;
+    if (logMs >= limitMs) this.#stalled('log', logMs, nowMs);
+    else if (valuesMs >= valuesFactor * limitMs) this.#stalled('values', valuesMs, nowMs);
+  }
+
+  #stalled(writing: 'log' | 'values', stalledMs: number, nowMs: number): void {
+    const { member, transfer, log } = this.#parts;
+    const { progress, configuration } = member.node.status();
+    if (configuration.voters.length < 2) return;
+    const prompt = progress.filter(
+      ({ id, match, isLearner }) =>
+        id !== member.memberId &&
+        !isLearner &&
+        match >= this.#committedAtTick &&
+        member.appendTimes.latestMs(id) <= stalledMs * promptShare,
+    );
+    const stored = progress.find(({ id }) => id === member.memberId)?.match ?? 0;
+    // This member cannot store a vote.
+    const hasQuorum =
+      writing === 'log' ? this.#committedAtTick > stored : prompt.length > configuration.voters.length / 2;
+    const successor = prompt.find(({ id }) => id > this.#lastSuccessor) ?? prompt[0];
+    const fields = { 'local-member-id': idToHex(member.memberId), writing, stalled: printDuration(stalledMs) };
+    if (successor === undefined || !hasQuorum) {
+      if (nowMs - this.#warnedMs < warnEveryMs) return;
+      this.#warnedMs = nowMs;
+      return log.warn('the disk has stalled, but no other member would lead better', fields);
+    }
+    this.#handOverMs = nowMs;
+    this.#lastSuccessor = successor.id;
+    const transferee = { 'transferee-member-id': idToHex(successor.id) };
+    log.warn('the disk has stalled; transferring leadership', { ...fields, ...transferee });
+    transfer.move(successor.id, nowMs + this.#times.electionMs, { gone: () => false, moved() {}, failed() {} });
+  }
+}

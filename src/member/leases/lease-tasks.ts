@@ -1,0 +1,169 @@
+/**
+ * The leader's background work on leases: it revokes expired ones and, if the feature gate LeaseCheckpoint is on,
+ * records the remaining time of long ones.
+ *
+ * Both go through raft like a client's request, but only while this member leads. The clock of a deposed leader says
+ * nothing about leases that the next leader has extended.
+ */
+import { create, toBinary } from '@bufbuild/protobuf';
+import { requestField } from '../../apply/request-field.js';
+import type { Guard } from '../../auth/guard.js';
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import { idToHex, type LeaseId } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import { LeaseCheckpointRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { Checkpointer, type LeaseCheckpoint } from '../../lease/checkpointer.js';
+import type { Deadlines } from '../../lease/deadlines.js';
+import { Expiry } from '../../lease/expiry.js';
+import type { LeaseStore } from '../../lease/store.js';
+import { errors } from '../../wire/errors.js';
+import { Leadership, type LeadershipTimes } from '../leadership/leadership.js';
+import type { ProposalWaiter, ReadWaiter } from '../ports/member-api.js';
+import type { Replica } from '../replica/replica.js';
+import { PendingRevocations } from './pending-revocations.js';
+
+export interface LeaseTaskParts {
+  readonly guard: Guard;
+  readonly member: Replica;
+  readonly log: Logger;
+  readonly leases: LeaseStore;
+  readonly deadlines: Deadlines;
+  readonly times: LeadershipTimes;
+  /** Interval at which the remaining time of a lease is recorded; 0 for never. */
+  readonly checkpointMs: number;
+}
+
+export class LeaseTasks {
+  readonly #parts: LeaseTaskParts;
+  readonly leadership: Leadership;
+  readonly revocations: PendingRevocations;
+  readonly expiry: Expiry;
+  readonly #checkpointer: Checkpointer | undefined;
+  #asking = false;
+  /**
+   * Number of checkpoint batches proposed since the start, and how many of them are settled, counted from the first. A
+   * batch is settled if it was applied, or if it can never be applied any more.
+   */
+  #written = 0;
+  #settled = 0;
+  /** Number of expired leases revoked by this member since the start. */
+  expired = 0;
+
+  constructor(parts: LeaseTaskParts) {
+    this.#parts = parts;
+    const { member, leases: store, deadlines, times, checkpointMs: intervalMs } = parts;
+    this.leadership = new Leadership(member, times);
+    this.revocations = new PendingRevocations(member);
+    this.expiry = new Expiry(deadlines, { revoke: (id) => this.#revoke(id) });
+    if (intervalMs === 0) return;
+    const propose = (checkpoints: readonly LeaseCheckpoint[]) => this.#checkpoint(checkpoints);
+    this.#checkpointer = new Checkpointer({ store, deadlines, intervalMs, propose });
+  }
+
+  /** Whether the remaining time of leases is recorded. A renewal must then clear the record. */
+  get checkpoints(): boolean {
+    return this.#checkpointer !== undefined;
+  }
+
+  tick(nowMs: number): void {
+    this.leadership.tick();
+    const { deadlines, leases } = this.#parts;
+    if (!deadlines.leading || leases.size === 0) return;
+    if (!this.leadership.isSure) return this.#makeSure(nowMs);
+    this.#act(nowMs);
+  }
+
+  /**
+   * Whether a checkpoint may still be applied later. If its lease has been renewed by then, the recorded time is wrong.
+   */
+  get hasPendingCheckpoint(): boolean {
+    return this.#written > this.#settled;
+  }
+
+  /** A shorter lease never gets a checkpoint, so its renewals need not wait for one. */
+  isCheckpointed(ttlSeconds: number): boolean {
+    return ttlSeconds * 1000 > this.#parts.checkpointMs;
+  }
+
+  /** Clears the checkpoint of a renewed lease, which has its full time again. */
+  forgetCheckpoint(id: LeaseId, waiter: ReadWaiter): void {
+    const before = this.#written;
+    this.#proposeCheckpoint([{ id, remainingSeconds: 0 }], {
+      applied: () => {
+        this.#settle(before);
+        waiter.confirmed();
+      },
+      failed: (error) => waiter.failed(error),
+    });
+  }
+
+  /**
+   * A checkpoint that fails may still be applied, until a later entry has been applied. If it is lost, the next
+   * interval records the remaining time again.
+   */
+  #checkpoint(checkpoints: readonly LeaseCheckpoint[]): void {
+    const number = ++this.#written;
+    this.#proposeCheckpoint(checkpoints, { applied: () => this.#settle(number), failed: () => {} });
+  }
+
+  #settle(number: number): void {
+    this.#settled = Math.max(this.#settled, number);
+  }
+
+  #act(nowMs: number): void {
+    this.expiry.tick(nowMs);
+    this.#checkpointer?.tick(nowMs);
+  }
+
+  #makeSure(nowMs: number): void {
+    if (this.#asking) return;
+    this.#asking = true;
+    this.leadership.whenSure({
+      confirmed: () => {
+        this.#asking = false;
+        this.#act(nowMs);
+      },
+      failed: () => {
+        this.#asking = false;
+        const { member, log } = this.#parts;
+        log.warn("Ignore the lease revoking request because current member isn't a leader", {
+          'local-member-id': member.memberId,
+        });
+      },
+    });
+  }
+
+  #revoke(id: LeaseId): void {
+    // Its ID may have been granted again since that revocation.
+    if (this.revocations.has(id)) return this.expiry.ended();
+    const bytes = toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID: id }));
+    this.#parts.member.proposeAsLeader(requestField.leaseRevoke, bytes, {
+      caller: this.#parts.guard.self,
+      applied: (outcome) => {
+        if (outcome.kind === 'leaseRevoke') this.expired++;
+        else if (outcome.kind === 'refused') this.#logFailure(id, errors[outcome.error].text);
+        this.expiry.ended();
+      },
+      failed: (error) => {
+        this.#logFailure(id, errors[error].text);
+        this.expiry.ended();
+      },
+    });
+  }
+
+  #logFailure(id: LeaseId, error: string): void {
+    this.#parts.log.warn('failed to revoke lease', { 'lease-id': idToHex(id).padStart(16, '0'), error });
+  }
+
+  #proposeCheckpoint(checkpoints: readonly LeaseCheckpoint[], waiter: ProposalWaiter): void {
+    this.#parts.member.proposeAsLeader(requestField.leaseCheckpoint, encodeCheckpoints(checkpoints), waiter);
+  }
+}
+
+function encodeCheckpoints(checkpoints: readonly LeaseCheckpoint[]): Bytes {
+  if (checkpoints.length === 0) return noBytes;
+  const request = create(LeaseCheckpointRequestSchema, {
+    checkpoints: checkpoints.map(({ id, remainingSeconds }) => ({ ID: id, remainingTTL: BigInt(remainingSeconds) })),
+  });
+  return toBinary(LeaseCheckpointRequestSchema, request);
+}

@@ -1,0 +1,99 @@
+/**
+ * What a member does for the v2 store: it says that it keeps the store, and the leader ends the nodes that have expired.
+ *
+ * Nothing happens in a cluster that does not use the v2 API.
+ */
+import { create, toBinary } from '@bufbuild/protobuf';
+import { type RequestField, requestField } from '../../apply/request-field.js';
+import type { Guard } from '../../auth/guard.js';
+import type { Bytes } from '../../base/bytes.js';
+import { type LeaseId, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { type LeaseStore, ttlSecondsMax } from '../../lease/store.js';
+import { memberMarker, storeLease, withoutStore } from '../../v2/marker-leases.js';
+import type { V2Store } from '../../v2/store.js';
+import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
+import { Writer } from '../../wire/proto/writer.js';
+import type { World } from '../ports/world.js';
+import type { Replica } from '../replica/replica.js';
+
+const expireEveryMs = 500;
+
+export interface V2TaskParts {
+  readonly guard: Guard;
+  readonly member: Replica;
+  readonly world: Pick<World, 'wallMs'>;
+  readonly log: Logger;
+  readonly leases: LeaseStore;
+  readonly members: MembershipStore;
+  readonly v2: V2Store;
+}
+
+export class V2Tasks {
+  readonly #parts: V2TaskParts;
+  /** `--enable-v2`. */
+  readonly #serves: boolean;
+  #asking = false;
+  #expireAtMs = 0;
+
+  constructor(parts: V2TaskParts, serves: boolean) {
+    this.#parts = parts;
+    this.#serves = serves;
+  }
+
+  /** Must not be called while a snapshot replaces the state. */
+  tick(nowMs: number): void {
+    const { member } = this.#parts;
+    if (member.leader === noMember || this.#asking) return;
+    this.#keep();
+    if (member.isLeader && nowMs >= this.#expireAtMs) this.#expire(nowMs);
+  }
+
+  /** All members keep the store as soon as one of them does. */
+  get #isWanted(): boolean {
+    const { leases, members } = this.#parts;
+    return this.#serves || leases.has(storeLease) || members.list().some(({ id }) => leases.has(memberMarker(id)));
+  }
+
+  #keep(): void {
+    const { leases, v2, member, log } = this.#parts;
+    if (!this.#isWanted) return;
+    const own = memberMarker(member.memberId);
+    if (v2.state === 'lost') {
+      if (!leases.has(own)) return;
+      log.error('this member got its data from one without the v2 store', { 'what-to-do': 'see docs/reference/v2.md' });
+      const request = toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID: own }));
+      return this.#propose(requestField.leaseRevoke, request);
+    }
+    if (!leases.has(own)) this.#grant(own);
+    else if (!leases.has(storeLease) && withoutStore(this.#parts).length === 0) this.#grant(storeLease);
+  }
+
+  #grant(id: LeaseId): void {
+    const request = create(LeaseGrantRequestSchema, { ID: id, TTL: BigInt(ttlSecondsMax) });
+    this.#propose(requestField.leaseGrant, toBinary(LeaseGrantRequestSchema, request));
+  }
+
+  #expire(nowMs: number): void {
+    const { v2, world } = this.#parts;
+    const wallMs = world.wallMs();
+    if (v2.state !== 'open' || v2.nextExpiryMs > wallMs || withoutStore(this.#parts).length > 0) return;
+    this.#expireAtMs = nowMs + expireEveryMs;
+    const writer = new Writer();
+    const request = { ...plainV2Request, method: 'SYNC', time: BigInt(wallMs) * 1_000_000n };
+    writeV2Request(writer, request);
+    this.#propose(requestField.v2, writer.copy());
+  }
+
+  /** If it fails, the next tick tries again. */
+  #propose(field: RequestField, bytes: Bytes): void {
+    const ended = () => {
+      this.#asking = false;
+    };
+    this.#asking = true;
+    const { member, guard } = this.#parts;
+    member.propose(field, bytes, 0, bytes.length, { caller: guard.self, applied: ended, failed: ended });
+  }
+}

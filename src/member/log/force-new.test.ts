@@ -1,0 +1,122 @@
+// Proves: with --force-new-cluster, a member keeps everything that was committed or applied, drops the rest, and
+// removes all other members.
+import { deepEqual, equal, throws } from 'node:assert/strict';
+import { test } from 'node:test';
+import type { MemberId } from '../../base/ids.js';
+import { encodeContext } from '../../cluster/member.js';
+import { MembershipStore } from '../../cluster/store.js';
+import { decodeConfChange, encodeConfChange } from '../../raft/conf-change-codec.js';
+import { emptyConfState } from '../../raft/memory-storage.js';
+import { type ConfChangeType, confChangeType, type Entry } from '../../wire/raftpb/types.js';
+import { forceSingleMember } from './force-new.js';
+import { emptyLog, type RecoveredLog } from './recovered-log.js';
+
+const id = (n: bigint) => n as MemberId;
+const put = (index: number): Entry => ({ type: 0, term: 3, index, data: new Uint8Array(1) });
+const { addNode, addLearnerNode, removeNode } = confChangeType;
+
+function confChange(type: ConfChangeType, n: bigint, isPromote = false) {
+  const peerUrls = [`http://localhost:${2378n + n}`];
+  const member = { id: id(n), peerUrls, isLearner: type === addLearnerNode, name: '', clientUrls: [] };
+  return { id: 1n, type, nodeId: id(n), context: encodeContext({ member, isPromote }) };
+}
+const change = (index: number, type: ConfChangeType, n: bigint, isPromote = false): Entry => ({
+  ...encodeConfChange(confChange(type, n, isPromote)),
+  term: 3,
+  index,
+});
+
+/** Forces member 1, whose values have the voters of the log's snapshot, and checks that it ends as the only voter. */
+function force(recovered: RecoveredLog, index: number) {
+  const store = () => {
+    const members = new MembershipStore(9);
+    for (const voter of recovered.snapshot.confState?.voters ?? []) members.apply(confChange(addNode, voter));
+    return members;
+  };
+  const forced = forceSingleMember(recovered, { index, members: store() }, id(1n));
+  const members = store();
+  for (const entry of forced.recovered.entries) {
+    const decoded = entry.type === 0 ? undefined : decodeConfChange(entry);
+    if (decoded !== undefined && 'nodeId' in decoded && members.refusal(decoded) === undefined) members.apply(decoded);
+  }
+  deepEqual(
+    members.list().map((member) => [member.id, member.isLearner]),
+    [[1n, false]],
+  );
+  return forced;
+}
+
+function log(entries: readonly Entry[], commit: number, voters: readonly bigint[] = []): RecoveredLog {
+  const confState = { ...emptyConfState, voters: voters.map(id) };
+  const snapshot = { ...emptyLog.snapshot, index: (entries[0]?.index ?? 1) - 1, confState };
+  return { snapshot, hardState: { term: 3, vote: id(2n), commit }, entries };
+}
+
+const said = (entries: readonly Entry[]) =>
+  entries.map((entry) => {
+    const decoded = decodeConfChange(entry);
+    return decoded !== undefined && 'nodeId' in decoded ? [entry.index, entry.term, decoded.type, decoded.nodeId] : [];
+  });
+
+test('three members, one of them a learner, and uncommitted entries', () => {
+  const entries = [
+    change(1, addNode, 1n),
+    change(2, addNode, 2n),
+    change(3, addLearnerNode, 3n),
+    put(4),
+    put(5),
+    put(6),
+  ];
+  const forced = force(log(entries, 4), 0);
+  deepEqual(said(forced.batch.entries), [
+    [5, 3, removeNode, 2n],
+    [6, 3, removeNode, 3n],
+  ]);
+  deepEqual(forced.batch.hardState, { term: 3, vote: 2n, commit: 6 });
+  deepEqual(forced.recovered.entries, [...entries.slice(0, 4), ...forced.batch.entries]);
+  equal(forced.discarded, 2);
+});
+
+test('applied entries count as committed, even if the log does not say so', () => {
+  const forced = force(log([put(8), put(9)], 8, [1n]), 9);
+  deepEqual(forced.batch.entries, []);
+  equal(forced.recovered.hardState?.commit, 9);
+  equal(forced.discarded, 0);
+});
+
+test('a member that was removed is refused, because its id can never return', () => {
+  throws(() => force(log([change(8, removeNode, 1n)], 8, [1n, 2n]), 7), /cannot use member 1, because it was removed/);
+});
+
+test('a learner is promoted first', () => {
+  const forced = force(log([change(8, addLearnerNode, 1n), change(9, addNode, 1n, true)], 8, [2n]), 7);
+  deepEqual(said(forced.batch.entries), [
+    [9, 3, addNode, 1n],
+    [10, 3, removeNode, 2n],
+  ]);
+});
+
+test('a change that was refused does not count', () => {
+  const forced = force(log([change(8, addLearnerNode, 1n), change(9, addNode, 1n)], 9, [2n]), 7);
+  equal(forced.batch.entries.length, 2);
+});
+
+test('a member that its log does not know yet adds itself, with a URL that no other has', () => {
+  const forced = force(log([put(8)], 8, [2n]), 8);
+  deepEqual(said(forced.batch.entries), [
+    [9, 3, addNode, 1n],
+    [10, 3, removeNode, 2n],
+  ]);
+});
+
+test('a member that is already alone keeps its log, up to the first entry that needed another voter', () => {
+  const alone = force(log([put(8), put(9), put(10)], 8, [1n]), 8);
+  deepEqual([alone.discarded, alone.recovered.hardState?.commit, alone.batch.entries], [0, 10, []]);
+
+  const withLearner = log([put(8), change(9, addLearnerNode, 2n), put(10)], 8, [1n]);
+  deepEqual(said(force(withLearner, 8).batch.entries), [[11, 3, removeNode, 2n]]);
+
+  const joined = force(log([put(8), put(9), change(10, addNode, 2n), put(11)], 8, [1n]), 8);
+  equal(joined.discarded, 1);
+  deepEqual(said(joined.batch.entries), [[11, 3, removeNode, 2n]]);
+});

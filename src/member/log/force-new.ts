@@ -1,0 +1,98 @@
+/**
+ * `--force-new-cluster`: a member whose cluster is lost continues as the only member, with the data that it has.
+ * Uncommitted entries are dropped. Entries that remove all other members are appended, and count as committed.
+ *
+ *     log:  ... committed | uncommitted       ->       ... committed | [add or promote self] | remove a | remove b
+ *
+ * The flag is easily forgotten in a unit file, so a member that is already alone loses nothing.
+ */
+import { idToHex, type MemberId } from '../../base/ids.js';
+import { Unservable } from '../../base/unservable.js';
+import { encodeContext } from '../../cluster/member.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import { encodeConfChange } from '../../raft/conf-change-codec.js';
+import { type ConfChange, confChangeType, type Entry, type HardState } from '../../wire/raftpb/types.js';
+import type { WalBatch } from '../../wire/wal/batch.js';
+import { applyChange } from '../records/trusted-members.js';
+import type { RecoveredLog } from './recovered-log.js';
+
+export interface ForcedCluster {
+  readonly recovered: RecoveredLog;
+  /** Must be durable before the member starts. */
+  readonly batch: WalBatch;
+  readonly discarded: number;
+}
+
+/** What the values record. Everything up to `index` was committed, even if the log does not say so. */
+export interface AppliedMembers {
+  readonly index: number;
+  /** The members at that index. The rest of the log is applied to it. */
+  readonly members: MembershipStore;
+}
+
+/** Throws if the member cannot become the only voter. Nothing has been written then. */
+export function forceSingleMember(
+  log: RecoveredLog,
+  { index, members }: AppliedMembers,
+  self: MemberId,
+): ForcedCluster {
+  const before: HardState = log.hardState ?? { term: log.snapshot.term, vote: self, commit: log.snapshot.index };
+  const known = Math.max(before.commit, index, log.snapshot.index);
+  const committed: Entry[] = [];
+  for (const entry of log.entries) {
+    // Everything that the only voter has written is committed, and clients may know of it. The commit index is written
+    // later.
+    if (entry.index > known && !isOnlyVoter(members, self)) break;
+    committed.push(entry);
+    if (entry.index > index) applyChange(members, entry);
+  }
+  const commit = Math.max(known, committed.at(-1)?.index ?? 0);
+  const others = members.list().filter(({ id }) => id !== self);
+  const changes = [...becomingVoter(members, self), ...others.map(({ id }) => removal(id))];
+  const entries: readonly Entry[] = changes.map((change, i) => ({
+    ...encodeConfChange(change),
+    term: before.term,
+    index: commit + 1 + i,
+  }));
+  const hardState = { ...before, commit: commit + entries.length };
+  return {
+    recovered: { ...log, hardState, entries: [...committed, ...entries] },
+    batch: { entries, hardState, snapshot: undefined, mustSync: true },
+    discarded: log.entries.length - committed.length,
+  };
+}
+
+function isOnlyVoter(members: MembershipStore, self: MemberId): boolean {
+  const voters = members.list().filter(({ isLearner }) => !isLearner);
+  return voters.length === 1 && voters[0]?.id === self;
+}
+
+const removal = (nodeId: MemberId): ConfChange => ({
+  id: 0n,
+  type: confChangeType.removeNode,
+  nodeId,
+  context: undefined,
+});
+
+/** Without this, the removals would leave a cluster that has no voter. */
+function becomingVoter(members: MembershipStore, id: MemberId): ConfChange[] {
+  if (members.isRemoved(id)) {
+    throw new Unservable(
+      `--force-new-cluster cannot use member ${idToHex(id)}, because it was removed from its cluster`,
+      'use another member, or save this data with `quorateutl snapshot save` and restore that file',
+    );
+  }
+  const known = members.member(id);
+  if (known?.isLearner === false) return [];
+  const member = known ?? { id, peerUrls: [unusedUrl(members)], name: '', clientUrls: [] };
+  const context = encodeContext({ member: { ...member, isLearner: false }, isPromote: known !== undefined });
+  return [{ id: 0n, type: confChangeType.addNode, nodeId: id, context }];
+}
+
+/** The peer URL of a member that its own log does not know. One that another member has would be refused. */
+function unusedUrl(members: MembershipStore): string {
+  const used = members.list().flatMap(({ peerUrls }) => peerUrls);
+  let port = 2380;
+  while (used.includes(`http://localhost:${port}`)) port++;
+  return `http://localhost:${port}`;
+}

@@ -1,0 +1,148 @@
+/**
+ * Carries the v2 keys and users of an etcd up to 3.5 over into our v2 store. That etcd has them in its `.snap` file and
+ * its log, so the store is rebuilt from both, with the indexes that its clients know.
+ *
+ * The store is then ahead of the other values: it has everything up to the last committed entry. So this works only for a
+ * member that goes on alone. Members that join later get the store with a snapshot, never from the log.
+ */
+import { requestField } from '../../apply/request-field.js';
+import { writeV2 } from '../../apply/v2-requests.js';
+import { noBytes, uint64Bytes, utf8 } from '../../base/bytes.js';
+import { Unservable } from '../../base/unservable.js';
+import { Budget, finish } from '../../base/work.js';
+import { changesClientData, type OldNode, readOldStore } from '../../cluster/old-store.js';
+import { MembershipStore } from '../../cluster/store.js';
+import { encodeLease, leaseKey } from '../../lease/record.js';
+import { ttlSecondsMax } from '../../lease/store.js';
+import { appliedKey, buckets, carriedV2Key, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
+import { MemoryValues } from '../../mvcc/memory-values.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { escaped } from '../../v2/json-bytes.js';
+import { storeLease } from '../../v2/marker-leases.js';
+import { isValidPath, Node, permanent, privateRoot } from '../../v2/node.js';
+import { isFault, V2Store } from '../../v2/store.js';
+import { confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
+import { applyChange, type History, oldRequestIn, requestIn } from '../records/trusted-members.js';
+import type { RecoveredLog } from './recovered-log.js';
+
+/**
+ * The old store is rebuilt with microseconds where ours has milliseconds. Otherwise, a key could expire one request
+ * earlier than it did, and later conditions on indexes would fail.
+ */
+const timeScale = 1000;
+
+/** `history` ends at `last`, the last committed entry. The caller commits the values. */
+export function carryV2Store(values: ValueStore, history: History, last: number): void {
+  const old = rebuilt(history);
+  const store = new V2Store(values);
+  // A database that was exported earlier still has the records of that time.
+  store.close();
+  store.open();
+  const left = [...(old.root.children?.values() ?? [])];
+  for (let node = left.pop(); node !== undefined; node = left.pop()) {
+    const content = { ...node.content, expiresMs: Math.floor(node.expiresMs / timeScale) };
+    store.place(new Node(node.path, node.children !== undefined, content));
+    for (const child of node.children?.values() ?? []) left.push(child);
+  }
+  // The index is stored with the last event. Watchers of earlier ones are told to read again.
+  store.index = old.index;
+  const mark = { path: `${privateRoot}/converted`, value: noBytes, isDirectory: false, isRefresh: false };
+  if (isFault(store.set({ ...mark, nowMs: 0, expiresMs: permanent })))
+    throw unconvertible('is larger than ours may be');
+  store.record();
+  values.setRecord(buckets.lease, leaseKey(storeLease), encodeLease(storeLease, ttlSecondsMax, 0));
+  values.setRecord(buckets.local, carriedV2Key, uint64Bytes(last));
+}
+
+/** The log as raft may use it: it begins at the applied index, and lacks the requests that the store has already. */
+export function withoutCarriedV2(recovered: RecoveredLog, values: ValueStore): RecoveredLog {
+  const carried = readRecordedNumber(values, carriedV2Key, buckets.local);
+  if (carried <= recovered.snapshot.index) return recovered;
+  const index = readRecordedNumber(values, appliedKey);
+  const isCarried = (entry: Entry) => {
+    const request = entry.index <= carried ? oldRequestIn(requestIn(entry)) : undefined;
+    return request !== undefined && changesClientData(request);
+  };
+  return {
+    snapshot: { index, term: readRecordedNumber(values, termKey), confState: undefined },
+    hardState: recovered.hardState,
+    entries: recovered.entries
+      .filter((entry) => entry.index > index)
+      .map((entry) => (isCarried(entry) ? { ...entry, data: noBytes } : entry)),
+  };
+}
+
+function rebuilt({ image, entries }: History): V2Store {
+  const store = new V2Store(new MemoryValues(), Number.POSITIVE_INFINITY);
+  const found = image instanceof Uint8Array ? readOldStore(image) : undefined;
+  if (found === undefined && image !== 'fresh') throw unconvertible('cannot be read, because its .snap file is lost');
+  const members = found?.members ?? new MembershipStore(Number.POSITIVE_INFINITY);
+  const left = [...(found?.clientNodes ?? [])];
+  for (let node = left.pop(); node !== undefined; node = left.pop()) {
+    const path = pathOf(node.Path);
+    if (path !== '') store.place(nodeOf(path, node));
+    for (const child of Object.values(node.Children ?? {})) left.push(child);
+  }
+  store.index = found?.index ?? 0;
+  for (const entry of entries) {
+    if (entry.type === entryType.normal) replayRequest(store, entry);
+    else {
+      // The members were in the same store. A removal deleted one node and created another.
+      const change = applyChange(members, entry);
+      if (change !== undefined) store.index += change.type === confChangeType.removeNode ? 2 : 1;
+    }
+  }
+  return store;
+}
+
+function replayRequest(store: V2Store, entry: Entry): void {
+  const decoded = requestIn(entry);
+  const request = oldRequestIn(decoded);
+  const field = decoded?.field;
+  if (field === requestField.clusterVersionSet || field === requestField.clusterMemberAttrSet) store.index++;
+  if (request === undefined || request.method === 'QGET') return;
+  if (request.method === 'SYNC') finish(store.expire(Number(request.time / 1000n), new Budget()));
+  else if (request.path.startsWith('/0/')) store.index++;
+  else {
+    const expiration = request.expiration * BigInt(timeScale);
+    writeV2(store, { ...request, path: pathOf(request.path), expiration, time: 0n });
+    const rest = store.sweep(new Budget());
+    if (rest !== undefined) finish(rest);
+  }
+}
+
+function nodeOf(path: string, node: OldNode): Node {
+  const [, seconds = '', fraction = '', zone = ''] = /^([^.Z+]*?T[\d:]{8})\.?(\d*)(.*)$/.exec(node.ExpireTime) ?? [];
+  const expires = unixSecondsOf(seconds, zone) * 1e6 + Number(fraction.padEnd(6, '0').slice(0, 6));
+  return new Node(path, node.Children !== null, {
+    created: Number(node.CreatedIndex),
+    modified: Number(node.ModifiedIndex),
+    expiresMs: expires > 0 ? expires : permanent,
+    value: escaped(utf8(node.Value)),
+  });
+}
+
+/** `2026-01-31T12:00:00` and `Z` or `+01:00`. */
+function unixSecondsOf(time: string, zone: string): number {
+  const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = time.split(/[-T:]/).map(Number);
+  const [zoneHours = 0, zoneMinutes = 0] = zone === 'Z' ? [] : zone.slice(1).split(':').map(Number);
+  // In years that begin in March, leap days come last.
+  const [years, months] = month > 2 ? [year, month - 3] : [year - 1, month + 9];
+  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400);
+  const days = years * 365 + leapDays + Math.floor((153 * months + 2) / 5) + day - 719_469;
+  const offset = (zone.startsWith('-') ? -1 : 1) * (zoneHours * 60 + zoneMinutes);
+  return ((days * 24 + hour) * 60 + minute - offset) * 60 + second;
+}
+
+function pathOf(old: string): string {
+  const rest = old.slice(2).replace(/\/+$/, '');
+  const path = old.startsWith('/2') ? privateRoot + rest : rest;
+  if (!isValidPath(path)) throw unconvertible('has a key with more than 100 levels');
+  return path;
+}
+
+const unconvertible = (why: string): Unservable =>
+  new Unservable(
+    `the v2 store of etcd ${why}; nothing was changed`,
+    'copy its keys while etcd runs: see docs/reference/v2.md',
+  );

@@ -1,0 +1,121 @@
+/**
+ * Downgrades of the cluster by one minor version. A client requests a downgrade, the leader prepares it, and starting
+ * older servers completes it. The way up is here too, because the version rises only on request.
+ */
+import { create, toBinary } from '@bufbuild/protobuf';
+import { requestField } from '../../apply/request-field.js';
+import { apiVersion } from '../../base/version.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import {
+  afterCanceledDowngrade,
+  canGoDown,
+  compareVersions,
+  type Decision,
+  decideClusterVersion,
+  downgradeTarget,
+  type Known,
+  minorOf,
+  parseVersion,
+  type Version,
+  versionText,
+} from '../../cluster/version.js';
+import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
+import type { ErrorName } from '../../wire/errors.js';
+import type { MemberApi } from '../ports/member-api.js';
+import { type Ended, proposeOwn } from '../ports/own-requests.js';
+import { askVersions, type VersionParts } from './server-versions.js';
+
+export class Downgrades {
+  readonly #member: MemberApi;
+  readonly #members: MembershipStore;
+  readonly #parts: VersionParts;
+
+  constructor(parts: VersionParts) {
+    this.#parts = parts;
+    this.#member = parts.member;
+    this.#members = parts.members;
+  }
+
+  /** Checks whether the cluster can be downgraded to `version`, which is `x.y` or `x.y.z`. */
+  validate(version: string, ended: Ended): void {
+    const target = targetOf(version);
+    if (target === undefined) return ended('downgradeVersionFormat');
+    if (this.#members.version === undefined) return ended('clusterVersionMissing');
+    this.#validate(target, ended);
+  }
+
+  enable(version: string, ended: Ended): void {
+    const target = targetOf(version);
+    if (target === undefined) return ended('downgradeVersionFormat');
+    this.#validate(target, (error) => {
+      if (error !== undefined) return ended(error);
+      this.#set({ enabled: true, ver: versionText(target) }, ended);
+    });
+  }
+
+  cancel(ended: Ended): void {
+    this.#confirmed(ended, () => {
+      const { enabled, targetVersion } = this.#members.downgrade;
+      if (!enabled) return ended('noDowngrade');
+      this.#set({ enabled: false }, (error) => {
+        ended(error);
+        if (error === undefined)
+          this.#setVersion(
+            (known) => afterCanceledDowngrade(known, targetVersion),
+            () => {},
+          );
+      });
+    });
+  }
+
+  /** Raises the cluster's version to that of its oldest server. It stays if a server is silent. */
+  finalize(ended: Ended): void {
+    this.#setVersion((known) => decideClusterVersion({ ...known, isFinal: true }), ended);
+  }
+
+  #setVersion(decide: (known: Known) => Decision, ended: Ended): void {
+    const members = this.#members;
+    this.#confirmed(ended, () =>
+      askVersions(this.#parts, (servers) => {
+        const { version: cluster, downgrade } = members;
+        const decision = decide({ cluster, servers, downgrade });
+        if (decision.kind !== 'set') return ended(undefined);
+        const request = create(ClusterVersionSetRequestSchema, { ver: decision.version });
+        proposeOwn(
+          this.#member,
+          requestField.clusterVersionSet,
+          toBinary(ClusterVersionSetRequestSchema, request),
+          ended,
+        );
+      }),
+    );
+  }
+
+  #validate(target: Version, ended: Ended): void {
+    this.#confirmed(ended, () => {
+      const cluster = parseVersion(this.#members.version ?? '');
+      if (cluster === undefined) return ended('clusterVersionMissing');
+      if (compareVersions(downgradeTarget(cluster), target) !== 0) return ended('downgradeTargetInvalid');
+      if (this.#members.downgrade.enabled) return ended('downgradeInProcess');
+      if (canGoDown([apiVersion], target)) return ended(undefined);
+      // The cluster keeps an older version. A downgrade that cannot begin would still stop that etcd from starting.
+      askVersions(this.#parts, (servers) => ended(canGoDown(servers, target) ? undefined : 'downgradeTargetInvalid'));
+    });
+  }
+
+  /** Waits until this member has caught up with the leader, because its state may be stale. */
+  #confirmed(ended: Ended, act: () => void): void {
+    this.#member.readIndex({ confirmed: act, failed: (error: ErrorName) => ended(error) });
+  }
+
+  #set(request: { readonly enabled: boolean; readonly ver?: string }, ended: Ended): void {
+    const bytes = toBinary(DowngradeInfoSetRequestSchema, create(DowngradeInfoSetRequestSchema, request));
+    proposeOwn(this.#member, requestField.downgradeInfoSet, bytes, ended);
+  }
+}
+
+/** Ignores the patch version. */
+function targetOf(text: string): Version | undefined {
+  const version = parseVersion(text) ?? parseVersion(`${text}.0`);
+  return version === undefined ? undefined : minorOf(version);
+}

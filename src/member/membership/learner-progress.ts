@@ -1,0 +1,41 @@
+/**
+ * Tells a follower how much of the log a learner has. A leader knows this of its followers, and a learner of itself. Go
+ * members tell nothing.
+ */
+
+import { text } from '../../base/bytes.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
+import { fieldOf, jsonText, parseJson } from '../../base/json.js';
+import { getRequest, type PeerAnswer, type Peers } from '../ports/peers.js';
+import type { Replica } from '../replica/replica.js';
+
+export const progressPath = '/members/progress';
+/** Older members have the same fields among the metrics for their dashboard. */
+const oldProgressPath = '/quorate/member?seconds=0&minutes=0';
+
+/** The response at `progressPath`. Only a leader lists followers. */
+export function progressJson({ committed, isLeader, node }: Pick<Replica, 'committed' | 'isLeader' | 'node'>): string {
+  const followers = isLeader ? node.status().progress.map(({ id, match }) => ({ id: idToHex(id), match })) : [];
+  return jsonText({ committed, followers });
+}
+
+/** Calls `done` with the last index that the learner is known to have, or with undefined if nobody tells. */
+export function askLearnerIndex(
+  peers: Peers,
+  { leader, learner }: { readonly leader: MemberId; readonly learner: MemberId },
+  done: (index: number | undefined) => void,
+): void {
+  const requestTo = (id: MemberId) => getRequest(peers.supports(id, 'progress') ? progressPath : oldProgressPath, 1000);
+  peers.ask(leader, requestTo(leader), (ofLeader) => {
+    const followers = fieldOf(jsonOf(ofLeader), 'followers');
+    const found = Array.isArray(followers) && followers.find((each) => fieldOf(each, 'id') === idToHex(learner));
+    if (found) return done(numberOf(fieldOf(found, 'match')) ?? 0);
+    if (peers.activeSinceMs(learner) === undefined) return done(0);
+    peers.ask(learner, requestTo(learner), (ofLearner) => done(numberOf(fieldOf(jsonOf(ofLearner), 'committed'))));
+  });
+}
+
+const jsonOf = (answer: PeerAnswer | undefined): unknown =>
+  answer?.status === 200 ? parseJson(text(answer.body)) : undefined;
+
+const numberOf = (value: unknown): number | undefined => (typeof value === 'number' ? value : undefined);

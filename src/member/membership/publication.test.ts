@@ -1,0 +1,114 @@
+// Proves: a member publishes itself through the leader, and repeats that with each new leader and after a snapshot. It
+// is done when any of these proposals was applied.
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import type { RequestField } from '../../apply/request-field.js';
+import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
+import { silentLogger } from '../../base/logger.js';
+import type { ProposalWaiter } from '../ports/member-api.js';
+import { Publication } from './publication.js';
+
+class FakeMember {
+  readonly memberId = 1n as MemberId;
+  readonly clusterId = 1n as ClusterId;
+  readonly requestTimeoutMs = 7000;
+  leader: MemberId = noMember;
+  term = 1;
+  readonly asked: ProposalWaiter[] = [];
+  propose(_field: RequestField, _bytes: Uint8Array, _start: number, _end: number, waiter: ProposalWaiter): void {
+    this.asked.push(waiter);
+  }
+  leads(id: bigint, term: number): void {
+    this.leader = id as MemberId;
+    this.term = term;
+  }
+}
+
+function begin() {
+  const member = new FakeMember();
+  const publication = new Publication({ name: 'a', clientUrls: [] }, member, silentLogger);
+  const told: string[] = [];
+  publication.whenDone(() => told.push('done'));
+  return { member, publication, told };
+}
+
+test('each leader is asked once, and the callback runs once', () => {
+  const { member, publication, told } = begin();
+  publication.tick();
+  equal(member.asked.length, 0);
+  member.leads(2n, 2);
+  publication.tick();
+  publication.tick();
+  equal(member.asked.length, 1);
+  member.leads(3n, 3);
+  publication.tick();
+  equal(member.asked.length, 2);
+  member.asked[0]?.failed('timeout');
+  publication.tick();
+  equal(member.asked.length, 2, 'the next leader has already been asked');
+  member.asked[1]?.applied({ kind: 'done', revision: 1 });
+  member.leads(2n, 4);
+  publication.tick();
+  deepEqual([publication.done, told, member.asked.length], [true, ['done'], 2]);
+});
+
+test('a proposal to the previous leader counts if it is applied after all', () => {
+  const { member, publication, told } = begin();
+  member.leads(2n, 2);
+  publication.tick();
+  member.leads(3n, 3);
+  publication.tick();
+  member.asked[0]?.applied({ kind: 'done', revision: 1 });
+  member.asked[1]?.failed('timeout');
+  deepEqual([publication.done, told], [true, ['done']]);
+});
+
+test('a leader that failed to publish the member is asked again', () => {
+  const { member, publication, told } = begin();
+  member.leads(2n, 2);
+  publication.tick();
+  member.asked[0]?.failed('timeout');
+  publication.tick();
+  equal(member.asked.length, 2);
+  deepEqual(told, []);
+});
+
+test('after a snapshot, the current leader is asked again, but not while the snapshot is installed', () => {
+  const { member, publication, told } = begin();
+  member.leads(2n, 2);
+  publication.tick();
+  publication.began();
+  member.leads(3n, 3);
+  publication.tick();
+  equal(member.asked.length, 1);
+  publication.ended();
+  equal(member.asked.length, 2);
+  publication.tick();
+  publication.began();
+  member.leads(noMember, 3);
+  publication.ended();
+  equal(member.asked.length, 2, 'there is no leader');
+  member.leads(3n, 3);
+  publication.tick();
+  publication.tick();
+  equal(member.asked.length, 3);
+  for (const lost of [0, 1]) member.asked[lost]?.failed('timeout');
+  publication.tick();
+  equal(member.asked.length, 3, 'the last proposal is still pending');
+  member.asked[2]?.applied({ kind: 'done', revision: 1 });
+  publication.began();
+  publication.ended();
+  deepEqual([publication.done, told, member.asked.length], [true, ['done'], 3]);
+});
+
+test('a proposal from before a snapshot counts if it is applied after it', () => {
+  const { member, publication, told } = begin();
+  member.leads(2n, 2);
+  publication.tick();
+  publication.began();
+  publication.ended();
+  equal(member.asked.length, 2);
+  member.asked[0]?.applied({ kind: 'done', revision: 1 });
+  member.asked[1]?.applied({ kind: 'done', revision: 1 });
+  deepEqual([publication.done, told], [true, ['done']]);
+});

@@ -1,0 +1,222 @@
+// Proves: membership changes that would cost the cluster its quorum are refused, the leader decides on promotions no
+// matter which member is asked, and removed members stop.
+
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8 } from '../../base/bytes.js';
+import type { MemberId } from '../../base/ids.js';
+import { jsonText } from '../../base/json.js';
+import { type Member, memberJson } from '../../cluster/member.js';
+import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
+import type { PeerAnswer } from '../ports/peers.js';
+import { progressJson } from './learner-progress.js';
+
+const id = (n: number) => BigInt(n) as MemberId;
+const url = (n: number) => `http://${n}`;
+const answerOf = (status: number, body: string): PeerAnswer => ({ status, body: utf8(body) });
+
+/** Collects the results of a change: the ids of the members after it, or the error. */
+function toldOf(change: (waiter: { changed(members: readonly Member[]): void; failed(error: string): void }) => void) {
+  const told: (string | number[])[] = [];
+  change({
+    changed: (members) => told.push(members.map((member) => Number(member.id))),
+    failed: (error) => told.push(error),
+  });
+  return told;
+}
+
+const add = ({ parts }: TestMember, member: Partial<Member>) =>
+  toldOf((waiter) => {
+    const added = parts.reconfiguration.newMember(member.peerUrls ?? ['http://new'], member.isLearner ?? false);
+    parts.reconfiguration.add({ ...added, ...member }, waiter);
+  });
+const remove = ({ parts }: TestMember, n: number) => toldOf((waiter) => parts.reconfiguration.remove(id(n), waiter));
+const promote = ({ parts }: TestMember, n: number) =>
+  toldOf((waiter) => parts.reconfiguration.promote(id(n), undefined, waiter));
+
+/** Connects all members to each other, since long ago. */
+function connect(few: MemoryCluster): void {
+  for (const member of few.members)
+    for (const other of few.members) if (member !== other) member.activeSince.set(other.id, -10_000);
+}
+
+/** Serves the promotion requests of the peer port. */
+function servePromotions(few: MemoryCluster): void {
+  few.answer = (member, { path }, answered) => {
+    const [, asked] = /^\/members\/promote\/(\d+)$/.exec(path) ?? [];
+    if (asked === undefined) return answered(undefined);
+    member.parts.reconfiguration.promote(id(Number(asked)), undefined, {
+      changed: (members) => answered(answerOf(200, jsonText(members.map(memberJson)))),
+      failed: (error) => {
+        if (error === 'memberNotFound') answered(answerOf(404, 'membership: ID not found'));
+        else if (error === 'learnerNotReady')
+          answered(answerOf(412, 'etcdserver: can only promote a learner member which is in sync with leader'));
+        else answered(answerOf(500, '{"message":"Internal Server Error"}'));
+      },
+    });
+  };
+}
+
+function ledBy(few: MemoryCluster, n: number): TestMember {
+  const leader = few.untilLed();
+  few.settle();
+  if (leader.id !== id(n)) leader.replica.transferLeader(id(n));
+  few.until(() => few.leader?.id === id(n), `member ${n} leads`);
+  few.settle();
+  return few.member(n);
+}
+
+test('a cluster of two grows only when both have been connected for a while', () => {
+  const few = new MemoryCluster(2);
+  const leader = ledBy(few, 1);
+  deepEqual(add(leader, { id: id(3), peerUrls: [url(3)] }), ['unhealthy']);
+  connect(few);
+  const added = add(few.member(2), { id: id(3), peerUrls: [url(3)] });
+  few.settle();
+  deepEqual(added, [[1, 2, 3]]);
+  // Two of the three members have started. With a fourth, the quorum would be three.
+  deepEqual(add(leader, { id: id(4), peerUrls: [url(4)] }), ['notEnoughStarted']);
+  deepEqual(few.member(1).peerChanges.slice(-1), ['add 3']);
+});
+
+test('the client is told why the store refuses a change, and nothing else happens', () => {
+  const few = new MemoryCluster(3);
+  ledBy(few, 1);
+  connect(few);
+  const asker = few.member(2);
+  // The changes are made one after the other, because raft silently drops a change that is proposed while another is
+  // pending.
+  const answers = [
+    () => add(asker, { id: id(3), peerUrls: [url(9)] }),
+    () => add(asker, { id: id(9), peerUrls: [url(1)] }),
+    () => remove(asker, 9),
+  ].map((ask) => {
+    const told = ask();
+    few.settle();
+    return told;
+  });
+  deepEqual(answers, [['memberExists'], ['peerUrlExists'], ['memberNotFound']]);
+  deepEqual(few.member(3).parts.members.list().length, 3);
+});
+
+test('a member that is down can be removed, but not one that the quorum needs', () => {
+  const few = new MemoryCluster(3);
+  const leader = ledBy(few, 1);
+  connect(few);
+  few.member(3).crash();
+  leader.activeSince.delete(id(3));
+  deepEqual(remove(leader, 2), ['unhealthy']);
+  deepEqual(remove(leader, 1), ['unhealthy']);
+  const removed = remove(leader, 3);
+  few.settle();
+  deepEqual(removed, [[1, 2]]);
+});
+
+test('the last member cannot be removed, even without strict checks', () => {
+  for (const strictReconfigCheck of [true, false]) {
+    const few = new MemoryCluster(1, { strictReconfigCheck });
+    deepEqual(remove(few.untilLed(), 1), ['notEnoughStarted']);
+  }
+});
+
+test('a learner is promoted once it has nearly the whole log, no matter which member is asked', () => {
+  const few = new MemoryCluster(3);
+  const leader = ledBy(few, 1);
+  connect(few);
+  servePromotions(few);
+  for (let i = 0; i < 30; i++) leader.put(`k${i}`);
+  few.settle();
+  add(few.member(2), { id: id(4), isLearner: true });
+  few.settle();
+  const early = [promote(leader, 4), promote(few.member(2), 4), promote(few.member(2), 9)];
+  few.pass(200);
+  deepEqual(early, [['learnerNotReady'], ['learnerNotReady'], ['memberNotFound']]);
+  few.join(id(4));
+  few.pass(1000);
+  few.settle();
+  const promoted = promote(few.member(2), 4);
+  few.settle();
+  deepEqual(promoted, [[1, 2, 3, 4]]);
+  equal(few.member(4).parts.members.member(id(4))?.isLearner, false);
+});
+
+test('a follower decides by itself if the leader does not know the token', () => {
+  const few = new MemoryCluster(3);
+  ledBy(few, 1);
+  connect(few);
+  add(few.member(1), { id: id(4), isLearner: true });
+  few.settle();
+  few.join(id(4));
+  few.pass(1000);
+  const { reconfiguration, member, members } = few.member(2).parts;
+  const outcomes = [1, member.committed].map((match) => {
+    const metrics = answerOf(200, jsonText({ followers: [{ id: '4', match }] }));
+    few.answer = (_, { method }, answered) => answered(method === 'POST' ? answerOf(500, '') : metrics);
+    const told = toldOf((waiter) => reconfiguration.promote(id(4), 'forgotten', waiter));
+    few.until(() => told.length > 0, 'an answer');
+    return [told[0], members.member(id(4))?.isLearner];
+  });
+  deepEqual(outcomes, [
+    ['learnerNotReady', true],
+    [[1, 2, 3, 4], false],
+  ]);
+});
+
+for (const [isAnnounced, expected] of [
+  [true, '/members/progress'],
+  [false, '/quorate/member?seconds=0&minutes=0'],
+] as const) {
+  test(`a follower asks a leader that has ${isAnnounced ? '' : 'not '}announced the route at ${expected}`, () => {
+    const few = new MemoryCluster(3);
+    ledBy(few, 1);
+    connect(few);
+    add(few.member(1), { id: id(4), isLearner: true });
+    few.settle();
+    few.join(id(4));
+    few.pass(1000);
+    const { reconfiguration, peers } = few.member(2).parts;
+    peers.supports = () => isAnnounced;
+    const paths: string[] = [];
+    few.answer = ({ parts }, { method, path }, answered) => {
+      if (method === 'POST') return answered(answerOf(500, ''));
+      paths.push(path);
+      answered(answerOf(200, progressJson(parts.member)));
+    };
+    const told = toldOf((waiter) => reconfiguration.promote(id(4), 'forgotten', waiter));
+    few.until(() => told.length > 0, 'an answer');
+    deepEqual([told[0], paths[0]], [[1, 2, 3, 4], expected]);
+  });
+}
+
+test('a promotion that is requested without a leader waits for the next one, or times out', () => {
+  const few = new MemoryCluster(3);
+  ledBy(few, 1);
+  servePromotions(few);
+  few.member(1).crash();
+  const asked = promote(few.member(2), 9);
+  few.pass(100);
+  deepEqual(asked, []);
+  few.until(() => asked.length > 0, 'an answer');
+  deepEqual(asked, ['memberNotFound']);
+  few.member(3).crash();
+  few.pass(3000);
+  const late = promote(few.member(2), 9);
+  few.pass(7200);
+  deepEqual(late, ['noLeader']);
+});
+
+test('a removed leader stops one second after its removal, and another one leads', () => {
+  const few = new MemoryCluster(3);
+  const leader = ledBy(few, 1);
+  connect(few);
+  const told = remove(leader, 1);
+  few.pass(500);
+  deepEqual(told, [[2, 3]]);
+  equal(leader.hasLeft, false);
+  few.pass(700);
+  ok(leader.hasLeft);
+  deepEqual(few.member(2).parts.members.list().length, 2);
+  leader.crash();
+  few.until(() => few.leader !== undefined && few.leader !== leader, 'another leads');
+  deepEqual(few.member(2).peerChanges.slice(-1), ['remove 1']);
+});

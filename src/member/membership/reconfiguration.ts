@@ -1,0 +1,339 @@
+/**
+ * Membership changes that clients request. Each is first checked, because the cluster must survive it, and then goes
+ * through raft. The store checks it again when it is applied, because other changes may have come first.
+ *
+ * Only the leader knows how much of the log a learner has. So the leader decides on promotions, and other members ask
+ * it over its peer port. But the leader knows a user only by a token, which a user with a certificate lacks. Then the
+ * member that has admitted the user asks how far the learner is, and proposes the promotion itself.
+ */
+
+import type { Guard } from '../../auth/guard.js';
+import { noBytes, text } from '../../base/bytes.js';
+import type { ServerCounters } from '../../base/counters.js';
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import { parseJson } from '../../base/json.js';
+import type { Logger } from '../../base/logger.js';
+import { memberIdOf } from '../../cluster/ids.js';
+import { type Member as ClusterMember, encodeContext, membersOfJson } from '../../cluster/member.js';
+import { quorumOf, readyToAddVoter, readyToPromote, readyToRemoveVoter } from '../../cluster/readiness.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import { membershipTexts } from '../../cluster/texts.js';
+import { type ErrorName, errors } from '../../wire/errors.js';
+import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
+import type { PeerAnswer } from '../ports/peers.js';
+import type { World } from '../ports/world.js';
+import { isBehind, type Survey } from '../repair/survey.js';
+import type { Replica } from '../replica/replica.js';
+import { askLearnerIndex } from './learner-progress.js';
+
+export interface ChangeWaiter {
+  /** The members after the change. */
+  changed(members: readonly ClusterMember[]): void;
+  failed(error: ErrorName): void;
+  /** See `ProposalWaiter`. */
+  gone?(): boolean;
+}
+
+/** A member must have been connected for this long to count as healthy. Source: etcd `HealthInterval`. */
+const healthyMs = 5000;
+/** The share of the leader's log that a learner must have before it may vote. */
+const learnerReadyShare = 0.9;
+
+export interface ReconfigurationParts {
+  readonly guard: Pick<Guard, 'isOpen'>;
+  readonly member: Replica;
+  readonly world: World;
+  readonly log: Logger;
+  readonly members: MembershipStore;
+  readonly counters: ServerCounters;
+  survey(done: (survey: Survey) => void): void;
+}
+
+/** A promotion that the leader must decide on. */
+interface Forwarded {
+  readonly id: MemberId;
+  readonly token: string | undefined;
+  readonly waiter: ChangeWaiter;
+  readonly untilMs: number;
+  asking: boolean;
+}
+
+const typeNames: Readonly<Record<ConfChangeType, string>> = {
+  [confChangeType.addNode]: 'ConfChangeAddNode',
+  [confChangeType.removeNode]: 'ConfChangeRemoveNode',
+  [confChangeType.updateNode]: 'ConfChangeUpdateNode',
+  [confChangeType.addLearnerNode]: 'ConfChangeAddLearnerNode',
+};
+
+export class Reconfiguration {
+  readonly #parts: ReconfigurationParts;
+  readonly #strict: boolean;
+  #forwarded: Forwarded[] = [];
+
+  /** `strict` refuses changes that would leave too few running members for a quorum. */
+  constructor(parts: ReconfigurationParts, strict: boolean) {
+    this.#parts = parts;
+    this.#strict = strict;
+  }
+
+  /** Creates a member that can be added now. Its id includes the time, so the same URLs can be added again later. */
+  newMember(peerUrls: readonly string[], isLearner: boolean): ClusterMember {
+    const seconds = Math.floor(this.#parts.world.wallMs() / 1000);
+    return { id: memberIdOf(peerUrls, '', seconds), peerUrls, isLearner, name: '', clientUrls: [] };
+  }
+
+  add(added: ClusterMember, waiter: ChangeWaiter): void {
+    const refusal = this.#strict ? this.#refusalToAdd(added) : undefined;
+    if (refusal !== undefined) return waiter.failed(refusal);
+    const type = added.isLearner ? confChangeType.addLearnerNode : confChangeType.addNode;
+    const context = encodeContext({ member: added, isPromote: false });
+    this.#proposeIfHealthy({ type, nodeId: added.id, context }, waiter);
+  }
+
+  remove(id: MemberId, waiter: ChangeWaiter): void {
+    const refusal = this.#strict || this.#isLastVoter(id) ? this.#refusalToRemove(id) : undefined;
+    if (refusal !== undefined) return waiter.failed(refusal);
+    this.#proposeIfHealthy({ type: confChangeType.removeNode, nodeId: id, context: undefined }, waiter);
+  }
+
+  update(id: MemberId, peerUrls: readonly string[], waiter: ChangeWaiter): void {
+    const member = { id, peerUrls, isLearner: false, name: '', clientUrls: [] };
+    const context = encodeContext({ member, isPromote: false });
+    this.#propose({ type: confChangeType.updateNode, nodeId: id, context }, waiter);
+  }
+
+  /** The caller must have the role root. `token` is its auth token, which the leader checks again. */
+  promote(id: MemberId, token: string | undefined, waiter: ChangeWaiter): void {
+    const { member } = this.#parts;
+    if (!member.isLeader) {
+      const untilMs = member.nowMs() + member.requestTimeoutMs;
+      this.#forwarded.push({ id, token, waiter, untilMs, asking: false });
+      return this.tick(member.nowMs());
+    }
+    const { progress } = member.node.status();
+    const matchOf = (of: MemberId) => progress.find((each) => each.id === of)?.match;
+    const match = matchOf(id);
+    if (match === undefined) return this.#counted(waiter).failed('memberNotFound');
+    this.#decidePromotion(id, match / (matchOf(member.memberId) ?? member.committed), waiter);
+  }
+
+  /** `share` is how much of the log the learner has. */
+  #decidePromotion(id: MemberId, share: number, waiter: ChangeWaiter): void {
+    const counted = this.#counted(waiter);
+    const refusal = this.#refusalToPromote(id, share);
+    if (refusal !== undefined) return counted.failed(refusal);
+    const promoted = { id, peerUrls: [], isLearner: false, name: '', clientUrls: [] };
+    const context = encodeContext({ member: promoted, isPromote: true });
+    this.#proposeIfHealthy({ type: confChangeType.addNode, nodeId: id, context }, counted);
+  }
+
+  /** Wraps a waiter to count the outcome. Only the member that decides on a promotion counts it. */
+  #counted(waiter: ChangeWaiter): ChangeWaiter {
+    const { counters } = this.#parts;
+    return {
+      changed(members) {
+        counters.learnerPromoteSuccesses++;
+        waiter.changed(members);
+      },
+      failed(error) {
+        const { learnerPromoteFailures: failures } = counters;
+        const reason = errors[error].text;
+        failures.set(reason, (failures.get(reason) ?? 0) + 1);
+        waiter.failed(error);
+      },
+      gone: () => waiter.gone?.() === true,
+    };
+  }
+
+  /** Asks the leader again for the promotions that it has not answered. */
+  tick(nowMs: number): void {
+    if (this.#forwarded.length === 0) return;
+    const { leader } = this.#parts.member;
+    for (const forwarded of this.#forwarded) {
+      if (forwarded.asking) continue;
+      if (nowMs >= forwarded.untilMs) this.#end(forwarded, leader === noMember ? 'noLeader' : 'timeout');
+      else if (leader !== noMember) this.#ask(forwarded, nowMs);
+    }
+  }
+
+  #ask(forwarded: Forwarded, nowMs: number): void {
+    const { member, world } = this.#parts;
+    const { id, token, waiter, untilMs } = forwarded;
+    if (member.isLeader) {
+      this.#forget(forwarded);
+      return this.promote(id, token, waiter);
+    }
+    forwarded.asking = true;
+    if (token === undefined && !this.#parts.guard.isOpen) return this.#promoteHere(forwarded);
+    const headers: Record<string, string> = token === undefined ? {} : { Authorization: token };
+    const path = `/members/promote/${id}`;
+    const request = { method: 'POST', path, headers, body: noBytes, timeoutMs: untilMs - nowMs } as const;
+    world.peers.ask(member.leader, request, (answer) => {
+      // A leader that has restarted has forgotten the token, and does not tell that this is the reason.
+      if (token !== undefined && answer?.status === 500) return this.#promoteHere(forwarded);
+      forwarded.asking = false;
+      const heard = promotionAnswer(answer);
+      if (heard.kind === 'again') return;
+      if (heard.kind === 'refused') return this.#end(forwarded, heard.error);
+      this.#forget(forwarded);
+      waiter.changed(heard.members);
+    });
+  }
+
+  #promoteHere(forwarded: Forwarded): void {
+    const { member, members, world } = this.#parts;
+    const { id, token, waiter } = forwarded;
+    const later = () => {
+      forwarded.asking = false;
+    };
+    const confirmed = () => {
+      const { leader, committed } = member;
+      const learner = members.member(id);
+      if (learner?.isLearner !== true) return this.#end(forwarded, learner ? 'memberNotLearner' : 'memberNotFound');
+      if (leader === noMember || member.isLeader) return later();
+      askLearnerIndex(world.peers, { leader, learner: id }, (index) => {
+        if (index === undefined) return token === undefined ? this.#end(forwarded, 'notLeader') : later();
+        this.#forget(forwarded);
+        this.#decidePromotion(id, index / committed, waiter);
+      });
+    };
+    member.readIndex({ confirmed, failed: later });
+  }
+
+  #end(forwarded: Forwarded, error: ErrorName): void {
+    this.#forget(forwarded);
+    forwarded.waiter.failed(error);
+  }
+
+  #forget(forwarded: Forwarded): void {
+    this.#forwarded = this.#forwarded.filter((other) => other !== forwarded);
+  }
+
+  /**
+   * etcd's checks count connections. A member under repair, with a full or stalled disk, or between two
+   * snapshots that fail, is connected too.
+   */
+  #proposeIfHealthy(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): void {
+    const { member, members, world } = this.#parts;
+    const { type, nodeId } = change;
+    const addsVoter = type === confChangeType.addNode;
+    if (!this.#strict || !(addsVoter || members.member(nodeId)?.isLearner === false))
+      return this.#propose(change, waiter);
+    this.#parts.survey((survey) => {
+      const staying = members.list().flatMap(({ id, isLearner }) => (isLearner || id === nodeId ? [] : [id]));
+      const voters = addsVoter ? [...staying, nodeId] : staying;
+      const connected = voters.filter((id) => id === member.memberId || world.peers.activeSinceMs(id) !== undefined);
+      const unhealthy = connected.filter((id) => {
+        // How far a learner has caught up was checked already.
+        if (id !== nodeId && (member.loop.needsSnapshot(id) || isBehind(survey, id, member.leader))) return true;
+        if (id === member.memberId) return member.isStalled;
+        return survey.has(id) && survey.get(id)?.isHealthy !== true;
+      });
+      if (unhealthy.length === 0 || connected.length - unhealthy.length >= quorumOf(voters.length))
+        return this.#propose(change, waiter);
+      const asked = { 'member-id': idToHex(nodeId), 'unhealthy-members': unhealthy.map(idToHex).join() };
+      waiter.failed(this.#reject('rejecting membership change; not enough healthy members', asked, 'unhealthy'));
+    });
+  }
+
+  #propose(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): void {
+    const { member, members, log } = this.#parts;
+    member.proposeConfChange(change, {
+      applied(outcome) {
+        log.info('applied a configuration change through raft', {
+          'local-member-id': idToHex(member.memberId),
+          'raft-conf-change': typeNames[change.type],
+          'raft-conf-change-node-id': idToHex(change.nodeId),
+        });
+        if (outcome.kind === 'refused') waiter.failed(outcome.error);
+        else waiter.changed(members.list());
+      },
+      failed: (error) => waiter.failed(error),
+      gone: () => waiter.gone?.() === true,
+    });
+  }
+
+  #refusalToAdd(added: ClusterMember): ErrorName | undefined {
+    const members = this.#parts.members.list();
+    const asked = { 'requested-member-add': `${idToHex(added.id)} [${added.peerUrls.join(' ')}]` };
+    if (!added.isLearner && !readyToAddVoter(members)) {
+      return this.#reject('rejecting member add request; not enough healthy members', asked, 'notEnoughStarted');
+    }
+    const voters = members.filter(({ isLearner }) => !isLearner);
+    // The new member counts for the quorum, although it is not running yet.
+    if (voters.length === 1 || this.#connected(voters) >= quorumOf(voters.length + 1)) return undefined;
+    const why =
+      'rejecting member add request; local member has not been connected to majority peers, reconfigure breaks active quorum';
+    return this.#reject(why, asked, 'unhealthy');
+  }
+
+  /**
+   * Without its last voter, the cluster could never commit anything again. So this removal is always checked, even if
+   * the checks are not strict.
+   */
+  #isLastVoter(id: MemberId): boolean {
+    const voters = this.#parts.members.list().filter(({ isLearner }) => !isLearner);
+    return voters.length === 1 && voters[0]?.id === id;
+  }
+
+  #refusalToRemove(id: MemberId): ErrorName | undefined {
+    const { member, members, world } = this.#parts;
+    if (members.member(id)?.isLearner === true) return undefined;
+    const asked = { 'requested-member-remove-id': idToHex(id) };
+    if (!readyToRemoveVoter(members.list(), id)) {
+      return this.#reject('rejecting member remove request; not enough healthy members', asked, 'notEnoughStarted');
+    }
+    // A member that is down does not belong to the active quorum, so removing it does no harm.
+    if (id !== member.memberId && world.peers.activeSinceMs(id) === undefined) return undefined;
+    const voters = members.list().filter(({ isLearner }) => !isLearner);
+    const active = this.#connected(voters);
+    if (active - 1 >= quorumOf(voters.length - 1)) return undefined;
+    const why =
+      'rejecting member remove request; local member has not been connected to all peers, reconfigure breaks active quorum';
+    return this.#reject(why, { ...asked, 'active-peers': active }, 'unhealthy');
+  }
+
+  #refusalToPromote(id: MemberId, share: number): ErrorName | undefined {
+    const { members, log } = this.#parts;
+    if (share < learnerReadyShare) {
+      const shares = { 'learner-ready-percent': share, 'ready-percent-threshold': learnerReadyShare };
+      log.error('rejecting promote learner: learner is not ready', shares);
+      return 'learnerNotReady';
+    }
+    if (!this.#strict || readyToPromote(members.list())) return undefined;
+    const asked = { 'requested-member-remove-id': idToHex(id) };
+    return this.#reject('rejecting member promote request; not enough healthy members', asked, 'notEnoughStarted');
+  }
+
+  #reject(msg: string, asked: Readonly<Record<string, string | number>>, error: ErrorName): ErrorName {
+    const { member, log } = this.#parts;
+    log.warn(msg, { 'local-member-id': idToHex(member.memberId), ...asked, error: errors[error].text });
+    return error;
+  }
+
+  /** Counts this member and those that have been connected for a while. */
+  #connected(members: readonly ClusterMember[]): number {
+    const { member, world } = this.#parts;
+    const beforeMs = world.nowMs() - healthyMs;
+    return members.filter(({ id }) => {
+      return id === member.memberId || (world.peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) < beforeMs;
+    }).length;
+  }
+}
+
+type PromotionAnswer =
+  | { readonly kind: 'done'; readonly members: readonly ClusterMember[] }
+  | { readonly kind: 'refused'; readonly error: ErrorName }
+  /** There was no answer, or it says nothing about the learner. The next leader may know. */
+  | { readonly kind: 'again' };
+
+function promotionAnswer(answer: PeerAnswer | undefined): PromotionAnswer {
+  if (answer === undefined) return { kind: 'again' };
+  const body = text(answer.body);
+  const refused = (error: ErrorName): PromotionAnswer => ({ kind: 'refused', error });
+  if (answer.status === 404) return refused('memberNotFound');
+  if (answer.status === 412 && body.includes(errors.learnerNotReady.text)) return refused('learnerNotReady');
+  if (answer.status === 412 && body.includes(membershipTexts.memberNotLearner)) return refused('memberNotLearner');
+  const members = answer.status === 200 ? membersOfJson(parseJson(body)) : undefined;
+  return members === undefined ? { kind: 'again' } : { kind: 'done', members };
+}

@@ -1,0 +1,50 @@
+/**
+ * Disarms the alarms of members that have been removed. Otherwise the cluster would go on refusing writes because of a
+ * member that is gone.
+ *
+ * etcd keeps such alarms. If they ended when the removal is applied, its members would refuse entries that ours apply. So
+ * they end by an ordinary request in the log. Every member proposes it, because the leader may be one of etcd's. Repeating
+ * it does no harm, because a removed id never returns.
+ */
+import type { AlarmStore } from '../../apply/alarm-store.js';
+import type { Alarm } from '../../apply/outcome.js';
+import { idToHex } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { MemberApi } from '../ports/member-api.js';
+import { proposeAlarm } from '../ports/own-requests.js';
+
+export interface RemovedAlarmsParts {
+  readonly member: Pick<MemberApi, 'memberId' | 'propose'>;
+  readonly alarms: Pick<AlarmStore, 'list'>;
+  readonly members: Pick<MembershipStore, 'isRemoved'>;
+  readonly log: Logger;
+}
+
+export class RemovedAlarms {
+  readonly #parts: RemovedAlarmsParts;
+  /** Proposals that have not ended. */
+  #pending = 0;
+
+  constructor(parts: RemovedAlarmsParts) {
+    this.#parts = parts;
+  }
+
+  /** Must be called regularly, because a proposal may get lost, and an alarm may be raised after its member's removal. */
+  check(): void {
+    const { member, alarms, members } = this.#parts;
+    if (this.#pending > 0 || members.isRemoved(member.memberId)) return;
+    for (const alarm of alarms.list(AlarmType.NONE)) if (members.isRemoved(alarm.memberId)) this.#disarm(alarm);
+  }
+
+  #disarm({ memberId, alarm }: Alarm): void {
+    const { member, log } = this.#parts;
+    this.#pending++;
+    proposeAlarm(member, { action: AlarmAction.DEACTIVATE, memberId, alarm }, (error) => {
+      this.#pending--;
+      if (error !== undefined) return;
+      log.info('disarmed the alarm of a removed member', { 'member-id': idToHex(memberId), alarm: AlarmType[alarm] });
+    });
+  }
+}

@@ -1,0 +1,31 @@
+/** Requests that a member makes by itself. They go through raft like those of a client. */
+
+import { type AlarmChange, encodeAlarmRequest } from '../../apply/alarm-store.js';
+import type { Outcome } from '../../apply/outcome.js';
+import { type RequestField, requestField } from '../../apply/request-field.js';
+import type { Bytes } from '../../base/bytes.js';
+import type { MemberId } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import { type ErrorName, errors } from '../../wire/errors.js';
+import type { MemberApi } from './member-api.js';
+
+/** Called with the error if the request was refused or failed, and otherwise with undefined. */
+export type Ended = (error: ErrorName | undefined) => void;
+
+export function proposeOwn(member: Pick<MemberApi, 'propose'>, field: RequestField, bytes: Bytes, ended: Ended): void {
+  member.propose(field, bytes, 0, bytes.length, {
+    applied: (outcome: Outcome) => ended(outcome.kind === 'refused' ? outcome.error : undefined),
+    failed: ended,
+  });
+}
+
+export function proposeAlarm(member: Pick<MemberApi, 'propose'>, change: AlarmChange, ended: Ended): void {
+  proposeOwn(member, requestField.alarm, encodeAlarmRequest(change), ended);
+}
+
+export function raiseCorrupt(member: Pick<MemberApi, 'propose'>, memberId: MemberId, log: Logger): void {
+  proposeAlarm(member, { action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.CORRUPT }, (error) => {
+    if (error !== undefined) log.warn('failed to raise the CORRUPT alarm', { error: errors[error].text });
+  });
+}

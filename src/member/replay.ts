@@ -1,0 +1,104 @@
+/**
+ * Applies what the log of a stopped member has beyond its values, as the member's next start would. A tool can then save
+ * the state that clients were told of.
+ *
+ * This is the real member, but its log is not written and it has no peers. A sole voter elects itself, and so commits all
+ * of its log. Any other member applies only what it knows to be committed.
+ */
+
+import type { Bytes } from '../base/bytes.js';
+import { check, isBug } from '../base/check.js';
+import type { ClusterId, MemberId } from '../base/ids.js';
+import type { Logger } from '../base/logger.js';
+import { snapshotImage } from '../cluster/snapshot-image.js';
+import type { ValueStore } from '../mvcc/value-store.js';
+import { assemble } from './assembly.js';
+import { memberDefaults } from './config/options.js';
+import type { RecoveredLog } from './log/recovered-log.js';
+import type { DatabaseDump } from './ports/database-dump.js';
+import { noPeers } from './ports/peers.js';
+import type { World } from './ports/world.js';
+
+export interface ReplayParts {
+  readonly identity: { readonly memberId: MemberId; readonly clusterId: ClusterId };
+  /** The entries are applied to these values, which must not be those of the member itself. */
+  readonly values: ValueStore;
+  readonly recovered: RecoveredLog;
+  readonly log: Logger;
+}
+
+/** Nothing is left out, and no snapshot is taken on the way. */
+const limits = {
+  quotaBytes: Number.POSITIVE_INFINITY,
+  snapshotCount: Number.MAX_SAFE_INTEGER,
+  logBytesMax: Number.POSITIVE_INFINITY,
+};
+
+export class Replay {
+  readonly #parts;
+  /** Batches that the member has written and not been told about. */
+  #written = 0;
+  #isStarted = false;
+  /** Why an entry could not be applied. The state is then that before this entry. */
+  fault: string | undefined;
+
+  constructor({ identity, values, recovered, log }: ReplayParts) {
+    const options = {
+      ...memberDefaults,
+      ...identity,
+      ...limits,
+      learnersMax: Number.POSITIVE_INFINITY,
+      name: '',
+      clientUrls: [],
+    };
+    this.#parts = assemble(options, { world: this.#worldOf(values), recovered, log, founders: () => [] });
+  }
+
+  #worldOf(values: ValueStore): World {
+    return {
+      nowMs: () => 0,
+      wallMs: () => 0,
+      random: () => 0,
+      persist: () => this.#written++,
+      saveSnapshot: () => check(false, 'a replay takes no snapshots'),
+      release() {},
+      send() {},
+      sendSnapshot: (_to, _message, _dump, done) => done(false),
+      restore: () => check(false, 'a replay receives no snapshots'),
+      peers: noPeers,
+      values,
+    };
+  }
+
+  get applied(): number {
+    return this.#parts.member.applied;
+  }
+
+  /** Applies some more entries. Returns true when there are none left, or when one cannot be applied. */
+  step(): boolean {
+    const { member } = this.#parts;
+    try {
+      if (!this.#isStarted) member.loop.start();
+      this.#isStarted = true;
+      for (; this.#written > 0; this.#written--) member.loop.persisted();
+      member.applyMore();
+      return this.#written === 0 && !member.isApplying;
+    } catch (cause) {
+      if (!isBug(cause)) throw cause;
+      this.fault = `entry ${this.applied + 1} cannot be applied: ${cause.message}`;
+      return true;
+    }
+  }
+
+  /** The members, as a `.snap` file has them. */
+  image(): Bytes {
+    return snapshotImage(this.#parts.members);
+  }
+
+  /** Call this after the last step. */
+  dump(): DatabaseDump {
+    const dump = this.#parts.beginDump();
+    check(dump !== undefined, 'nothing replaces the state during a replay');
+    return dump;
+  }
+}

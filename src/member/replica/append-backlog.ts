@@ -1,0 +1,50 @@
+/**
+ * Bounds the entries that wait in a follower's memory for its disk. The leader's window does not, because a leader may
+ * have more memory, and it does not see the value store. Appends beyond the bound are dropped, and raft sends them again.
+ *
+ * A leader beyond the bound ignores acknowledgements instead. Otherwise its followers would commit without it, and
+ * forward more and more. Heartbeats make them acknowledge again.
+ */
+import { payloadSizeOf } from '../../raft/entry-size.js';
+import type { RaftLog } from '../../raft/raft-log.js';
+import type { Message } from '../../wire/raftpb/types.js';
+import type { StateCommitter } from '../state/state-committer.js';
+
+/** Between two ticks, it measures again whenever this share of the limit has arrived. */
+const unmeasuredShare = 1 / 4;
+/** A leader of the same size holds its clients back before its followers get this far. */
+const valuesFactor = 2;
+
+export class AppendBacklog {
+  readonly #log: RaftLog;
+  readonly #committer: StateCommitter;
+  readonly #bytesMax: number;
+  #unmeasuredBytes = 0;
+  #isFull = false;
+
+  constructor(log: RaftLog, committer: StateCommitter, bytesMax: number) {
+    this.#log = log;
+    this.#committer = committer;
+    this.#bytesMax = bytesMax;
+  }
+
+  get isFull(): boolean {
+    return this.#isFull;
+  }
+
+  admits({ entries }: Message): boolean {
+    if (this.#unmeasuredBytes > this.#bytesMax * unmeasuredShare) this.measure();
+    if (!this.#isFull) this.#unmeasuredBytes += payloadSizeOf(entries);
+    return !this.#isFull;
+  }
+
+  measure(): void {
+    const { unstable, committed } = this.#log;
+    const unwrittenBytes = payloadSizeOf(unstable.slice(unstable.offset, unstable.end));
+    this.#unmeasuredBytes = 0;
+    this.#isFull =
+      unwrittenBytes > this.#bytesMax ||
+      // Uncommitted entries alone must not count: it may take a new leader's entry to commit them.
+      (committed > this.#committer.durable && this.#committer.lagsBy(valuesFactor * this.#bytesMax - unwrittenBytes));
+  }
+}

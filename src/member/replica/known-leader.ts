@@ -1,0 +1,58 @@
+/**
+ * The leader that this member knows of. If that is this member itself, also whether its term is open.
+ *
+ * A new leader may not yet have applied everything that earlier leaders committed, although clients may know of it. It
+ * has done so when it applies the first entry of its own term. That opens the term.
+ *
+ * Rule: until the term is open, no read is answered from the leader's state without a round.
+ */
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+
+export class KnownLeader {
+  readonly #own: MemberId;
+  id: MemberId = noMember;
+  isOwn = false;
+  /** When this member last became the leader, or `-Infinity`. */
+  electedMs = Number.NEGATIVE_INFINITY;
+  /** Since when this leader is known. */
+  sinceMs = 0;
+  /** When this member last heard of an election that the leader had asked for. */
+  transferMs = Number.NEGATIVE_INFINITY;
+  #openTerm = 0;
+  #onNone: (() => void) | undefined;
+
+  constructor(own: MemberId) {
+    this.#own = own;
+  }
+
+  become(id: MemberId, nowMs: number): void {
+    this.id = id;
+    this.sinceMs = nowMs;
+    this.isOwn = id === this.#own;
+    if (this.isOwn) this.electedMs = nowMs;
+    if (id === noMember) this.#onNone?.();
+  }
+
+  /** Calls `listener` whenever the leader is lost, and now if there is none. It replaces an earlier listener. */
+  whenNone(listener: () => void): void {
+    this.#onNone = listener;
+    if (this.id === noMember) listener();
+  }
+
+  /** Called when this member has applied the first entry of the term that it leads. */
+  openTerm(term: number): void {
+    this.#openTerm = term;
+  }
+
+  /** Whether this member leads `term` and has applied everything of earlier terms. */
+  hasOpened(term: number): boolean {
+    return this.isOwn && this.#openTerm === term;
+  }
+
+  /** Describes a change in the words of etcd's raft, because tools look for them. */
+  describeChange(to: MemberId): string {
+    const [before, now] = [idToHex(this.id), idToHex(to)];
+    if (to === noMember) return `lost leader ${before}`;
+    return this.id === noMember ? `elected leader ${now}` : `changed leader from ${before} to ${now}`;
+  }
+}

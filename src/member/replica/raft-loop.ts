@@ -1,0 +1,220 @@
+/**
+ * Drives raft, and carries out what it asks for:
+ *
+ *     raft's `Ready`  ->  entries and hard state    LogWriter  ->  `persisted`  ->  responses, to raft or to a peer
+ *                     ->  messages                  PeerMessages
+ *                     ->  committed entries, confirmed reads, a new leader      the listener, which is `Replica`
+ *
+ * It knows nothing of requests.
+ */
+import { idToHex, type MemberId } from '../../base/ids.js';
+import type { MemoryStorage } from '../../raft/memory-storage.js';
+import { localAppendThread, localApplyThread } from '../../raft/message.js';
+import type { RawNode } from '../../raft/raw-node.js';
+import type { ReadState } from '../../raft/read-only.js';
+import type { Message, Snapshot } from '../../wire/raftpb/types.js';
+import type { Applier } from '../applying/applier.js';
+import { afterOwnVote, LogWriter } from '../log/log-writer.js';
+import { PeerMessages, type PeerMessagesParts } from '../peers/peer-messages.js';
+import { KnownLeader } from './known-leader.js';
+
+export interface RaftLoopParts extends Omit<PeerMessagesParts, 'isInstalling'> {
+  readonly node: RawNode;
+  readonly storage: MemoryStorage;
+  readonly applier: Pick<Applier, 'applied' | 'isSoleVoter'>;
+  /** Keeps a second copy of term and vote. It is durable when the call returns. */
+  readonly votes: { recordVote(term: number, vote: MemberId): void } | undefined;
+}
+
+export interface RaftListener {
+  /** Receives raft's message with the entries to apply. */
+  committed(message: Message): void;
+  readConfirmed(state: ReadState): void;
+  leaderChanged(): void;
+  /** The log is about to begin at a snapshot from the leader. */
+  snapshotReceived(): void;
+  /** Replaces the state with that of this snapshot, and then calls `installed`. */
+  install(snapshot: Snapshot, installed: () => void): void;
+  /** Raft asks for nothing more. */
+  settled(): void;
+}
+
+export class RaftLoop {
+  readonly node: RawNode;
+  readonly leader: KnownLeader;
+  readonly logWriter: LogWriter;
+  readonly peerMessages: PeerMessages;
+  /** It is set once, because the listener needs parts that need this loop. */
+  listener: RaftListener | undefined;
+  term: number;
+  committed: number;
+  isStopped = false;
+  readonly #parts: RaftLoopParts;
+  #isDriving = false;
+  #hasCampaigned = false;
+
+  constructor(parts: RaftLoopParts) {
+    const { node, memberId, applier } = parts;
+    this.#parts = parts;
+    this.node = node;
+    this.leader = new KnownLeader(memberId);
+    this.logWriter = new LogWriter({
+      world: parts.world,
+      storage: parts.storage,
+      hasPeers: () => !applier.isSoleVoter(memberId),
+      stored: ({ term, vote }) => parts.votes?.recordVote(term, vote),
+      deliver: (response) => (response.to === memberId ? node.step(response) : this.peerMessages.add(response)),
+      install: (snapshot, installed) => this.listener?.install(snapshot, installed),
+    });
+    this.peerMessages = new PeerMessages({ ...parts, isInstalling: () => this.logWriter.isReceiving });
+    const { term, commit } = node.basicStatus().hardState;
+    this.term = term;
+    this.committed = Math.max(commit, applier.applied);
+  }
+
+  /**
+   * Resumes the work that the log left unfinished. A sole voter then campaigns at once, because it needs no other
+   * votes.
+   */
+  start(): void {
+    this.drive();
+    this.#campaignAlone();
+    this.drive();
+  }
+
+  /**
+   * Carries out what raft asks for until it asks for nothing more. It never runs recursively, because raft may ask for
+   * more when it receives a response.
+   */
+  drive(): void {
+    if (this.#isDriving) return;
+    this.#isDriving = true;
+    while (this.node.hasReady()) {
+      const ready = this.node.ready();
+      if (ready.hardState !== undefined) {
+        this.term = ready.hardState.term;
+        this.committed = ready.hardState.commit;
+        this.peerMessages.appendTimes.committed(this.committed);
+      }
+      if (ready.softState !== undefined) this.#follow(ready.softState.lead);
+      for (const readState of ready.readStates) this.listener?.readConfirmed(readState);
+      for (const message of afterOwnVote(ready.messages)) this.#route(message);
+      this.#campaignAlone();
+    }
+    this.listener?.settled();
+    this.#isDriving = false;
+  }
+
+  /** Runs `apply`, which may step raft, and drives raft afterwards. Returns false if raft is being driven already. */
+  driveAfter(apply: () => void): boolean {
+    if (this.#isDriving) return false;
+    this.#isDriving = true;
+    apply();
+    this.#isDriving = false;
+    this.#campaignAlone();
+    this.drive();
+    return true;
+  }
+
+  #route(message: Message): void {
+    if (message.to === localAppendThread) {
+      const newest = message.entries.at(-1);
+      if (newest !== undefined && this.leader.isOwn) this.peerMessages.appendTimes.appended(newest.index);
+      if (message.snapshot !== undefined) this.listener?.snapshotReceived();
+      this.logWriter.write(message);
+    } else if (message.to !== localApplyThread) this.peerMessages.add(message);
+    else if (!this.isStopped) this.listener?.committed(message);
+  }
+
+  #follow(leader: MemberId): void {
+    if (leader === this.leader.id) return;
+    const { log, memberId, world, snapshotSends } = this.#parts;
+    const change = this.leader.describeChange(leader);
+    log.named('raft').info(`raft.node: ${idToHex(memberId)} ${change} at term ${this.term}`);
+    this.leader.become(leader, world.nowMs());
+    this.peerMessages.leaderChanged();
+    this.listener?.leaderChanged();
+    if (!this.leader.isOwn) snapshotSends.cancel();
+  }
+
+  /** Waits until everything known to be committed is applied, because that may include a membership change. */
+  #campaignAlone(): void {
+    const { applier, memberId } = this.#parts;
+    if (this.#hasCampaigned || this.committed > applier.applied || !applier.isSoleVoter(memberId)) return;
+    this.#hasCampaigned = true;
+    this.node.campaign();
+  }
+
+  /** The oldest batch given to `World.persist` is durable. */
+  persisted(): void {
+    this.logWriter.persisted();
+    if (!this.isStopped) this.drive();
+  }
+
+  /**
+   * Records a snapshot's position in the log, in order with the other writes. Calls `durable` when the record is on
+   * disk.
+   */
+  persistSnapshot(snapshot: Snapshot, durable: () => void): void {
+    if (!this.isStopped) this.logWriter.recordSnapshot(snapshot, durable);
+  }
+
+  /** Reports that the last message to `id` was probably lost. */
+  unreachable(id: MemberId): void {
+    this.peerMessages.appendTimes.lost(id);
+    this.#parts.snapshotSends.unreachable(id);
+    if (!this.isStopped) this.node.reportUnreachable(id);
+  }
+
+  /**
+   * The last index that the slowest reachable follower has, or will have after a snapshot. It will need the entries
+   * after that. `Infinity` if there is no such follower.
+   */
+  neededAfter(): number {
+    const { memberId, snapshotSends } = this.#parts;
+    let lowest = snapshotSends.neededAfter();
+    for (const { id, match, state, recentActive } of this.leader.isOwn ? this.node.status().progress : []) {
+      if (id !== memberId && match > 0 && (recentActive || state === 'replicate')) lowest = Math.min(lowest, match);
+    }
+    return lowest;
+  }
+
+  /** Whether this member leads, and has yet to find where the follower's log continues its own. */
+  isCatchingUp(id: MemberId): boolean {
+    return this.leader.isOwn && this.node.raft.tracker.get(id)?.state !== 'replicate';
+  }
+
+  /** Whether this member leads, and its log no longer reaches back to the follower's. */
+  needsSnapshot(id: MemberId): boolean {
+    const { tracker, log } = this.node.raft;
+    const progress = this.leader.isOwn ? tracker.get(id) : undefined;
+    return progress !== undefined && (progress.state === 'snapshot' || progress.next < log.firstIndex());
+  }
+
+  /** Makes raft's clock advance by this many heartbeat intervals at once. */
+  advance(ticks: number): void {
+    if (this.isStopped) return;
+    for (let i = 0; i < ticks; i++) this.node.tick();
+    this.drive();
+  }
+
+  /** Campaigns now, even if the election timeout has not passed yet. */
+  campaign(): void {
+    if (this.isStopped) return;
+    this.node.campaign();
+    this.drive();
+  }
+
+  /** Transfers leadership to the voter `to`. If that succeeds, `leader` changes. */
+  transferLeader(to: MemberId): void {
+    if (this.isStopped) return;
+    this.node.transferLeader(to);
+    this.drive();
+  }
+
+  /** Sends and applies nothing from now on. */
+  stop(): void {
+    this.isStopped = true;
+    this.peerMessages.end();
+  }
+}

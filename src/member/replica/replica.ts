@@ -1,0 +1,451 @@
+/**
+ * One replica: proposes the requests of the services, offers them to raft once a turn, and applies what raft commits.
+ *
+ * In each turn, all proposals go to raft as one batch, all linearizable reads share one read-index round, and
+ * everything that raft wants written goes to the log as one batch. An entry is applied as soon as this member knows
+ * that it is committed, that is, durable on a quorum. A sole voter is a quorum by itself.
+ *
+ * Events arrive as calls (`tick`, `endTurn`, `received`). `raft-loop.ts` carries out what raft asks for.
+ */
+
+import type { Bytes } from '../../base/bytes.js';
+import type { ServerCounters } from '../../base/counters.js';
+import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import { isTransfer } from '../../raft/election.js';
+import type { RawNode } from '../../raft/raw-node.js';
+import type { InternalRaftRequest } from '../../wire/messages/raft-request.js';
+import { type ConfChange, type Message, messageType } from '../../wire/raftpb/types.js';
+import type { Applier } from '../applying/applier.js';
+import { ApplyTimes } from '../applying/apply-times.js';
+import { CommittedEntries } from '../applying/committed-entries.js';
+import { requestTimeoutMsOf, stallElections } from '../config/options.js';
+import type { AppendTimes } from '../peers/append-times.js';
+import type { MemberApi, ProposalWaiter, ReadWaiter, RequestField } from '../ports/member-api.js';
+import type { World } from '../ports/world.js';
+import { Verdicts } from '../proposals/admission.js';
+import { ConfChangeProposals } from '../proposals/conf-change-proposals.js';
+import { ProposalBatch } from '../proposals/proposal-batch.js';
+import { ProposalForwarding } from '../proposals/proposal-forwarding.js';
+import { Proposals } from '../proposals/proposals.js';
+import { Proposer } from '../proposals/proposer.js';
+import type { RequestIds } from '../proposals/request-ids.js';
+import { timeoutCause } from '../proposals/timeout-cause.js';
+import { WritesInFlight } from '../proposals/writes-in-flight.js';
+import { AppliedWaits } from '../reads/applied-waits.js';
+import { ReadIndexing } from '../reads/read-indexing.js';
+import type { Restoring } from '../snapshot/restoring.js';
+import type { PermanentStop } from '../state/permanent-stop.js';
+import type { StateCommitter } from '../state/state-committer.js';
+import { AppendBacklog } from './append-backlog.js';
+import type { KnownLeader } from './known-leader.js';
+import type { RaftLoop } from './raft-loop.js';
+
+export interface ReplicaConfig {
+  /** Applying an entry for longer than this is logged. */
+  readonly warningApplyMs: number;
+  readonly memberId: MemberId;
+  readonly clusterId: ClusterId;
+  readonly electionMs: number;
+  readonly maxRequestBytes: number;
+  readonly writeBytesMax: number;
+}
+
+export interface ReplicaParts {
+  readonly world: World;
+  readonly loop: RaftLoop;
+  readonly applier: Applier;
+  readonly members: MembershipStore;
+  readonly committer: StateCommitter;
+  readonly restoring: Restoring;
+  readonly departure: PermanentStop;
+  readonly ids: RequestIds;
+  readonly log: Logger;
+  readonly counters: ServerCounters;
+}
+
+/** Receives changes of leadership, the opening of this leader's term, and reports of exhausted space. */
+export interface ReplicaListener {
+  leaderChanged(leader: MemberId, isLeader: boolean): void;
+  /** This leader has applied all entries of earlier terms. */
+  termOpened(): void;
+  /** A request was refused when it was applied, because no space was left. */
+  appliedWithoutRoom(): void;
+  /** A membership change was applied. Its proposer has not been answered yet. */
+  membersChanged(): void;
+}
+
+export class Replica implements MemberApi {
+  readonly memberId: MemberId;
+  readonly clusterId: ClusterId;
+  readonly loop: RaftLoop;
+  readonly node: RawNode;
+  readonly #config: ReplicaConfig;
+  readonly #parts: ReplicaParts;
+  readonly #world: World;
+  readonly #reads: ReadIndexing;
+  readonly #appliedWaits: AppliedWaits = new AppliedWaits(this);
+  readonly #writes: WritesInFlight;
+  readonly #proposals: Proposals;
+  readonly #confChanges: ConfChangeProposals;
+  readonly #requestTimeoutMs: number;
+
+  readonly #proposer: Proposer;
+  readonly #backlog: AppendBacklog;
+  readonly #forwarding: ProposalForwarding;
+  #listener: ReplicaListener | undefined;
+  /** Requests have arrived since raft was last offered any, perhaps while the turn ended. */
+  #hasNewRequests = false;
+  readonly #leader: KnownLeader;
+  readonly #entries: CommittedEntries;
+
+  /** Keeps the messages of a leader with another history from raft. */
+  historyGuard: { admits(message: Message): boolean; tick(): void } | undefined;
+  turns = 0;
+
+  constructor(config: ReplicaConfig, parts: ReplicaParts) {
+    this.memberId = config.memberId;
+    this.clusterId = config.clusterId;
+    this.#config = config;
+    this.#parts = parts;
+    this.#world = parts.world;
+    const { loop, log, counters, ids } = parts;
+    const { node } = loop;
+    this.loop = loop;
+    this.node = node;
+    this.#requestTimeoutMs = requestTimeoutMsOf(config.electionMs);
+    this.#writes = new WritesInFlight({ bytesMax: config.writeBytesMax, requestTimeoutMs: this.#requestTimeoutMs });
+    this.#proposals = new Proposals(this.#requestTimeoutMs);
+    const nowMs = () => parts.world.nowMs();
+    this.#reads = new ReadIndexing({ node, ids, log, counters, nowMs, timeoutMs: this.#requestTimeoutMs });
+    this.#leader = loop.leader;
+    const batch = new ProposalBatch(ids, config.maxRequestBytes);
+    this.#proposer = new Proposer({
+      member: this,
+      writes: this.#writes,
+      verdicts: new Verdicts(counters, log),
+      batch,
+      proposals: this.#proposals,
+      ids,
+    });
+    this.#backlog = new AppendBacklog(node.raft.log, parts.committer, this.#writes.bytesMax);
+    this.#confChanges = new ConfChangeProposals(parts.ids);
+    this.#forwarding = new ProposalForwarding({
+      ...parts,
+      node,
+      batch,
+      proposals: this.#proposals,
+      heldBytesMax: this.#writes.bytesMax,
+      heldMsMax: 2 * config.electionMs,
+      send: (message) => this.loop.peerMessages.add(message),
+    });
+    this.#entries = new CommittedEntries({
+      applier: parts.applier,
+      node,
+      ids,
+      proposals: this.#proposals,
+      confChanges: this.#confChanges,
+      times: new ApplyTimes({ log, counters, nowMs, warningApplyMs: config.warningApplyMs }),
+      termBegan: (term) => this.#termBegan(term),
+      appliedWithoutRoom: () => this.#listener?.appliedWithoutRoom(),
+      membersChanged: () => this.#listener?.membersChanged(),
+      applied: () => parts.committer.applied(),
+      longEntryApplied: () => parts.committer.longEntryApplied(),
+      refused: (cause) => {
+        this.stop();
+        parts.departure.refuse(cause);
+      },
+    });
+    loop.listener = {
+      committed: (message) => this.#entries.add(message),
+      readConfirmed: (state) => this.#reads.answered(state),
+      leaderChanged: () => this.#leaderChanged(),
+      snapshotReceived: () => this.#forwarding.neverResend(),
+      install: (snapshot, installed) => this.#entries.whenIdle(() => parts.restoring.begin(snapshot, installed)),
+      settled: () => this.#confirmReads(),
+    };
+  }
+
+  get term(): number {
+    return this.loop.term;
+  }
+
+  get leader(): MemberId {
+    return this.#leader.id;
+  }
+
+  get isLeader(): boolean {
+    return this.#leader.isOwn;
+  }
+
+  /** When the present leader became known, by `nowMs`. */
+  get leaderSinceMs(): number {
+    return this.#leader.sinceMs;
+  }
+
+  get expectsLeader(): boolean {
+    return this.#world.nowMs() - this.#leader.transferMs < this.#config.electionMs;
+  }
+
+  /** When the oldest write to the log that is not durable yet began, or `Infinity`. */
+  get logWaitsSinceMs(): number {
+    return this.loop.logWriter.waitsSinceMs;
+  }
+
+  /** Whether this member cannot store entries, because its disk is full or has not completed a write for a while. */
+  get isStalled(): boolean {
+    const valuesSinceMs = this.#backlog.isFull ? this.#parts.committer.committingSinceMs : Number.POSITIVE_INFINITY;
+    const waitedMs = this.nowMs() - Math.min(this.logWaitsSinceMs, valuesSinceMs);
+    return this.#world.values.space?.isWaiting === true || waitedMs >= stallElections * this.#config.electionMs;
+  }
+
+  /** Whether new writes are held back until the value store has caught up. */
+  get isStoreBehind(): boolean {
+    return this.#writes.isStoreBehind;
+  }
+
+  get revision(): number {
+    return this.#parts.applier.revision;
+  }
+
+  get applied(): number {
+    return this.#parts.applier.applied;
+  }
+
+  get committed(): number {
+    return this.loop.committed;
+  }
+
+  get pendingProposals(): number {
+    return this.#proposals.count + this.#confChanges.count;
+  }
+
+  get failedProposals(): number {
+    return this.#proposals.failedTotal;
+  }
+
+  get requestTimeoutMs(): number {
+    return this.#requestTimeoutMs;
+  }
+
+  /**
+   * True while this leader transfers leadership. The other voters elect the new leader at once, without waiting for a
+   * timeout.
+   */
+  get isHandingOver(): boolean {
+    return this.node.leadTransferee !== noMember;
+  }
+
+  /** The request whose outcome is being delivered to its waiter right now. */
+  get applying(): InternalRaftRequest | undefined {
+    return this.#entries.delivering;
+  }
+
+  /** How long that request took to apply, without its way through the log. */
+  get applyingMs(): number {
+    return this.#entries.deliveringMs;
+  }
+
+  /** When a turn must end, so that waiting requests and messages are sent. `Infinity` if there are none. */
+  get turnDueMs(): number {
+    if (this.loop.isStopped) return Number.POSITIVE_INFINITY;
+    return this.#hasNewRequests ? 0 : this.loop.peerMessages.dueMs;
+  }
+
+  /** How long entries take to reach the followers and a quorum. */
+  get appendTimes(): AppendTimes {
+    return this.loop.peerMessages.appendTimes;
+  }
+
+  nowMs(): number {
+    return this.#world.nowMs();
+  }
+
+  listen(listener: ReplicaListener): void {
+    this.#listener = listener;
+  }
+
+  propose(field: RequestField, bytes: Bytes, start: number, end: number, waiter: ProposalWaiter): number {
+    this.#hasNewRequests = true;
+    return this.#proposer.propose(field, bytes, start, end, waiter);
+  }
+
+  /**
+   * Proposes a request that only a leader may make. It fails if this member does not lead, or stops leading before raft
+   * has taken the request. Otherwise it would be forwarded to the next leader, which decides by itself what is due.
+   */
+  proposeAsLeader(field: RequestField, bytes: Bytes, waiter: ProposalWaiter): void {
+    this.#hasNewRequests = true;
+    if (this.isLeader) this.#proposer.proposeAsLeader(field, bytes, waiter);
+    else waiter.failed('notLeader');
+  }
+
+  /** Confirms once everything that is known to be committed now is applied. Fails after one second, as in etcd. */
+  whenApplied(waiter: ReadWaiter): void {
+    if (this.loop.isStopped) waiter.failed('stopped');
+    else this.#appliedWaits.whenApplied(waiter);
+  }
+
+  proposeConfChange(change: Omit<ConfChange, 'id'>, waiter: ProposalWaiter): void {
+    this.#hasNewRequests = true;
+    if (this.loop.isStopped) waiter.failed('stopped');
+    else this.#confChanges.add(change, waiter, this.#world.nowMs());
+  }
+
+  /**
+   * True if this member can answer a linearizable read from its state right now. It must lead, be the only voter, and
+   * have applied all entries of earlier terms.
+   *
+   * While committed entries still wait to be applied here, it must also be the only member. Nobody else can then have
+   * applied them, so no client knows their outcome yet.
+   */
+  get readsNow(): boolean {
+    const { applier } = this.#parts;
+    return (
+      this.#leader.hasOpened(this.term) &&
+      (this.loop.committed === this.applied ? applier.isSoleVoter(this.memberId) : applier.isOnlyMember(this.memberId))
+    );
+  }
+
+  /**
+   * Whether committed entries, or the rest of one, still wait to be applied. If so, `applyMore` must be called once a
+   * turn.
+   */
+  get isApplying(): boolean {
+    return !this.#entries.isIdle;
+  }
+
+  /** Applies one more slice. Returns true while there is more to do. */
+  applyMore(): boolean {
+    if (this.loop.isStopped || this.#entries.isIdle) return false;
+    return this.loop.driveAfter(() => this.#entries.applySome()) && this.isApplying;
+  }
+
+  /** Runs `then` once all committed entries are applied: now, or in a later turn. */
+  whenAllApplied(then: () => void): void {
+    this.#entries.whenIdle(then);
+  }
+
+  readIndex(waiter: ReadWaiter): void {
+    this.#hasNewRequests = true;
+    if (this.loop.isStopped) waiter.failed('stopped');
+    else if (this.readsNow) waiter.confirmed();
+    else this.#reads.add(waiter);
+  }
+
+  /** Called after the sockets have been read. Everything that they delivered goes to raft and to the log together. */
+  endTurn(): void {
+    this.turns++;
+    if (this.loop.isStopped) return;
+    const { restoring } = this.#parts;
+    if (restoring.wantsStep) restoring.step();
+    this.#forwarding.releaseHeld();
+    const { leader } = this;
+    this.#offer();
+    if (this.#reads.isDue || this.leader !== leader || this.#forwarding.isDue) this.#offer();
+    this.loop.peerMessages.flush();
+  }
+
+  #offer(): void {
+    if (this.loop.isStopped) return;
+    this.#hasNewRequests = false;
+    // A message of this turn may have deposed this leader, and the loop has not handled that yet.
+    if (this.node.raft.role !== 'leader') this.#proposer.dropLeaderOnly();
+    if (this.leader !== noMember) {
+      const taken = this.#writes.holdsBack(this.#parts.committer.durable) ? 0 : this.#forwarding.offer();
+      if (taken > 0) this.#parts.counters.batchProposals.observe(taken);
+      this.#confChanges.offer(this.node);
+      this.#reads.begin();
+    }
+    this.loop.drive();
+  }
+
+  /** Called once per heartbeat interval. */
+  tick(): void {
+    if (this.loop.isStopped) return;
+    this.node.tick();
+    const now = this.#world.nowMs();
+    this.#expire(now);
+    this.#writes.tick(now);
+    this.#writes.isStoreBehind = this.#parts.committer.lagsBy(this.#writes.bytesMax);
+    this.#backlog.measure();
+    this.#reads.tick(now, this.leader !== noMember);
+    this.endTurn();
+  }
+
+  #expire(nowMs: number): void {
+    const { members } = this.#parts;
+    const facts = {
+      own: this.memberId,
+      leader: this.leader,
+      electedMs: this.#leader.electedMs,
+      electionMs: this.#config.electionMs,
+      members,
+      peers: this.#world.peers,
+    };
+    this.#proposer.expire(nowMs, (startedMs) => timeoutCause(startedMs, facts));
+    this.#confChanges.dropGone();
+  }
+
+  /** Passes a peer's message to raft. Raft's reaction is carried out at the end of the turn. */
+  received(message: Message): void {
+    // A snapshot without a term was requested for a repair that has ended since.
+    if (this.loop.isStopped || (message.type === messageType.snap && message.term === 0)) return;
+    if (!this.loop.peerMessages.accepts(message) || this.historyGuard?.admits(message) === false) return;
+    if (message.type === messageType.app && !this.#backlog.admits(message)) return;
+    if (message.type === messageType.appResp && this.#isOutrun && !message.reject) return;
+    if (message.type === messageType.prop) return this.#forwarding.received(message);
+    if (message.type === messageType.timeoutNow || (message.type === messageType.vote && isTransfer(message)))
+      this.#leader.transferMs = this.#world.nowMs();
+    this.node.step(message);
+  }
+
+  /** A hand-over needs acknowledgements, and the first sign that the others can do without this member. */
+  get #isOutrun(): boolean {
+    if (!this.#backlog.isFull || this.isHandingOver) return false;
+    const { committed, unstable } = this.node.raft.log;
+    return committed >= unstable.offset || (this.#writes.isStoreBehind && committed > this.#parts.committer.durable);
+  }
+
+  transferLeader(to: MemberId): void {
+    this.loop.transferLeader(to);
+  }
+
+  /** Refuses all requests from now on, and fails the pending ones. The log keeps its entries. */
+  stop(): void {
+    this.abandon();
+    this.#entries.end();
+  }
+
+  /** Like `stop`, but leaves an entry that is partly applied as it is, because the values cannot be trusted. */
+  abandon(): void {
+    this.loop.stop();
+    this.#proposer.stop();
+    this.#confChanges.failAll('stopped');
+    this.#reads.failAll('stopped');
+    this.#appliedWaits.failAll('stopped');
+  }
+
+  #confirmReads(): void {
+    if (this.#parts.restoring.active) return;
+    this.#reads.confirm(this.applied);
+    this.#appliedWaits.check();
+  }
+
+  #termBegan(term: number): void {
+    if (term === this.term && this.isLeader) {
+      this.#leader.openTerm(term);
+      this.#listener?.termOpened();
+    }
+    // A new leader answers no read index before the first commit of its term, and the first question may have been
+    // lost.
+    if (this.leader !== noMember) this.#reads.askAgain();
+  }
+
+  #leaderChanged(): void {
+    if (this.leader !== noMember) this.#reads.leaderChanged();
+    this.#listener?.leaderChanged(this.leader, this.isLeader);
+    if (!this.isLeader) this.#proposer.dropLeaderOnly();
+  }
+}

@@ -1,0 +1,30 @@
+/** Lets a member on a tight disk take the snapshots after which it can shorten its log. */
+import type { DiskSpace } from '../../base/disk-space.js';
+import { noMember } from '../../base/ids.js';
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { MemberApi } from '../ports/member-api.js';
+import { proposeAlarm } from '../ports/own-requests.js';
+
+export interface DiskTaskParts {
+  readonly member: Pick<MemberApi, 'propose'>;
+  readonly values: { readonly space?: DiskSpace | undefined };
+}
+
+export class DiskTask {
+  readonly #parts: DiskTaskParts;
+  #isProposing = false;
+
+  constructor(parts: DiskTaskParts) {
+    this.#parts = parts;
+  }
+
+  /** A snapshot needs a new entry, and an idle cluster has none. Listing the alarms is one that changes nothing. */
+  tick(): void {
+    const { member, values } = this.#parts;
+    if (this.#isProposing || values.space?.wantsSnapshot !== true) return;
+    this.#isProposing = true;
+    proposeAlarm(member, { action: AlarmAction.GET, memberId: noMember, alarm: AlarmType.NOSPACE }, () => {
+      this.#isProposing = false;
+    });
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * Proposes automatic compactions, and saves the samples of the periodic mode, so that a member that restarts more often
+ * than its retention still compacts.
+ *
+ * The samples are a record of this member, committed with the revisions that they name. Snapshots and backups omit such
+ * records, so a restored cluster starts afresh. Whatever is lost in a crash only delays a compaction.
+ */
+import { create, toBinary } from '@bufbuild/protobuf';
+import { requestField } from '../../apply/request-field.js';
+import { concatBytes, uint64Bytes, uint64Of } from '../../base/bytes.js';
+import type { Logger } from '../../base/logger.js';
+import { CompactionRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import {
+  type AutoCompaction,
+  type AutoCompactor,
+  autoCompactor,
+  PeriodicCompactor,
+  type Sample,
+} from '../../mvcc/auto-compaction.js';
+import { buckets, compactionSamplesKey } from '../../mvcc/buckets.js';
+import type { Store } from '../../mvcc/store.js';
+import type { MemberApi } from '../ports/member-api.js';
+import { proposeOwn } from '../ports/own-requests.js';
+import type { StateCommitter } from './state-committer.js';
+
+const saveEveryMsMax = 60_000;
+const savedSamplesMax = 256;
+const sampleBytes = 16;
+
+export interface AutoCompactionParts {
+  readonly member: Pick<MemberApi, 'propose'> & { readonly isLeader: boolean };
+  readonly store: Pick<Store, 'values' | 'revision' | 'compactedRevision'>;
+  readonly committer: Pick<StateCommitter, 'recordChanged'>;
+  readonly log: Logger;
+}
+
+export class AutoCompactionTask {
+  readonly #wanted: AutoCompaction;
+  readonly #parts: AutoCompactionParts;
+  #compactor: AutoCompactor | undefined;
+  #saveAtMs = 0;
+
+  constructor(wanted: AutoCompaction, parts: AutoCompactionParts) {
+    this.#wanted = wanted;
+    this.#parts = parts;
+  }
+
+  /** Must not be called while the store is being replaced. */
+  tick(nowMs: number): void {
+    const { store, member } = this.#parts;
+    this.#compactor ??= autoCompactor(this.#wanted, this.#useful(this.#load()));
+    const compactor = this.#compactor;
+    const revision = compactor?.tick(nowMs, store.revision, member.isLeader);
+    if (revision !== undefined) this.#compact(revision);
+    if (!(compactor instanceof PeriodicCompactor) || nowMs < this.#saveAtMs) return;
+    this.#saveAtMs = nowMs + Math.min(compactor.sampleMs, saveEveryMsMax);
+    this.#save(this.#useful(compactor.samplesAt(nowMs)));
+  }
+
+  /** The oldest sample of each revision that can still be compacted to. */
+  #useful(samples: readonly Sample[]): Sample[] {
+    const { store } = this.#parts;
+    const compacted = Math.max(store.compactedRevision, 1);
+    return samples.filter(
+      ({ revision }, i) => compacted < revision && revision <= store.revision && revision !== samples[i - 1]?.revision,
+    );
+  }
+
+  #load(): Sample[] {
+    const record = this.#parts.store.values.getRecord(buckets.local, compactionSamplesKey);
+    if (record === undefined) return [];
+    const numberAt = (at: number) => uint64Of(record.subarray(at, at + 8));
+    return Array.from({ length: Math.floor(record.length / sampleBytes) }, (_, i) => ({
+      ageMs: numberAt(i * sampleBytes),
+      revision: numberAt(i * sampleBytes + 8),
+    }));
+  }
+
+  /** Writes nothing once an idle member's history is compacted. */
+  #save(samples: readonly Sample[]): void {
+    if (samples.length === 0) return;
+    const { store, committer } = this.#parts;
+    const fields = thinned(samples).flatMap(({ ageMs, revision }) => [Math.floor(ageMs), revision].map(uint64Bytes));
+    store.values.setRecord(buckets.local, compactionSamplesKey, concatBytes(fields));
+    committer.recordChanged();
+  }
+
+  #compact(revision: number): void {
+    const { log, member } = this.#parts;
+    const what = `auto ${this.#wanted.mode} compaction`;
+    log.info(`starting ${what}`, { revision });
+    const request = create(CompactionRequestSchema, { revision: BigInt(revision) });
+    proposeOwn(member, requestField.compaction, toBinary(CompactionRequestSchema, request), (error) => {
+      // `compacted` means that another compaction was faster, and the history is already gone.
+      const done = error === undefined || error === 'compacted';
+      this.#compactor?.ended(done);
+      if (done) log.info(`completed ${what}`, { revision });
+      else log.warn(`failed ${what}`, { revision, error });
+    });
+  }
+}
+
+/** Keeps the record small under a long retention. It goes by age, so that thinning again after a restart loses little. */
+function thinned(samples: readonly Sample[]): Sample[] {
+  const distanceMs = (samples[0]?.ageMs ?? 0) / savedSamplesMax;
+  const kept: Sample[] = [];
+  for (const sample of samples) if ((kept.at(-1)?.ageMs ?? Infinity) - sample.ageMs >= distanceMs) kept.push(sample);
+  return kept;
+}

@@ -1,0 +1,55 @@
+/**
+ * Keeps `World.peers` up to date with the membership store: at the start, after each membership change, and after a
+ * snapshot has replaced the store.
+ *
+ * A joining member has an empty store. Until its log says more, it contacts the members that it was given at the start.
+ */
+import type { MemberId } from '../../base/ids.js';
+import type { Member } from '../../cluster/member.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import type { Peers } from '../ports/peers.js';
+
+export class PeerSync {
+  readonly #own: MemberId;
+  readonly #store: MembershipStore;
+  readonly #peers: Peers;
+  /** The URLs that `World.peers` has for each peer. */
+  readonly #announced = new Map<MemberId, string>();
+  readonly #removed = new Set<MemberId>();
+
+  constructor(own: MemberId, store: MembershipStore, peers: Peers) {
+    this.#own = own;
+    this.#store = store;
+    this.#peers = peers;
+  }
+
+  /** Adds members that are known from elsewhere, before the store contains them. */
+  introduce(members: readonly Member[]): void {
+    for (const member of members) this.#announce(member);
+  }
+
+  /**
+   * Called when the store has changed, or a snapshot has replaced it. A peer is removed only if the store lists it as
+   * removed. If the store does not contain it at all, it may have been added after the snapshot, and it would stop for
+   * good if this member rejected it.
+   */
+  follow(): void {
+    for (const member of this.#store.list()) this.#announce(member);
+    for (const id of this.#store.removed) {
+      if (id === this.#own || this.#removed.has(id)) continue;
+      this.#removed.add(id);
+      this.#announced.delete(id);
+      this.#peers.remove(id);
+    }
+  }
+
+  #announce({ id, peerUrls }: Member): void {
+    if (id === this.#own || this.#removed.has(id)) return;
+    const urls = peerUrls.join();
+    const before = this.#announced.get(id);
+    if (before === urls) return;
+    this.#announced.set(id, urls);
+    if (before === undefined) this.#peers.add(id, peerUrls);
+    else this.#peers.update(id, peerUrls);
+  }
+}

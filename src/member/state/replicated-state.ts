@@ -1,0 +1,150 @@
+/**
+ * The state that all members of a cluster share: keys, leases, users, alarms and members, loaded from the value store, and the
+ * state machine that applies entries to them. It changes only as entries are applied.
+ */
+
+import { AlarmStore } from '../../apply/alarm-store.js';
+import { KvApplier } from '../../apply/kv-applier.js';
+import { answerBytesMax } from '../../apply/outcome.js';
+import { StateMachine } from '../../apply/state-machine.js';
+import type { Guard } from '../../auth/guard.js';
+import { AuthStore } from '../../auth/store.js';
+import type { Tokens } from '../../auth/tokens.js';
+import { UserGuard } from '../../auth/user-guard.js';
+import type { Counters, LeaseCounters } from '../../base/counters.js';
+import { printBytes } from '../../base/go-text.js';
+import type { Logger } from '../../base/logger.js';
+import { Unservable } from '../../base/unservable.js';
+import { withBudget } from '../../base/work.js';
+import { MembershipStore } from '../../cluster/store.js';
+import { membershipTexts } from '../../cluster/texts.js';
+import { LeaseStore, ttlSecondsMin } from '../../lease/store.js';
+import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
+import { PagedKeyIndex, type PagedKeyIndexOptions } from '../../mvcc/index/paged-key-index.js';
+import type { SavedIndex } from '../../mvcc/index/saved-index.js';
+import type { KeyIndex } from '../../mvcc/key-index.js';
+import { loadStore } from '../../mvcc/loader.js';
+import { PlainIndex } from '../../mvcc/plain-index.js';
+import { Store } from '../../mvcc/store.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { storeLease } from '../../v2/marker-leases.js';
+import { V2Store } from '../../v2/store.js';
+import type { MemoryPlan } from '../config/memory-plan.js';
+import { memoryPlanOf } from '../config/memory-plan.js';
+import type { MemberOptions } from '../config/options.js';
+import { loadMembers } from '../records/recorded-members.js';
+
+export interface ReplicatedStateParts {
+  readonly values: ValueStore;
+  readonly log: Logger;
+  readonly counters: Counters;
+  readonly tokens: Tokens;
+  /** Decides what each caller may do. By default, the users and roles in the state say so. */
+  readonly guard?: Guard;
+  /** The key index that was last saved, if it still matches the values. */
+  readonly savedIndex?: SavedIndex | undefined;
+  /** Sizes of the key index's memory chunks. Tests use small ones. */
+  readonly index?: PagedKeyIndexOptions;
+}
+
+export class ReplicatedState {
+  readonly auth: AuthStore;
+  readonly tokens: Tokens;
+  readonly guard: Guard;
+  readonly log: Logger;
+  readonly leases: LeaseStore;
+  readonly store: Store;
+  readonly members: MembershipStore;
+  readonly alarms: AlarmStore;
+  readonly v2: V2Store;
+  readonly kv: KvApplier;
+  readonly machine: StateMachine;
+  readonly budget: MemoryPlan;
+  readonly #options: MemberOptions;
+  readonly #indexOptions: PagedKeyIndexOptions | undefined;
+
+  constructor(options: MemberOptions, parts: ReplicatedStateParts) {
+    const { values, log, counters, savedIndex, index, tokens } = parts;
+    const budget = memoryPlanOf(options);
+    this.budget = budget;
+    this.log = log;
+    this.auth = new AuthStore(values, tokens);
+    this.tokens = tokens;
+    const { usersByCertificate } = options;
+    this.guard = parts.guard ?? new UserGuard({ store: this.auth, tokens, usersByCertificate });
+    this.#options = options;
+    this.#indexOptions = index;
+    const { electionMs, heartbeatMs, learnersMax } = options;
+    this.leases = new LeaseStore(values, ttlSecondsMin(Math.floor(electionMs / heartbeatMs), heartbeatMs));
+    if (options.plainIndex)
+      log.warn('keys are found through the plain index, as --plain-index says: large reads are slow');
+    this.store = new Store(
+      { index: savedIndex?.index ?? this.newIndex(), values, leases: this.leases, counters: counters.mvcc, log },
+      { ...options, selectionBytes: budget.selectionBytes },
+    );
+    this.leases.load(Number.POSITIVE_INFINITY);
+    const loading = withBudget(4000, (slice) => loadStore(this.store, slice, savedIndex?.revision));
+    while (!loading.next().done) refuseTooLarge(this.store.index, budget);
+    countLeases(this.leases, counters.lease);
+    this.members = new MembershipStore(learnersMax);
+    loadMembers(values, this.members);
+    refuseTooManyLearners(this.members, learnersMax);
+    this.alarms = new AlarmStore(values);
+    this.v2 = new V2Store(values);
+    while (!this.loadV2(Number.POSITIVE_INFINITY));
+    // The records of the store exist as long as the lease that says so.
+    openWithLease(this.leases, this.v2);
+    this.kv = new KvApplier(this.store, options.quotaBytes, answerBytesMax, options.sliceCost, budget);
+    this.machine = new StateMachine({ ...this, persistCheckpoints: options.leaseCheckpointPersist });
+  }
+
+  /** Loads up to `max` more records of the v2 store. Returns true when all are loaded. */
+  loadV2(max: number): boolean {
+    const applied = readRecordedNumber(this.store.values, appliedKey);
+    return this.v2.load(max, { opened: this.leases.has(storeLease), applied });
+  }
+
+  /** Returns an empty index of the kind that this member uses. */
+  newIndex(): KeyIndex {
+    return this.#options.plainIndex ? new PlainIndex() : new PagedKeyIndex(this.#indexOptions);
+  }
+}
+
+/** The limit was lowered, or the data came from a larger member. The kernel would kill this one without a word. */
+function refuseTooLarge(index: KeyIndex, { indexBytes, limitBytes }: MemoryPlan): void {
+  if (!(index instanceof PagedKeyIndex) || index.usedBytes <= indexBytes) return;
+  throw new Unservable(
+    `the keys and revisions do not fit in the memory limit of ${printBytes(limitBytes)}`,
+    'raise the memory limit; the data is intact',
+  );
+}
+
+/** `--max-learners` also applies to the learners that the cluster already has. */
+function refuseTooManyLearners(members: MembershipStore, max: number): void {
+  if (members.list().filter(({ isLearner }) => isLearner).length <= max) return;
+  throw new Error(membershipTexts.tooManyLearners);
+}
+
+function openWithLease(leases: LeaseStore, store: V2Store): void {
+  leases.follow({
+    granted(slot) {
+      if (leases.idOf(slot) === storeLease) store.open();
+    },
+    revoked(slot) {
+      if (leases.idOf(slot) === storeLease) store.close();
+    },
+    restored() {},
+  });
+}
+
+/** Follows the store only after it is loaded, because the metrics count only leases that are granted from now on. */
+function countLeases(store: LeaseStore, counters: LeaseCounters): void {
+  store.follow({
+    granted(slot) {
+      counters.granted++;
+      counters.ttlSeconds.observe(store.ttlSecondsOf(slot));
+    },
+    revoked: () => counters.revoked++,
+    restored() {},
+  });
+}

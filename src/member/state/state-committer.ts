@@ -1,0 +1,394 @@
+/**
+ * Decides when applied state is made durable outside the log, and how much of the log can be dropped after that.
+ *
+ *     log      ... [kept for slow followers] snapshot ........ durable ............ applied ... committed
+ *                                            .snap file        values and records    in memory
+ *
+ * The value store is committed every 0.1 to 1 s, 4 MiB or 10,000 entries. Its records (applied index, term, membership) are
+ * part of the same transaction. A snapshot is taken at an index that is already durable in the value store, never at a
+ * later one. Only then may the log before it be dropped. Entries may be large, so `logBytesMax` of them trigger a snapshot
+ * too. Between snapshots, committed entries may leave memory, and followers then get them from the log's files.
+ */
+import type { Histogram } from '../../base/histogram.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { MemoryStorage } from '../../raft/memory-storage.js';
+import type { ConfState, Snapshot } from '../../wire/raftpb/types.js';
+import type { RetainedLog } from '../log/retained-log.js';
+import type { World } from '../ports/world.js';
+
+export interface CommitLimits {
+  readonly snapshotCount: number;
+  /** Entries before a snapshot that are retained for followers that lag. A member without followers keeps none. */
+  readonly catchUpEntries: number;
+  /** Bytes of entries in memory that trigger an early snapshot. After it, up to half of them may stay. */
+  readonly logBytesMax: number;
+  readonly commitIntervalMs: number;
+  readonly commitEntries: number;
+  readonly commitShareMax: number;
+}
+
+/** The memory for a reachable follower that is still catching up, as a multiple of `logBytesMax`. */
+const awaitedFactor = { withFiles: 2, withoutFiles: 16 };
+const awaitedEntriesMax = 1_000_000;
+/** About as much as `--max-wals` keeps on disk anyway. */
+const onDiskBytesMax = 256 << 20;
+
+/** Where followers can be served from the log's files, this share of `logBytesMax` causes a commit, and then leaves memory. */
+const inMemoryShare = 1 / 4;
+
+/** Below a second, because a commit that is due waits for the next tick. */
+const intervalMsMax = 900;
+
+/** The state that is made durable. */
+export interface CommittedState {
+  readonly applied: number;
+  readonly appliedTerm: number;
+  readonly confState: ConfState;
+  /** The index of the entry that has lowered the cluster's version, if one was applied since the start. */
+  readonly versionLoweredAt?: number;
+  /** Increases with everything that changes the values: applied entries and slices of a compaction. */
+  readonly changes: number;
+  /**
+   * True while an entry is partly applied. Nothing is committed then, so that a crash never leaves half an entry
+   * behind.
+   */
+  readonly isPartlyApplied: boolean;
+  /** Writes the applied index, the term and the membership to the value store's records. */
+  record(): void;
+  /** The membership image that a `.snap` file carries. */
+  image(): Uint8Array;
+}
+
+interface Position {
+  readonly index: number;
+  readonly term: number;
+  readonly confState: ConfState;
+}
+
+export class StateCommitter {
+  readonly #limits: CommitLimits;
+  readonly #world: World;
+  readonly #state: CommittedState;
+  readonly #storage: MemoryStorage;
+  readonly #retained: RetainedLog;
+  readonly #persistSnapshot: (snapshot: Snapshot, durable: () => void) => void;
+  readonly #commitSeconds: Histogram;
+  readonly #marshalSeconds: Histogram;
+  readonly #log: Logger;
+  readonly #memberId: MemberId;
+  readonly #neededAfter: () => number;
+  readonly #raftApplied: () => number;
+  /** When the commit in progress began, or `Infinity`. */
+  committingSinceMs = Number.POSITIVE_INFINITY;
+  /**
+   * Bytes of entries in memory that trigger the next early snapshot. The limit is raised if many had to stay after the
+   * last one.
+   */
+  #bytesMax: number;
+  /** Bytes of entries that have left memory since the last snapshot. They count towards the next one. */
+  #movedBytes = 0;
+  /** Bytes of entries that were applied since the last commit began. */
+  #unrecordedBytes = 0;
+  /**
+   * True from the commit that a snapshot is based on until the log has durably recorded the snapshot's position. Only
+   * one snapshot is taken at a time. Two could be recorded in the wrong order, and the log would then be read from the
+   * older one, although the entries after it are gone.
+   */
+  #taking = false;
+  /** True while a `.snap` file is being written. */
+  #saving = false;
+  /** Callbacks of `finish` and `pause`, which wait for the work in progress. */
+  #afterWork: (() => void)[] = [];
+  /**
+   * True while a snapshot from the leader replaces the state. Nothing is committed, and earlier work has no further
+   * effect.
+   */
+  #paused = false;
+  /** True if the last attempt to commit found an entry partly applied. */
+  #waitsForEntry = false;
+  #commitAtMs = 0;
+  #recorded: number;
+  #recordedChanges: number;
+  #durable: number;
+  /** The position of the last commit of the current state. */
+  #committed: Position | undefined;
+  #snapshotIndex: number;
+  #isLogIncomplete: boolean;
+
+  constructor(
+    limits: CommitLimits,
+    parts: {
+      readonly world: World;
+      readonly state: CommittedState;
+      readonly storage: MemoryStorage;
+      readonly retained: RetainedLog;
+      readonly snapshotIndex: number;
+      /** The log begins at the first entry, but applying it would not give the state. A repair would assume so. */
+      readonly isLogIncomplete?: boolean;
+      readonly persistSnapshot: (snapshot: Snapshot, durable: () => void) => void;
+      readonly commitSeconds: Histogram;
+      readonly marshalSeconds: Histogram;
+      readonly log: Logger;
+      readonly memberId: MemberId;
+      /**
+       * Returns the last index that all known and reachable followers have. They will need the entries after it.
+       * `Infinity` if there are no such followers.
+       */
+      readonly neededAfter: () => number;
+      /** Returns the applied index that raft knows. It may lag, and raft still reads the entries after it. */
+      readonly raftApplied: () => number;
+    },
+  ) {
+    this.#limits = limits;
+    this.#bytesMax = limits.logBytesMax;
+    this.#world = parts.world;
+    this.#state = parts.state;
+    this.#storage = parts.storage;
+    this.#retained = parts.retained;
+    this.#persistSnapshot = parts.persistSnapshot;
+    this.#snapshotIndex = parts.snapshotIndex;
+    this.#isLogIncomplete = parts.isLogIncomplete === true;
+    this.#commitSeconds = parts.commitSeconds;
+    this.#marshalSeconds = parts.marshalSeconds;
+    this.#log = parts.log;
+    this.#memberId = parts.memberId;
+    this.#neededAfter = parts.neededAfter;
+    this.#raftApplied = parts.raftApplied;
+    this.#recorded = this.#durable = parts.state.applied;
+    this.#recordedChanges = parts.state.changes;
+  }
+
+  /** Entries up to this index are durable in the value store. */
+  get durable(): number {
+    return this.#durable;
+  }
+
+  /** A snapshot covers the log up to this index, so older segments may be deleted. */
+  get snapshotIndex(): number {
+    return this.#snapshotIndex;
+  }
+
+  /** Whether the entries that the value store has not made durable yet hold more than `bytes`. */
+  lagsBy(bytes: number): boolean {
+    return this.#storage.dataBytes > bytes && this.#storage.indexBefore(bytes) > this.#durable;
+  }
+
+  /** Called after entries were applied. A large number of them is committed without waiting for the interval. */
+  applied(): void {
+    this.#unrecordedBytes += this.#storage.pack(this.#state.applied);
+    if (this.#isDue) this.commit();
+  }
+
+  /**
+   * It stays true if a running commit is in the way. The next tick then starts one, because writers that are held back
+   * apply nothing more.
+   */
+  get #isDue(): boolean {
+    const { commitEntries, logBytesMax } = this.#limits;
+    return (
+      this.#state.applied - this.#recorded >= commitEntries ||
+      (this.#retained.hasFiles && this.#unrecordedBytes > inMemoryShare * logBytesMax) ||
+      this.#holdsTooMuch
+    );
+  }
+
+  get #committing(): boolean {
+    return this.committingSinceMs < Number.POSITIVE_INFINITY;
+  }
+
+  get #holdsTooMuch(): boolean {
+    return this.#storage.dataBytes + this.#movedBytes > this.#bytesMax;
+  }
+
+  /** Entries after the snapshot could not be read from their file, so a follower needs a newer one. */
+  get #lacksSnapshot(): boolean {
+    return this.#retained.firstIndex() - 1 > this.#snapshotIndex;
+  }
+
+  tick(nowMs: number): void {
+    if (this.#lacksSnapshot && this.#committed !== undefined && !this.#paused) this.#snapshot(this.#committed);
+    if (nowMs < this.#commitAtMs && !this.#isDue && this.#world.values.space?.wantsSnapshot !== true) return;
+    this.#commitAtMs = nowMs + this.#limits.commitIntervalMs;
+    this.commit();
+  }
+
+  /** Called when an entry of several slices is complete. Under a load of those, no tick falls between two entries. */
+  longEntryApplied(): void {
+    if (this.#waitsForEntry) this.commit();
+  }
+
+  /** A record has changed although no entry was applied, so the next commit must not be skipped. */
+  recordChanged(): void {
+    this.#recordedChanges = -1;
+  }
+
+  /** Starts to commit the applied state, unless a commit is in progress or nothing has changed. */
+  commit(done: () => void = () => {}): void {
+    this.#waitsForEntry = this.#state.isPartlyApplied;
+    if (this.#committing || this.#paused || this.#waitsForEntry) return;
+    if (this.#state.changes === this.#recordedChanges) return done();
+    const beganMs = this.#world.nowMs();
+    this.committingSinceMs = beganMs;
+    const position = {
+      index: this.#state.applied,
+      term: this.#state.appliedTerm,
+      confState: this.#state.confState,
+    };
+    this.#recorded = position.index;
+    this.#unrecordedBytes = 0;
+    this.#recordedChanges = this.#state.changes;
+    this.#state.record();
+    this.#world.values.commit(() => {
+      const tookMs = this.#world.nowMs() - beganMs;
+      this.#commitSeconds.observe(tookMs / 1000);
+      this.#commitAtMs = Math.max(
+        this.#commitAtMs,
+        beganMs + Math.min(intervalMsMax, tookMs / this.#limits.commitShareMax),
+      );
+      this.committingSinceMs = Number.POSITIVE_INFINITY;
+      this.#durable = position.index;
+      this.#committed = position;
+      if (!this.#paused) {
+        this.#snapshot(position);
+        this.#freeMemory(position.index);
+      }
+      done();
+      this.#workEnded();
+    });
+  }
+
+  /**
+   * Writes the position of the state to the records. Any other component must call this before it makes the value store
+   * commit. Otherwise the records would not count all entries in the values, and a restart after a crash would apply
+   * some of them again.
+   */
+  record(): void {
+    this.#state.record();
+  }
+
+  /**
+   * Commits everything that is applied. Calls `done` when it is durable and no snapshot file is being written. A state
+   * that is being replaced is not committed.
+   */
+  finish(done: () => void): void {
+    if (this.#committing || this.#saving) this.#afterWork.push(() => this.finish(done));
+    else if (this.#paused || this.#state.changes === this.#recordedChanges) done();
+    // The commit may begin a snapshot file.
+    else this.commit(() => this.finish(done));
+  }
+
+  /** Stops committing, because the state will be replaced. Calls `rested` once no commit is in progress. */
+  pause(rested: () => void): void {
+    this.#paused = true;
+    if (this.#committing) this.#afterWork.push(rested);
+    else rested();
+  }
+
+  /** Continues after the state was replaced with the snapshot at `index`, which is durable and recorded in the log. */
+  resume(index: number): void {
+    this.#paused = false;
+    this.#recorded = this.#durable = index;
+    this.#recordedChanges = -1;
+    this.#committed = undefined;
+    const before = this.#snapshotIndex;
+    this.#snapshotIndex = index;
+    this.#world.release(before);
+  }
+
+  #workEnded(): void {
+    const waiting = this.#afterWork;
+    this.#afterWork = [];
+    for (const next of waiting) next();
+  }
+
+  #snapshot(position: Position): void {
+    const { snapshotCount } = this.#limits;
+    if (this.#taking || position.index === this.#snapshotIndex) return;
+    // An older etcd applies the log again from the last snapshot, and panics at an entry that sets a later version.
+    const { versionLoweredAt = 0 } = this.#state;
+    const isDowngraded = this.#snapshotIndex < versionLoweredAt && versionLoweredAt <= position.index;
+    const isForced =
+      this.#holdsTooMuch ||
+      this.#lacksSnapshot ||
+      isDowngraded ||
+      this.#isLogIncomplete ||
+      this.#world.values.space?.wantsSnapshot === true;
+    if (position.index - this.#snapshotIndex < snapshotCount && !isForced) return;
+    const before = this.#snapshotIndex;
+    this.#log.info('triggering snapshot', {
+      'local-member-id': idToHex(this.#memberId),
+      'local-member-applied-index': position.index,
+      'local-member-snapshot-index': before,
+      'local-member-snapshot-count': snapshotCount,
+      // True after a downgrade, or if the log took too much memory or disk before the count was reached.
+      'snapshot-forced': position.index - before < snapshotCount,
+    });
+    this.#snapshotIndex = position.index;
+    this.#taking = true;
+    this.#isLogIncomplete = false;
+    const beganMs = this.#world.nowMs();
+    const snapshot: Snapshot = { data: this.#state.image(), metadata: position };
+    this.#marshalSeconds.observe((this.#world.nowMs() - beganMs) / 1000);
+    const storage = this.#storage;
+    storage.createSnapshot(position.index, position.confState, snapshot.data);
+    this.#saving = true;
+    const saved = () => {
+      this.#saving = false;
+      this.#persistSnapshot(snapshot, () => {
+        this.#taking = false;
+        // The log is released one snapshot late, so that a start has two snapshots to choose from.
+        const first = this.#retained.firstIndex();
+        this.#world.release(first < storage.firstIndex() ? Math.min(before, first - 1) : before);
+      });
+      this.#workEnded();
+    };
+    // Without the file, the log on disk is not released. The next snapshot makes up for that.
+    const failed = () => {
+      this.#saving = false;
+      this.#taking = false;
+      this.#workEnded();
+    };
+    this.#world.saveSnapshot(snapshot, saved, failed);
+    this.#compactLog(position);
+  }
+
+  /** Leaves the entries up to `index` to the log's files, unless a follower is about to need them. */
+  #freeMemory(index: number): void {
+    const storage = this.#storage;
+    const { dataBytes } = storage;
+    // Members compare their histories by the newest entries. And if a file cannot be read, raft needs a snapshot to send.
+    const newestBytes = (inMemoryShare * this.#limits.logBytesMax) / 2;
+    if (this.#retained.hasFiles && this.#snapshotIndex > 0 && dataBytes > 2 * newestBytes)
+      this.#retained.moveToDisk(
+        Math.min(index, this.#raftApplied(), this.#neededAfter(), storage.indexBefore(newestBytes)),
+      );
+    this.#movedBytes += dataBytes - storage.dataBytes;
+  }
+
+  /** Drops the entries that no follower is expected to need, or that exceed the limits. */
+  #compactLog({ index, confState }: Position): void {
+    const { catchUpEntries, logBytesMax } = this.#limits;
+    const storage = this.#storage;
+    const needed = Math.min(index, this.#neededAfter());
+    const wanted = hasFollowers(confState) ? Math.min(needed, index - catchUpEntries) : index;
+    // More is kept for a known follower that is catching up than for an unknown one, because a snapshot costs more than
+    // memory.
+    const isAwaited = needed < index;
+    const { values } = this.#world;
+    const factor = this.#retained.hasFiles ? awaitedFactor.withFiles : awaitedFactor.withoutFiles;
+    const bytesMax = logBytesMax * (isAwaited ? factor : 1 / 2);
+    const tooOld = isAwaited ? index - awaitedEntriesMax : 0;
+    const keepFrom = Math.min(index, this.#raftApplied(), Math.max(wanted, tooOld, storage.indexBefore(bytesMax)));
+    this.#retained.moveToDisk(keepFrom);
+    // A follower that can catch up at all misses less than the size of the database while it receives a snapshot.
+    const diskBytesMax = Math.max(onDiskBytesMax, isAwaited ? 2 * values.sizeBytes() : 0);
+    this.#retained.compact(values.space?.wantsSnapshot === true ? index : wanted, diskBytesMax);
+    this.#movedBytes = 0;
+    this.#bytesMax = Math.max(logBytesMax, storage.dataBytes + logBytesMax / 2);
+  }
+}
+
+function hasFollowers({ voters, votersOutgoing, learners, learnersNext }: ConfState): boolean {
+  return voters.length + votersOutgoing.length + learners.length + learnersNext.length > 1;
+}

@@ -16,7 +16,7 @@ export function watchStorage(
   link: LifecycleLink | undefined,
   { io = nodeIo, isEmbedded = false } = {},
 ): void {
-  const { options, boundary } = server.assembled;
+  const { options, mode, boundary } = server.assembled;
   const { scrubIntervalMs: intervalMs, autoRepair } = options;
   const directory = link?.directory;
   if (intervalMs > 0)
@@ -36,12 +36,12 @@ export function watchStorage(
     repairs(found) {
       // A shutdown in progress would wait forever for the failed writes.
       if (directory.canRepair && link?.lifecycle.state !== 'stopping') boundary.caught(found);
-      return boundary.isHalted;
+      return mode.current === 'halted';
     },
     abandonsWrites() {
       // The alternative is status 74, which would end the program that has closed its member.
       if (isEmbedded && link?.lifecycle.state === 'stopping') boundary.halt();
-      return boundary.isHalted;
+      return mode.current === 'halted';
     },
     advice: () => adviceFor(directory, autoRepair),
   });

@@ -1,5 +1,6 @@
 /** Repairs over HTTP: their metrics, the route by which members help each other, and all that a member answers meanwhile. */
 
+import type { Mode } from '../member/ports/mode.js';
 import { text } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import { idFromHex, idToHex, type MemberId } from '../base/ids.js';
@@ -87,11 +88,11 @@ export function revisionsRoute(member: Pick<Repair, 'describe' | 'revisions'>): 
 }
 
 /** For routes that may read values. */
-export function withinBoundary(boundary: Boundary, routes: Iterable<Route>): Route[] {
+export function withinBoundary({ mode, boundary }: { readonly mode: Mode; readonly boundary: Boundary }, routes: Iterable<Route>): Route[] {
   return [...routes].map(([path, handler]) => [
     path,
     (request, respond) => {
-      if (boundary.isHalted) return respond(unavailable);
+      if (mode.current === 'halted') return respond(unavailable);
       const refuse = () => respond(unavailable);
       boundary.listeners.add(refuse);
       boundary.run(() =>
@@ -103,6 +104,13 @@ export function withinBoundary(boundary: Boundary, routes: Iterable<Route>): Rou
     },
   ]);
 }
+
+/** For routes that cannot answer while a snapshot replaces the store. */
+export const needingStore = (mode: Mode, routes: readonly Route[]): Route[] =>
+  routes.map(([path, handler]) => [
+    path,
+    (request, respond) => (mode.current === 'restoring' ? respond(unavailable) : handler(request, respond)),
+  ]);
 
 /** The peer port while raft does not run. */
 export function stoppedPeerPort(member: Pick<Repair, 'describe' | 'revisions'>): Serve {

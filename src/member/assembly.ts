@@ -8,6 +8,7 @@
  * Raft starts with the membership as of the applied index, and delivers only the entries after it.
  */
 
+import { Mode } from './ports/mode.js';
 import type { AlarmStore } from '../apply/alarm-store.js';
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Guard } from '../auth/guard.js';
@@ -53,7 +54,7 @@ import { bootstrapRaft, raftNode } from './replica/raft-node.js';
 import { Replica } from './replica/replica.js';
 import { DiskTask } from './resources/disk-task.js';
 import { ResourceMonitor } from './resources/resource-monitor.js';
-import { beginDump } from './snapshot/dump.js';
+import { beginDump as beginDumpOf } from './snapshot/dump.js';
 import { Restoring } from './snapshot/restoring.js';
 import { SnapshotSends } from './snapshot/snapshot-sends.js';
 import { ClusterEvents } from './state/cluster-events.js';
@@ -65,8 +66,6 @@ import { StorageVersion } from './state/storage-version.js';
 
 /** All parts of a member. Only the files of `server/` see them together, and give each user the few that it needs. */
 export interface Assembled extends MemberCore, MemberTasks {
-  /** Begins a dump of the current state. Returns undefined while a snapshot replaces the state or an entry is partly applied. */
-  beginDump(): DatabaseDump | undefined;
   readonly log: Logger;
   readonly options: MemberOptions;
   readonly counters: Counters;
@@ -95,9 +94,12 @@ interface MemberCore {
   readonly committer: StateCommitter;
   readonly restoring: Restoring;
   readonly repair: Repair;
+  readonly mode: Mode;
   readonly boundary: Boundary;
   readonly storage: MemoryStorage;
   readonly budget: MemoryPlan;
+  /** Begins a dump of the current state. Returns undefined while the store cannot be read, or an entry is partly applied. */
+  beginDump(): DatabaseDump | undefined;
 }
 
 /** The background tasks of a member, and the changes to the cluster that clients can request. */
@@ -133,16 +135,14 @@ export interface AssemblyParts extends Omit<ReplicatedStateParts, 'values' | 'co
 
 export function assemble(options: MemberOptions, parts: AssemblyParts): Assembled {
   const { world, log, counters = new Counters() } = parts;
-  const { dump, ...core } = coreOf(options, parts, counters);
+  const core = coreOf(options, parts, counters);
   const background = backgroundTasksOf(options, core, parts, counters);
   core.member.listen(background.background);
   background.background.publication.whenDone(() => core.boundary.report({ kind: 'published' }));
   core.departure.whenLeaving((cause) =>
     core.boundary.report({ kind: 'end', ending: cause === undefined ? { why: 'removed' } : { why: 'failed', cause } }),
   );
-  const beginDump = () => (core.restoring.active ? undefined : dump());
   return {
-    beginDump,
     log,
     options,
     counters,
@@ -157,7 +157,7 @@ function coreOf(
   options: MemberOptions,
   parts: AssemblyParts,
   counters: Counters,
-): MemberCore & { dump(): DatabaseDump | undefined } {
+): MemberCore {
   const { world, log } = parts;
   const { values } = world;
   const nowMs = () => world.nowMs();
@@ -181,19 +181,20 @@ function coreOf(
   const node = raftNode(options, { storage: retained, applied: position.index, world, log });
   retained.onLoaded = () => node.resumeAppends();
   const { link } = parts;
-  const boundary = new Boundary(link);
-  /** Undefined while an entry is partly applied: some records then belong to the state before it, and some do not. */
-  const dump = (): DatabaseDump | undefined => {
-    if (applier.isPartlyApplied) return undefined;
+  const mode = new Mode();
+  const boundary = new Boundary(mode, link);
+  // While an entry is partly applied, some records belong to the state before it, and some do not.
+  const beginDump = (): DatabaseDump | undefined => {
+    if (mode.current !== 'running' || applier.isPartlyApplied) return undefined;
     state.v2.record();
-    const begun = beginDump(values, { ...applier.position, revision: store.revision });
+    const begun = beginDumpOf(values, { ...applier.position, revision: store.revision });
     return guardedDump(timedDump(begun, nowMs, counters.disk.snapshotSeconds), boundary);
   };
   const snapshotSends = new SnapshotSends({
     world,
     applier,
     log,
-    beginDump: dump,
+    beginDump,
     report: (to, status) => boundary.run(() => node.reportSnapshot(to, status)),
   });
   const votes = link?.directory;
@@ -216,7 +217,7 @@ function coreOf(
   });
   const hub = new WatchHub(store, { responseBytes: state.budget.responseBytes });
   store.listener = new WatchTimes(hub, counters.server, nowMs);
-  const shared = { ...common, committer };
+  const shared = { ...common, committer, mode };
   const { guard, auth, leases, alarms, kv, v2, budget } = state;
   const restoring = new Restoring({
     ...shared,
@@ -241,7 +242,6 @@ function coreOf(
     alarms,
     v2,
     member,
-    restoring,
     snapshotSends,
   });
 
@@ -261,8 +261,9 @@ function coreOf(
     committer,
     restoring,
     repair,
+    mode,
     boundary,
-    dump,
+    beginDump,
   };
 }
 
@@ -287,6 +288,7 @@ function backgroundTasksOf(
     log,
     store,
     restoring,
+    mode: core.mode,
     committer: core.committer,
     deadlines,
     alarms,

@@ -3,6 +3,7 @@
  * cluster's version, revokes expired leases and compacts history. All of this goes through raft, like a client's
  * requests.
  */
+import type { Mode } from './ports/mode.js';
 import type { AlarmStore } from '../apply/alarm-store.js';
 import { printBytes } from '../base/go-text.js';
 import { type MemberId, noMember } from '../base/ids.js';
@@ -33,6 +34,7 @@ export interface BackgroundTaskParts {
   readonly log: Logger;
   readonly store: Store;
   readonly restoring: Restoring;
+  readonly mode: Mode;
   readonly committer: StateCommitter;
   readonly deadlines: Deadlines;
   readonly leases: LeaseTasks;
@@ -59,7 +61,7 @@ export class BackgroundTasks implements ReplicaListener {
     this.#options = options;
     this.#parts = parts;
     this.autoCompaction = options.autoCompaction && new AutoCompactionTask(options.autoCompaction, parts);
-    this.publication = new Publication(options, parts.member, parts.log);
+    this.publication = new Publication(options, parts.member, parts.mode, parts.log);
     parts.restoring.follow(this.publication);
     this.versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
     this.electionAdvance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });

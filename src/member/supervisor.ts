@@ -2,6 +2,7 @@
  * Holds a member's lifecycle for as long as its process lives, and carries out the effects, one after the other. It
  * decides nothing. `host/` and `sim/` supply the machine.
  */
+import type { Mode } from './ports/mode.js';
 import { check } from '../base/check.js';
 import type { Logger } from '../base/logger.js';
 import type { Message } from '../wire/raftpb/types.js';
@@ -28,6 +29,7 @@ import type { RevisionRange, Revisions } from './repair/revisions.js';
 import { type RepairReport, stoppedReport } from './repair/survey.js';
 
 export interface SupervisedMember {
+  readonly mode: Mode;
   readonly boundary: Boundary;
   readonly repair: Repair;
 }
@@ -130,7 +132,7 @@ export class Supervisor implements LifecycleLink {
   /** What the member says about itself while it serves no clients. */
   describe(): RepairReport {
     const { member } = this.#parts.machine;
-    const isRunning = member !== undefined && !member.boundary.isHalted;
+    const isRunning = member !== undefined && member.mode.current !== 'halted';
     const report = isRunning ? member.repair.describe() : stoppedReport(this.directory?.identity);
     const now = this.#lifecycle;
     const isProven = now.state === 'rebuilding' && this.#examination?.damage?.isReadError !== true;

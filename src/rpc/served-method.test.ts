@@ -42,6 +42,10 @@ class Seen implements Method {
 }
 
 class Store {
+  get current() {
+    return this.active ? 'restoring' : 'running';
+  }
+
   active = false;
   #waiting: (() => void)[] = [];
 
@@ -88,9 +92,9 @@ function served(kind: Method['kind'] = 'bidi') {
     store,
     seen,
     method: new ServedMethod(seen, {
+      mode: store,
       restoring: store,
       boundary: {
-        isHalted: false,
         caught: (cause) => {
           throw cause;
         },

@@ -4,6 +4,7 @@
  * is none. Each request is counted for its client, and begins when that client's share allows.
  */
 
+import type { Mode } from '../member/ports/mode.js';
 import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import type { Boundary } from '../member/lifecycle/boundary.js';
@@ -20,9 +21,10 @@ import type { LeaderWatch } from './leader-watch.js';
 const messageBytes = 500;
 
 export interface ServedMethodParts {
-  readonly restoring: Pick<Restoring, 'active' | 'whenWhole'>;
+  readonly mode: Pick<Mode, 'current'>;
+  readonly restoring: Pick<Restoring, 'whenWhole'>;
   /** Told of exceptions, because a request may find damaged values. */
-  readonly boundary: Pick<Boundary, 'isHalted' | 'caught'>;
+  readonly boundary: Pick<Boundary, 'caught'>;
   readonly leaders: LeaderWatch;
   /** The memory that the waiting messages of all methods take. Beyond the limit, messages are refused. */
   readonly waiting: { bytes: number; readonly bytesMax: number };
@@ -57,14 +59,14 @@ export class ServedMethod implements Method {
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { restoring, guard } = this.#parts;
-    if (!restoring.active && (guard.isOpen || !this.#isEarly(call))) {
+    const { mode, guard } = this.#parts;
+    if (mode.current !== 'restoring' && (guard.isOpen || !this.#isEarly(call))) {
       return this.#begin(call, bytes, start, end);
     }
     const { waiting, verdicts } = this.#parts;
     const held = end - start + messageBytes;
     if (waiting.bytes + held > waiting.bytesMax) return refuse(call, verdicts.refuse('queueFull', call.usage));
-    verdicts.record(restoring.active ? 'restoring' : 'loginNotApplied', call.usage);
+    verdicts.record(mode.current === 'restoring' ? 'restoring' : 'loginNotApplied', call.usage);
     waiting.bytes += held;
     const kept = bytes.slice(start, end);
     this.#later(call, () => {
@@ -85,9 +87,9 @@ export class ServedMethod implements Method {
   }
 
   drained(call: Call): void {
-    const { boundary } = this.#parts;
+    const { mode, boundary } = this.#parts;
     try {
-      if (!boundary.isHalted) this.#method.drained?.(call);
+      if (mode.current !== 'halted') this.#method.drained?.(call);
     } catch (cause) {
       boundary.caught(cause);
     }
@@ -109,9 +111,9 @@ export class ServedMethod implements Method {
   }
 
   #deliver(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { boundary } = this.#parts;
+    const { mode, boundary } = this.#parts;
     try {
-      if (!boundary.isHalted) return this.#method.message(call, bytes, start, end);
+      if (mode.current !== 'halted') return this.#method.message(call, bytes, start, end);
     } catch (cause) {
       boundary.caught(cause);
     }

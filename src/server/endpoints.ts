@@ -23,7 +23,7 @@ import { type ProcessStats, processFamilies } from '../http/metrics/process-metr
 import type { Gzip } from '../http/metrics/scrape.js';
 import { peerRoutes } from '../http/peer-port.js';
 import { pressureRoute } from '../http/pressure.js';
-import { repairFamilies, repairPeerRoute, revisionsRoute, withinBoundary } from '../http/repair.js';
+import { needingStore, repairFamilies, repairPeerRoute, revisionsRoute, withinBoundary } from '../http/repair.js';
 import { bodilessRoutes, portRouter, wholeRoutes } from '../http/router.js';
 import { type Page, pageRoutes } from '../http/ui-api/page.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
@@ -155,7 +155,7 @@ export function endpointsOf(
     meter,
     renewers,
   };
-  const views = bodilessRoutes(withinBoundary(assembled.boundary, viewRoutes(assembled, instruments, options.rules)));
+  const views = bodilessRoutes(withinBoundary(assembled, viewRoutes(assembled, instruments, options.rules)));
   const page = options.page === undefined ? [] : pageRoutes(options.page);
   const v2 = assembled.options.servesV2 ? v2ApiOf(assembled, keyRequests, parts) : undefined;
   const old = v2?.routes ?? [];
@@ -167,13 +167,13 @@ export function endpointsOf(
     peer: portRouter(
       'peer',
       wholeRoutes(
-        withinBoundary(assembled.boundary, [
+        withinBoundary(assembled, [
           versionRoute(port),
           [noQuotaPath, (_, respond) => respond(jsonResponse(`${options.hasNoQuota === true}`))],
           pressureRoute(member.clusterId, assembled.resources),
           backupStatusRoute(counters.backup, assembled.wallMs),
           repairPeerRoute(assembled.repair),
-          revisionsRoute(assembled.repair),
+          ...needingStore(assembled.mode, [revisionsRoute(assembled.repair)]),
           checkYourselfRoute(parts.services.hashCheck),
           ...leasePeerRoutes({ lessor, internal: internalLeases(assembled) }),
           ...peerViewRoutes(assembled, instruments),
@@ -195,8 +195,7 @@ export function endpointsOf(
 }
 
 function v2ApiOf(assembled: Assembled, requests: KeyRequests, { taskQueue, passwords, services }: EndpointParts) {
-  const { reconfiguration, restoring, wallMs } = assembled;
-  const isRestoring = () => restoring.active;
+  const { reconfiguration, wallMs } = assembled;
   const { usersByCertificate } = assembled.options;
   const own = {
     requests,
@@ -206,7 +205,6 @@ function v2ApiOf(assembled: Assembled, requests: KeyRequests, { taskQueue, passw
     taskQueue,
     passwords,
     usersByCertificate,
-    isRestoring,
     wallMs,
   };
   return v2Api({ ...assembled, ...own });

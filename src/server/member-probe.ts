@@ -18,7 +18,7 @@ const methodNotAllowed = 405;
 
 type ProbedParts = Pick<
   Assembled,
-  'member' | 'members' | 'events' | 'peers' | 'alarms' | 'store' | 'restoring' | 'boundary' | 'options' | 'background'
+  'member' | 'members' | 'events' | 'peers' | 'alarms' | 'store' | 'mode' | 'boundary' | 'options' | 'background'
 >;
 type Done = (error: string | undefined) => void;
 
@@ -51,18 +51,19 @@ export class MemberProbe implements HealthProbe {
   }
 
   read(consistency: 'serializable' | 'linearizable', done: Done): void {
-    const { member, restoring, store, boundary } = this.#parts;
+    const { member, mode, store, boundary } = this.#parts;
     // A member that replaces its state with a snapshot is alive. If it were restarted because of that, it would have to
     // begin again.
     if (consistency === 'serializable') {
-      if (!restoring.active) boundary.run(() => store.get(someKey));
+      if (mode.current === 'running') boundary.run(() => store.get(someKey));
       return done(undefined);
     }
     this.#waiting.set(done, member.nowMs() + member.requestTimeoutMs);
     member.readIndex({
       confirmed: () => {
         boundary.run(() => store.get(someKey));
-        if (boundary.isHalted) this.#answer(done, errors.stopped.text);
+        // The read may have found damage.
+        if (mode.current === 'halted') this.#answer(done, errors.stopped.text);
         else if (this.#isPublished && !this.#isCommitOverdue) this.#answer(done, undefined);
         else if (this.#waiting.has(done)) this.#confirmed.add(done);
       },

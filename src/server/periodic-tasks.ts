@@ -53,8 +53,10 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     // Notices that the leader counts on entries that this member's log has lost.
     { run: () => repair.tick() },
 
-    // Checks memory and disk space, tells the peers of a change, and raises or ends NOSPACE.
+    // Checks memory and disk space, and tells the peers of a change.
     { run: () => resources.tick() },
+    // Raises or ends NOSPACE.
+    { needs: ['store'], run: () => resources.checkAlarm() },
     // Proposes an empty entry if a tight disk needs a snapshot.
     { needs: ['leader'], run: () => disk.tick() },
     // Ends this member if it has waited for disk space for a while, and the others can do without it.
@@ -67,7 +69,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     // Refuses requests that have waited for their client's share for a whole request timeout.
     { run: (nowMs) => services.shares.tick(nowMs) },
     // Compares this member's hash with those of the others, every --hash-check-interval.
-    { run: (nowMs) => services.hashCheck.tick(nowMs) },
+    { needs: ['store'], run: (nowMs) => services.hashCheck.tick(nowMs) },
     // Ends the streams that require a leader, after three checks in a row without one.
     { everyMs: options.electionMs, run: () => services.leaders.check() },
 

@@ -1,4 +1,5 @@
 // Proves: a periodic task runs when it is due and has what it needs, and no task runs after a halt or during a restore.
+import { Mode } from '../member/ports/mode.js';
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MemberId, noMember } from '../base/ids.js';
@@ -10,9 +11,10 @@ function stage(tasks: Record<string, Omit<PeriodicTask, 'run'>>) {
   let nowMs = 0;
   const followers: RestoringFollower[] = [];
   const member = { leader: noMember, isLeader: false, nowMs: () => nowMs };
-  const restoring = { active: false, follow: (follower: RestoringFollower) => followers.push(follower) };
-  const boundary = new Boundary(undefined);
-  const scheduler = new Scheduler({ member, boundary, restoring });
+  const restoring = { follow: (follower: RestoringFollower) => followers.push(follower) };
+  const mode = new Mode();
+  const boundary = new Boundary(mode, undefined);
+  const scheduler = new Scheduler({ member, mode, boundary, restoring });
   const ran: string[] = [];
   for (const [name, task] of Object.entries(tasks)) scheduler.add({ ...task, run: () => ran.push(name) });
   const tick = () => {
@@ -20,7 +22,7 @@ function stage(tasks: Record<string, Omit<PeriodicTask, 'run'>>) {
     scheduler.tick();
     return ran.splice(0).join(' ');
   };
-  return { member, restoring, boundary, scheduler, followers, tick };
+  return { member, mode, boundary, scheduler, followers, tick };
 }
 
 function* later(act: () => void) {
@@ -34,11 +36,12 @@ test('tasks run in their order, each at its own interval', () => {
 });
 
 test('a task is held while it lacks any of its needs', () => {
-  const { member, restoring, tick } = stage({ a: { needs: ['leader', 'store'] }, b: { needs: ['leadership'] } });
+  const { member, mode, tick } = stage({ a: { needs: ['leader', 'store'] }, b: { needs: ['leadership'] } });
   equal(tick(), '');
   member.leader = 1n as MemberId;
   equal(tick(), 'a');
-  member.isLeader = restoring.active = true;
+  member.isLeader = true;
+  mode.enter('restoring');
   equal(tick(), 'b');
 });
 
@@ -55,7 +58,7 @@ test('long tasks wait for the end of a restore', () => {
   const { scheduler, followers } = stage({});
   let steps = 0;
   scheduler.longTasks.start(later(() => steps++));
-  followers[0]?.began();
+  followers[0]?.began?.();
   scheduler.work();
   equal(steps, 0);
   followers[0]?.ended();

@@ -7,6 +7,7 @@
  * Every task runs inside the boundary, so none runs after a halt. While a snapshot replaces the state, all long tasks
  * are held, and so are the periodic ones that need the store. A task does not have to check either of these.
  */
+import type { Mode } from '../member/ports/mode.js';
 import { noMember } from '../base/ids.js';
 import { TaskQueue } from '../base/task-queue.js';
 import type { Boundary } from '../member/lifecycle/boundary.js';
@@ -26,7 +27,8 @@ export interface PeriodicTask {
 export interface SchedulerParts {
   readonly member: Pick<MemberApi, 'leader' | 'isLeader' | 'nowMs'>;
   readonly boundary: Pick<Boundary, 'run'>;
-  readonly restoring: Pick<Restoring, 'active' | 'follow'>;
+  readonly mode: Pick<Mode, 'current'>;
+  readonly restoring: Pick<Restoring, 'follow'>;
 }
 
 export class Scheduler {
@@ -59,14 +61,14 @@ export class Scheduler {
   }
 
   readonly #isMet = (need: Need): boolean => {
-    const { member, restoring } = this.#parts;
+    const { member, mode } = this.#parts;
     switch (need) {
       case 'leader':
         return member.leader !== noMember;
       case 'leadership':
         return member.isLeader;
       case 'store':
-        return !restoring.active;
+        return mode.current === 'running';
     }
   };
 

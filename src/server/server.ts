@@ -162,9 +162,9 @@ export class Server {
   }
 
   #endTurn(): boolean {
-    const { member, hub, restoring, store, resources } = this.assembled;
+    const { member, hub, restoring, mode, store, resources } = this.assembled;
     const { shares } = this.services;
-    if (!restoring.active) shares.endTurn();
+    if (mode.current === 'running') shares.endTurn();
     member.endTurn();
     resources.endTurn();
     if (hub.isBehind) this.#catchUp.wake();
@@ -175,8 +175,8 @@ export class Server {
 
   /** The milliseconds until a turn must end even if nothing happens, or `Infinity`. */
   get dueInMs(): number {
-    const { member, boundary } = this.assembled;
-    const dueMs = boundary.isHalted ? Number.POSITIVE_INFINITY : member.turnDueMs;
+    const { member, mode } = this.assembled;
+    const dueMs = mode.current === 'halted' ? Number.POSITIVE_INFINITY : member.turnDueMs;
     return dueMs === Number.POSITIVE_INFINITY ? dueMs : Math.max(0, dueMs - member.nowMs());
   }
 
@@ -189,17 +189,17 @@ export class Server {
   }
 
   #work(): number {
-    const { member, restoring } = this.assembled;
+    const { member, restoring, mode } = this.assembled;
     // All writes wait for applying, so it does not queue with the other tasks.
     const isApplying = member.applyMore();
     const restMs = Math.min(this.scheduler.work(), this.dueInMs);
-    return isApplying || restoring.wantsStep || (this.services.shares.hasWork && !restoring.active) ? 0 : restMs;
+    return isApplying || restoring.wantsStep || (this.services.shares.hasWork && mode.current === 'running') ? 0 : restMs;
   }
 
   /** Undefined while a snapshot replaces the store, and after a halt. */
   get usableStore(): Store | undefined {
-    const { restoring, boundary, store } = this.assembled;
-    return restoring.active || boundary.isHalted ? undefined : store;
+    const { mode, store } = this.assembled;
+    return mode.current === 'running' ? store : undefined;
   }
 
   /** Compares this member's history with the other members' before it serves. `fault` is the reason if it must not. */
@@ -221,8 +221,8 @@ export class Server {
 
   /** Begins work that ends with `done`. A halted server finishes nothing, so a halt calls `done` too. */
   #untilHalt(done: (fault?: undefined) => void, begin: () => void): void {
-    const { boundary } = this.assembled;
-    if (boundary.isHalted) return done();
+    const { mode, boundary } = this.assembled;
+    if (mode.current === 'halted') return done();
     boundary.listeners.add(done);
     begin();
   }

@@ -134,8 +134,9 @@ export function memberServices(
   const corruption = corruptionChecker(assembled, maintenance);
   const hashCheck = new HashCheck({ ...assembled, hashing: maintenance }, assembled.options.hashCheckMs);
   const leaders = new LeaderWatch(member);
-  const { restoring, boundary } = assembled;
+  const { mode, restoring, boundary } = assembled;
   const whole = {
+    mode,
     restoring,
     boundary,
     leaders,

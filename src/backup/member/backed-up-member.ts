@@ -1,4 +1,5 @@
 /** The parts of a member that its backups read. */
+import type { Mode } from '../../member/ports/mode.js';
 import type { Counters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import type { MemberOptions } from '../../member/config/options.js';
@@ -7,7 +8,6 @@ import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import type { Peers } from '../../member/ports/peers.js';
 import type { Repair } from '../../member/repair/repair.js';
 import type { Replica } from '../../member/replica/replica.js';
-import type { Restoring } from '../../member/snapshot/restoring.js';
 import type { ReplicatedState } from '../../member/state/replicated-state.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 
@@ -17,7 +17,7 @@ export interface BackedUpMember
   readonly peers: Peers;
   readonly storage: Pick<MemoryStorage, 'term'>;
   readonly boundary: Boundary;
-  readonly restoring: Pick<Restoring, 'active'>;
+  readonly mode: Pick<Mode, 'current'>;
   readonly repair: Pick<Repair, 'status'>;
   readonly options: MemberOptions;
   readonly counters: Pick<Counters, 'backup'>;

@@ -45,8 +45,8 @@ export class LiveSource implements MemberSource {
 
   /** Called at the end of each turn, before its responses are sent. */
   readonly mark = (): void => {
-    const { member, restoring } = this.#parts;
-    if (member.applied === this.#marked || restoring.active) return;
+    const { member, mode } = this.#parts;
+    if (member.applied === this.#marked || mode.current === 'restoring') return;
     this.#marked = member.applied;
     this.#markedRevision = member.revision;
     this.timeline.applied(member.applied, member.revision, readClocks());
@@ -227,9 +227,9 @@ export class LiveSource implements MemberSource {
 
   /** Why the member's data must not be backed up now. */
   get #unsound(): string | undefined {
-    const { alarms, member, boundary, restoring } = this.#parts;
-    if (boundary.isHalted) return beingRepaired;
-    if (restoring.active) return receiving;
+    const { alarms, member, mode } = this.#parts;
+    if (mode.current === 'halted') return beingRepaired;
+    if (mode.current === 'restoring') return receiving;
     const isCorrupt = alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === member.memberId);
     return isCorrupt ? 'this member has a CORRUPT alarm, so its data is not backed up' : undefined;
   }

@@ -47,7 +47,8 @@ export class Recorder {
     for (const long of this.longer) long.add(second, row);
     const minute = Math.floor(second / 60);
     if (minute !== this.minutes.last) this.minutes.add(minute, row);
-    if (!this.#parts.restoring.active) this.events.look(this.#parts, second);
+    // The row is recorded during a restore too, but the members and alarms are incomplete then.
+    if (this.#parts.mode.current !== 'restoring') this.events.look(this.#parts, second);
     this.#takeAnswers();
   }
 

@@ -70,7 +70,7 @@ export function peerViewRoutes(parts: ViewedMember, instruments: ViewSources): r
 }
 
 export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules: AccessRules): readonly HttpRoute[] {
-  const { store, leases, restoring, member, guard } = parts;
+  const { store, leases, mode, member, guard } = parts;
   const { taskQueue, recorder, localLogins, settings } = instruments;
   const clusterViews = new ClusterViews(parts, instruments);
   const port = { rules, localLogins };
@@ -97,7 +97,7 @@ export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules:
       ([name, view]): HttpRoute => [
         `/quorate/${name}`,
         forReaders((request, respond, { readable }) => {
-          if (restoring.active) return respond(busyRestoring);
+          if (mode.current === 'restoring') return respond(busyRestoring);
           const asked = new Query(request.query);
           const usage = instruments.meter.identify(credentialsOf(request));
           if (Number.isNaN(asked.limit)) return respond(errorResponse(400, 'limit is not a number'));

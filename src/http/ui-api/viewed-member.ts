@@ -1,4 +1,5 @@
 /** The parts of a member that the dashboard's routes read. */
+import type { Mode } from '../../member/ports/mode.js';
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { Guard } from '../../auth/guard.js';
 import type { Counters } from '../../base/counters.js';
@@ -8,7 +9,6 @@ import type { MemberOptions } from '../../member/config/options.js';
 import type { Peers } from '../../member/ports/peers.js';
 import type { Repair } from '../../member/repair/repair.js';
 import type { Replica } from '../../member/replica/replica.js';
-import type { Restoring } from '../../member/snapshot/restoring.js';
 import type { Store } from '../../mvcc/store.js';
 import type { WatchHub } from '../../mvcc/watch/hub.js';
 
@@ -22,7 +22,7 @@ export interface ViewedMember {
   readonly leases: LeaseStore;
   readonly alarms: AlarmStore;
   readonly repair: Pick<Repair, 'status'>;
-  readonly restoring: Pick<Restoring, 'active'>;
+  readonly mode: Pick<Mode, 'current'>;
   readonly options: MemberOptions;
   readonly counters: Counters;
 }

@@ -65,7 +65,7 @@ test('a member that fell behind gets the store with a snapshot, and its history'
   // No log entry that is still there belongs to this event.
   const since = (few.leader as TestMember).parts.v2.index - 50;
   few.heal();
-  few.until(() => late.received.size > 0 && !late.parts.restoring.active, 'a snapshot');
+  few.until(() => late.received.size > 0 && late.parts.mode.current === 'running', 'a snapshot');
   allEqual(few);
   const past = few.members.map((member) => answer(few, member, 'GET', `/?recursive=true&wait=true&waitIndex=${since}`));
   equal(new Set(past).size, 1);

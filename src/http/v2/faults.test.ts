@@ -24,7 +24,7 @@ function recordsOf({ values, parts }: TestMember): string[] {
 
 /** The values of these members survive a crash, so the index that belongs to them must, too. */
 function crash(member: TestMember): void {
-  if (member.parts.restoring.active || member.replica.isApplying) return;
+  if (member.parts.mode.current === 'restoring' || member.replica.isApplying) return;
   member.parts.committer.record();
   member.crash();
 }

@@ -1,3 +1,4 @@
+import type { Mode } from '../../member/ports/mode.js';
 import type { Guard } from '../../auth/guard.js';
 import type { Passwords } from '../../auth/passwords.js';
 import type { Logger } from '../../base/logger.js';
@@ -29,6 +30,6 @@ export interface V2Parts {
   readonly usersByCertificate: boolean;
   readonly admission: Admission;
   /** True while a snapshot replaces the state. */
-  isRestoring(): boolean;
+  readonly mode: Pick<Mode, 'current'>;
   wallMs(): number;
 }

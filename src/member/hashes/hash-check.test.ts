@@ -82,7 +82,7 @@ function clusterOf(...hashes: number[]) {
       },
     },
     alarms: { list: () => [] },
-    restoring: { active: false },
+    mode: { current: 'running' },
     log: silentLogger,
     repair: {
       get isPossible() {

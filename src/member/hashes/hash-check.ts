@@ -13,6 +13,7 @@
  * Rule: nothing is done about a difference until full comparisons have found it twice in a row.
  */
 
+import type { Mode } from '../ports/mode.js';
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { noBytes } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -57,7 +58,7 @@ export interface HashCheckParts extends HashRoundParts {
     readonly counters: { hashMismatches: number; lastHashMatchSeconds: number };
   };
   readonly alarms: Pick<AlarmStore, 'list'>;
-  readonly restoring: { readonly active: boolean };
+  readonly mode: Pick<Mode, 'current'>;
   readonly log: Logger;
   readonly repair: Pick<Repair, 'isPossible' | 'isCopy' | 'hasDiffered' | 'survey' | 'hashMatched' | 'hashDiffers'>;
   wallMs(): number;
@@ -104,8 +105,9 @@ export class HashCheck {
 
   /** Renews `result` soon, unless it is recent. A large database has only the hash of its last compaction compared. */
   refresh(): void {
-    const { member, store, restoring, hashing } = this.#parts;
-    if (member.nowMs() < this.#refreshAtMs || restoring.active) return;
+    const { member, store, mode, hashing } = this.#parts;
+    // The dashboard calls this, and works during a restore too.
+    if (member.nowMs() < this.#refreshAtMs || mode.current === 'restoring') return;
     this.#refreshAtMs = member.nowMs() + refreshMs;
     const revision = this.#costBytes() <= bytesPerInterval ? store.revision : store.hashes.all.at(-1)?.revision;
     if (revision !== undefined)
@@ -168,8 +170,8 @@ export class HashCheck {
   }
 
   #begin(): void {
-    const { store, members, peers, restoring } = this.#parts;
-    if (restoring.active || members.list().every(({ id }) => peers.activeSinceMs(id) === undefined))
+    const { store, members, peers } = this.#parts;
+    if (members.list().every(({ id }) => peers.activeSinceMs(id) === undefined))
       return this.#rest();
     const compaction = store.hashes.all.at(-1);
     if (this.#isFullWanted || this.#isFullDue()) this.#compareFully();
@@ -217,8 +219,8 @@ export class HashCheck {
       if (!own.ok || own.ofNothing === true) return this.#rest();
       this.#after(this.#settleMs, () =>
         this.#compare(own, asked, (round) => {
-          // A snapshot has replaced the data that was hashed.
-          if (store.resets !== resets || this.#parts.restoring.active) this.#suspicion = '';
+          // A snapshot has replaced the data since it was hashed, or is replacing it.
+          if (store.resets !== resets || this.#parts.mode.current === 'restoring') this.#suspicion = '';
           else this.#compared(round, situation);
           this.#rest();
         }),

@@ -4,6 +4,7 @@
  *
  * Invariant: a halted server runs no more code, because its memory may hold half of an entry.
  */
+import type { Mode } from '../ports/mode.js';
 import type { RepairDirectory } from '../damage/directory.js';
 import type { Damage } from '../damage/status.js';
 import type { Lifecycle, LifecycleEvent } from './lifecycle.js';
@@ -21,22 +22,19 @@ export interface LifecycleLink {
 export class Boundary {
   /** Called in order when the server halts. The member abandons its work, and requests in flight are refused. */
   readonly listeners = new Set<() => void>();
-  #isHalted = false;
+  readonly #mode: Mode;
   readonly #link: LifecycleLink | undefined;
 
   /** Without `link`, every exception passes. */
-  constructor(link: LifecycleLink | undefined) {
+  constructor(mode: Mode, link: LifecycleLink | undefined) {
+    this.#mode = mode;
     this.#link = link;
-  }
-
-  get isHalted(): boolean {
-    return this.#isHalted;
   }
 
   /** Returns undefined if the server has halted, before `act` or in it. */
   run<Result>(act: () => Result): Result | undefined {
     try {
-      if (!this.#isHalted) return act();
+      if (this.#mode.current !== 'halted') return act();
     } catch (cause) {
       this.caught(cause);
     }
@@ -53,12 +51,12 @@ export class Boundary {
   }
 
   report(event: LifecycleEvent): void {
-    if (!this.#isHalted) this.#link?.report(event);
+    if (this.#mode.current !== 'halted') this.#link?.report(event);
   }
 
   halt(): void {
-    if (this.#isHalted) return;
-    this.#isHalted = true;
+    if (this.#mode.current === 'halted') return;
+    this.#mode.enter('halted');
     for (const listener of this.listeners) listener();
   }
 }

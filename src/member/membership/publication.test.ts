@@ -6,6 +6,7 @@ import type { RequestField } from '../../apply/request-field.js';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { ProposalWaiter } from '../ports/member-api.js';
+import { Mode } from '../ports/mode.js';
 import { Publication } from './publication.js';
 
 class FakeMember {
@@ -26,10 +27,18 @@ class FakeMember {
 
 function begin() {
   const member = new FakeMember();
-  const publication = new Publication({ name: 'a', clientUrls: [] }, member, silentLogger);
+  const mode = new Mode();
+  const publication = new Publication({ name: 'a', clientUrls: [] }, member, mode, silentLogger);
+  const restore = {
+ begin: () => mode.enter('restoring'),
+ end() {
+ mode.enter('running');
+ publication.ended();
+ },
+ };
   const told: string[] = [];
   publication.whenDone(() => told.push('done'));
-  return { member, publication, told };
+  return { member, publication, told, restore };
 }
 
 test('each leader is asked once, and the callback runs once', () => {
@@ -74,19 +83,19 @@ test('a leader that failed to publish the member is asked again', () => {
 });
 
 test('after a snapshot, the current leader is asked again, but not while the snapshot is installed', () => {
-  const { member, publication, told } = begin();
+  const { member, publication, told, restore } = begin();
   member.leads(2n, 2);
   publication.tick();
-  publication.began();
+  restore.begin();
   member.leads(3n, 3);
   publication.tick();
   equal(member.asked.length, 1);
-  publication.ended();
+  restore.end();
   equal(member.asked.length, 2);
   publication.tick();
-  publication.began();
+  restore.begin();
   member.leads(noMember, 3);
-  publication.ended();
+  restore.end();
   equal(member.asked.length, 2, 'there is no leader');
   member.leads(3n, 3);
   publication.tick();
@@ -96,17 +105,17 @@ test('after a snapshot, the current leader is asked again, but not while the sna
   publication.tick();
   equal(member.asked.length, 3, 'the last proposal is still pending');
   member.asked[2]?.applied({ kind: 'done', revision: 1 });
-  publication.began();
-  publication.ended();
+  restore.begin();
+  restore.end();
   deepEqual([publication.done, told, member.asked.length], [true, ['done'], 3]);
 });
 
 test('a proposal from before a snapshot counts if it is applied after it', () => {
-  const { member, publication, told } = begin();
+  const { member, publication, told, restore } = begin();
   member.leads(2n, 2);
   publication.tick();
-  publication.began();
-  publication.ended();
+  restore.begin();
+  restore.end();
   equal(member.asked.length, 2);
   member.asked[0]?.applied({ kind: 'done', revision: 1 });
   member.asked[1]?.applied({ kind: 'done', revision: 1 });

@@ -16,6 +16,7 @@ import { errors } from '../../wire/errors.js';
 import type { MemberOptions } from '../config/options.js';
 import type { MemberApi } from '../ports/member-api.js';
 import { proposeOwn } from '../ports/own-requests.js';
+import type { Mode } from '../ports/mode.js';
 import type { Replica } from '../replica/replica.js';
 import type { RestoringFollower } from '../snapshot/restoring.js';
 
@@ -25,15 +26,16 @@ type PublishingMember = Pick<MemberApi, 'memberId' | 'clusterId' | 'leader' | 't
 export class Publication implements RestoringFollower {
   readonly #options: Pick<MemberOptions, 'name' | 'clientUrls'>;
   readonly #member: PublishingMember;
+  readonly #mode: Mode;
   readonly #log: Logger;
   #state: 'no' | 'asked' | 'yes' = 'no';
   /** The number of announcements so far, and the term of the last one. */
   #asks = 0;
   #askedTerm = 0;
-  #isRestoring = false;
   readonly #onDone: (() => void)[] = [];
 
-  constructor(options: Pick<MemberOptions, 'name' | 'clientUrls'>, member: PublishingMember, log: Logger) {
+  constructor(options: Pick<MemberOptions, 'name' | 'clientUrls'>, member: PublishingMember, mode: Mode, log: Logger) {
+    this.#mode = mode;
     this.#options = options;
     this.#member = member;
     this.#log = log;
@@ -48,19 +50,15 @@ export class Publication implements RestoringFollower {
     this.#onDone.push(listener);
   }
 
-  began(): void {
-    this.#isRestoring = true;
-  }
-
   ended(): void {
-    this.#isRestoring = false;
     this.#askedTerm = 0;
     this.tick();
   }
 
   tick(): void {
     const { leader, term } = this.#member;
-    if (this.#state === 'yes' || leader === noMember || this.#isRestoring) return;
+    // The leader can change in the middle of a restore, and `ended` asks the new one.
+    if (this.#state === 'yes' || leader === noMember || this.#mode.current === 'restoring') return;
     if (this.#state === 'asked' && term === this.#askedTerm) return;
     const ask = ++this.#asks;
     this.#state = 'asked';

@@ -3,6 +3,7 @@
  * against the committed entries, and the leader is asked whether it has the last of them: when it is new,
  * when it reconnects, and before each snapshot. If it cannot tell, the snapshot itself is compared.
  */
+import type { Mode } from '../ports/mode.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Store } from '../../mvcc/store.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
@@ -11,7 +12,6 @@ import { contradictionIn, type HistoryMark, markOf, type OwnHistory } from '../d
 import type { Boundary } from '../lifecycle/boundary.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
-import type { Restoring } from '../snapshot/restoring.js';
 import { contradictedRevision } from './snapshot-history.js';
 import { askPeer } from './survey.js';
 
@@ -22,7 +22,7 @@ const silentMsMax = 30_000;
 export interface HistoryGuardParts {
   readonly member: Replica;
   readonly store: Store;
-  readonly restoring: Restoring;
+  readonly mode: Mode;
   readonly world: Pick<World, 'peers' | 'sampleReceived'>;
   readonly boundary: Boundary;
   readonly directory: RepairDirectory | undefined;
@@ -33,11 +33,12 @@ export interface HistoryGuardParts {
 export function ownHistory({
   member,
   store,
-  restoring,
-}: Pick<HistoryGuardParts, 'member' | 'store' | 'restoring'>): OwnHistory {
+  mode,
+}: Pick<HistoryGuardParts, 'member' | 'store' | 'mode'>): OwnHistory {
   const { log, term, role } = member.node.raft;
   const valueAt = (revision: number) => store.values.get(revision, 0);
-  const state = restoring.active ? undefined : { applied: member.applied, revision: store.revision, valueAt };
+  // Raft's messages arrive during a restore too, and then only the log can be compared.
+  const state = mode.current === 'restoring' ? undefined : { applied: member.applied, revision: store.revision, valueAt };
   return { log, term, isLeader: role === 'leader', store: state };
 }
 
@@ -135,10 +136,11 @@ export class HistoryGuard {
 
   /** A snapshot that cannot be read is dropped, and the leader sends another. */
   #continuesHistory({ snapshot, from, term }: Message): boolean {
-    const { world, member, store, restoring } = this.#parts;
+    const { world, member, store, mode } = this.#parts;
     const { raft } = member.node;
     const index = snapshot?.metadata.index ?? 0;
-    if (restoring.active || this.#parts.hasDiffered() || term < raft.term || index <= raft.log.committed) return true;
+    // Another snapshot's restore may have begun while this one was held.
+    if (mode.current === 'restoring' || this.#parts.hasDiffered() || term < raft.term || index <= raft.log.committed) return true;
     const sample = world.sampleReceived?.(index, store.revision);
     const revision = sample && contradictedRevision(sample, store);
     if (revision === undefined) return sample !== undefined;

@@ -5,6 +5,7 @@
  * Rule: a repair ends when the member has applied its own publication. That entry was proposed after the damage, so
  * every committed entry that the member acknowledged before lies before it.
  */
+import type { Mode } from '../ports/mode.js';
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
@@ -21,7 +22,6 @@ import type { RepairStatus } from '../damage/status.js';
 import type { Boundary, LifecycleLink } from '../lifecycle/boundary.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
-import type { Restoring } from '../snapshot/restoring.js';
 import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
 import type { StateCommitter } from '../state/state-committer.js';
 import { HistoryGuard, ownHistory } from './history-guard.js';
@@ -44,7 +44,7 @@ export interface RepairParts {
   readonly alarms: AlarmStore;
   readonly members: MembershipStore;
   readonly committer: StateCommitter;
-  readonly restoring: Restoring;
+  readonly mode: Mode;
   readonly snapshotSends: SnapshotSends;
 }
 
@@ -124,7 +124,8 @@ export class Repair {
   /** This member's hash is that of a majority. `isConfirmed`: independent witnesses have all of its data. */
   hashMatched(isConfirmed: boolean): void {
     const isReplaced = this.#parts.member.node.raft.log.unstable.snapshot !== undefined;
-    if (isConfirmed && !isReplaced && !this.#boundary.isHalted) this.directory?.recordCopy(false);
+    // The member may have halted while it waited for the hashes of its peers.
+    if (isConfirmed && !isReplaced && this.#parts.mode.current !== 'halted') this.directory?.recordCopy(false);
     this.#boundary.report({ kind: 'hashMatched' });
   }
 
@@ -154,9 +155,10 @@ export class Repair {
   }
 
   describe(mark?: HistoryMark): RepairReport {
-    const { member, members, store, alarms, v2, restoring, link } = this.#parts;
+    const { member, members, store, alarms, v2, mode, link } = this.#parts;
     const { memberId, clusterId, applied, isLeader } = member;
-    const revision = restoring.active || store.isChanging ? 0 : store.revision;
+    // Peers must get this report during a restore too.
+    const revision = mode.current === 'restoring' || store.isChanging ? 0 : store.revision;
     const raft = { applied, revision, hasLeader: member.leader !== noMember, isLeader, members: members.list() };
     return {
       memberId,
@@ -177,14 +179,13 @@ export class Repair {
   }
 
   revisions(range: RevisionRange): Revisions | undefined {
-    const { store, restoring } = this.#parts;
-    return restoring.active || this.hasDiffered ? undefined : readRevisions(store, range);
+    return this.hasDiffered ? undefined : readRevisions(this.#parts.store, range);
   }
 
   /** Sends this member's database to a damaged one. Returns false if that is not possible now. */
   sendDatabase(to: MemberId): boolean {
-    const { member, members, restoring, snapshotSends } = this.#parts;
-    if (restoring.active || to === member.memberId || members.member(to) === undefined) return false;
+    const { member, members, snapshotSends } = this.#parts;
+    if (to === member.memberId || members.member(to) === undefined) return false;
     // Without a term, the message cannot pass for one of a leader.
     if (!snapshotSends.isSending(to))
       snapshotSends.send({ ...newMessage(messageType.snap, to), from: member.memberId });

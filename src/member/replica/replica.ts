@@ -8,6 +8,7 @@
  * Events arrive as calls (`tick`, `endTurn`, `received`). `raft-loop.ts` carries out what raft asks for.
  */
 
+import type { Mode } from '../ports/mode.js';
 import type { Bytes } from '../../base/bytes.js';
 import type { ServerCounters } from '../../base/counters.js';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
@@ -59,6 +60,7 @@ export interface ReplicaParts {
   readonly members: MembershipStore;
   readonly committer: StateCommitter;
   readonly restoring: Restoring;
+  readonly mode: Mode;
   readonly departure: PermanentStop;
   readonly ids: RequestIds;
   readonly log: Logger;
@@ -428,7 +430,8 @@ export class Replica implements MemberApi {
   }
 
   #confirmReads(): void {
-    if (this.#parts.restoring.active) return;
+    // A restore may have begun since these reads arrived.
+    if (this.#parts.mode.current === 'restoring') return;
     this.#reads.confirm(this.applied);
     this.#appliedWaits.check();
   }

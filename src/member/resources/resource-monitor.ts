@@ -3,6 +3,7 @@
  *
  * Rule: only requests that have not been proposed yet are affected. A committed entry is applied whatever it takes.
  */
+import type { Mode } from '../ports/mode.js';
 import type { ServerCounters } from '../../base/counters.js';
 import { idToHex } from '../../base/ids.js';
 import { type MemoryPlan, memoryPlanOf } from '../config/memory-plan.js';
@@ -39,7 +40,7 @@ export type ResourceMonitorParts = SizedState &
   SpaceAlarmParts & {
     readonly member: { readonly applied: number };
     readonly hub: { readonly memoryBytes: number };
-    readonly restoring: { readonly active: boolean };
+    readonly mode: Pick<Mode, 'current'>;
     readonly background: { quotaExceeded(): void };
     readonly counters: ServerCounters;
     readonly memoryLimitBytes: () => number;
@@ -122,11 +123,14 @@ export class ResourceMonitor {
   }
 
   tick(): void {
-    const { store, restoring } = this.#parts;
     this.#followMemoryLimit();
     this.#measure();
     this.#logChanges();
-    if (restoring.active) return;
+  }
+
+  /** Raises or ends NOSPACE by what the last `tick` has measured. It needs the store. */
+  checkAlarm(): void {
+    const { store } = this.#parts;
     const before = this.#atLastTick;
     const now = { stateBytes: this.#stateBytes, keys: store.index.liveKeys, puts: store.counters.puts };
     this.#atLastTick = now;
@@ -149,12 +153,13 @@ export class ResourceMonitor {
   }
 
   #measure(): void {
-    const { store, restoring, counters, member } = this.#parts;
+    const { store, mode, counters, member } = this.#parts;
     const { space } = store.values;
     const own = this.#levels;
     this.#unmeasuredCost = 0;
     this.#measuredIndex = member.applied;
-    if (!restoring.active) this.#stateBytes = stateBytesOf(this.#parts);
+    // A restore needs disk space, so measuring goes on during one. The size of the state is unknown until it ends.
+    if (mode.current !== 'restoring') this.#stateBytes = stateBytesOf(this.#parts);
     const stateBytesMax = this.#stateBytesMax;
     own.memory = levelOf(memoryHeadroomOf(this.#stateBytes, stateBytesMax), own.memory);
     own.disk = levelOf(space?.headroom ?? Number.POSITIVE_INFINITY, own.disk);

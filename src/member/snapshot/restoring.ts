@@ -8,6 +8,7 @@
  * every entry up to the snapshot's index.
  */
 
+import type { Mode } from '../ports/mode.js';
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { AuthStore } from '../../auth/store.js';
 import { check } from '../../base/check.js';
@@ -35,13 +36,14 @@ const sliceRevisions = 4000;
 
 /** A component that must not use the store while it is being replaced. */
 export interface RestoringFollower {
-  began(): void;
+  began?(): void;
   /** The store is complete again, at a different revision. */
   ended(): void;
 }
 
 export interface RestoringParts {
   readonly world: Pick<World, 'restore' | 'loadIndex'>;
+  readonly mode: Mode;
   readonly log: Logger;
   readonly committer: StateCommitter;
   readonly applier: Applier;
@@ -71,11 +73,6 @@ export class Restoring {
     this.#parts = parts;
   }
 
-  /** True while nothing may use the store. */
-  get active(): boolean {
-    return this.#snapshot !== undefined;
-  }
-
   /** True if `step` has work to do. */
   get wantsStep(): boolean {
     return this.#loading !== undefined;
@@ -90,7 +87,7 @@ export class Restoring {
    * calls.
    */
   whenWhole(then: () => void): void {
-    if (this.active) this.#waiting.push(then);
+    if (this.#snapshot !== undefined) this.#waiting.push(then);
     else then();
   }
 
@@ -99,11 +96,12 @@ export class Restoring {
     const { committer, world, log, counters } = this.#parts;
     check(this.#snapshot === undefined, 'one snapshot is restored at a time');
     this.#snapshot = snapshot;
+    this.#parts.mode.enter('restoring');
     this.#installed = installed;
     counters.snapshotApplyInProgress++;
     log.info('applying snapshot', this.#fields(snapshot));
     log.info('applied incoming Raft snapshot', { 'snapshot-index': snapshot.metadata.index });
-    for (const follower of this.#followers) follower.began();
+    for (const follower of this.#followers) follower.began?.();
     committer.pause(() => world.restore(snapshot.metadata.index, () => this.#clear(snapshot)));
   }
 
@@ -161,6 +159,7 @@ export class Restoring {
     v2.watchers.clear();
     events.loaded();
     this.#snapshot = undefined;
+    this.#parts.mode.enter('running');
     counters.snapshotApplyInProgress--;
     log.info('applied snapshot', this.#fields(snapshot));
     this.#installed();

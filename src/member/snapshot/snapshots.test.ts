@@ -218,7 +218,7 @@ test('a lost snapshot is sent again', () => {
 test('the leader keeps the entries after a snapshot while it is sent, and for a while after that', () => {
   const { few, leader, away } = withOneAway();
   few.heal();
-  few.until(() => away.parts.restoring.active || away.replica.applied > 60, 'a snapshot in flight');
+  few.until(() => away.parts.mode.current === 'restoring' || away.replica.applied > 60, 'a snapshot in flight');
   away.isStalled = true;
   for (let i = 0; i < 100; i++) {
     leader.put(`k${i % 10}`, String(i % 10));
@@ -250,12 +250,12 @@ test('a compaction of the old state does not affect the new one', () => {
 
 test('a waiter for a compaction is notified when the store is complete again', () => {
   const { few, away } = withOneAway();
-  const { store, restoring } = away.parts;
+  const { store, mode } = away.parts;
   // This reader blocks the compaction until the snapshot arrives.
   store.pins.add({ pinnedRevision: 0, lose() {} });
   store.compactor.schedule(away.replica.revision);
   const seen: [revision: number, whole: boolean][] = [];
-  store.compactor.whenDone({ compacted: () => seen.push([store.revision, !restoring.active]) });
+  store.compactor.whenDone({ compacted: () => seen.push([store.revision, mode.current === 'running']) });
   few.heal();
   few.settle();
   deepEqual(seen, [[away.replica.revision, true]]);

@@ -64,9 +64,9 @@ export class DebtUnderLoad {
   look(machine: Machine, nowMs: number): void {
     const { host, world } = machine;
     if (host === undefined) return;
-    const { member, store, restoring, committer } = host.assembled;
+    const { member, store, mode, committer } = host.assembled;
     if (member.isLeader) this.#leaders.add(host);
-    const isCalm = host.ready && !restoring.active && !world.isDamaged;
+    const isCalm = host.ready && mode.current === 'running' && !world.isDamaged;
     const sinceMs = isCalm ? machine.calmSinceMs : Number.POSITIVE_INFINITY;
     const samples = (this.#samples.get(host) ?? []).filter(({ atMs }) => atMs >= sinceMs);
     const then = samples.findLast(({ atMs }) => atMs <= nowMs - lagMs);

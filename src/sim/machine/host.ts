@@ -188,7 +188,7 @@ export class SimHost implements PeerProcess {
 
   /** Whether the member serves, which it does once it has published itself. */
   get ready(): boolean {
-    return this.assembled.background.publication.done && !this.assembled.boundary.isHalted;
+    return this.assembled.background.publication.done && this.assembled.mode.current !== 'halted';
   }
 
   /** Whether no work is in progress. */
@@ -198,8 +198,8 @@ export class SimHost implements PeerProcess {
 
   /** Whether no work is in progress except requests that wait for the cluster. */
   get quiet(): boolean {
-    const { member, hub, store, restoring } = this.assembled;
-    return this.#world.disk.idle && !hub.isBehind && store.compactor.idle && !restoring.active && !member.isApplying;
+    const { member, hub, store, mode } = this.assembled;
+    return this.#world.disk.idle && !hub.isBehind && store.compactor.idle && mode.current !== 'restoring' && !member.isApplying;
   }
 
   /** Opens a client's call of a method. */

@@ -275,7 +275,7 @@ test('under a leader of etcd, the full member raises and ends its own alarm', ()
   const cluster = new Cluster([], 2);
   cluster.hasFeatures = false;
   const leader = cluster.untilLed();
-  leader.parts.resources.tick = () => {};
+  leader.parts.resources.checkAlarm = () => {};
   const full = leader.id === 1n ? 2 : 1;
   cluster.setDisk(full, 'exhausted');
   ok(cluster.hasAlarm);

@@ -2,6 +2,7 @@
  * Carries out the decisions of `member/lifecycle/lifecycle.ts` on this machine. Servers are started and stopped, while
  * the process and its ports stay up.
  */
+import { Verdicts } from '../member/proposals/admission.js';
 import { check } from '../base/check.js';
 import { nodeIo } from '../disk/node-io.js';
 import { damageIn } from '../disk/repair-directory.js';
@@ -167,7 +168,9 @@ export class SupervisedHost implements Host, SupervisedMachine {
     const families = () =>
       repairFamilies({ counts: this.#supervisor.directory?.progress.counts, status: describe().repair });
     const ownMetrics = bodiless(scrapeHandler(families, undefined));
-    const serve = repairingPort(describe, (exchange) => (this.#run?.server.http.metrics ?? ownMetrics)(exchange));
+    const metrics: Serve = (exchange) => (this.#run?.server.http.metrics ?? ownMetrics)(exchange);
+    const verdicts = new Verdicts(this.#parts.counters.server, this.#parts.log);
+    const serve = repairingPort(describe, metrics, () => verdicts.record('repair'));
     ports.serveMetrics(serve);
     ports.standBy(serve);
     this.#begun.resolve();

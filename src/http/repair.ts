@@ -126,14 +126,14 @@ export function stoppedPeerPort(member: Pick<Repair, 'describe' | 'revisions'>):
 /** Clients ask for `/version` before they choose an API. */
 const apiPath = /^\/(v[23]|version$)/;
 
-/** Many clients try another member only if the connection fails, as it does when etcd has stopped. */
-const disconnect: Serve = (exchange) => {
-  exchange.abort();
-  return unanswered;
-};
-
 /** The client and metrics ports during a repair. The member is alive, and a restart would only delay it, but it is not ready. */
-export function repairingPort(report: () => RepairReport, metrics: Serve): Serve {
+export function repairingPort(report: () => RepairReport, metrics: Serve, refused = () => {}): Serve {
+  // Many clients try another member only if the connection fails, as it does when etcd has stopped.
+  const disconnect: Serve = (exchange) => {
+    refused();
+    exchange.abort();
+    return unanswered;
+  };
   const others = bodiless((request, respond) => respond(answerOf(request, report)));
   const serveOf = (path: string) => (path === '/metrics' ? metrics : apiPath.test(path) ? disconnect : others);
   return (exchange) => serveOf(exchange.head.path)(exchange);

@@ -117,7 +117,7 @@ export class ServedMethod implements Method {
     } catch (cause) {
       boundary.caught(cause);
     }
-    if (!call.ended) refuse(call, 'stopped');
+    if (!call.ended) refuse(call, this.#parts.verdicts.refuse('repair', call.usage));
   }
 
   /** Another member may have applied the caller's login before this one. */

@@ -263,6 +263,7 @@ export class Server {
       ...grpc,
       counters: countMethods(counters, methods),
       traffic: counters.client,
+      verdicts: this.services.admission.verdicts,
       messageBytesMax: member.maxRequestBytes + overheadBytes,
       slow: {
         longerThanMs: log.debugEnabled ? -1 : Math.min(warningUnaryMs, warningApplyMs, traceMs),

@@ -17,6 +17,7 @@ export interface GatewayOptions {
   readonly messageBytesMax: number;
   /** Limit for the memory of all incomplete requests. Once it is reached, only short ones are accepted. */
   readonly incompleteBytesMax?: number;
+  readonly verdicts?: { record(reason: 'connectionMemory'): void };
   readonly slow: SlowCallOptions;
   /** If set, the duration of every call is measured. */
   readonly clock?: () => number;

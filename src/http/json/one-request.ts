@@ -64,7 +64,10 @@ export class OneRequest implements Receiver {
     const { bodyBytesMax } = this.#exchange;
     if (this.#heldBytes <= shortBytes) return this.#heldBytes > bodyBytesMax;
     const { heldBytes, options } = this.#endpoint.state;
-    return this.#bodyBytes > bodyBytesMax || heldBytes > (options.incompleteBytesMax ?? fullPlan.incompleteJsonBytes);
+    if (this.#bodyBytes > bodyBytesMax) return true;
+    const isFull = heldBytes > (options.incompleteBytesMax ?? fullPlan.incompleteJsonBytes);
+    if (isFull) options.verdicts?.record('connectionMemory');
+    return isFull;
   }
 
   whole(bytes: Bytes, start: number, end: number): void {

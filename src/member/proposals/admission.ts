@@ -2,8 +2,8 @@
  * Whether a member accepts a write, lets it wait or refuses it, and why. Each wait and each refusal is counted under its
  * reason in `quorate_admission_verdicts_total`, and is logged at the level `debug`.
  *
- * A write is judged three times, as more becomes known about it: when it arrives, when it is decoded, and when it is
- * proposed. `reasons` lists what can stop it at each of these points. `../config/memory-plan.ts` has the limits in
+ * A write is judged by its connection, when it arrives, when it is decoded, and when it is proposed. It can then still
+ * stall on its way to a commit. `reasons` lists what can stop it at each of these points. `../config/memory-plan.ts` has the limits in
  * bytes, and `docs/how-to/monitoring.md` says what to do about each reason.
  *
  * These refusals are decided elsewhere, and are not counted here:
@@ -28,6 +28,14 @@ import type { InFlight, WritesInFlight } from './writes-in-flight.js';
 
 /** Each reason makes a request wait, or refuses it with an error. */
 export const reasons = {
+  // Before a method sees it. These concern reads too.
+  /** The member checks or repairs its data. Its port breaks the connection (`http/repair.ts`), and a call that has begun gets this error. */
+  repair: 'stopped',
+  /** The client has not read the earlier responses on its connection (`wire/grpc/server.ts`). */
+  connectionBacklog: 'wait',
+  /** Incomplete requests or unread responses fill the connections' memory. gRPC refuses the stream, and JSON the body. */
+  connectionMemory: 'requestTooLarge',
+
   // On arrival. These concern reads too. The queues are in `rpc/served-method.ts` and `rpc/clients/fair-shares.ts`.
   /** A snapshot from the leader is replacing the store. */
   restoring: 'wait',
@@ -63,6 +71,12 @@ export const reasons = {
   tooLarge: 'requestTooLarge',
   /** The value store lags behind the log, so the write is held back until its next commit. */
   storeLag: 'wait',
+
+  // On the leader, which counts the writes that followers forward too. If these stalls last, clients see timeouts.
+  /** The leader's own disk is far behind, so it commits nothing more for now: see `Replica.#isOutrun`. */
+  leaderBacklog: 'wait',
+  /** Uncommitted entries fill their memory. The leader offers its own writes again, but a forwarded one is lost. */
+  uncommittedEntries: 'wait',
 } as const satisfies Record<string, ErrorName | 'wait'>;
 
 type Reason = keyof typeof reasons;

@@ -125,6 +125,11 @@ export class ProposalBatch {
     return taken;
   }
 
+  /** The ids of the requests that wait here, among those after `id`. */
+  idsAfter(id: number): readonly number[] {
+    return this.#entryIds.slice(this.#entryIds.findLastIndex((each) => each <= id) + 1);
+  }
+
   #nextEnd(from: number, isLeader: boolean): number {
     const { length } = this.#entries;
     if (isLeader) return Math.min(length, from + offeredMax);

@@ -12,6 +12,7 @@
  *
  * Raft drops the proposals of other members during a leadership transfer. They are held here until it has ended.
  */
+import type { Verdicts } from './admission.js';
 import type { Bytes } from '../../base/bytes.js';
 import { noMember } from '../../base/ids.js';
 import { payloadSizeOf } from '../../raft/entry-size.js';
@@ -31,6 +32,7 @@ export interface ProposalForwardingParts {
   readonly proposals: Proposals;
   readonly applier: { readonly appliedTerm: number };
   readonly world: Pick<World, 'peers' | 'nowMs'>;
+  readonly verdicts: Verdicts;
   readonly heldBytesMax: number;
   readonly heldMsMax: number;
   send(message: Message): void;
@@ -42,6 +44,8 @@ export class ProposalForwarding {
   #term = 0;
   /** Proposals up to this id are never sent again. */
   #unprovableId = -1;
+  /** Proposals up to this id were counted when raft refused them. */
+  #refusedId = -1;
   #held: Message[] = [];
   #heldBytes = 0;
   #heldSinceMs = 0;
@@ -60,10 +64,21 @@ export class ProposalForwarding {
     const { node, batch, world } = this.#parts;
     const { lead, role, term } = node.raft;
     if (lead === noMember || (term !== this.#term && !this.#enterTerm(term)) || batch.isEmpty) return 0;
-    if (role === 'leader') return batch.offer(node, true);
+    if (role === 'leader') return this.#offerAsLeader();
     if (world.peers.supports(lead, 'bound-proposals')) return batch.offer(this, false);
     const taken = batch.offer(node, false);
     this.neverResend();
+    return taken;
+  }
+
+  #offerAsLeader(): number {
+    const { node, batch, verdicts } = this.#parts;
+    const taken = batch.offer(node, true);
+    if (batch.isEmpty || this.#isBetweenLeaders) return taken;
+    for (const id of batch.idsAfter(this.#refusedId)) {
+      verdicts.record('uncommittedEntries');
+      this.#refusedId = id;
+    }
     return taken;
   }
 
@@ -119,8 +134,9 @@ export class ProposalForwarding {
   }
 
   #step(message: Message): void {
-    const { node } = this.#parts;
+    const { node, verdicts } = this.#parts;
     const { role, term } = node.raft;
-    if (message.term === 0 || (message.term === term && role === 'leader')) node.step(message);
+    if (message.term !== 0 && (message.term !== term || role !== 'leader')) return;
+    if (node.step(message) !== undefined && role === 'leader') for (const _ of message.entries) verdicts.record('uncommittedEntries');
   }
 }

@@ -93,6 +93,7 @@ export class Replica implements MemberApi {
   readonly #confChanges: ConfChangeProposals;
   readonly #requestTimeoutMs: number;
 
+  readonly #verdicts: Verdicts;
   readonly #proposer: Proposer;
   readonly #backlog: AppendBacklog;
   readonly #forwarding: ProposalForwarding;
@@ -123,10 +124,12 @@ export class Replica implements MemberApi {
     this.#reads = new ReadIndexing({ node, ids, log, counters, nowMs, timeoutMs: this.#requestTimeoutMs });
     this.#leader = loop.leader;
     const batch = new ProposalBatch(ids, config.maxRequestBytes);
+    const verdicts = new Verdicts(counters, log);
+    this.#verdicts = verdicts;
     this.#proposer = new Proposer({
       member: this,
       writes: this.#writes,
-      verdicts: new Verdicts(counters, log),
+      verdicts,
       batch,
       proposals: this.#proposals,
       ids,
@@ -138,6 +141,7 @@ export class Replica implements MemberApi {
       node,
       batch,
       proposals: this.#proposals,
+      verdicts,
       heldBytesMax: this.#writes.bytesMax,
       heldMsMax: 2 * config.electionMs,
       send: (message) => this.loop.peerMessages.add(message),
@@ -357,6 +361,7 @@ export class Replica implements MemberApi {
     if (this.leader !== noMember) {
       const taken = this.#writes.holdsBack(this.#parts.committer.durable) ? 0 : this.#forwarding.offer();
       if (taken > 0) this.#parts.counters.batchProposals.observe(taken);
+      this.#countIfOutrun(taken);
       this.#confChanges.offer(this.node);
       this.#reads.begin();
     }
@@ -397,13 +402,24 @@ export class Replica implements MemberApi {
     if (!this.loop.peerMessages.accepts(message) || this.historyGuard?.admits(message) === false) return;
     if (message.type === messageType.app && !this.#backlog.admits(message)) return;
     if (message.type === messageType.appResp && this.#isOutrun && !message.reject) return;
-    if (message.type === messageType.prop) return this.#forwarding.received(message);
+    if (message.type === messageType.prop) {
+      this.#countIfOutrun(message.entries.length);
+      return this.#forwarding.received(message);
+    }
     if (message.type === messageType.timeoutNow || (message.type === messageType.vote && isTransfer(message)))
       this.#leader.transferMs = this.#world.nowMs();
     this.node.step(message);
   }
 
-  /** A hand-over needs acknowledgements, and the first sign that the others can do without this member. */
+  #countIfOutrun(proposals: number): void {
+    if (this.#isOutrun && this.isLeader) for (let i = 0; i < proposals; i++) this.#verdicts.record('leaderBacklog');
+  }
+
+  /**
+   * Whether this leader ignores acknowledgements, because its followers have committed far more than its own disk has
+   * stored. The first entry that they commit without it still counts, because that tells it to hand over. So do all
+   * acknowledgements during the transfer, which needs them.
+   */
   get #isOutrun(): boolean {
     if (!this.#backlog.isFull || this.isHandingOver) return false;
     const { committed, unstable } = this.node.raft.log;

@@ -53,6 +53,11 @@ export const grpcDefaults: GrpcLimits = {
   heldShareBytes: 1_048_576,
 };
 
+/** Told of each call that waits, or is refused, for the memory of its connection. */
+export interface ConnectionVerdicts {
+  record(reason: 'connectionBacklog' | 'connectionMemory', client?: Usage): void;
+}
+
 export interface GrpcServerOptions extends Partial<GrpcLimits> {
   /** Answers requests that are not gRPC. Without it they are refused with status 415, as in grpc-go. */
   readonly plain?: PlainHandler;
@@ -66,6 +71,7 @@ export interface GrpcServerOptions extends Partial<GrpcLimits> {
   readonly clock?: () => number;
   /** If set, slow unary calls are reported. */
   readonly slow?: SlowCallOptions;
+  readonly verdicts?: ConnectionVerdicts;
   /** If set, calls are traced. */
   readonly tracer?: Tracer;
 }
@@ -85,7 +91,7 @@ export interface GrpcServer {
 }
 
 export function createGrpcServer(services: Services, options: GrpcServerOptions = {}): GrpcServer {
-  const { inflate = {}, plain, clock, traffic = new ClientCounters(), ...others } = options;
+  const { inflate = {}, plain, clock, verdicts, traffic = new ClientCounters(), ...others } = options;
   const { counters = new Map<string, MethodCounters>(), slow: slowOptions, tracer, ...given } = others;
   const slow = slowOptions === undefined ? undefined : new SlowCalls(slowOptions);
   const limits: GrpcLimits = { ...grpcDefaults, ...given };
@@ -98,6 +104,7 @@ export function createGrpcServer(services: Services, options: GrpcServerOptions 
     clock,
     slow,
     tracer,
+    verdicts,
     held: { bytes: 0 },
     inboxes: new InboxPool(),
   };
@@ -116,6 +123,7 @@ interface ServerParts {
   readonly clock: (() => number) | undefined;
   readonly slow: SlowCalls | undefined;
   readonly tracer: Tracer | undefined;
+  readonly verdicts: ConnectionVerdicts | undefined;
   /** Memory held by all connections. See `MemoryShare`. */
   readonly held: { bytes: number };
   readonly inboxes: InboxPool;
@@ -149,6 +157,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   readonly #clock: (() => number) | undefined;
   readonly #slow: SlowCalls | undefined;
   readonly #tracer: Tracer | undefined;
+  readonly #verdicts: ConnectionVerdicts | undefined;
   readonly #memory: MemoryShare;
   readonly #limits: GrpcLimits;
   readonly #intake: MessageReceiver<ServerCall>;
@@ -170,6 +179,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.#clock = parts.clock;
     this.#slow = parts.slow;
     this.#tracer = parts.tracer;
+    this.#verdicts = parts.verdicts;
     this.#limits = limits;
     this.facts = host.facts;
     this.http2 = new Connection('server', limits, this, host);
@@ -220,11 +230,17 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (method !== undefined && this.#requestBytes < this.#limits.heldBytesMax / 2 && this.#waitsForReader) {
       call.paused = true;
       this.#delayed.add(call);
+      this.#verdicts?.record('connectionBacklog', this.#usage);
     } else if (this.#memory.isExceeded) {
-      if (this.#usage !== undefined) this.#usage.refused++;
+      this.#countRefusal();
       return undefined;
     }
     return call;
+  }
+
+  #countRefusal(): void {
+    if (this.#usage !== undefined) this.#usage.refused++;
+    this.#verdicts?.record('connectionMemory', this.#usage);
   }
 
   get #requestBytes(): number {
@@ -312,7 +328,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
       this.#plain?.data(call.plain, bytes, start, end);
     } else if (!ended && this.#lacksRoomFor(call)) {
       this.http2.refuse(call);
-      if (this.#usage !== undefined) this.#usage.refused++;
+      this.#countRefusal();
       this.#ended(call, grpcCode.unavailable);
     } else this.#intake.data(call, bytes, start, end);
     if (ended) this.#finishInput(call);

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterId, MemberId } from '../base/ids.js';
-import { checkFirstStart, foundedBy, lostMajority, type PeerState } from './first-start.js';
+import { checkFirstStart, clusterIdFrom, lostMajority, type PeerState } from './first-start.js';
 import { joiningMembers } from './initial.js';
 import type { Member } from './member.js';
 
@@ -14,23 +14,23 @@ function namedAs(names: string, token = 't') {
 }
 
 const three = namedAs('abc');
-const empty: PeerState = { kind: 'empty', founds: foundedBy(three) };
+const empty: PeerState = { kind: 'empty', founds: clusterIdFrom(three) };
 const started = (member: Member): Member => ({ ...member, clientUrls: [`http://${member.name}:2379`] });
 
 /** A member of the cluster of three, which has seen `names` run. */
 function knowing(names: string, isCurrent = false, change = (member: Member) => member): PeerState {
   const members = three.members.map((member) => change(names.includes(member.name) ? started(member) : member));
-  return { kind: 'running', cluster: { id: foundedBy(three), members }, isCurrent };
+  return { kind: 'running', cluster: { id: clusterIdFrom(three), members }, isCurrent };
 }
 
 /** The verdicts for member `a`, without and with `--replace-lost-member`. */
-function verdicts(said: Record<string, PeerState>, named = three, mayFound = true, hasOwnToken = true): string[] {
+function verdicts(said: Record<string, PeerState>, named = three, mayCreate = true, hasOwnToken = true): string[] {
   const answers = new Map<Member, PeerState>();
   for (const member of named.members) {
     const state = said[member.name];
     if (state !== undefined) answers.set(member, state);
   }
-  return [false, true].map((replaces) => checkFirstStart({ ...named, mayFound, hasOwnToken, replaces }, answers).kind);
+  return [false, true].map((replaces) => checkFirstStart({ ...named, mayCreate, hasOwnToken, replaces }, answers).kind);
 }
 
 const changeA = (fields: Partial<Member>) => (member: Member) =>
@@ -39,25 +39,25 @@ const otherId = 7n as MemberId;
 
 const cases: readonly (readonly [string, Record<string, PeerState>, string, string])[] = [
   ['nobody answers', {}, 'wait', 'wait'],
-  ['all are empty', { b: empty, c: empty }, 'found', 'found'],
-  ['a majority is empty', { b: empty }, 'found', 'wait'],
-  ['a majority has seen nobody run', { b: knowing('') }, 'found', 'wait'],
+  ['all are empty', { b: empty, c: empty }, 'create', 'create'],
+  ['a majority is empty', { b: empty }, 'create', 'wait'],
+  ['a majority has seen nobody run', { b: knowing('') }, 'create', 'wait'],
   ['one knows it', { b: empty, c: knowing('abc') }, 'lost', 'lost'],
   ['one knows it, and a stale one does not', { b: knowing('bc'), c: knowing('abc') }, 'lost', 'lost'],
   ['only a list that may be stale lacks it', { b: knowing('bc') }, 'wait', 'wait'],
-  ['a current list lacks it', { b: knowing('bc', true) }, 'found', 'found'],
-  ['all lists lack it', { b: knowing('b'), c: empty }, 'found', 'found'],
+  ['a current list lacks it', { b: knowing('bc', true) }, 'create', 'create'],
+  ['all lists lack it', { b: knowing('b'), c: empty }, 'create', 'create'],
   ['it has run under a later id', { b: knowing('abc', false, changeA({ id: otherId })) }, 'lost', 'lost'],
-  ['it was added as a voter', { b: knowing('bc', true, changeA({ id: otherId })) }, 'found', 'join'],
-  ['it is a learner', { b: knowing('bc', true, changeA({ id: otherId, isLearner: true })) }, 'found', 'outside'],
-  ['it has run at another URL', { b: knowing('abc', true, changeA({ id: otherId, peerUrls: [] })) }, 'found', 'lost'],
-  ['one would found another cluster', { b: empty, c: { kind: 'empty', founds: 1n as ClusterId } }, 'found', 'wait'],
+  ['it was added as a voter', { b: knowing('bc', true, changeA({ id: otherId })) }, 'create', 'join'],
+  ['it is a learner', { b: knowing('bc', true, changeA({ id: otherId, isLearner: true })) }, 'create', 'outside'],
+  ['it has run at another URL', { b: knowing('abc', true, changeA({ id: otherId, peerUrls: [] })) }, 'create', 'lost'],
+  ['one would found another cluster', { b: empty, c: { kind: 'empty', founds: 1n as ClusterId } }, 'create', 'wait'],
 ];
 
 for (const [name, said, ...expected] of cases) test(name, () => deepEqual(verdicts(said), expected));
 
 test('a member that is alone founds its cluster, and two of five do not', () => {
-  deepEqual(verdicts({}, namedAs('a')), ['found', 'found']);
+  deepEqual(verdicts({}, namedAs('a')), ['create', 'create']);
   deepEqual(verdicts({ b: empty }, namedAs('abcde')), ['wait', 'wait']);
 });
 
@@ -72,7 +72,7 @@ test('a member that only joins never founds', () => {
 test('a new token founds a cluster only beside one that still consists of its founders', () => {
   const old = knowing('abc');
   const rebuilt = namedAs('abc', 'new');
-  deepEqual(verdicts({ b: old, c: old }, rebuilt), ['found', 'lost']);
+  deepEqual(verdicts({ b: old, c: old }, rebuilt), ['create', 'lost']);
   equal(verdicts({ b: old, c: old }, rebuilt, false)[0], 'lost', 'the state is existing');
   equal(verdicts({ b: old, c: old }, rebuilt, true, false)[0], 'lost', 'the token was left out');
   const running = (id: ClusterId, members: readonly Member[]): PeerState => ({
@@ -82,8 +82,8 @@ test('a new token founds a cluster only beside one that still consists of its fo
   });
   const others = {
     'restored with another token': running(9n as ClusterId, three.members),
-    'grown from a member that has left since': running(foundedBy(namedAs('a', 'new')), three.members),
-    'the new cluster has seen it run': running(foundedBy(rebuilt), rebuilt.members),
+    'grown from a member that has left since': running(clusterIdFrom(namedAs('a', 'new')), three.members),
+    'the new cluster has seen it run': running(clusterIdFrom(rebuilt), rebuilt.members),
   };
   for (const [name, state] of Object.entries(others)) equal(verdicts({ b: old, c: state }, rebuilt)[0], 'lost', name);
 });

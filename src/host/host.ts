@@ -92,7 +92,7 @@ async function openServer(options: HostOptions, parts: HostParts, link: Lifecycl
     warnIfCopied(storage, { name: member.name, advertisePeerUrls, isForced: forceNewCluster }, log);
 
     // 6. Build the server, which loads the key index, the leases and the users, and connect to the peers.
-    running = new RunningServer(withQuota(options, storage, first.found, startState), parts, {
+    running = new RunningServer(withQuota(options, storage, first.result, startState), parts, {
       storage,
       startState,
       link,
@@ -144,7 +144,7 @@ async function openStorage(options: HostOptions, { log, counters }: HostParts, i
 
 /** Determines this member's identity and its peers, at most once, and only if the log does not contain them. */
 class FirstStart {
-  found: Bootstrap | undefined;
+  result: Bootstrap | undefined;
 
   constructor(
     readonly options: HostOptions,
@@ -156,7 +156,7 @@ class FirstStart {
     const { member, urls } = this.options;
     const { log, dialing, ports, replacement } = this.parts;
     if (this.options.requireData === true) throw missingData(urls.dataDir);
-    this.found ??= await bootstrapCluster({
+    this.result ??= await bootstrapCluster({
       ...this.options.cluster(),
       name: member.name,
       advertisePeerUrls: urls.advertisePeerUrls,
@@ -168,7 +168,7 @@ class FirstStart {
       logged,
       replacement,
     });
-    return this.found;
+    return this.result;
   }
 }
 

@@ -10,7 +10,7 @@ import { idToHex, type MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
-import { foundedBy, hasOtherIds, hasRun } from '../../cluster/first-start.js';
+import { clusterIdFrom, hasOtherIds, hasRun } from '../../cluster/first-start.js';
 import {
   bootstrapMembers,
   defaultClusterToken,
@@ -105,14 +105,14 @@ async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
     log,
   );
   const { own, members } = named;
-  const clusterId = foundedBy(named);
-  const mayFound = options.state === 'new';
-  if (!mayFound && members.length === 1) throw new Error('--initial-cluster names no other member to join');
+  const clusterId = clusterIdFrom(named);
+  const mayCreate = options.state === 'new';
+  if (!mayCreate && members.length === 1) throw new Error('--initial-cluster names no other member to join');
   let isReplacing = false;
-  if (members.length > 1) answerAsEmpty(ports, mayFound ? clusterId : undefined, () => isReplacing);
+  if (members.length > 1) answerAsEmpty(ports, mayCreate ? clusterId : undefined, () => isReplacing);
   const hasOwnToken = options.token !== defaultClusterToken;
-  const verdict = await pollPeers({ ...named, mayFound, hasOwnToken, replaces: replacement !== undefined }, options);
-  if (verdict.kind === 'found') return { identity: { memberId: own.id, clusterId }, founders: members, members };
+  const verdict = await pollPeers({ ...named, mayCreate, hasOwnToken, replaces: replacement !== undefined }, options);
+  if (verdict.kind === 'create') return { identity: { memberId: own.id, clusterId }, founders: members, members };
   if (verdict.kind === 'join') return joinAs(verdict, options);
   const { cluster } = verdict;
   if (replacement === undefined)

@@ -150,8 +150,8 @@ export class JsonWebTokens implements Tokens {
     if (!this.#isSigned(`${header}.${payload}`, bytesOf(signature, 'signature')))
       throw new Error('token signature is invalid');
     const { username, revision, exp, nbf } = decoded(payload, 'claim');
-    if (Date.now() < momentOf(nbf, 0)) throw new Error('token has invalid claims: token is not valid yet');
-    const expiresMs = momentOf(exp, Number.POSITIVE_INFINITY);
+    if (Date.now() < claimTimeMs(nbf, 0)) throw new Error('token has invalid claims: token is not valid yet');
+    const expiresMs = claimTimeMs(exp, Number.POSITIVE_INFINITY);
     if (Date.now() >= expiresMs) throw new Error('token has invalid claims: token is expired');
     if (typeof username !== 'string') throw new Error('failed to obtain user claims from jwt token');
     return { identity: { username, authRevision: revisionOf(revision) }, expiresMs };
@@ -248,7 +248,7 @@ function decoded(part: string, name: string): Readonly<Record<string, unknown>> 
  * Converts a time claim from seconds to milliseconds. As in Go's library, 0 means unset, and an overflow counts as the
  * past.
  */
-function momentOf(claim: unknown, fallback: number): number {
+function claimTimeMs(claim: unknown, fallback: number): number {
   if (claim === undefined || claim === 0) return fallback;
   if (typeof claim !== 'number') throw new Error('token has invalid claims: invalid type for claim');
   return claim < 2 ** 63 ? claim * 1000 : Number.NEGATIVE_INFINITY;

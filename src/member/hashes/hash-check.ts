@@ -68,7 +68,7 @@ export class HashCheck {
   /** The last comparison, for the dashboard: the hash of each member that gave one, by its id in hex. */
   result: { readonly revision: number; readonly hashes: Readonly<Record<string, number>> } | undefined;
   #refreshAtMs = 0;
-  readonly #told = new Map<MemberId, { readonly times: number; readonly sinceMs: number }>();
+  readonly #checkRequests = new Map<MemberId, { readonly times: number; readonly sinceMs: number }>();
   readonly #parts: HashCheckParts;
   readonly #intervalMs: number;
   readonly #settleMs: number;
@@ -235,7 +235,7 @@ export class HashCheck {
     if (verdict.kind === 'unknown') return;
     if (verdict.kind === 'majority') {
       const { member, repair } = this.#parts;
-      for (const id of this.#told.keys()) if (!verdict.differing.includes(id)) this.#told.delete(id);
+      for (const id of this.#checkRequests.keys()) if (!verdict.differing.includes(id)) this.#checkRequests.delete(id);
       if (!verdict.differing.includes(member.memberId)) repair.hashMatched(verdict.isVouched && isWhole);
     }
     const suspicion = suspicionOf(verdict);
@@ -276,8 +276,8 @@ export class HashCheck {
   /** A member that does not answer may have stopped to repair itself. If not, the next comparison finds it again. */
   #tell(id: MemberId): void {
     const nowMs = this.#parts.member.nowMs();
-    const { times = 0, sinceMs = nowMs } = this.#told.get(id) ?? {};
-    this.#told.set(id, { times: times + 1, sinceMs });
+    const { times = 0, sinceMs = nowMs } = this.#checkRequests.get(id) ?? {};
+    this.#checkRequests.set(id, { times: times + 1, sinceMs });
     if (times >= ignored.times && nowMs - sinceMs >= ignored.ms) this.#raise(id);
     const headers = { 'Content-Length': '0' };
     const request = {

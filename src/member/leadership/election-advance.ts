@@ -40,7 +40,7 @@ export class ElectionAdvance {
     if (this.#done) return;
     if (this.#untilMs === undefined) this.#begin(nowMs);
     else if (nowMs >= this.#untilMs) this.#done = true;
-    else this.#look();
+    else this.#advanceIfConnected();
   }
 
   get #electionTicks(): number {
@@ -64,7 +64,7 @@ export class ElectionAdvance {
     else log.info('starting initial election tick advance', ticks);
   }
 
-  #look(): void {
+  #advanceIfConnected(): void {
     const { member, members, peers, log } = this.#parts;
     // The clock must not advance if this member knows a leader or is one. A leader would soon miss its quorum, and a
     // follower would campaign against its leader.

@@ -62,7 +62,7 @@ export class LeaderTransfer {
     });
     this.#waiting.push(transfer);
     member.transferLeader(transfer.to);
-    this.#look();
+    this.#finishSucceeded();
   }
 
   /** Called when the leader has changed or is lost, and regularly for the timeouts. */
@@ -70,7 +70,7 @@ export class LeaderTransfer {
     while ((this.#lingering[0]?.untilMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#lingering.shift()?.done();
     if (this.#waiting.length === 0) return;
     this.#waiting = this.#waiting.filter(({ waiter }) => !waiter.gone());
-    this.#look();
+    this.#finishSucceeded();
     const { peers, member } = this.#parts;
     for (const transfer of this.#waiting) {
       if (transfer.untilMs <= nowMs) this.#fail(transfer, 'timeoutLeaderTransfer');
@@ -86,7 +86,7 @@ export class LeaderTransfer {
     transfer.waiter.failed(error);
   }
 
-  #look(): void {
+  #finishSucceeded(): void {
     const { member, log } = this.#parts;
     for (const transfer of this.#waiting.filter(({ to }) => to === member.leader)) {
       this.#waiting = this.#waiting.filter((other) => other !== transfer);

@@ -4,8 +4,9 @@
  *
  *     compacted | on disk, with their terms in memory | in memory
  *
- * Entries on disk are read in the background. Until they have arrived, raft gets none. If they cannot be read, they
- * count as compacted.
+ * Raft cannot wait for a disk. When it asks for entries that are only on disk, it gets an empty list, and a read starts
+ * in the background. `onLoaded` then makes it ask again. If that read fails, all entries on disk count as compacted, and
+ * the follower gets a snapshot.
  */
 import type { Logger } from '../../base/logger.js';
 import { countWithin } from '../../raft/entry-size.js';
@@ -15,28 +16,29 @@ import type { Storage, Unreadable } from '../../raft/storage.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import { EntryReader, type LogFiles } from '../../wire/wal/entry-reader.js';
 
-/** A read takes two turns, and must bring more than a busy leader appends in them. */
+/** The size of one read. It takes two turns, and a follower catches up only if it brings more than a busy leader appends in them. */
 const chunkBytes = 1 << 20;
-/** Each lagging follower needs one. */
+/** Each lagging follower reads at its own position. Beyond this many, the least recently used cursor is dropped. */
 const cursorsMax = 8;
 
-/** Consecutive entries of one term, up to `last`. */
+/** Consecutive entries on disk that have one term, up to the index `last`. Raft asks for terms often, so they stay in memory. */
 interface Run {
   readonly last: number;
   readonly term: number;
   readonly bytes: number;
 }
 
+/** A position in the log's files. */
 interface Cursor {
   readonly reader: EntryReader;
-  /** Those before `reader.next`. They stay until later ones are wanted, because a probe is sent repeatedly. */
+  /** The result of the last read, which ends just before `reader.next`. It is kept in case raft has to send it again. */
   entries: readonly Entry[];
   isReading: boolean;
 }
 
 export interface RetainedLogParts {
   readonly memory: MemoryStorage;
-  /** Without them, only the entries in memory are retained. */
+  /** Undefined for a member without a data directory, which retains only the entries in memory. */
   readonly files: LogFiles | undefined;
   readonly log: Logger;
 }
@@ -46,8 +48,9 @@ export class RetainedLog implements Storage {
   onLoaded = (): void => {};
   readonly #parts: RetainedLogParts;
   readonly #memory: MemoryStorage;
-  /** They cover the entries on disk and the one before, whose index is `#compacted`. */
+  /** Oldest first. They cover the entries on disk and the last compacted entry, whose term raft needs for its first append. */
   #runs: Run[] = [];
+  /** The index of the last compacted entry. It is valid only while `#runs` leads up to the entries in memory. */
   #compacted = 0;
   /** The least recently used first. */
   #cursors: Cursor[] = [];
@@ -98,7 +101,7 @@ export class RetainedLog implements Storage {
     return noEntries;
   }
 
-  /** Frees the memory of the entries up to `index`, which must be applied. */
+  /** Drops the entries up to `index` from memory, and keeps only their terms. They must be durable in the value store. */
   moveToDisk(index: number): void {
     const memory = this.#memory;
     const first = memory.firstIndex();
@@ -119,7 +122,7 @@ export class RetainedLog implements Storage {
     }
   }
 
-  /** Gives up the entries on disk up to `index`, and as many more as exceed `bytesMax`. */
+  /** Stops serving the entries on disk up to `index`, and then the oldest ones until at most `bytesMax` remain. It deletes no file. */
   compact(index: number, bytesMax: number): void {
     let bytes = 0;
     const excess = this.#runs.findLast((run) => {
@@ -132,6 +135,7 @@ export class RetainedLog implements Storage {
   }
 
   #cursorAt(index: number, files: LogFiles): Cursor {
+    // The files also hold entries that a later leader has overwritten. Their terms tell them apart.
     const isCommitted = (entry: Entry) => this.term(entry.index) === entry.term;
     const cursor = this.#cursors.find(
       ({ reader, entries }) => index <= reader.next && index >= reader.next - entries.length,
@@ -147,6 +151,7 @@ export class RetainedLog implements Storage {
   #read(cursor: Cursor): void {
     cursor.isReading = true;
     cursor.entries = noEntries;
+    // A read that ends at once must not call back into raft, which is still inside `entries`.
     let isWithinRaft = true;
     cursor.reader.read(this.#memory.firstIndex() - 1, (entries) => {
       cursor.isReading = false;

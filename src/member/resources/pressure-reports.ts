@@ -6,7 +6,7 @@ import { noBytes } from '../../base/bytes.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { Peers } from '../ports/peers.js';
-import { isFull, type Room, type Voter } from './pressure.js';
+import { isFull, type SpaceStatus, type Voter } from './pressure.js';
 
 /** Followed by `MEMBER/REPORT`. */
 export const pressurePrefix = '/members/pressure/';
@@ -14,7 +14,7 @@ const repeatMs = 1000;
 const lifetimeMs = 5000;
 
 /** Version 0.3.0 takes `low` as an order to refuse growth, and `short` as a hint not to count on the sender's disk. */
-export type Report = Room | 'short';
+export type Report = SpaceStatus | 'short';
 
 export interface PressureReportParts {
   readonly member: { readonly memberId: MemberId; readonly clusterId: ClusterId; nowMs(): number };
@@ -27,12 +27,12 @@ export interface PressureReportParts {
 interface Peer {
   /** When it was last connected, unless it was full then. */
   seenMs: number;
-  heard: Room;
-  heardMs: number;
-  told: Report;
-  toldMs: number;
+  received: SpaceStatus;
+  receivedMs: number;
+  sent: Report;
+  sentMs: number;
   /** One request at a time keeps the reports in order. */
-  isAsking: boolean;
+  isSending: boolean;
 }
 
 export class PressureReports {
@@ -48,54 +48,54 @@ export class PressureReports {
     const { member, members } = this.#parts;
     const id = members.list().find((each) => idToHex(each.id) === idInHex)?.id;
     // Version 0.3.0 is `short` from its first warning on, and says `low` when that matters.
-    const heard = report === 'short' ? 'ok' : report;
-    if (id !== undefined) Object.assign(this.#peer(id), { heard, heardMs: member.nowMs() });
+    const received = report === 'short' ? 'ok' : report;
+    if (id !== undefined) Object.assign(this.#peer(id), { received, receivedMs: member.nowMs() });
     return id !== undefined;
   }
 
   /**
-   * What is known of the voters, with `own` as this member's room. Another one is present if it has been connected for
+   * What is known of the voters, with `own` as this member's status. Another one is present if it has been connected for
    * `connectedMs`. A negative time also counts those that had room, and have left within that time.
    */
-  survey(own: Room, connectedMs: number): readonly Voter[] {
+  survey(own: SpaceStatus, connectedMs: number): readonly Voter[] {
     const { member, members, peers } = this.#parts;
     const nowMs = member.nowMs();
     const voterOf = (id: MemberId): Voter => {
-      if (id === member.memberId) return { id, room: own, isPresent: true };
+      if (id === member.memberId) return { id, status: own, isPresent: true };
       const peer = this.#peer(id);
       // A member whose disk is too small for the snapshot cannot know that before it has received most of it.
       const sinceMs = this.#parts.isCatchingUp(id) ? undefined : peers.activeSinceMs(id);
-      const room = nowMs - peer.heardMs < lifetimeMs ? peer.heard : 'ok';
-      if (sinceMs !== undefined) peer.seenMs = isFull({ room }) ? Number.NEGATIVE_INFINITY : nowMs;
+      const status = nowMs - peer.receivedMs < lifetimeMs ? peer.received : 'ok';
+      if (sinceMs !== undefined) peer.seenMs = isFull({ status }) ? Number.NEGATIVE_INFINITY : nowMs;
       const isPresent = sinceMs === undefined ? peer.seenMs - nowMs > connectedMs : nowMs - sinceMs >= connectedMs;
-      return { id, room, isPresent };
+      return { id, status, isPresent };
     };
     return members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : voterOf(id)));
   }
 
   /** Tells the peers for which it is news, or about to expire. */
-  tell(room: Room, refusesGrowth: boolean): void {
+  send(status: SpaceStatus, refusesGrowth: boolean): void {
     const { member, members, peers } = this.#parts;
     const nowMs = member.nowMs();
-    const oldReport = room === 'ok' ? room : refusesGrowth ? 'low' : 'short';
+    const oldReport = status === 'ok' ? status : refusesGrowth ? 'low' : 'short';
     for (const { id } of members.list()) {
       if (id === member.memberId) continue;
       const peer = this.#peer(id);
-      const report = peers.supports(id, 'room') ? room : oldReport;
-      const isDue = peer.told !== report || (report !== 'ok' && nowMs - peer.toldMs >= repeatMs);
-      if (!isDue || peer.isAsking || peers.activeSinceMs(id) === undefined || !peers.supports(id, 'pressure')) continue;
-      Object.assign(peer, { told: report, toldMs: nowMs, isAsking: true });
+      const report = peers.supports(id, 'room') ? status : oldReport;
+      const isDue = peer.sent !== report || (report !== 'ok' && nowMs - peer.sentMs >= repeatMs);
+      if (!isDue || peer.isSending || peers.activeSinceMs(id) === undefined || !peers.supports(id, 'pressure')) continue;
+      Object.assign(peer, { sent: report, sentMs: nowMs, isSending: true });
       const path = `${pressurePrefix}${idToHex(member.memberId)}/${report}`;
       const headers = { 'x-etcd-cluster-id': idToHex(member.clusterId) };
       peers.ask(id, { method: 'POST', path, headers, body: noBytes, timeoutMs: 2 * repeatMs }, () => {
-        peer.isAsking = false;
+        peer.isSending = false;
       });
     }
   }
 
   #peer(id: MemberId): Peer {
     const seenMs = Number.NEGATIVE_INFINITY;
-    const peer = this.#peers.get(id) ?? { seenMs, heard: 'ok', heardMs: 0, told: 'ok', toldMs: 0, isAsking: false };
+    const peer = this.#peers.get(id) ?? { seenMs, received: 'ok', receivedMs: 0, sent: 'ok', sentMs: 0, isSending: false };
     this.#peers.set(id, peer);
     return peer;
   }

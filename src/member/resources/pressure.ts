@@ -30,13 +30,13 @@ export const memoryHeadroomOf = (usedBytes: number, budgetBytes: number): number
   (1 - usedBytes / budgetBytes) / (1 - unreservedShare);
 
 /** What a voter tells the others. `waiting`: it is full, and its writes wait for space. */
-export const rooms = ['ok', 'low', 'full', 'waiting'] as const;
-export type Room = (typeof rooms)[number];
+export const spaceStatuses = ['ok', 'low', 'full', 'waiting'] as const;
+export type SpaceStatus = (typeof spaceStatuses)[number];
 
 export interface Voter {
   readonly id: MemberId;
   /** A member that has sent no report, such as one of etcd, is `ok`. */
-  readonly room: Room;
+  readonly status: SpaceStatus;
   readonly isPresent: boolean;
 }
 
@@ -46,36 +46,36 @@ export interface OwnPressure extends Readonly<Record<Resource, Level>> {
   readonly isWaiting: boolean;
 }
 
-export const isFull = ({ room }: Pick<Voter, 'room'>): boolean => room === 'full' || room === 'waiting';
+export const isFull = ({ status }: Pick<Voter, 'status'>): boolean => status === 'full' || status === 'waiting';
 const isLow = (level: Level): boolean => level === 'low' || level === 'full';
 
 const holdsForMost = (voters: readonly Voter[], holds: (voter: Voter) => boolean): boolean =>
   voters.filter(holds).length > voters.length / 2;
-export const areMostLow = (voters: readonly Voter[]): boolean => holdsForMost(voters, ({ room }) => room !== 'ok');
+export const areMostLow = (voters: readonly Voter[]): boolean => holdsForMost(voters, ({ status }) => status !== 'ok');
 
 /** Whether the voters that are present and pass `test` form a quorum. */
 export const hasQuorum = (voters: readonly Voter[], test: (voter: Voter) => boolean): boolean =>
   holdsForMost(voters, (voter) => voter.isPresent && test(voter));
 
-export const withRoom = (voters: readonly Voter[], own: MemberId, room: Room): readonly Voter[] =>
-  voters.map((voter) => (voter.id === own ? { ...voter, room } : voter));
+export const withStatus = (voters: readonly Voter[], own: MemberId, status: SpaceStatus): readonly Voter[] =>
+  voters.map((voter) => (voter.id === own ? { ...voter, status } : voter));
 
 /** A disk at its margin is full. Whether the member may use the margin depends on the others: see `mayFill`. */
-export function ownRoomOf(own: OwnPressure): Room {
+export function ownStatusOf(own: OwnPressure): SpaceStatus {
   if (own.isWaiting) return 'waiting';
   if (own.isExhausted || own.disk === 'full') return 'full';
   return isLow(own.memory) || isLow(own.disk) ? 'low' : 'ok';
 }
 
 /** `low` refuses growth, and `full` also calls for NOSPACE. */
-export function clusterRoomOf(voters: readonly Voter[]): Exclude<Room, 'waiting'> {
+export function clusterStatusOf(voters: readonly Voter[]): Exclude<SpaceStatus, 'waiting'> {
   if (hasQuorum(voters, () => true) && !hasQuorum(voters, (voter) => !isFull(voter))) return 'full';
   return areMostLow(voters) ? 'low' : 'ok';
 }
 
 /** Unlike a cluster that is `ok`, this also needs a quorum to be present. */
 export const hasRoomAgain = (voters: readonly Voter[]): boolean =>
-  hasQuorum(voters, () => true) && clusterRoomOf(voters) === 'ok';
+  hasQuorum(voters, () => true) && clusterStatusOf(voters) === 'ok';
 
 /** Whether the others form a quorum that has room. Otherwise this member keeps its margin, so that data can be deleted. */
 export const mayFill = (own: MemberId, voters: readonly Voter[]): boolean =>

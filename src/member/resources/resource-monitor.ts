@@ -1,7 +1,10 @@
 /**
- * Measures this member's memory and disk, and carries out what `pressure.ts` decides.
+ * Measures this member's memory and disk, exchanges the result with the other voters, and carries out what `pressure.ts`
+ * decides from all of them: whether to refuse new keys, whether this disk may use its margin, and whether to raise or end
+ * NOSPACE.
  *
- * Rule: only requests that have not been proposed yet are affected. A committed entry is applied whatever it takes.
+ * Rule: only requests that have not been proposed yet are affected. A committed entry is applied however little memory
+ * or disk space is left, because all members must reach the same state.
  */
 import type { Mode } from '../ports/mode.js';
 import type { ServerCounters } from '../../base/counters.js';
@@ -9,30 +12,31 @@ import { idToHex } from '../../base/ids.js';
 import { type MemoryPlan, memoryPlanOf } from '../config/memory-plan.js';
 import {
   areMostLow,
-  clusterRoomOf,
+  clusterStatusOf,
   hasQuorum,
   type Level,
   levelOf,
   levels,
   mayFill,
   memoryHeadroomOf,
-  ownRoomOf,
+  ownStatusOf,
   type Resource,
-  type Room,
+  type SpaceStatus,
   unreservedShare,
   type Voter,
-  withRoom,
+  withStatus,
 } from './pressure.js';
 import { type PressureReportParts, PressureReports, type Report } from './pressure-reports.js';
 import { SpaceAlarm, type SpaceAlarmParts } from './space-alarm.js';
 import { type SizedState, sizeAtRefusal, stateBytesOf } from './state-size.js';
 
-/** Between two ticks, it measures again after requests of this cost. */
+/** A burst can fill a member between two ticks, so it also measures whenever requests of this many bytes have arrived. */
 const unmeasuredCostMax = 128 << 10;
+/** Watchers may borrow from the state's budget until they and the state together take this share of it. */
 const lentShareMax = 0.75;
-/** A voter that restarts is counted on for this long, unless it was full. */
+/** A voter that disconnects counts as present for this long, so that a restart raises no alarm. A full one does not. */
 const absenceMsMax = 10_000;
-/** A voter that has been connected for this long has had time to report. */
+/** A voter reports only a shortage, so its silence means that it has room only after it has been connected for this long. */
 const reportedMs = 2000;
 
 export type ResourceMonitorParts = SizedState &
@@ -47,19 +51,22 @@ export type ResourceMonitorParts = SizedState &
   };
 
 export class ResourceMonitor {
-  /** It changes in place when the memory limit does. */
+  /** Other components hold this object, so it is updated in place when the memory limit changes. */
   readonly budget: MemoryPlan;
   readonly #parts: ResourceMonitorParts;
   readonly #reports: PressureReports;
   readonly #alarm: SpaceAlarm;
   readonly #levels: Record<Resource, Level> = { memory: 'ok', disk: 'ok' };
-  #room: Room = 'ok';
+  #status: SpaceStatus = 'ok';
   #voters: readonly Voter[] = [];
   #refusesGrowth = false;
-  /** The state has grown while the memory was full. Until then, Kubernetes can write its marker and compact. */
+  /**
+   * The state has grown although its memory budget was used up. Only then does this member report itself full, because
+   * NOSPACE would stop the one small write that Kubernetes makes before each compaction.
+   */
   #hasOutgrownMemory = false;
   /** A client has tried to add data since the last tick. */
-  #wasAsked = false;
+  #sawWriteRequest = false;
   #unmeasuredCost = Number.POSITIVE_INFINITY;
   #measuredIndex = 0;
   #stateBytes = 0;
@@ -89,14 +96,14 @@ export class ResourceMonitor {
     return sizeAtRefusal(this.#parts.store.values, this.#stateBytes, unreservedShare * this.#stateBytesMax);
   }
 
-  /** Whether the connected voters that can write form a quorum without this member. */
+  /** Whether the other voters that are connected, and do not wait for space, form a quorum. */
   get canOthersCommit(): boolean {
-    return hasQuorum(this.#reports.survey('waiting', 0), ({ room }) => room !== 'waiting');
+    return hasQuorum(this.#reports.survey('waiting', 0), ({ status }) => status !== 'waiting');
   }
 
-  /** Whether only updates of what exists may be proposed now. `cost` is that of the request at hand. */
+  /** Whether new keys must be refused now. `cost` is the size of the request that is being admitted, in bytes. */
   refusesGrowth(cost: number): boolean {
-    this.#wasAsked = true;
+    this.#sawWriteRequest = true;
     this.#unmeasuredCost += cost;
     if (this.#refusesGrowth || this.#unmeasuredCost > unmeasuredCostMax) this.#measure();
     return this.#refusesGrowth;
@@ -116,7 +123,7 @@ export class ResourceMonitor {
     return this.#reports.received(idInHex, report);
   }
 
-  /** A follower gets its writes from the leader, so near a limit it must not wait for the next tick to report. */
+  /** Writes from the leader do not pass `refusesGrowth`. Near a limit, a member therefore measures after each turn that applied any. */
   endTurn(): void {
     const { memory, disk } = this.#levels;
     if ((memory !== 'ok' || disk !== 'ok') && this.#parts.member.applied !== this.#measuredIndex) this.#measure();
@@ -134,12 +141,12 @@ export class ResourceMonitor {
     const before = this.#atLastTick;
     const now = { stateBytes: this.#stateBytes, keys: store.index.liveKeys, puts: store.counters.puts };
     this.#atLastTick = now;
-    // A deletion takes memory too, but is the way out.
+    // A deletion adds a tombstone, and so takes memory until the next compaction. It must not count as growth.
     const hasGrown = now.stateBytes > before.stateBytes && now.keys >= before.keys;
     this.#hasOutgrownMemory = this.#levels.memory === 'full' && (this.#hasOutgrownMemory || hasGrown);
-    this.#alarm.raiseIfFull(this.#voters, this.#wasAsked || hasGrown || now.puts !== before.puts);
-    this.#wasAsked = false;
-    this.#alarm.endIfRoom(() => this.#reports.survey(this.#room, reportedMs));
+    this.#alarm.raiseIfFull(this.#voters, this.#sawWriteRequest || hasGrown || now.puts !== before.puts);
+    this.#sawWriteRequest = false;
+    this.#alarm.endIfRoom(() => this.#reports.survey(this.#status, reportedMs));
   }
 
   #followMemoryLimit(): void {
@@ -165,11 +172,11 @@ export class ResourceMonitor {
     own.disk = levelOf(space?.headroom ?? Number.POSITIVE_INFINITY, own.disk);
     const voters = this.#reports.survey('ok', -absenceMsMax);
     const isExhausted = this.#hasOutgrownMemory || space?.isExhausted === true;
-    this.#room = ownRoomOf({ ...own, isExhausted, isWaiting: space?.isWaiting === true });
-    this.#voters = withRoom(voters, member.memberId, this.#room);
-    this.#refusesGrowth = clusterRoomOf(this.#voters) !== 'ok';
+    this.#status = ownStatusOf({ ...own, isExhausted, isWaiting: space?.isWaiting === true });
+    this.#voters = withStatus(voters, member.memberId, this.#status);
+    this.#refusesGrowth = clusterStatusOf(this.#voters) !== 'ok';
     const isVoter = voters.some(({ id }) => id === member.memberId);
-    this.#reports.tell(isVoter ? this.#room : 'ok', this.#refusesGrowth);
+    this.#reports.send(isVoter ? this.#status : 'ok', this.#refusesGrowth);
     if (space !== undefined) space.mayFill = !isVoter || mayFill(member.memberId, voters);
     counters.stateBytes = this.#stateBytes;
     counters.stateBudgetBytes = Number.isFinite(stateBytesMax) ? stateBytesMax : 0;
@@ -199,7 +206,7 @@ export class ResourceMonitor {
     if (now.refusesGrowth && !before.refusesGrowth)
       log.warn('a member is low on memory or disk space; refusing new keys', {
         ...this.#levels,
-        'low-peer-ids': this.#voters.flatMap(({ id, room }) => (room === 'ok' ? [] : idToHex(id))),
+        'low-peer-ids': this.#voters.flatMap(({ id, status }) => (status === 'ok' ? [] : idToHex(id))),
       });
     if (before.refusesGrowth && !now.refusesGrowth) log.info('accepting new keys again');
   }

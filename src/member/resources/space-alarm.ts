@@ -13,7 +13,7 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/et
 import type { MemberApi } from '../ports/member-api.js';
 import { proposeAlarm } from '../ports/own-requests.js';
 import type { Peers } from '../ports/peers.js';
-import { clusterRoomOf, hasQuorum, hasRoomAgain, isFull, type Voter } from './pressure.js';
+import { clusterStatusOf, hasQuorum, hasRoomAgain, isFull, type Voter } from './pressure.js';
 
 export interface SpaceAlarmParts {
   readonly member: Pick<MemberApi, 'memberId' | 'leader' | 'isLeader' | 'propose'>;
@@ -41,11 +41,11 @@ export class SpaceAlarm {
 
   raiseIfFull(voters: readonly Voter[], hasSeenWrite: boolean): void {
     const { member, alarms } = this.#parts;
-    const isClusterFull = clusterRoomOf(voters) === 'full';
+    const isClusterFull = clusterStatusOf(voters) === 'full';
     this.#awaitsWrite = isClusterFull && (alarms.noSpace || (this.#awaitsWrite && !hasSeenWrite));
     if (!isClusterFull || this.#awaitsWrite || !this.#decides) return;
     // It could not be committed now, and would arrive just when a quorum has room again.
-    if (!hasQuorum(voters, ({ room }) => room !== 'waiting')) return;
+    if (!hasQuorum(voters, ({ status }) => status !== 'waiting')) return;
     const full = voters.filter((voter) => voter.isPresent && isFull(voter));
     const blamed = full.find(({ id }) => id === member.memberId) ?? (member.isLeader ? full[0] : undefined);
     if (blamed !== undefined) this.raise(blamed.id);

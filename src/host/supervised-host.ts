@@ -2,7 +2,7 @@
  * Carries out the decisions of `member/lifecycle/lifecycle.ts` on this machine. Servers are started and stopped, while
  * the process and its ports stay up.
  */
-import { Verdicts } from '../member/proposals/admission.js';
+
 import { check } from '../base/check.js';
 import { nodeIo } from '../disk/node-io.js';
 import { damageIn } from '../disk/repair-directory.js';
@@ -14,6 +14,7 @@ import type { RepairDirectory } from '../member/damage/directory.js';
 import type { Damage } from '../member/damage/status.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import type { Ending } from '../member/lifecycle/lifecycle.js';
+import { Verdicts } from '../member/proposals/admission.js';
 import type { PeerConnection } from '../member/repair/contacts.js';
 import { type Stored, type SupervisedMachine, type SupervisedMember, Supervisor } from '../member/supervisor.js';
 import type { PeerTransport } from '../net/peers/transport.js';

@@ -1,6 +1,5 @@
 /** Repairs over HTTP: their metrics, the route by which members help each other, and all that a member answers meanwhile. */
 
-import type { Mode } from '../member/ports/mode.js';
 import { text } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import { idFromHex, idToHex, type MemberId } from '../base/ids.js';
@@ -9,6 +8,7 @@ import { markIn } from '../member/damage/history.js';
 import type { RepairProgress } from '../member/damage/progress.js';
 import { repairCauses, repairPhases } from '../member/damage/status.js';
 import type { Boundary } from '../member/lifecycle/boundary.js';
+import type { Mode } from '../member/ports/mode.js';
 import type { Repair } from '../member/repair/repair.js';
 import { encodeRevisions, rangeIn, revisionsPath } from '../member/repair/revisions.js';
 import { historyHeader, type RepairReport, repairPath, reportJson } from '../member/repair/survey.js';
@@ -88,7 +88,10 @@ export function revisionsRoute(member: Pick<Repair, 'describe' | 'revisions'>): 
 }
 
 /** For routes that may read values. */
-export function withinBoundary({ mode, boundary }: { readonly mode: Mode; readonly boundary: Boundary }, routes: Iterable<Route>): Route[] {
+export function withinBoundary(
+  { mode, boundary }: { readonly mode: Mode; readonly boundary: Boundary },
+  routes: Iterable<Route>,
+): Route[] {
   return [...routes].map(([path, handler]) => [
     path,
     (request, respond) => {

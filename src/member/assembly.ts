@@ -8,7 +8,6 @@
  * Raft starts with the membership as of the applied index, and delivers only the entries after it.
  */
 
-import { Mode } from './ports/mode.js';
 import type { AlarmStore } from '../apply/alarm-store.js';
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Guard } from '../auth/guard.js';
@@ -45,6 +44,7 @@ import { Downgrades } from './membership/downgrades.js';
 import { Reconfiguration } from './membership/reconfiguration.js';
 import type { DatabaseDump } from './ports/database-dump.js';
 import { timedDump } from './ports/database-dump.js';
+import { Mode } from './ports/mode.js';
 import type { Peers } from './ports/peers.js';
 import type { World } from './ports/world.js';
 import { RequestIds } from './proposals/request-ids.js';
@@ -153,11 +153,7 @@ export function assemble(options: MemberOptions, parts: AssemblyParts): Assemble
   };
 }
 
-function coreOf(
-  options: MemberOptions,
-  parts: AssemblyParts,
-  counters: Counters,
-): MemberCore {
+function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters): MemberCore {
   const { world, log } = parts;
   const { values } = world;
   const nowMs = () => world.nowMs();

@@ -3,7 +3,7 @@
  * cluster's version, revokes expired leases and compacts history. All of this goes through raft, like a client's
  * requests.
  */
-import type { Mode } from './ports/mode.js';
+
 import type { AlarmStore } from '../apply/alarm-store.js';
 import { printBytes } from '../base/go-text.js';
 import { type MemberId, noMember } from '../base/ids.js';
@@ -21,6 +21,7 @@ import type { V2Tasks } from './leases/v2-tasks.js';
 import { ClusterVersionMonitor } from './membership/cluster-version.js';
 import { Publication } from './membership/publication.js';
 import { RemovedAlarms } from './membership/removed-alarms.js';
+import type { Mode } from './ports/mode.js';
 import { proposeAlarm } from './ports/own-requests.js';
 import type { World } from './ports/world.js';
 import type { Replica, ReplicaListener } from './replica/replica.js';

@@ -2,7 +2,7 @@
  * Holds a member's lifecycle for as long as its process lives, and carries out the effects, one after the other. It
  * decides nothing. `host/` and `sim/` supply the machine.
  */
-import type { Mode } from './ports/mode.js';
+
 import { check } from '../base/check.js';
 import type { Logger } from '../base/logger.js';
 import type { Message } from '../wire/raftpb/types.js';
@@ -19,6 +19,7 @@ import {
   type Transition,
   transition,
 } from './lifecycle/lifecycle.js';
+import type { Mode } from './ports/mode.js';
 import { ConflictAlarm } from './repair/conflict-alarm.js';
 import { Contacts, type PeerConnection } from './repair/contacts.js';
 import { type Examination, examine, type StoppedFiles } from './repair/examination.js';

@@ -78,6 +78,10 @@ export class Pins {
     return this.#held.size;
   }
 
+  get readers(): Iterable<Pinned> {
+    return this.#held;
+  }
+
   get heldBytes(): number {
     let bytes = 0;
     for (const { heldBytes = 0 } of this.#held) bytes += heldBytes;

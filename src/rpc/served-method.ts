@@ -4,11 +4,11 @@
  * is none. Each request is counted for its client, and begins when that client's share allows.
  */
 
-import type { Mode } from '../member/ports/mode.js';
 import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import type { Boundary } from '../member/lifecycle/boundary.js';
 import type { ReadWaiter } from '../member/ports/member-api.js';
+import type { Mode } from '../member/ports/mode.js';
 import type { Verdicts } from '../member/proposals/admission.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 import type { Call, Method } from '../wire/grpc/service.js';

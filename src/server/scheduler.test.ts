@@ -1,9 +1,10 @@
 // Proves: a periodic task runs when it is due and has what it needs, and no task runs after a halt or during a restore.
-import { Mode } from '../member/ports/mode.js';
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MemberId, noMember } from '../base/ids.js';
 import { Boundary } from '../member/lifecycle/boundary.js';
+import { Mode } from '../member/ports/mode.js';
 import type { RestoringFollower } from '../member/snapshot/restoring.js';
 import { type PeriodicTask, Scheduler } from './scheduler.js';
 

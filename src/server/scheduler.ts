@@ -7,11 +7,12 @@
  * Every task runs inside the boundary, so none runs after a halt. While a snapshot replaces the state, all long tasks
  * are held, and so are the periodic ones that need the store. A task does not have to check either of these.
  */
-import type { Mode } from '../member/ports/mode.js';
+
 import { noMember } from '../base/ids.js';
 import { TaskQueue } from '../base/task-queue.js';
 import type { Boundary } from '../member/lifecycle/boundary.js';
 import type { MemberApi } from '../member/ports/member-api.js';
+import type { Mode } from '../member/ports/mode.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 
 /** A task is held while no leader is known, while this member does not lead, or while the store is being replaced. */

@@ -193,7 +193,9 @@ export class Server {
     // All writes wait for applying, so it does not queue with the other tasks.
     const isApplying = member.applyMore();
     const restMs = Math.min(this.scheduler.work(), this.dueInMs);
-    return isApplying || restoring.wantsStep || (this.services.shares.hasWork && mode.current === 'running') ? 0 : restMs;
+    return isApplying || restoring.wantsStep || (this.services.shares.hasWork && mode.current === 'running')
+      ? 0
+      : restMs;
   }
 
   /** Undefined while a snapshot replaces the store, and after a halt. */

@@ -63,6 +63,8 @@ export interface MemberServices {
   readonly renewers: Renewers;
   readonly shares: FairShares;
   readonly admission: Admission;
+  /** The memory of the messages that wait for a restore or for a login. */
+  readonly waiting: { readonly bytes: number };
 }
 
 /** `taskQueue` runs the long tasks of the services in slices. */
@@ -170,6 +172,7 @@ export function memberServices(
     renewers,
     shares,
     admission,
+    waiting: whole.waiting,
   };
 }
 

@@ -1,10 +1,11 @@
 /** The parts of a member that its backups read. */
-import type { Mode } from '../../member/ports/mode.js';
+
 import type { Counters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import type { MemberOptions } from '../../member/config/options.js';
 import type { Boundary } from '../../member/lifecycle/boundary.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
+import type { Mode } from '../../member/ports/mode.js';
 import type { Peers } from '../../member/ports/peers.js';
 import type { Repair } from '../../member/repair/repair.js';
 import type { Replica } from '../../member/replica/replica.js';

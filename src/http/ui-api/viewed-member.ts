@@ -1,11 +1,12 @@
 /** The parts of a member that the dashboard's routes read. */
-import type { Mode } from '../../member/ports/mode.js';
+
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { Guard } from '../../auth/guard.js';
 import type { Counters } from '../../base/counters.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { MemberOptions } from '../../member/config/options.js';
+import type { Mode } from '../../member/ports/mode.js';
 import type { Peers } from '../../member/ports/peers.js';
 import type { Repair } from '../../member/repair/repair.js';
 import type { Replica } from '../../member/replica/replica.js';

@@ -75,7 +75,8 @@ export class Keys {
     const { method } = exchange.head;
     const writes = method !== 'GET' && method !== 'HEAD';
     const refuse = (fault: Fault) => exchange.answer(faultResponse(fault));
-    if (this.parts.mode.current === 'restoring') return refuse(internalFault('etcdserver: this member is receiving a snapshot'));
+    if (this.parts.mode.current === 'restoring')
+      return refuse(internalFault('etcdserver: this member is receiving a snapshot'));
     if (this.parts.v2.state === 'lost') return refuse(internalFault(lostStore));
     const use = { path: exchange.head.path.slice(prefix.length), recursive, writes };
     this.#access.toKey(exchange, use, (caller, isAllowed) => {

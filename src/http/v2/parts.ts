@@ -1,4 +1,3 @@
-import type { Mode } from '../../member/ports/mode.js';
 import type { Guard } from '../../auth/guard.js';
 import type { Passwords } from '../../auth/passwords.js';
 import type { Logger } from '../../base/logger.js';
@@ -6,6 +5,7 @@ import type { TaskQueue } from '../../base/task-queue.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { Reconfiguration } from '../../member/membership/reconfiguration.js';
+import type { Mode } from '../../member/ports/mode.js';
 import type { Admission } from '../../member/proposals/admission.js';
 import type { Replica } from '../../member/replica/replica.js';
 import type { Meter } from '../../rpc/clients/meter.js';

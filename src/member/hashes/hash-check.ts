@@ -13,7 +13,6 @@
  * Rule: nothing is done about a difference until full comparisons have found it twice in a row.
  */
 
-import type { Mode } from '../ports/mode.js';
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { noBytes } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -23,6 +22,7 @@ import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { Store } from '../../mvcc/store.js';
 import type { MemberApi } from '../ports/member-api.js';
+import type { Mode } from '../ports/mode.js';
 import { raiseCorrupt } from '../ports/own-requests.js';
 import type { Repair } from '../repair/repair.js';
 import { compareHash, type HashRound, type HashRoundParts } from './hash-round.js';
@@ -171,8 +171,7 @@ export class HashCheck {
 
   #begin(): void {
     const { store, members, peers } = this.#parts;
-    if (members.list().every(({ id }) => peers.activeSinceMs(id) === undefined))
-      return this.#rest();
+    if (members.list().every(({ id }) => peers.activeSinceMs(id) === undefined)) return this.#rest();
     const compaction = store.hashes.all.at(-1);
     if (this.#isFullWanted || this.#isFullDue()) this.#compareFully();
     else if (compaction !== undefined && compaction.revision > this.#comparedCompaction) this.#compareKept(compaction);

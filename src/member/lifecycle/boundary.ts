@@ -4,9 +4,10 @@
  *
  * Invariant: a halted server runs no more code, because its memory may hold half of an entry.
  */
-import type { Mode } from '../ports/mode.js';
+
 import type { RepairDirectory } from '../damage/directory.js';
 import type { Damage } from '../damage/status.js';
+import type { Mode } from '../ports/mode.js';
 import type { Lifecycle, LifecycleEvent } from './lifecycle.js';
 
 /** The lifecycle as a server sees it. */

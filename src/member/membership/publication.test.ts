@@ -30,12 +30,12 @@ function begin() {
   const mode = new Mode();
   const publication = new Publication({ name: 'a', clientUrls: [] }, member, mode, silentLogger);
   const restore = {
- begin: () => mode.enter('restoring'),
- end() {
- mode.enter('running');
- publication.ended();
- },
- };
+    begin: () => mode.enter('restoring'),
+    end() {
+      mode.enter('running');
+      publication.ended();
+    },
+  };
   const told: string[] = [];
   publication.whenDone(() => told.push('done'));
   return { member, publication, told, restore };

@@ -15,8 +15,8 @@ import { ClusterMemberAttrSetRequestSchema } from '../../gen/membershippb/member
 import { errors } from '../../wire/errors.js';
 import type { MemberOptions } from '../config/options.js';
 import type { MemberApi } from '../ports/member-api.js';
-import { proposeOwn } from '../ports/own-requests.js';
 import type { Mode } from '../ports/mode.js';
+import { proposeOwn } from '../ports/own-requests.js';
 import type { Replica } from '../replica/replica.js';
 import type { RestoringFollower } from '../snapshot/restoring.js';
 

@@ -12,7 +12,7 @@
  *
  * Raft drops the proposals of other members during a leadership transfer. They are held here until it has ended.
  */
-import type { Verdicts } from './admission.js';
+
 import type { Bytes } from '../../base/bytes.js';
 import { noMember } from '../../base/ids.js';
 import { payloadSizeOf } from '../../raft/entry-size.js';
@@ -20,6 +20,7 @@ import { newMessage } from '../../raft/message.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 import type { World } from '../ports/world.js';
+import type { Verdicts } from './admission.js';
 import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
 
@@ -137,6 +138,7 @@ export class ProposalForwarding {
     const { node, verdicts } = this.#parts;
     const { role, term } = node.raft;
     if (message.term !== 0 && (message.term !== term || role !== 'leader')) return;
-    if (node.step(message) !== undefined && role === 'leader') for (const _ of message.entries) verdicts.record('uncommittedEntries');
+    if (node.step(message) !== undefined && role === 'leader')
+      for (const _ of message.entries) verdicts.record('uncommittedEntries');
   }
 }

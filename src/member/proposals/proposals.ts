@@ -41,6 +41,11 @@ export class Proposals {
     return this.#pending.size;
   }
 
+  /** Oldest first. */
+  all(): Iterable<Pick<Pending, 'startedMs' | 'inFlight' | 'bytes' | 'usage'>> {
+    return this.#pending.values();
+  }
+
   /** The request's `bytes` count in `inFlight` until it has ended. */
   wait(id: number, waiter: ProposalWaiter, nowMs: number, inFlight?: InFlight, bytes = 0): Pending {
     const pending = new Pending(id, waiter, nowMs, inFlight, bytes);

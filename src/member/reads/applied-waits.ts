@@ -26,6 +26,10 @@ export class AppliedWaits {
     this.#progress = progress;
   }
 
+  get count(): number {
+    return this.#waiting.length;
+  }
+
   whenApplied(waiter: ReadWaiter): void {
     const { committed, applied } = this.#progress;
     if (applied >= committed) waiter.confirmed();

@@ -36,6 +36,10 @@ export class ReadIndexing {
     this.#reads.add(waiter, this.#parts.nowMs());
   }
 
+  get count(): number {
+    return this.#reads.count;
+  }
+
   /** Whether reads wait although no round is in flight. */
   get isDue(): boolean {
     return this.#reads.waiting && !this.#reads.unanswered;

@@ -37,6 +37,10 @@ export class Reads {
   #questions: { readonly id: number; readonly newest: Round }[] = [];
   #askedMs = 0;
 
+  get count(): number {
+    return this.#rounds.reduce((sum, { waiters }) => sum + waiters.length, this.#gathering.length);
+  }
+
   get waiting(): boolean {
     return this.#gathering.length > 0;
   }

@@ -3,13 +3,14 @@
  * against the committed entries, and the leader is asked whether it has the last of them: when it is new,
  * when it reconnects, and before each snapshot. If it cannot tell, the snapshot itself is compared.
  */
-import type { Mode } from '../ports/mode.js';
+
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Store } from '../../mvcc/store.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { RepairDirectory } from '../damage/directory.js';
 import { contradictionIn, type HistoryMark, markOf, type OwnHistory } from '../damage/history.js';
 import type { Boundary } from '../lifecycle/boundary.js';
+import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
 import { contradictedRevision } from './snapshot-history.js';
@@ -30,15 +31,12 @@ export interface HistoryGuardParts {
   hasDiffered(): boolean;
 }
 
-export function ownHistory({
-  member,
-  store,
-  mode,
-}: Pick<HistoryGuardParts, 'member' | 'store' | 'mode'>): OwnHistory {
+export function ownHistory({ member, store, mode }: Pick<HistoryGuardParts, 'member' | 'store' | 'mode'>): OwnHistory {
   const { log, term, role } = member.node.raft;
   const valueAt = (revision: number) => store.values.get(revision, 0);
   // Raft's messages arrive during a restore too, and then only the log can be compared.
-  const state = mode.current === 'restoring' ? undefined : { applied: member.applied, revision: store.revision, valueAt };
+  const state =
+    mode.current === 'restoring' ? undefined : { applied: member.applied, revision: store.revision, valueAt };
   return { log, term, isLeader: role === 'leader', store: state };
 }
 
@@ -140,7 +138,8 @@ export class HistoryGuard {
     const { raft } = member.node;
     const index = snapshot?.metadata.index ?? 0;
     // Another snapshot's restore may have begun while this one was held.
-    if (mode.current === 'restoring' || this.#parts.hasDiffered() || term < raft.term || index <= raft.log.committed) return true;
+    if (mode.current === 'restoring' || this.#parts.hasDiffered() || term < raft.term || index <= raft.log.committed)
+      return true;
     const sample = world.sampleReceived?.(index, store.revision);
     const revision = sample && contradictedRevision(sample, store);
     if (revision === undefined) return sample !== undefined;

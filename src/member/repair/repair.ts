@@ -5,7 +5,7 @@
  * Rule: a repair ends when the member has applied its own publication. That entry was proposed after the damage, so
  * every committed entry that the member acknowledged before lies before it.
  */
-import type { Mode } from '../ports/mode.js';
+
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
@@ -20,6 +20,7 @@ import type { RepairDirectory } from '../damage/directory.js';
 import { type HistoryMark, judgeHistory } from '../damage/history.js';
 import type { RepairStatus } from '../damage/status.js';
 import type { Boundary, LifecycleLink } from '../lifecycle/boundary.js';
+import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
 import type { SnapshotSends } from '../snapshot/snapshot-sends.js';

@@ -7,6 +7,7 @@
  *
  * It knows nothing of requests.
  */
+import { check } from '../../base/check.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 import { localAppendThread, localApplyThread } from '../../raft/message.js';
@@ -123,7 +124,14 @@ export class RaftLoop {
       if (message.snapshot !== undefined) this.listener?.snapshotReceived();
       this.logWriter.write(message);
     } else if (message.to !== localApplyThread) this.peerMessages.add(message);
-    else if (!this.isStopped) this.listener?.committed(message);
+    else if (!this.isStopped) this.#apply(message);
+  }
+
+  /** A value store that is ahead of the log could not be opened after a crash. */
+  #apply(message: Message): void {
+    const newest = message.entries.at(-1)?.index ?? 0;
+    check(newest <= this.#parts.storage.lastIndex(), 'only entries that this member has stored are applied');
+    this.listener?.committed(message);
   }
 
   #follow(leader: MemberId): void {

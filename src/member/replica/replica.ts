@@ -8,7 +8,6 @@
  * Events arrive as calls (`tick`, `endTurn`, `received`). `raft-loop.ts` carries out what raft asks for.
  */
 
-import type { Mode } from '../ports/mode.js';
 import type { Bytes } from '../../base/bytes.js';
 import type { ServerCounters } from '../../base/counters.js';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
@@ -24,6 +23,7 @@ import { CommittedEntries } from '../applying/committed-entries.js';
 import { requestTimeoutMsOf, stallElections } from '../config/options.js';
 import type { AppendTimes } from '../peers/append-times.js';
 import type { MemberApi, ProposalWaiter, ReadWaiter, RequestField } from '../ports/member-api.js';
+import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
 import { Verdicts } from '../proposals/admission.js';
 import { ConfChangeProposals } from '../proposals/conf-change-proposals.js';
@@ -225,6 +225,11 @@ export class Replica implements MemberApi {
 
   get pendingProposals(): number {
     return this.#proposals.count + this.#confChanges.count;
+  }
+
+  /** The requests that wait here, for the simulator's invariants. */
+  get waiting() {
+    return { writes: this.#writes, proposals: this.#proposals, reads: this.#reads.count + this.#appliedWaits.count };
   }
 
   get failedProposals(): number {

@@ -83,7 +83,8 @@ export class PressureReports {
       const peer = this.#peer(id);
       const report = peers.supports(id, 'room') ? status : oldReport;
       const isDue = peer.sent !== report || (report !== 'ok' && nowMs - peer.sentMs >= repeatMs);
-      if (!isDue || peer.isSending || peers.activeSinceMs(id) === undefined || !peers.supports(id, 'pressure')) continue;
+      if (!isDue || peer.isSending || peers.activeSinceMs(id) === undefined || !peers.supports(id, 'pressure'))
+        continue;
       Object.assign(peer, { sent: report, sentMs: nowMs, isSending: true });
       const path = `${pressurePrefix}${idToHex(member.memberId)}/${report}`;
       const headers = { 'x-etcd-cluster-id': idToHex(member.clusterId) };
@@ -95,7 +96,14 @@ export class PressureReports {
 
   #peer(id: MemberId): Peer {
     const seenMs = Number.NEGATIVE_INFINITY;
-    const peer = this.#peers.get(id) ?? { seenMs, received: 'ok', receivedMs: 0, sent: 'ok', sentMs: 0, isSending: false };
+    const peer = this.#peers.get(id) ?? {
+      seenMs,
+      received: 'ok',
+      receivedMs: 0,
+      sent: 'ok',
+      sentMs: 0,
+      isSending: false,
+    };
     this.#peers.set(id, peer);
     return peer;
   }

@@ -6,10 +6,11 @@
  * Rule: only requests that have not been proposed yet are affected. A committed entry is applied however little memory
  * or disk space is left, because all members must reach the same state.
  */
-import type { Mode } from '../ports/mode.js';
+
 import type { ServerCounters } from '../../base/counters.js';
 import { idToHex } from '../../base/ids.js';
 import { type MemoryPlan, memoryPlanOf } from '../config/memory-plan.js';
+import type { Mode } from '../ports/mode.js';
 import {
   areMostLow,
   clusterStatusOf,

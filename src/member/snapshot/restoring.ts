@@ -8,7 +8,6 @@
  * every entry up to the snapshot's index.
  */
 
-import type { Mode } from '../ports/mode.js';
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { AuthStore } from '../../auth/store.js';
 import { check } from '../../base/check.js';
@@ -26,6 +25,7 @@ import type { WatchHub } from '../../mvcc/watch/hub.js';
 import type { V2Store } from '../../v2/store.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
+import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
 import { loadMembers } from '../records/recorded-members.js';
 import type { ClusterEvents } from '../state/cluster-events.js';

@@ -9,6 +9,7 @@
  * later one. Only then may the log before it be dropped. Entries may be large, so `logBytesMax` of them trigger a snapshot
  * too. Between snapshots, committed entries may leave memory, and followers then get them from the log's files.
  */
+import { check } from '../../base/check.js';
 import type { Histogram } from '../../base/histogram.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
@@ -293,7 +294,12 @@ export class StateCommitter {
     this.#committed = undefined;
     const before = this.#snapshotIndex;
     this.#snapshotIndex = index;
-    this.#world.release(before);
+    this.#release(before);
+  }
+
+  #release(index: number): void {
+    check(index <= this.#durable, 'the log is released only up to what the value store has made durable');
+    this.#world.release(index);
   }
 
   #workEnded(): void {
@@ -339,7 +345,7 @@ export class StateCommitter {
         this.#taking = false;
         // The log is released one snapshot late, so that a start has two snapshots to choose from.
         const first = this.#retained.firstIndex();
-        this.#world.release(first < storage.firstIndex() ? Math.min(before, first - 1) : before);
+        this.#release(first < storage.firstIndex() ? Math.min(before, first - 1) : before);
       });
       this.#workEnded();
     };

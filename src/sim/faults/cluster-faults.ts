@@ -148,6 +148,63 @@ const plants = {
   alarmStays({ assembled: { alarms } }) {
     alarms.endingWithRoom[Symbol.iterator] = () => new Set<MemberId>().values();
   },
+  /** A proposal that fails stays among the bytes in flight. */
+  failedWriteKeepsBytes({ assembled: { member } }) {
+    const { ordinary } = member.waiting.writes;
+    const { remove } = ordinary;
+    ordinary.remove = (bytes, isApplied, usage) => isApplied && remove.call(ordinary, bytes, isApplied, usage);
+  },
+  /** A client's lease requests count against its share for ever. */
+  clientShareLeaks({ assembled: { member } }) {
+    const { leases } = member.waiting.writes;
+    const { remove } = leases;
+    leases.remove = (bytes, isApplied) => remove.call(leases, bytes, isApplied);
+  },
+  /** Proposals time out only while there is a leader. */
+  noTimeoutWithoutLeader({ assembled: { member } }) {
+    const { proposals } = member.waiting;
+    const { expire } = proposals;
+    proposals.expire = (nowMs, classify) => (member.leader === noMember ? 0 : expire.call(proposals, nowMs, classify));
+  },
+  /** A leader that steps down keeps its deadlines until it hears of the next leader. */
+  deadlinesOutliveLeadership({ assembled: { member, deadlines } }) {
+    const { demote } = deadlines;
+    deadlines.demote = () => member.leader !== noMember && demote.call(deadlines);
+  },
+  /** A follower goes on naming a leader that it has lost. */
+  lostLeaderKept({ assembled: { member } }) {
+    const { leader } = member.loop;
+    const { become } = leader;
+    leader.become = (id, nowMs) => (id !== noMember || leader.isOwn) && become.call(leader, id, nowMs);
+  },
+  /** Applied entries leave memory before the value store has committed them. */
+  logFreedTooEarly({ assembled: { member, committer, storage } }) {
+    const { applied } = committer;
+    committer.applied = () => {
+      applied.call(committer);
+      const index = Math.min(committer.durable + 1, member.node.basicStatus().applied);
+      if (!member.isLeader && committer.snapshotIndex === index - 1 && index >= storage.firstIndex())
+        storage.compact(index);
+    };
+  },
+  /** A new leader gives no deadline to the lease in its first slot. */
+  leaseWithoutDeadline({ assembled: { leases, deadlines } }) {
+    const { promote } = deadlines;
+    deadlines.promote = (extendMs) => {
+      promote.call(deadlines, extendMs);
+      if (leases.slotsEnd > 0 && leases.idOf(0) !== 0n) deadlines.revoked(0);
+    };
+  },
+  /** A follower's copy of the commit index falls behind when a write ends. */
+  commitIndexStale({ assembled: { member } }) {
+    const { loop } = member;
+    const { persisted } = loop;
+    loop.persisted = () => {
+      const { committed } = loop;
+      persisted.call(loop);
+      if (!member.isLeader) loop.committed = Math.min(committed, member.applied - 1);
+    };
+  },
   /** Members end the nodes of the v2 store by their own clocks, and not by the time in the entry. */
   v2EndsByOwnClock({ assembled: { v2, wallMs } }) {
     const { expire } = v2;
@@ -211,6 +268,14 @@ export const clusterViolations = {
   logKept: [/under load: the number of log segments/],
   copyNotSliced: [/^a turn blocks on \d+ compressedBytes/],
   alarmStays: [/^timed out waiting for: the end of all refusals for space/],
+  failedWriteKeepsBytes: [/^invariant: the bytes in flight/],
+  clientShareLeaks: [/^invariant: a client's bytes in flight/],
+  noTimeoutWithoutLeader: [/^invariant: no proposal outlives/],
+  deadlinesOutliveLeadership: [/^invariant: only a leader keeps deadlines/],
+  lostLeaderKept: [/^invariant: the leader is raft's/],
+  logFreedTooEarly: [/^invariant: entries stay in memory/],
+  leaseWithoutDeadline: [/^invariant: every lease has a deadline/],
+  commitIndexStale: [/^invariant: (snapshot <= durable|no position)/],
   // Members that end nodes at different entries give different indexes to the writes that follow.
   v2EndsByOwnClock: [
     /^a v2 write (got|was refused at) index/,

@@ -28,6 +28,7 @@ import { Server, type ServerOptions } from '../../server/server.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
 import { rule } from '../checkers/checker.js';
+import { MemberInvariants } from '../checkers/member-invariants.js';
 import { promisesSettled } from '../schedule.js';
 import type { SimIo } from './io.js';
 import { answerPeer, type PeerProcess, type PostedSnapshot } from './peer-process.js';
@@ -54,6 +55,7 @@ export interface HostParts {
 export class SimHost implements PeerProcess {
   /** The server that production runs. */
   readonly server: Server;
+  readonly invariants: MemberInvariants;
   readonly io: SimIo;
   readonly storage: Storage;
   /** What the log held when the process started. */
@@ -108,6 +110,7 @@ export class SimHost implements PeerProcess {
       passwords: plainPasswords,
       link,
     });
+    this.invariants = new MemberInvariants(this.server);
     if (options.fault === 'votesTooEarly') this.assembled.member.node.abstains = false;
     if (options.fault === 'conflictIgnored') this.assembled.member.historyGuard = undefined;
     if (options.fault === 'abstainerCounted') this.assembled.repair.survey = (done) => done(new Map());
@@ -199,7 +202,13 @@ export class SimHost implements PeerProcess {
   /** Whether no work is in progress except requests that wait for the cluster. */
   get quiet(): boolean {
     const { member, hub, store, mode } = this.assembled;
-    return this.#world.disk.idle && !hub.isBehind && store.compactor.idle && mode.current !== 'restoring' && !member.isApplying;
+    return (
+      this.#world.disk.idle &&
+      !hub.isBehind &&
+      store.compactor.idle &&
+      mode.current !== 'restoring' &&
+      !member.isApplying
+    );
   }
 
   /** Opens a client's call of a method. */
@@ -267,6 +276,7 @@ export class SimHost implements PeerProcess {
   /** Called when one heartbeat interval has passed by the machine's clock. */
   tick(): void {
     this.server.tick();
+    this.invariants.ticked();
   }
 
   isUnary(path: string): boolean {
@@ -318,7 +328,9 @@ export class SimHost implements PeerProcess {
     // Before the first commit no applied index is recorded, and the member would fail before its data can be compared.
     const commitsPart = this.#world.options.fault === 'partCommitted' && this.#world.paths.catalogSyncs > 0;
     if (commitsPart && this.assembled.store.isChanging) this.values.commit(() => {});
-    return this.server.work();
+    const restMs = this.server.work();
+    this.invariants.afterTurn();
+    return restMs;
   }
 }
 

@@ -238,6 +238,10 @@ export class SimCluster {
     for (const { host, world } of this.#members()) {
       const debt = () => host && debtOf(host, world);
       rule(await this.schedule.run(restWithinMs, () => debt() === undefined), () => `debt is left at rest: ${debt()}`);
+      const left = () => host?.invariants.leftover;
+      // A membership change that was lost waits until the operator gives up.
+      const isDrained = () => this.operator.tidy() && left() === undefined;
+      rule(await this.schedule.run(restWithinMs, isDrained), () => `invariant: ${left()} are left at rest`);
     }
     if (repairs) return;
     const isForV2 = (lease: bigint) => lease >> 48n === storeLease >> 48n;

@@ -1,0 +1,123 @@
+/**
+ * What must hold between the parts of one member. The other checkers judge what clients and peers see, which a broken
+ * counter or a stale copy may change only much later, or only under a load that no simulation reaches.
+ *
+ *     log         snapshot <= durable <= applied <= committed <= last entry; none of them goes back
+ *     replica     its term and its leader are raft's
+ *     store       a reader of compacted revisions has a view that still holds them
+ *     leases      only a leader has deadlines, and it has one for every lease
+ *     requests    the bytes in flight, in all and by client, are those of the proposals that wait; none outlives its timeout
+ *     at rest     no request, byte or view is left
+ *
+ * A halted or stopped member is exempt, because it runs no more code.
+ */
+import { noLease } from '../../base/ids.js';
+import type { Usage } from '../../base/usage.js';
+import { callBytes, type InFlight } from '../../member/proposals/writes-in-flight.js';
+import type { Server } from '../../server/server.js';
+import { rule } from './checker.js';
+
+const invariant = (holds: boolean, what: string, ...found: unknown[]): void =>
+  rule(holds, () => `invariant: ${what}; found ${found.join(', ')}`);
+
+const isAscending = (numbers: readonly number[]): boolean => numbers.every((each, i) => each >= (numbers[i - 1] ?? 0));
+
+export class MemberInvariants {
+  readonly #server: Server;
+  #positions: readonly number[] = [];
+  #tickMs = Number.NEGATIVE_INFINITY;
+
+  constructor(server: Server) {
+    this.#server = server;
+  }
+
+  ticked(): void {
+    this.#tickMs = this.#server.assembled.member.nowMs();
+  }
+
+  afterTurn(): void {
+    const { mode, member } = this.#server.assembled;
+    if (mode.current === 'halted' || member.loop.isStopped) return;
+    this.#log();
+    this.#replica();
+    this.#requests();
+    if (mode.current === 'restoring') return;
+    this.#store();
+    this.#leases();
+  }
+
+  #log(): void {
+    const { member, committer, storage } = this.#server.assembled;
+    const { durable, snapshotIndex } = committer;
+    const positions = [snapshotIndex, durable, member.applied, member.committed];
+    const all = [...positions, member.node.raft.log.lastIndex()];
+    invariant(isAscending(all), 'snapshot <= durable <= applied <= committed <= last entry', ...all);
+    const hasAdvanced = positions.every((position, i) => position >= (this.#positions[i] ?? 0));
+    invariant(hasAdvanced, 'no position in the log goes back', ...this.#positions, ...positions);
+    this.#positions = positions;
+    const [dropped, stored] = [storage.firstIndex() - 1, storage.lastIndex()];
+    invariant(member.applied <= stored, 'applied entries are stored', member.applied, stored);
+    invariant(dropped <= durable, 'entries stay in memory until their effects are durable', dropped, durable);
+  }
+
+  #replica(): void {
+    const { term, leader, node } = this.#server.assembled.member;
+    invariant(term === node.raft.term, "the term is raft's", term, node.raft.term);
+    invariant(leader === node.raft.lead, "the leader is raft's", leader, node.raft.lead);
+  }
+
+  #store(): void {
+    const { revision, compactedRevision, compactor, pins } = this.#server.assembled.store;
+    invariant(compactedRevision <= revision, 'only past revisions are compacted', compactedRevision, revision);
+    if (!compactor.idle) return;
+    for (const reader of pins.readers) {
+      const { pinnedRevision } = reader;
+      const isReadable = pinnedRevision >= compactedRevision || pins.viewOf(reader) !== undefined;
+      invariant(isReadable, 'a reader of compacted revisions has a view', pinnedRevision, compactedRevision);
+    }
+  }
+
+  #leases(): void {
+    const { member, leases, deadlines } = this.#server.assembled;
+    invariant(member.isLeader || !deadlines.leading, 'only a leader keeps deadlines', member.leader);
+    for (let slot = 0; deadlines.leading && slot < leases.slotsEnd; slot++) {
+      const id = leases.idOf(slot);
+      invariant(id === noLease || Number.isFinite(deadlines.remainingMs(slot)), 'every lease has a deadline', id);
+    }
+  }
+
+  #requests(): void {
+    const { member } = this.#server.assembled;
+    const { writes, proposals } = member.waiting;
+    const expected = new Map<InFlight | Usage | undefined, number>();
+    const add = (to: InFlight | Usage | undefined, bytes: number) => expected.set(to, (expected.get(to) ?? 0) + bytes);
+    for (const { inFlight, bytes, usage, startedMs } of proposals.all()) {
+      add(inFlight, bytes + callBytes);
+      if (inFlight?.share !== undefined) add(usage, bytes + callBytes);
+      const ageMs = this.#tickMs - startedMs;
+      invariant(ageMs < member.requestTimeoutMs, 'no proposal outlives its timeout', ageMs);
+    }
+    for (const pool of [writes.ordinary, writes.leases, writes.urgent]) {
+      const bytes = expected.get(pool) ?? 0;
+      invariant(pool.bytes === bytes, 'the bytes in flight are those of the waiting proposals', pool.bytes, bytes);
+    }
+    for (const client of this.#server.services.meter.clients.busiest()) {
+      const [counted, bytes] = [client.writeBytes + client.leaseBytes, expected.get(client) ?? 0];
+      invariant(counted === bytes, "a client's bytes in flight are those of its proposals", counted, bytes);
+    }
+  }
+
+  /** Names what is still in flight, or returns undefined if nothing is. */
+  get leftover(): string | undefined {
+    const { member, store } = this.#server.assembled;
+    const { waiting, shares } = this.#server.services;
+    const counts = {
+      proposals: member.pendingProposals,
+      reads: member.waiting.reads,
+      'bytes of waiting messages': waiting.bytes,
+      'delayed requests': Number(shares.hasWork),
+      'pinned readers': store.pins.size,
+    };
+    return Object.entries(counts).find(([, count]) => count !== 0)?.[0];
+  }
+}

@@ -2,6 +2,9 @@
 import { equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
+import { messageType } from '../../wire/raftpb/types.js';
+
+const verdictsOf = ({ parts }: TestMember) => parts.counters.server.admissionVerdicts;
 
 function started(size = 3, options = {}) {
   const few = new MemoryCluster(size, options);
@@ -116,8 +119,21 @@ test('a leader whose disk has stalled takes a bounded number of forwarded writes
   };
   write(1500);
   ok(leader.replica.committed - committed < 50, `${leader.replica.committed - committed} writes`);
+  ok(verdictsOf(leader).has('leaderBacklog'));
   write(1000);
   notEqual(few.untilLed().id, leader.id);
+});
+
+test('a leader that cannot commit counts each forwarded write that it has no room for', () => {
+  // The limit has room for all that five members admit.
+  const { few, leader, followers } = started(7, { bufferScale: 1 / 64 });
+  few.lose = ({ type }) => type === messageType.appResp;
+  for (let i = 0; i < 20; i++, few.turn()) for (const each of followers) each.put('k', 'v'.repeat(100_000));
+  few.pass(300);
+  const { committed, node } = leader.replica;
+  const refused = verdictsOf(leader).get('uncommittedEntries') ?? 0;
+  ok(refused > 0);
+  equal(refused + node.raft.log.lastIndex() - committed, 20 * followers.length);
 });
 
 test('a leader hands over if each of its writes takes a little more than an election timeout', () => {

@@ -3,8 +3,8 @@
  * reason in `quorate_admission_verdicts_total`, and is logged at the level `debug`.
  *
  * A write is judged by its connection, when it arrives, when it is decoded, and when it is proposed. It can then still
- * stall on its way to a commit. `reasons` lists what can stop it at each of these points. `../config/memory-plan.ts` has the limits in
- * bytes, and `docs/how-to/monitoring.md` says what to do about each reason.
+ * stall on its way to a commit. `reasons` lists what can stop it at each of these points. `../config/memory-plan.ts` has
+ * the limits in bytes, and `docs/how-to/monitoring.md` says what to do about each reason.
  *
  * These refusals are decided elsewhere, and are not counted here:
  *

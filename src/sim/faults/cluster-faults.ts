@@ -160,12 +160,6 @@ const plants = {
     const { remove } = leases;
     leases.remove = (bytes, isApplied) => remove.call(leases, bytes, isApplied);
   },
-  /** Proposals time out only while there is a leader. */
-  noTimeoutWithoutLeader({ assembled: { member } }) {
-    const { proposals } = member.waiting;
-    const { expire } = proposals;
-    proposals.expire = (nowMs, classify) => (member.leader === noMember ? 0 : expire.call(proposals, nowMs, classify));
-  },
   /** A leader that steps down keeps its deadlines until it hears of the next leader. */
   deadlinesOutliveLeadership({ assembled: { member, deadlines } }) {
     const { demote } = deadlines;
@@ -270,7 +264,6 @@ export const clusterViolations = {
   alarmStays: [/^timed out waiting for: the end of all refusals for space/],
   failedWriteKeepsBytes: [/^invariant: the bytes in flight/],
   clientShareLeaks: [/^invariant: a client's bytes in flight/],
-  noTimeoutWithoutLeader: [/^invariant: no proposal outlives/],
   deadlinesOutliveLeadership: [/^invariant: only a leader keeps deadlines/],
   lostLeaderKept: [/^invariant: the leader is raft's/],
   logFreedTooEarly: [/^invariant: entries stay in memory/],

@@ -349,7 +349,9 @@ test('unread responses are limited across all connections, and well-behaved clie
   const answer = new Uint8Array(100_000);
   const method: Method = { kind: 'unary', message: (call) => call.reply(answer) };
   const limits = { heldTotalBytesMax: 3_000_000, heldShareBytes: 500_000 };
-  const server = createGrpcServer(new Map([[path, method]]) as Services, limits);
+  const reasons = new Set<string>();
+  const verdicts = { record: (reason: string) => void reasons.add(reason) };
+  const server = createGrpcServer(new Map([[path, method]]) as Services, { ...limits, verdicts });
   const noWindow = rawFrame(frameType.settings, 0, 0, settingBytes(settingId.initialWindowSize, 0));
   const greedy = [1, 2, 3].map(() => new RawClient(server).greet());
   for (const client of greedy) client.send(noWindow);
@@ -360,6 +362,7 @@ test('unread responses are limited across all connections, and well-behaved clie
   ok(heldBytes > 2_900_000 && heldBytes < 3_300_000, `holds ${heldBytes}`);
   const [first, second] = greedy as [RawClient, RawClient];
   deepEqual([second.resets(39), second.headersOf(39)], [[], {}]);
+  deepEqual([...reasons], ['connectionBacklog']);
 
   const modest = new RawClient(server).greet();
   ask(modest, 0);
@@ -400,11 +403,15 @@ test('large requests may time out before they are sent', () => {
 });
 
 test('calls that are opened first cannot fill the memory afterwards', () => {
-  const client = rawClient({ heldTotalBytesMax: 4_000_000, heldShareBytes: 100_000 }, { kind: 'unary', message() {} });
+  const reasons = new Set<string>();
+  const verdicts = { record: (reason: string) => void reasons.add(reason) };
+  const options = { heldTotalBytesMax: 4_000_000, heldShareBytes: 100_000, verdicts };
+  const client = rawClient(options, { kind: 'unary', message() {} });
   const ids = Array.from({ length: 1000 }, (_, i) => 2 * i + 1);
   const beginning = concatBytes([Uint8Array.of(0), uint32Bytes(50_000), new Uint8Array(16_000)]);
   client.send(...ids.map((id) => client.openCall(id, path)));
   for (const id of ids) client.send(rawFrame(frameType.data, 0, id, beginning));
   ok(client.connection.heldBytes < 1_000_000);
   deepEqual([client.resets(1), client.resets(1999), client.goAway()], [[], [errorCode.refusedStream], undefined]);
+  deepEqual([...reasons], ['connectionMemory']);
 });

@@ -120,8 +120,9 @@ test('a snapshot ends the logins of those whose password it changes, and no othe
   deepEqual(accepting(servers, bob), [1, 2, 3]);
   servers.request(1, KV.method.put, { key: utf8('k') }, root);
   servers.settle();
-  const ends = watches.map(({ answers }) => answers.at(-1)?.cancelReason ?? '');
-  deepEqual(ends, ['rpc error: code = Unauthenticated desc = etcdserver: invalid auth token', '']);
+  const ends = watches.map(({ status }) => status?.text);
+  deepEqual(ends, ['authentication has changed; open the watch again', undefined]);
+  equal(watches[0]?.answers.flatMap(({ events }) => events).length, 0);
   equal(watches[1]?.answers.at(-1)?.events.length, 1);
 });
 

@@ -30,8 +30,8 @@ export class Session {
   readonly args: readonly string[];
   readonly line: CommandLine;
   readonly output: Output;
-  /** The ID of the cluster that has listed its members at each of the user's endpoints. `findMembers` fills it in. */
-  readonly clusterIds = new Map<string, bigint>();
+  /** The user's endpoints that have listed members, by the ID of their cluster. `findMembers` fills it in. */
+  readonly endpointsByCluster = new Map<bigint, readonly string[]>();
   readonly #flags: Map<string, string>;
   #given: ReadonlySet<string>;
   #channel: Promise<Channel> | undefined;

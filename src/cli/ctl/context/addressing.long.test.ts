@@ -82,10 +82,12 @@ test('only the endpoints that a context lists get its credentials', async () => 
     equal(await via(other), `quoratectl --endpoints=${other} x`);
 });
 
-test('a command with its own endpoints and certificate takes no user from the current context', async () => {
-  const flags = [`--endpoints=${prod.clientUrl}`, '--cert=/app.crt', '--key=/app.key'];
-  doesNotMatch(await suggested('quoratectl x', flags), /--context/);
-  match(await suggested('quoratectl x', ['--context=prod', ...flags]), /--context=prod /);
+test('a command with its own endpoints and credentials takes nothing from the current context', async () => {
+  for (const own of [['--cert=/app.crt', '--key=/app.key'], ['--cacert=/ca.crt'], ['--user=app:secret']]) {
+    const flags = [`--endpoints=${prod.clientUrl}`, ...own];
+    doesNotMatch(await suggested('quoratectl x', flags), /--context/);
+    match(await suggested('quoratectl x', ['--context=prod', ...flags]), /--context=prod /);
+  }
 });
 
 test('advice has what is needed to log in, but no secret', async () => {
@@ -167,11 +169,11 @@ test('an advertised URL that leads to another cluster is neither examined nor de
   doesNotMatch((await shell(`quoratectl --endpoints=${url} doctor`)).said, /All is well|another cluster/);
   match((await shell(`quoratectl --endpoints=${url} defrag --cluster`)).said, /another cluster answers at this URL/);
 
-  // The longer member list decides which cluster is examined.
-  await shell(`quoratectl --endpoints=${url} member add new --learner --peer-urls=http://127.0.0.1:2`);
-  const { said } = await shell(`quoratectl --endpoints=${prod.clientUrl},${url} doctor`);
-  ok(said.includes(`The endpoint ${prod.clientUrl} leads to another cluster`), said);
-  ok(said.includes(`quoratectl --endpoints=${url} member remove`), said);
+  for (const command of ['doctor', 'top', 'migrate check']) {
+    const { failed, said } = await shell(`quoratectl --endpoints=${prod.clientUrl},${url} ${command}`);
+    ok(failed && said.includes('the endpoints lead to different clusters'), said);
+    doesNotMatch(said, /quoratectl /);
+  }
 });
 
 test('a mistyped endpoint, which may have a password, writes no bundle', async () => {

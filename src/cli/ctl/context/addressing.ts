@@ -6,9 +6,7 @@
  */
 import { withoutCredentials } from '../../../base/redact.js';
 import { shellCommand } from '../../../base/shell-word.js';
-import { clustersOf, majorityOf } from '../../../diagnosis/groups.js';
 import { usesDiscovery } from '../connect.js';
-import type { MemberInfo } from '../diagnostics/member-info.js';
 import { variablesOf } from '../environment.js';
 import type { Session } from '../session.js';
 import { contextFlags } from './context-file.js';
@@ -21,14 +19,14 @@ const program = 'quoratectl';
 const placeFlags = ['endpoints', 'discovery-srv', 'discovery-srv-name'];
 const accessFlags = contextFlags.filter((flag) => !placeFlags.includes(flag) && flag !== 'password-file');
 
-/** `members` are those that the running command has examined. */
-export function addressingOf(session: Session, members: readonly MemberInfo[] = []): Addressing {
+export function addressingOf(session: Session): Addressing {
   session.configure();
-  const narrowed = withoutStrangers(session, members);
+  // If the user's endpoints lead to several clusters, only the user can say which one is meant.
+  const placeholder = session.endpointsByCluster.size > 1 ? 'URL' : undefined;
   return (command) => {
     if (!command.startsWith(`${program} `)) return command;
     const own = flagsIn(command);
-    const endpoints = own.get('endpoints') ?? narrowed;
+    const endpoints = own.get('endpoints') ?? placeholder;
     const connection = { ...connectionOf(session, endpoints), ...(endpoints !== undefined && { endpoints }) };
     const flags = Object.entries(connection).filter(([flag]) => !own.has(flag));
     // A flag is refused beside a variable with another value. Discovery would win over the endpoints.
@@ -39,17 +37,6 @@ export function addressingOf(session: Session, members: readonly MemberInfo[] = 
     const start = `${unset.length > 0 ? 'env ' : ''}${unset.join('')}${program}`;
     return shellCommand(start, Object.fromEntries(flags)) + command.slice(program.length);
   };
-}
-
-/**
- * The endpoints of the cluster's own members, if one of the user's may lead to another cluster. If nobody can tell which
- * cluster is meant, the user has to fill them in.
- */
-function withoutStrangers(session: Session, members: readonly MemberInfo[]): string | undefined {
-  const clusters = clustersOf(members);
-  if (clusters.length <= 1 && new Set(session.clusterIds.values()).size <= 1) return undefined;
-  const own = clusters.length === 1 ? clusters[0] : majorityOf(clusters, members);
-  return own?.map(({ endpoint }) => endpoint).join() ?? 'URL';
 }
 
 /** `member` has the endpoints of a command that is meant for certain members. */

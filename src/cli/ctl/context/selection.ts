@@ -17,9 +17,22 @@ import { type Context, contextNamed, contextsPath, fileFlags, placeOf, readConte
 const overriddenBy: Readonly<Record<string, readonly string[]>> = {
   cert: ['key'],
   key: ['cert'],
+  'insecure-skip-tls-verify': ['cacert'],
   user: ['auth-jwt-token'],
   'password-file': ['user', 'password', 'auth-jwt-token'],
 };
+
+const ownAccessFlags = [
+  'cacert',
+  'cert',
+  'key',
+  'insecure-transport',
+  'insecure-skip-tls-verify',
+  'user',
+  'password',
+  'password-file',
+  'auth-jwt-token',
+];
 
 /** Commands that change nothing. All others name their context, so a new command does that by default. */
 const readOnly =
@@ -43,8 +56,6 @@ export function contextSettings(session: Session): ReadonlyMap<string, string> {
       session.output.err(`Warning: the context is not used, because ${why}.\n`);
     return new Map(isNamed ? [['context', '']] : []);
   }
-  // A command with its own endpoints and certificate must not gain the rights of a user that it never named.
-  if (!isNamed && session.isGiven('endpoints') && session.isGiven('cert')) return new Map();
   const place = session.isGiven('endpoints') ? session.text('endpoints') : placeOf(context);
   if (mayChange) session.output.err(`${visibleText(`Context: ${name} (${place})`)}\n`);
   const settings = Object.entries(context).filter(
@@ -62,12 +73,15 @@ function chosenContext(session: Session): { readonly name: string; readonly cont
   if (named !== '') return { name: named, context: contextNamed(readContexts(), named) };
   // Scripts that were written for etcdctl expect its default endpoint.
   if (session.isGiven('context') || /^etcdctl\b/.test(basename(process.argv[1] ?? ''))) return undefined;
+  // A command that says where to go, and how, must not gain the rights or lose the checks of a context that it never named.
+  const hasPlace = session.isGiven('endpoints') || session.isGiven('discovery-srv');
+  if (hasPlace && ownAccessFlags.some((flag) => session.isGiven(flag))) return undefined;
   try {
     const all = readContexts();
     return all.current === '' ? undefined : { name: all.current, context: contextNamed(all, all.current) };
   } catch (cause) {
     // A command that says where to go does not depend on the file.
-    if (session.isGiven('endpoints') || session.isGiven('discovery-srv')) return undefined;
+    if (hasPlace) return undefined;
     throw cause;
   }
 }

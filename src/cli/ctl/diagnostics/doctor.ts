@@ -108,7 +108,7 @@ async function busyClients(session: Session, { members }: ClusterObservations): 
   const endpoints = members.filter(({ status }) => status?.leader).map(({ endpoint }) => endpoint);
   if (endpoints.length === 0) return [];
   const usage = await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session));
-  return heavyClientLines(usage, addressingOf(session, members)('quoratectl top'));
+  return heavyClientLines(usage, addressingOf(session)('quoratectl top'));
 }
 
 /** Fetches the backup error messages, which are not in the metrics and which only root may read. */
@@ -124,27 +124,12 @@ async function backupProblems(session: Session, { members }: ClusterObservations
 }
 
 async function findingsOf(session: Session, examined: ClusterObservations): Promise<readonly Finding[]> {
-  const findings = [
-    ...diagnose(examined, addressingOf(session, examined.members)),
-    ...strayFindings(session, examined),
-  ];
+  const findings = diagnose(examined, addressingOf(session));
   // Skip the readiness check, because an existing failure already explains why a member is not ready.
   if (findings.some(({ level }) => level === 'broken')) return findings;
   const readyzAt = (endpoint: string) => fetchPage(session, endpoint, '/readyz', readyzMs + timeoutMsOf(session));
   const answering = examined.members.filter(({ status }) => status !== undefined);
   return [...(await readinessFindings(answering, readyzAt)), ...findings];
-}
-
-/** Reports endpoints whose cluster has none of the listed members, such as that of a member that was removed. */
-function strayFindings(session: Session, { members }: ClusterObservations): Finding[] {
-  return [...session.clusterIds]
-    .filter(([, id]) => !members.some(({ clusterId }) => clusterId === id))
-    .filter(() => new Set(session.clusterIds.values()).size > 1)
-    .map(([endpoint]) => ({
-      level: 'broken',
-      text: `The endpoint ${visibleText(endpoint)} leads to another cluster.`,
-      remedy: ['Remove it from your context and from the endpoints of all clients.'],
-    }));
 }
 
 const timeoutMsOf = (session: Session): number => Math.max(timeoutMsMin, session.durationMs('dial-timeout'));

@@ -94,7 +94,8 @@ export async function findMembers(session: Session, timeoutMs: number): Promise<
     },
   );
   const endpoints = await endpointsOf(session);
-  const record = (endpoint: string, id: bigint) => session.clusterIds.set(endpoint, id);
+  const { endpointsByCluster: known } = session;
+  const record = (endpoint: string, id: bigint) => known.set(id, [...(known.get(id) ?? []), endpoint].sort());
   return longestList(session, endpoints.length === 1 ? [] : endpoints, timeoutMs, first, record);
 }
 
@@ -144,16 +145,28 @@ export async function fetchMemberInfo(
       withCluster(session, await findMember(session, member, members.length === 1, timeoutMs)),
     ),
   );
+  refuseUnrelatedClusters(session, all);
   // Members that all advertise one load balancer answer for each other. A cluster at one of the user's endpoints is a
   // part of a split, which the diagnosis reports.
   const isForeign = (each: MemberInfo) =>
     isStranger(each) &&
     !members.some(({ ID }) => ID === each.status?.header?.memberId) &&
-    ![...session.clusterIds.values()].some((id) => id === each.clusterId);
+    !session.endpointsByCluster.has(each.clusterId ?? 0n);
   // A few foreign members are reported as such. If they were the majority, they would pass for this cluster.
   if (2 * all.filter(isForeign).length < all.filter(({ status }) => status !== undefined).length) return all;
   const fault = 'a member of another cluster answers at its client URL';
   return all.map((each) => (isForeign(each) ? { ...each, status: undefined, clusterId: undefined, fault } : each));
+}
+
+/** A split among the listed members is diagnosed. Between unrelated clusters, nothing says which one the user means. */
+function refuseUnrelatedClusters({ endpointsByCluster }: Session, members: readonly MemberInfo[]): void {
+  const isListed = (id: bigint) => members.some(({ clusterId }) => clusterId === id);
+  if (endpointsByCluster.size <= 1 || [...endpointsByCluster.keys()].every(isListed)) return;
+  const groups = [...endpointsByCluster].map(([id, endpoints]) => `${endpoints.join()} to ${idToHex(id)}`).sort();
+  throw new Failure(
+    `the endpoints lead to different clusters: ${groups.join(', and ')}. Give --endpoints those of one cluster`,
+    exitCode.error,
+  );
 }
 
 const isStranger = ({ id, status }: MemberInfo): boolean => status !== undefined && status.header?.memberId !== id;

@@ -41,11 +41,7 @@ Press 'q' or Ctrl-C to quit. Without a terminal, it prints the state once.`,
     if (process.stdout.isTTY) return live(session, view);
     await pause(interruptSignal());
     await view.poll();
-    session.print(
-      colorize(renderFrame(view.samples, undefined, addressingOf(session, view.samples.at(-1)?.members))).map(
-        (line) => `${line}\n`,
-      ),
-    );
+    session.print(colorize(renderFrame(view.samples, undefined, addressingOf(session))).map((line) => `${line}\n`));
   }),
 };
 
@@ -118,11 +114,7 @@ async function live(session: Session, view: View): Promise<void> {
     });
   }
   const draw = () => {
-    const frame = renderFrame(
-      view.samples,
-      stdout.columns || undefined,
-      addressingOf(session, view.samples.at(-1)?.members),
-    );
+    const frame = renderFrame(view.samples, stdout.columns || undefined, addressingOf(session));
     const lines = colorize(frame).slice(0, (stdout.rows || 24) - 1);
     session.print([home, ...lines.map((line) => `${line}${clearRest}\n`), clearBelow]);
   };

@@ -113,6 +113,23 @@ async function briefCopy(lateMs: number, size = 1) {
   };
 }
 
+test('no member that takes its turn on a chain without a snapshot calls the backup good', async (t) => {
+  const { world, original, chains } = await stage(3);
+  const [chain] = await chains();
+  for (const { path } of chain?.snapshots ?? []) await world.store.remove(path);
+  t.mock.method(Repository.prototype, 'putInfo', () => Promise.reject(new Error('refused')));
+  t.mock.method(Repository.prototype, 'putSnapshot', () => Promise.reject(new Error('refused')));
+  await world.run(120_000);
+  for (let i = 0; i < 20; i++) {
+    original.commit(true);
+    await world.run(1000);
+    deepEqual(
+      original.machines.map(({ process }) => process?.report.savedMs),
+      [0, 0, 0],
+    );
+  }
+});
+
 test('a busy member leaves the chain at its next upload after a brief copy', async () => {
   const { world, original, write, isLeft, isBackedUp } = await briefCopy(0);
   await write(2500);

@@ -64,10 +64,22 @@ async function splitAtForks(
     if (!overlaps.some(({ first, index }) => first <= lastIndex && index >= base.index)) continue;
     const refusal = await forkRefusal(repository, chain, lastIndex, agreed);
     if (refusal === undefined) continue;
-    ranges.push({ snapshot: start, end: refusal.fork.before ?? base, gap: undefined, fork: refusal.message });
+    const { before = base } = refusal.fork;
+    ranges.push({
+      snapshot: start,
+      end: before.index < start.index ? base : before,
+      gap: undefined,
+      fork: refusal.message,
+    });
     start = undefined;
   }
-  return start === undefined ? ranges : [...ranges, { snapshot: start, end, gap }];
+  if (start !== undefined) ranges.push({ snapshot: start, end, gap });
+  // A restore to a later snapshot's own revision starts from an earlier snapshot, and so meets the fork.
+  return ranges.flatMap((range, at) => {
+    const revision = range.snapshot.revision + 1;
+    if (at === 0) return range;
+    return range.end.revision < revision ? [] : { ...range, snapshot: { ...range.snapshot, revision } };
+  });
 }
 
 /** Adds the chain's files to `runs`, which has one for each snapshot. */

@@ -44,6 +44,8 @@ export class BackupCounters {
   suspectIndex = 0;
   /** An operator has asked some member for a snapshot that includes this entry. */
   wantedIndex = 0;
+  /** The last log entry that this cluster is known to have saved. */
+  savedIndex = 0;
   /** Grows with each such request, so that a repeated one is tried at once. */
   snapshotRequests = 0;
   /** What other members are told. */

@@ -39,6 +39,7 @@ export function statusIn(id: MemberId, answer: PeerAnswer | undefined): PeerStat
     verifiedMs,
     suspectIndex,
     timedIndex: countOr(fields.timedIndex, savedIndex),
+    retractedMs: countOr(fields.retractedMs, 0),
     timedMs: countOr(fields.timedMs, savedMs),
     settings: isSettings(settings) ? settings : undefined,
   };

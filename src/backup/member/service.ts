@@ -157,8 +157,8 @@ export class BackupService {
   }
 
   #peerStatus() {
-    const { chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive } = this.#report;
-    const progress = { chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive };
+    const { chain, savedIndex, savedMs, retractedMs, verifiedMs, timedIndex, timedMs, isActive } = this.#report;
+    const progress = { chain, savedIndex, savedMs, retractedMs, verifiedMs, timedIndex, timedMs, isActive };
     const recordsTimes = this.#source.timeline.isRecording(readClocks());
     return {
       ...progress,
@@ -180,6 +180,7 @@ export class BackupService {
 
   #startWorker(): void {
     if (this.#isStopping) return;
+    this.#report = { ...this.#report, savedMs: 0 };
     const worker = new Worker(workerUrl(), {
       execArgv: [],
       workerData: { ...this.#settings, chain: this.#report.chain } satisfies WorkerSettings,
@@ -249,13 +250,15 @@ export class BackupService {
 
   #reported(report: Report): void {
     const counters = this.#counters;
+    // A new worker knows no time yet, whereas one that has found the backup broken takes its time back.
+    if (report.savedMs > 0 || this.#report.savedMs > 0) counters.lastSuccessSeconds = report.savedMs / 1000;
     this.#report = report;
     this.#source.timeline.forget(report);
     counters.active = report.isActive ? 1 : 0;
-    if (report.savedMs > 0) counters.lastSuccessSeconds = report.savedMs / 1000;
     if (report.verifiedMs > 0) counters.lastVerifiedSeconds = report.verifiedMs / 1000;
     counters.error = report.error;
     counters.chain = report.chain;
+    counters.savedIndex = report.savedIndex;
     counters.contents = report.contents;
     counters.uploadFailures = report.uploadFailures;
   }

@@ -69,6 +69,8 @@ export interface Progress {
   readonly chain: string;
   readonly savedIndex: number;
   readonly savedMs: number;
+  /** The latest `savedMs` that this member has taken back. Peers that still report it have not met the fault. */
+  readonly retractedMs: number;
   readonly verifiedMs: number;
   /** Where the stored coverage ends. */
   readonly timedIndex: number;
@@ -97,6 +99,7 @@ export const idleReport: Report = {
   chain: '',
   savedIndex: 0,
   savedMs: 0,
+  retractedMs: 0,
   verifiedMs: 0,
   timedIndex: 0,
   timedMs: 0,

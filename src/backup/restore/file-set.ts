@@ -41,12 +41,10 @@ export async function bestFileSet(
   const [best, ...others] = snapshotsFor(chain, target);
   if (best === undefined || distanceTo(target, chain.tail?.end ?? best) > 0) return undefined;
   const snapshot = others.find((other) => distanceTo(target, other) === 0);
-  const files = await fileSetFrom(repository, chain, { snapshot: best, target, agreed }).catch((cause: unknown) => {
-    // A snapshot of the target itself crosses no fork.
-    if (snapshot === undefined || !(cause instanceof ForkDamage)) throw cause;
-    return undefined;
-  });
-  return files ?? (snapshot && { snapshot, changes: [] });
+  return (
+    (await fileSetFrom(repository, chain, { snapshot: best, target, agreed })) ??
+    (snapshot && { snapshot, changes: [] })
+  );
 }
 
 /** Returns the refusal that a restore to the entry `index` meets, if that is because of a fork. */

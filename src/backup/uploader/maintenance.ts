@@ -32,6 +32,8 @@ export interface Session {
    * should maintain the chain.
    */
   isSettled: boolean;
+  /** Whether an inspection has found the chain restorable. Until then, uploads prove nothing. */
+  isInspected: boolean;
   nextRoundMs: number;
   /** The monotonic time since which uploads have failed. While it is set, only retention runs. */
   readonly failingSinceMs?: number;
@@ -140,7 +142,15 @@ export class Maintenance {
   makeRoom(chain: string, failingSinceMs: number, now: ClockReading): void {
     if (this.isBusy || now.monotonicMs < this.#makeRoomAtMs) return;
     this.#makeRoomAtMs = now.monotonicMs + this.#everyMs;
-    const session = { chain, savedIndex: 0, hasSnapshot: true, isSettled: false, nextRoundMs: 0, failingSinceMs };
+    const session = {
+      chain,
+      savedIndex: 0,
+      hasSnapshot: true,
+      isSettled: false,
+      isInspected: false,
+      nextRoundMs: 0,
+      failingSinceMs,
+    };
     this.#start(session, { kind: 'inspection', savedIndex: 0 }, { kind: 'inspect', chain }, now);
   }
 
@@ -180,6 +190,7 @@ export class Maintenance {
       return found.isForked ? { kind: 'forked' } : { kind: 'broken', reason };
     }
     session.hasSnapshot = chain.tail !== undefined;
+    session.isInspected = true;
     this.#status.update({ contents, ...(verifiedMs > 0 && { verifiedMs }) });
     if (!this.#prune(session, found, now)) this.#snapshotIfDue(session, found, now);
     return undefined;
@@ -243,7 +254,8 @@ export class Maintenance {
   }
 
   #foundBroken(reason: string, now: ClockReading): Ending {
-    this.#status.retract(this.#status.report.verifiedMs);
+    // Even the last verified point may need the file that is damaged now.
+    this.#status.retract(0);
     this.#backOff('verification', now);
     return { kind: 'broken', reason };
   }

@@ -68,7 +68,7 @@ export interface Inspection {
   readonly isSuperseded: boolean;
   /** Two copies of this cluster have written to the chain. */
   readonly isForked: boolean;
-  /** The time of the last point that a restore accepts. If there is none, it is when the chain began. */
+  /** The time of the last point that a restore accepts. It is 0 if there is none. */
   readonly restorableMs: number;
   readonly verifiedMs: number;
   readonly demands: MaintenanceInputs;

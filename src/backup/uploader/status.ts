@@ -3,7 +3,7 @@
  * minute.
  */
 import type { Fields } from '../../base/logger.js';
-import { idleReport, type Report } from '../member/source.js';
+import { idleReport, type PeerStatus, type Report } from '../member/source.js';
 import type { Action } from './protocol.js';
 
 export type Task = 'changes' | 'snapshot' | 'verification' | 'retention';
@@ -40,12 +40,21 @@ export class Status {
   update(changes: Partial<Report>): void {
     const [oldest] = this.#failing.values();
     const error = (this.#failing.get('changes') ?? this.#failing.get('snapshot') ?? oldest)?.error ?? '';
-    this.report = { ...this.report, ...changes, error };
+    // A later claim was made after the chain had passed an inspection again.
+    const isRenewed = (changes.savedMs ?? 0) > this.report.savedMs;
+    this.report = { ...this.report, ...(isRenewed && { retractedMs: 0 }), ...changes, error };
   }
 
   /** Takes back the claim that the backup reaches beyond this time. */
   retract(restorableMs: number): void {
-    this.update({ savedMs: Math.min(this.report.savedMs, restorableMs) });
+    const { savedMs, retractedMs } = this.report;
+    if (restorableMs < savedMs) this.update({ savedMs: restorableMs, retractedMs: Math.max(savedMs, retractedMs) });
+  }
+
+  /** Takes back a claim that a peer has taken back. */
+  shareRetractions(peers: readonly PeerStatus[]): void {
+    for (const { chain, savedMs, retractedMs } of peers)
+      if (chain === this.report.chain && this.report.savedMs <= retractedMs) this.retract(savedMs);
   }
 
   failed(task: Task, error: string, monotonicMs: number): void {

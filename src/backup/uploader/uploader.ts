@@ -151,6 +151,7 @@ export class Uploader {
     switch (result.kind) {
       case 'surveyed':
         this.#peers.update(result.survey, result.visible, now.monotonicMs);
+        this.#status.shareRetractions(result.survey.peers);
         if (role.kind === 'active') return this.#yieldOrSettle(role, now);
         return role.kind === 'claiming' ? this.#beginIfAlone(role.why, now) : this.#standBy(now);
       case 'linked':
@@ -215,11 +216,11 @@ export class Uploader {
     { chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive }: PeerStatus,
     now: ClockReading,
   ): void {
-    const before = this.#status.report.savedMs;
+    const before = Math.max(this.#status.report.savedMs, this.#status.report.retractedMs);
     // A time in the future came from a wrong clock.
     const hasAdvanced = savedMs > before || (before > now.wallMs + skewMs && savedMs > 0);
     // The uploader may have left the old chain because a restore refuses its end.
-    const isRetracted = isActive && savedMs > 0 && chain !== this.#status.report.chain;
+    const isRetracted = isActive && chain !== this.#status.report.chain;
     // Only an active uploader's progress shows that the store works.
     if (hasAdvanced && isActive) {
       this.#status.handedOver();
@@ -282,7 +283,7 @@ export class Uploader {
           reason,
         });
     }
-    const session = { chain, savedIndex: index, hasSnapshot, isSettled: false, nextRoundMs: 0 };
+    const session = { chain, savedIndex: index, hasSnapshot, isSettled: false, isInspected: false, nextRoundMs: 0 };
     this.#role = { kind: 'active', session, changedMs: now.monotonicMs, writtenMs: -Infinity, ending: undefined };
     this.#status.update({ chain });
     this.#save(this.#role, now);
@@ -314,12 +315,13 @@ export class Uploader {
         chain: session.chain,
       });
     status.succeeded('changes');
+    const isRestorable = session.isInspected && session.hasSnapshot && role.ending === undefined;
     status.update({
       isActive: true,
       savedIndex,
       timedIndex,
       timedMs,
-      ...(session.hasSnapshot && role.ending === undefined && completeMs > 0 && { savedMs: completeMs }),
+      ...(isRestorable && completeMs > 0 && { savedMs: completeMs }),
     });
     this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
     this.#claim();

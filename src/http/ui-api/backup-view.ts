@@ -20,7 +20,11 @@ export function backupReports(backup: BackupCounters): readonly BackupReport[] {
     lastFailure = null,
     contents = null,
   } = backup;
-  const progress = { isActive: backup.active === 1, savedMs: Math.round(backup.lastSuccessSeconds * 1000) };
+  const progress = {
+    isActive: backup.active === 1,
+    savedIndex: backup.savedIndex,
+    savedMs: Math.round(backup.lastSuccessSeconds * 1000),
+  };
   return backup.enabled === 1
     ? [{ place, chain, ...progress, contents, error, lastFailure, uploadFailures, wantedIndex, differingFlags }]
     : [];

@@ -1,4 +1,6 @@
 /** `quoratectl backup restore`: restores the keys under a prefix from a backup into the running cluster. */
+import { setTimeout } from 'node:timers/promises';
+import type { Mark } from '../../../backup/format/names.js';
 import { faultText } from '../../../base/fault.js';
 import { idToHex } from '../../../base/ids.js';
 import { visibleLines } from '../../../base/visible-text.js';
@@ -67,7 +69,7 @@ async function restorePrefix(session: Session): Promise<void> {
     await withBackup(source.value, wanted, session.output, async (state, description) => {
       session.print(`From ${description}:\n`);
       if (!choice.value.chain && !chains?.length) unconfirmedChain(session, chains !== undefined);
-      else if (!choice.value.chain) refuseLaterPoint(state.revision, Number((await headerNow())?.revision));
+      else if (!choice.value.chain) await refuseForeignPoint(session, state, Number((await headerNow())?.revision));
       await restore.run(prefix, state.pairs(prefix));
     });
   } catch (cause) {
@@ -96,14 +98,22 @@ function unconfirmedChain(session: Session, isDenied: boolean): void {
   session.output.err(`Warning: ${doubt}\n`);
 }
 
-/** An idle cluster takes some time to notice that a copy of it has continued its chain. */
-function refuseLaterPoint(restored: number, current: number): void {
-  if (restored > current)
-    throw new Failure(
-      `this point has revision ${restored}, but the cluster is only at ${current}, so a copy of the cluster has written it: ` +
-        'choose an earlier point, or select the chain with --chain to use it anyway',
-      exitCode.error,
-    );
+/** A report follows its upload by a moment. */
+const reportLagMs = 2000;
+
+/** A copy of the cluster may have continued its chain since the cluster last uploaded to it. */
+async function refuseForeignPoint(session: Session, point: Pick<Mark, 'index' | 'revision'>, revision: number) {
+  const isSaved = async () => {
+    // Users other than root, and members of 0.4.0, leave only the revision to go by.
+    const reports = await new BackupApi(session).reports().catch(() => []);
+    return reports.length === 0 || reports.some(({ savedIndex = point.index }) => savedIndex >= point.index);
+  };
+  if (point.revision <= revision && ((await isSaved()) || (await setTimeout(reportLagMs).then(isSaved)))) return;
+  throw new Failure(
+    `this cluster has not saved revision ${point.revision}, so a copy of it may have: ` +
+      'choose an earlier point, or select the chain with --chain to use it anyway',
+    exitCode.error,
+  );
 }
 
 type BackupReading = typeof import('../../backup-reading.js');

@@ -112,7 +112,7 @@ export function withinBoundary(
 export const needingStore = (mode: Mode, routes: readonly Route[]): Route[] =>
   routes.map(([path, handler]) => [
     path,
-    (request, respond) => (mode.current === 'restoring' ? respond(unavailable) : handler(request, respond)),
+    (request, respond) => (mode.current !== 'running' ? respond(unavailable) : handler(request, respond)),
   ]);
 
 /** The peer port while raft does not run. */

@@ -46,7 +46,7 @@ export class LiveSource implements MemberSource {
   /** Called at the end of each turn, before its responses are sent. */
   readonly mark = (): void => {
     const { member, mode } = this.#parts;
-    if (member.applied === this.#marked || mode.current === 'restoring') return;
+    if (member.applied === this.#marked || mode.current !== 'running') return;
     this.#marked = member.applied;
     this.#markedRevision = member.revision;
     this.timeline.applied(member.applied, member.revision, readClocks());

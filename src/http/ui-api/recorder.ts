@@ -48,7 +48,7 @@ export class Recorder {
     const minute = Math.floor(second / 60);
     if (minute !== this.minutes.last) this.minutes.add(minute, row);
     // The row is recorded during a restore too, but the members and alarms are incomplete then.
-    if (this.#parts.mode.current !== 'restoring') this.events.look(this.#parts, second);
+    if (this.#parts.mode.current === 'running') this.events.look(this.#parts, second);
     this.#takeAnswers();
   }
 

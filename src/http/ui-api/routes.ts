@@ -97,7 +97,7 @@ export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules:
       ([name, view]): HttpRoute => [
         `/quorate/${name}`,
         forReaders((request, respond, { readable }) => {
-          if (mode.current === 'restoring') return respond(busyRestoring);
+          if (mode.current !== 'running') return respond(busyRestoring);
           const asked = new Query(request.query);
           const usage = instruments.meter.identify(credentialsOf(request));
           if (Number.isNaN(asked.limit)) return respond(errorResponse(400, 'limit is not a number'));

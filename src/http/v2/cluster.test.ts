@@ -72,6 +72,14 @@ test('a member that fell behind gets the store with a snapshot, and its history'
   equal(late.parts.v2.state, 'open');
 });
 
+test('a member that has halted reads nothing', () => {
+  const few = cluster(1);
+  const member = few.member(1);
+  put(few, member, '/k');
+  member.parts.boundary.halt();
+  equal(send(member, 'GET', '/k').status, 500);
+});
+
 test('the leader ends nodes, and those who wait are told on all members', () => {
   const few = cluster(3);
   put(few, few.member(1), '/t');

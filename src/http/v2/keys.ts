@@ -75,6 +75,8 @@ export class Keys {
     const { method } = exchange.head;
     const writes = method !== 'GET' && method !== 'HEAD';
     const refuse = (fault: Fault) => exchange.answer(faultResponse(fault));
+    // The member may have halted while the body arrived.
+    if (this.parts.mode.current === 'halted') return refuse(internalFault('etcdserver: server stopped'));
     if (this.parts.mode.current === 'restoring')
       return refuse(internalFault('etcdserver: this member is receiving a snapshot'));
     if (this.parts.v2.state === 'lost') return refuse(internalFault(lostStore));

@@ -47,6 +47,8 @@ export interface ReconfigurationParts {
   readonly members: MembershipStore;
   readonly counters: ServerCounters;
   survey(done: (survey: Survey) => void): void;
+  /** See `ResourceMonitor`. */
+  isSparedAsFull(id: MemberId): boolean;
 }
 
 /** A promotion that the leader must decide on. */
@@ -226,6 +228,7 @@ export class Reconfiguration {
       const unhealthy = connected.filter((id) => {
         // How far a learner has caught up was checked already.
         if (id !== nodeId && (member.loop.needsSnapshot(id) || isBehind(survey, id, member.leader))) return true;
+        if (this.#parts.isSparedAsFull(id)) return true;
         if (id === member.memberId) return member.isStalled;
         return survey.has(id) && survey.get(id)?.isHealthy !== true;
       });

@@ -159,7 +159,7 @@ export class Repair {
     const { member, members, store, alarms, v2, mode, link } = this.#parts;
     const { memberId, clusterId, applied, isLeader } = member;
     // Peers must get this report during a restore too.
-    const revision = mode.current === 'restoring' || store.isChanging ? 0 : store.revision;
+    const revision = mode.current !== 'running' || store.isChanging ? 0 : store.revision;
     const raft = { applied, revision, hasLeader: member.leader !== noMember, isLeader, members: members.list() };
     return {
       memberId,

@@ -8,6 +8,7 @@
  */
 
 import type { ServerCounters } from '../../base/counters.js';
+import type { MemberId } from '../../base/ids.js';
 import { idToHex } from '../../base/ids.js';
 import { type MemoryPlan, memoryPlanOf } from '../config/memory-plan.js';
 import type { Mode } from '../ports/mode.js';
@@ -15,6 +16,7 @@ import {
   areMostLow,
   clusterStatusOf,
   hasQuorum,
+  isFull,
   type Level,
   levelOf,
   levels,
@@ -95,6 +97,11 @@ export class ResourceMonitor {
   /** The size of the database at which this member would be low. It is reported in place of a quota that is not set. */
   get estimatedQuotaBytes(): number {
     return sizeAtRefusal(this.#parts.store.values, this.#stateBytes, unreservedShare * this.#stateBytesMax);
+  }
+
+  /** Whether writes would stop if the quorum came to need this voter. False once they have stopped anyway. */
+  isSparedAsFull(id: MemberId): boolean {
+    return clusterStatusOf(this.#voters) !== 'full' && this.#voters.some((voter) => voter.id === id && isFull(voter));
   }
 
   /** Whether the other voters that are connected, and do not wait for space, form a quorum. */

@@ -271,6 +271,21 @@ test('a full member that is cut off from one other raises no alarm', () => {
   equal(cluster.put(leader, 'a'), '');
 });
 
+test('no removal makes the quorum depend on a full member, unless it does already', () => {
+  const cluster = new Cluster();
+  const remove = (number: number) => {
+    const outcomes: string[] = [];
+    const waiter = { changed: () => outcomes.push('removed'), failed: (error: string) => outcomes.push(error) };
+    cluster.member(1).parts.reconfiguration.remove(cluster.member(number).id, waiter);
+    cluster.wait(500);
+    return outcomes.join();
+  };
+  cluster.setDisk(3, 'atMargin', 6000);
+  equal(remove(2), 'unhealthy');
+  cluster.setDisk(2, 'atMargin');
+  equal(remove(2), 'removed');
+});
+
 test('under a leader of etcd, the full member raises and ends its own alarm', () => {
   const cluster = new Cluster([], 2);
   cluster.hasFeatures = false;

@@ -377,7 +377,7 @@ beside('a peer proposes an entry that nobody can read', { quorate: 'serves', etc
 for (const [how, end, outcomes] of [
   ['gives up', (_, caller) => caller.abort(), { quorate: 'deleted', etcd: 'deleted' }],
   ['loses its member to a kill', (member) => member.stop('SIGKILL'), { quorate: 'kept', etcd: 'kept' }],
-  ['loses its member to a stop', (member) => member.stop(), { quorate: 'kept', etcd: 'kept' }],
+  ['loses its member to a stop', (member) => member.stop(), { quorate: 'kept', etcd: 'deleted' }],
 ])
   beside(`the key of a waiting caller that ${how}, and keeps its lease`, outcomes, async (t, program) => {
     const cluster = await startThree(t, program);

@@ -78,14 +78,14 @@ function checkCanAdd({ own, learnersMax }: JoinRequest, others: readonly Member[
 async function checkOthersCanAdd({ learnersMaxOf, stateOf }: JoinRequest, others: readonly Member[]): Promise<void> {
   const learners = others.filter(({ isLearner }) => isLearner);
   if (learners.length === 0) return;
-  for (const voter of others.filter(({ isLearner }) => !isLearner)) {
-    const limit = await learnersMaxOf(voter);
+  for (const other of others) {
+    const limit = await learnersMaxOf(other);
     if (limit !== undefined && limit > learners.length) continue;
-    // A voter that is down, or has lost its data too, must not keep the cluster from getting this one back.
-    const state = limit === undefined ? await stateOf(voter) : undefined;
+    // A member that is down, or has lost its data too, must not keep the cluster from getting this one back.
+    const state = limit === undefined ? await stateOf(other) : undefined;
     if (state !== undefined && (typeof state === 'string' || state.kind !== 'running')) continue;
     const why = limit === undefined ? 'does not report its --max-learners' : `has --max-learners=${limit}`;
-    throw new Error(`${describe(voter)} ${why}: promote or remove ${learners.map(describe).join(' or ')}`);
+    throw new Error(`${describe(other)} ${why}: promote or remove ${learners.map(describe).join(' or ')}`);
   }
 }
 

@@ -377,7 +377,10 @@ test('a subchart moves out of its parent and back', async (t) => {
   mkdirSync(join(refused, '..'), { recursive: true });
   writeFileSync(refused, JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'no-ports' } }));
   await rejects(guide.follow('Detach a subchart'), /no-ports/);
-  await rejects(guide.follow('Move'), /^The last upgrade of etcd has not succeeded/m);
+  for (const heading of ['Move', detach]) {
+    const script = `set -o pipefail; export HELM_COLOR=always\n${guide.blockOf(heading, 0)}`;
+    await rejects(guide.shell(script), /^The last upgrade of etcd has not succeeded/m);
+  }
   rmSync(refused);
   await guide.follow('Detach a subchart');
   await guide.follow(detach, 0);
@@ -395,6 +398,7 @@ test('the chart replaces a subchart', async (t) => {
   await runs('quorate', 'move');
   const misnamed = guide.blockOf('Replace a subchart', 1).replace('--set $SUB', '--set other');
   await rejects(guide.shell(misnamed), /^The pods do not convert their data back/m);
+  await rejects(guide.follow('Return to a subchart'), /^Quorate's StatefulSet is still there/m);
   await guide.follow('Replace a subchart', 1);
   await returns();
 });

@@ -25,6 +25,7 @@ test('the flags follow from how the user has logged in', () => {
     "quoratectl --endpoints=http://m1:2379 --user='a b' get a",
   );
   equal(flags({}, { ...page, pathname: '/etcd/ui/' }), 'quoratectl --endpoints=http://m1:2379 get a');
+  equal(connectionOf(undefined, ['http://localhost:2379'], { ...page, pathname: '/etcd/ui/' }).endpoints, 'URL');
 });
 
 test('each program of a pipe gets them, and nothing in a key does', () => {

@@ -5,6 +5,9 @@ import type { Access } from '../../src/http/ui-api/views';
 /** The endpoint and credential flags, by name. File names follow `docs/tutorials/secure-cluster.md`. */
 export type Connection = Readonly<Record<string, string>>;
 
+/** On the user's machine, such an advertised URL may lead to another cluster. */
+export const isLocal = (url: string): boolean => /\/\/(localhost|127\.|0\.0\.0\.0|\[::1?\])/.test(url);
+
 export function connectionOf(
   access: Access | undefined,
   clientUrls: readonly string[],
@@ -13,12 +16,12 @@ export function connectionOf(
   // Prefer the page's origin, which is reachable even through a forwarded port. A path prefix means that the origin is
   // a proxy.
   const isDirect = pathname.startsWith('/ui/') && access?.servesGrpc !== false;
-  const endpoints = isDirect ? origin : (clientUrls[0] ?? origin);
+  const url = isDirect ? origin : (clientUrls[0] ?? origin);
   const { user = '', login = 'none', needsCertificate = false } = access ?? {};
   const file = login === 'certificate' ? user : 'client';
   return {
-    endpoints,
-    ...(endpoints.startsWith('https:') && { cacert: 'ca.crt' }),
+    endpoints: isDirect || !isLocal(url) ? url : 'URL',
+    ...(url.startsWith('https:') && { cacert: 'ca.crt' }),
     ...(needsCertificate && { cert: `${file}.crt`, key: `${file}.key` }),
     ...((login === 'token' || login === 'local') && { user }),
   };

@@ -5,6 +5,7 @@ import type { ClusterState, MemberState } from '../../src/diagnosis/state';
 import type { Expirations } from '../../src/diagnosis/vitals';
 import type { Cluster, Member, Row } from '../../src/http/ui-api/views';
 import { fullNameOf, nameOf, viewsOf } from '../api/membership';
+import { isLocal } from '../components/connection';
 import { slowSyncOf } from './syncs';
 import { newestSecond, rowOf } from './time-series';
 
@@ -18,10 +19,14 @@ export function stateOf(cluster: Cluster, leader: Member | undefined): ClusterSt
   const { members, alarms, compared } = cluster;
   const views = viewsOf(members);
   const total = (count: (id: string) => number) => members.reduce((all, { id }) => all + count(id), 0);
+  // If the page comes through another port, a local URL does not lead to this cluster from the user's machine.
+  const isBeside = members.some(({ clientUrls }) =>
+    clientUrls.some((url) => url.endsWith(`:${globalThis.location?.port}`)),
+  );
   return {
     // The browser's clock may be wrong.
     now: newestSecond.value,
-    members: members.map((member) => memberState(member, leader)),
+    members: members.map((member) => memberState(member, leader, isBeside)),
     alarms,
     data:
       compared === null
@@ -36,15 +41,16 @@ export function stateOf(cluster: Cluster, leader: Member | undefined): ClusterSt
 
 const turnsOn = (row: Row): number => row.filter((value, at) => value === 1 && row[at - 1] === 0).length;
 
-function memberState(member: Member, leader: Member | undefined): MemberState {
+function memberState(member: Member, leader: Member | undefined, isBeside: boolean): MemberState {
   const { id, name, isLearner, clientUrls, peerUrls, state, view, repair } = member;
+  const [url = ''] = clientUrls;
   const known = {
     id,
     name: nameOf(member),
     fullName: fullNameOf(member),
     isLearner,
     isStarted: name !== '',
-    endpoint: clientUrls[0] ?? '',
+    endpoint: isBeside || !isLocal(url) ? url : 'URL',
     peerUrls,
   };
   if (state === 'silent')

@@ -169,6 +169,14 @@ test('an advertised URL that leads to another cluster is neither examined nor de
   doesNotMatch((await shell(`quoratectl --endpoints=${url} doctor`)).said, /All is well|another cluster/);
   match((await shell(`quoratectl --endpoints=${url} defrag --cluster`)).said, /another cluster answers at this URL/);
 
+  // A longer list at the advertised URL does not make top change clusters.
+  const ofProd = connect(prod.clientUrl);
+  t.after(() => ofProd.close());
+  const added = await ofProd.cluster.add(['http://127.0.0.1:2'], { isLearner: true });
+  const shown = await shell(`quoratectl --endpoints=${url} top`);
+  await ofProd.cluster.remove(added.id);
+  match(shown.said, /hidden/);
+
   for (const command of ['doctor', 'top', 'migrate check']) {
     const { failed, said } = await shell(`quoratectl --endpoints=${prod.clientUrl},${url} ${command}`);
     ok(failed && said.includes('the endpoints lead to different clusters'), said);

@@ -12,7 +12,7 @@ import type { Addressing } from '../context/addressing.js';
 import { stuckWritesOf, syncMsOf } from './counter-sample.js';
 import type { Comparison } from './data-comparison.js';
 import { type Finding, formatFinding } from './finding-text.js';
-import { alarmsIn, type MemberInfo } from './member-info.js';
+import { alarmsIn, type MemberInfo, withoutForeign } from './member-info.js';
 
 /** The state of all members at one point in time. */
 export interface Observation {
@@ -42,7 +42,8 @@ export function diagnose(examined: ClusterObservations, address?: Addressing): r
 export function stateOf(examined: ClusterObservations): ClusterState {
   const { members, data, earlier = [], ownCertificates = {}, now = Date.now() / 1000 } = examined;
   const idOf = ({ id }: MemberInfo) => idToHex(id);
-  const downgrade = members.find(({ status }) => status?.downgradeInfo?.enabled)?.status?.downgradeInfo;
+  const own = withoutForeign(members);
+  const downgrade = own.find(({ status }) => status?.downgradeInfo?.enabled)?.status?.downgradeInfo;
   const growthOf = (counter: 'leaderChanges' | 'failedWrites') =>
     members.map(({ id, counters }) => {
       const first = earlier
@@ -64,7 +65,7 @@ export function stateOf(examined: ClusterObservations): ClusterState {
     leaderChanges: Math.max(0, ...growthOf('leaderChanges')),
     failedWrites: growthOf('failedWrites').reduce((sum, count) => sum + count, 0),
     downgradeTo: downgrade?.targetVersion,
-    keptVersion: keptVersionOf(members),
+    keptVersion: keptVersionOf(own),
     ownCertificates,
   };
 }

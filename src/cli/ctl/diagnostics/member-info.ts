@@ -8,6 +8,7 @@ import type { Method } from '../../../base/message-table.js';
 import { shellWord } from '../../../base/shell-word.js';
 import type { CallOptions } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
+import { clustersOf } from '../../../diagnosis/groups.js';
 import type { RepairProgress } from '../../../diagnosis/repair.js';
 import { thresholds } from '../../../diagnosis/thresholds.js';
 import type { Vitals } from '../../../diagnosis/vitals.js';
@@ -96,13 +97,20 @@ export async function findMembers(session: Session, timeoutMs: number): Promise<
   const endpoints = await endpointsOf(session);
   const { endpointsByCluster: known } = session;
   const record = (endpoint: string, id: bigint) => known.set(id, [...(known.get(id) ?? []), endpoint].sort());
-  return longestList(session, endpoints.length === 1 ? [] : endpoints, timeoutMs, first, record);
+  return longestList(session, endpoints.length === 1 ? [] : endpoints, timeoutMs, first, { record });
 }
 
 /** Refreshes the member list by querying the known members. */
 export async function refreshMembers(session: Session, known: readonly Member[], timeoutMs: number) {
   const endpoints = known.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
-  return longestList(session, endpoints, timeoutMs, await listAt(session, { timeoutMs }));
+  // An advertised URL such as localhost may lead to another cluster.
+  const isOurs = (list: readonly Member[]) => list.some(({ ID }) => known.some((member) => member.ID === ID));
+  return longestList(session, endpoints, timeoutMs, await listAt(session, { timeoutMs }), { isOurs });
+}
+
+interface ListOptions {
+  record?(endpoint: string, clusterId: bigint): void;
+  isOurs?(list: readonly Member[]): boolean;
 }
 
 /** Returns the longest member list of any endpoint, because a member that was restored alone lists only itself. */
@@ -111,11 +119,13 @@ async function longestList(
   endpoints: readonly string[],
   timeoutMs: number,
   first: readonly Member[],
-  record?: (endpoint: string, clusterId: bigint) => void,
+  { record, isOurs = () => true }: ListOptions,
 ): Promise<readonly Member[]> {
   const ask = (endpoint: string) => listAt(session, { endpoint, timeoutMs, onCluster: (id) => record?.(endpoint, id) });
   const lists = await Promise.all(endpoints.map((endpoint) => ask(endpoint).catch((): readonly Member[] => [])));
-  const [longest] = [first, ...lists].filter((list) => !isOfProxy(list)).toSorted((a, b) => b.length - a.length);
+  const [longest] = [first, ...lists.filter(isOurs)]
+    .filter((list) => !isOfProxy(list))
+    .toSorted((a, b) => b.length - a.length);
   if (longest !== undefined) return longest;
   throw await proxyFailure(session, timeoutMs);
 }
@@ -139,13 +149,14 @@ export async function fetchMemberInfo(
   session: Session,
   members: readonly Member[],
   timeoutMs: number,
+  { isRepeated = false } = {},
 ): Promise<readonly MemberInfo[]> {
   const all = await Promise.all(
     members.map(async (member) =>
       withCluster(session, await findMember(session, member, members.length === 1, timeoutMs)),
     ),
   );
-  refuseUnrelatedClusters(session, all);
+  if (!isRepeated) refuseUnrelatedClusters(session, all);
   // Members that all advertise one load balancer answer for each other. A cluster at one of the user's endpoints is a
   // part of a split, which the diagnosis reports.
   const isForeign = (each: MemberInfo) =>
@@ -241,11 +252,19 @@ async function withCluster(session: Session, facts: MemberInfo): Promise<MemberI
 
 const peerTimeoutMs = 1_000;
 
+/** Leaves out the members at whose address another cluster answers, because what they report is about that one. */
+export function withoutForeign(members: readonly MemberInfo[]): readonly MemberInfo[] {
+  const foreign = clustersOf(members).slice(1).flat();
+  return members.filter((member) => !foreign.includes(member));
+}
+
 /** Extracts the active alarms from the members' statuses. Unlike the alarm RPC, this works without a leader. */
 export function alarmsIn(members: readonly MemberInfo[]): readonly AlarmMember[] {
   // Go's protobuf text format separates fields with either one or two spaces.
   const texts = new Set(
-    members.flatMap(({ status }) => status?.errors ?? []).map((text) => text.replaceAll(/ +/g, ' ')),
+    withoutForeign(members)
+      .flatMap(({ status }) => status?.errors ?? [])
+      .map((text) => text.replaceAll(/ +/g, ' ')),
   );
   return [...texts].flatMap((text) => {
     const [, id = '0', alarm = ''] = /^(?:memberID:(\d+) )?alarm:(\w+)/.exec(text) ?? [];

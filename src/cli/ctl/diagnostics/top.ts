@@ -73,7 +73,8 @@ class View {
     const asked = this.#members;
     void this.#follow();
     const usage = this.#readUsage();
-    const members = await this.#collector.all(await fetchMemberInfo(this.#session, asked, intervalMs));
+    const isRepeated = this.samples.length > 0;
+    const members = await this.#collector.all(await fetchMemberInfo(this.#session, asked, intervalMs, { isRepeated }));
     this.#ownCertificates ??= await clientCertificateExpirations(this.#session);
     await Promise.race([usage, setTimeout(intervalMs / 2, undefined, { ref: false })]);
     const atMs = performance.now();

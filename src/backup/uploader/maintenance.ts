@@ -32,8 +32,6 @@ export interface Session {
    * should maintain the chain.
    */
   isSettled: boolean;
-  /** Whether an inspection has found the chain restorable. Until then, uploads prove nothing. */
-  isInspected: boolean;
   nextRoundMs: number;
   /** The monotonic time since which uploads have failed. While it is set, only retention runs. */
   readonly failingSinceMs?: number;
@@ -67,6 +65,8 @@ const retryMsMax = 3_600_000;
 const inspectionMsMax = 30_000;
 
 export class Maintenance {
+  /** The chain that the last inspection found restorable. Uploads to any other prove nothing yet. */
+  soundChain = '';
   readonly #schedule: Schedule;
   readonly #status: Status;
   readonly #peers: Peers;
@@ -147,7 +147,6 @@ export class Maintenance {
       savedIndex: 0,
       hasSnapshot: true,
       isSettled: false,
-      isInspected: false,
       nextRoundMs: 0,
       failingSinceMs,
     };
@@ -186,11 +185,12 @@ export class Maintenance {
     if (found.isSuperseded && !found.isForked) return { kind: 'superseded' };
     const reason = found.isForked ? forkText : faultIn(chain, savedIndex, session.hasSnapshot);
     if (reason !== undefined) {
+      this.soundChain = '';
       this.#status.retract(found.restorableMs);
       return found.isForked ? { kind: 'forked' } : { kind: 'broken', reason };
     }
     session.hasSnapshot = chain.tail !== undefined;
-    session.isInspected = true;
+    this.soundChain = session.chain;
     this.#status.update({ contents, ...(verifiedMs > 0 && { verifiedMs }) });
     if (!this.#prune(session, found, now)) this.#snapshotIfDue(session, found, now);
     return undefined;
@@ -256,6 +256,7 @@ export class Maintenance {
   #foundBroken(reason: string, now: ClockReading): Ending {
     // Even the last verified point may need the file that is damaged now.
     this.#status.retract(0);
+    this.soundChain = '';
     this.#backOff('verification', now);
     return { kind: 'broken', reason };
   }

@@ -238,6 +238,7 @@ export class Uploader {
   }
 
   #claimNewChain(why: NoChain, previousKeyId: string, now: ClockReading): void {
+    if (why.previous === '') this.#status.retract(0);
     if (this.#isFinishing) return this.#standDown(now);
     const refusal = this.#peers.keyRefusal(previousKeyId);
     if (refusal !== undefined) return this.#fail(refusal, now);
@@ -264,8 +265,12 @@ export class Uploader {
 
   /** This is done even by a member that is stopping, because only the new chain shows readers that there is a fork. */
   #leaveFork({ chain }: Session): void {
-    const why = { previous: chain, isOurs: false, reason: forkText, lacksLog: false };
     this.#broken = { chain, reason: forkText };
+    this.#leave(chain, { isOurs: false, reason: forkText });
+  }
+
+  #leave(previous: string, cause: Pick<NoChain, 'isOurs' | 'reason'>): void {
+    const why = { ...cause, previous, lacksLog: false };
     this.#role = { kind: 'beginning', why };
     this.#status.update({ isActive: false });
     this.#claim(beginningMs);
@@ -273,6 +278,10 @@ export class Uploader {
   }
 
   #activate({ chain, index, hasSnapshot }: Extract<UploadResult, { kind: 'opened' }>, now: ClockReading): void {
+    if (this.#role.kind !== 'beginning') {
+      this.#status.update({ savedIndex: index });
+      if (!hasSnapshot) this.#status.retract(0);
+    }
     if (this.#role.kind === 'beginning') {
       const { previous, reason } = this.#role.why;
       if (previous === '') this.#status.log('info', 'began a backup chain', { chain });
@@ -283,7 +292,7 @@ export class Uploader {
           reason,
         });
     }
-    const session = { chain, savedIndex: index, hasSnapshot, isSettled: false, isInspected: false, nextRoundMs: 0 };
+    const session = { chain, savedIndex: index, hasSnapshot, isSettled: false, nextRoundMs: 0 };
     this.#role = { kind: 'active', session, changedMs: now.monotonicMs, writtenMs: -Infinity, ending: undefined };
     this.#status.update({ chain });
     this.#save(this.#role, now);
@@ -294,8 +303,12 @@ export class Uploader {
     if (ending?.kind === 'superseded') return this.#standDown(now);
     if (ending?.kind === 'failed') return this.#fail(ending.error, now);
     if (ending?.kind === 'broken') {
+      const error = `chain ${session.chain} is broken: ${ending.reason}`;
       this.#broken = { chain: session.chain, reason: ending.reason };
-      return this.#fail(`chain ${session.chain} is broken: ${ending.reason}`, now);
+      if (this.#isFinishing) return this.#fail(error, now);
+      this.#status.failed('changes', error, now.monotonicMs);
+      // Another member would continue the chain, because only this one knows of the fault.
+      return this.#leave(session.chain, { isOurs: true, reason: ending.reason });
     }
     const isDue = now.monotonicMs - writtenMs >= Math.min((writtenMs - changedMs) / 4, idleRecordMsMax);
     this.#start({ kind: 'save', evenIfIdle: isDue || this.#isFinishing || this.#isSaveWanted });
@@ -315,7 +328,8 @@ export class Uploader {
         chain: session.chain,
       });
     status.succeeded('changes');
-    const isRestorable = session.isInspected && session.hasSnapshot && role.ending === undefined;
+    const isRestorable =
+      this.#maintenance.soundChain === session.chain && session.hasSnapshot && role.ending === undefined;
     status.update({
       isActive: true,
       savedIndex,

@@ -69,7 +69,11 @@ async function restorePrefix(session: Session): Promise<void> {
     await withBackup(source.value, wanted, session.output, async (state, description) => {
       session.print(`From ${description}:\n`);
       if (!choice.value.chain && !chains?.length) unconfirmedChain(session, chains !== undefined);
-      else if (!choice.value.chain) await refuseForeignPoint(session, state, Number((await headerNow())?.revision));
+      else if (!choice.value.chain)
+        await refuseForeignPoint(session, state, {
+          chains: wanted.cluster.chains,
+          revision: Number((await headerNow())?.revision),
+        });
       await restore.run(prefix, state.pairs(prefix));
     });
   } catch (cause) {
@@ -102,16 +106,24 @@ function unconfirmedChain(session: Session, isDenied: boolean): void {
 const reportLagMs = 2000;
 
 /** A copy of the cluster may have continued its chain since the cluster last uploaded to it. */
-async function refuseForeignPoint(session: Session, point: Pick<Mark, 'index' | 'revision'>, revision: number) {
+async function refuseForeignPoint(
+  session: Session,
+  point: Pick<Mark, 'index' | 'revision'>,
+  { chains, revision }: { readonly chains: readonly string[]; readonly revision: number },
+) {
   const isSaved = async () => {
     // Users other than root, and members of 0.4.0, leave only the revision to go by.
     const reports = await new BackupApi(session).reports().catch(() => []);
-    return reports.length === 0 || reports.some(({ savedIndex = point.index }) => savedIndex >= point.index);
+    // A cluster that has begun another chain meanwhile may have done so because of the copy.
+    return (
+      reports.length === 0 ||
+      reports.some(({ chain, savedIndex = point.index }) => chains.includes(chain) && savedIndex >= point.index)
+    );
   };
   if (point.revision <= revision && ((await isSaved()) || (await setTimeout(reportLagMs).then(isSaved)))) return;
   throw new Failure(
     `this cluster has not saved revision ${point.revision}, so a copy of it may have: ` +
-      'choose an earlier point, or select the chain with --chain to use it anyway',
+      'try again, choose an earlier point, or select the chain with --chain to use it anyway',
     exitCode.error,
   );
 }

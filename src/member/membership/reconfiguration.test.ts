@@ -220,3 +220,23 @@ test('a removed leader stops one second after its removal, and another one leads
   few.until(() => few.leader !== undefined && few.leader !== leader, 'another leads');
   deepEqual(few.member(2).peerChanges.slice(-1), ['remove 1']);
 });
+
+test('a learner with a full disk is not promoted if the quorum would need it', () => {
+  const few = new MemoryCluster(1);
+  const leader = ledBy(few, 1);
+  add(leader, { id: id(2), peerUrls: [url(2)], isLearner: true });
+  few.settle();
+  few.join(id(2));
+  connect(few);
+  few.pass(2000);
+  for (const [isDiskFull, outcome] of [
+    [true, 'unhealthy'],
+    [false, [1, 2]],
+  ] as const) {
+    const learner = { state: { kind: 'etcd' }, isHealthy: true, isDiskFull } as const;
+    leader.parts.repair.survey = (done) => done(new Map([[id(2), learner]]));
+    const told = promote(leader, 2);
+    few.settle();
+    deepEqual(told, [outcome]);
+  }
+});

@@ -228,7 +228,8 @@ export class Reconfiguration {
       const unhealthy = connected.filter((id) => {
         // How far a learner has caught up was checked already.
         if (id !== nodeId && (member.loop.needsSnapshot(id) || isBehind(survey, id, member.leader))) return true;
-        if (this.#parts.isSparedAsFull(id)) return true;
+        // Learners send no reports of their space.
+        if (id === nodeId ? survey.get(id)?.isDiskFull : this.#parts.isSparedAsFull(id)) return true;
         if (id === member.memberId) return member.isStalled;
         return survey.has(id) && survey.get(id)?.isHealthy !== true;
       });

@@ -306,6 +306,7 @@ function backgroundTasksOf(
   const memoryLimitBytes = world.memoryLimitBytes ?? (() => options.memoryLimitBytes);
   const isCatchingUp = (id: MemberId) => member.loop.isCatchingUp(id);
   const resources = new ResourceMonitor(core.budget, { ...watched, memoryLimitBytes, isCatchingUp });
+  core.repair.resources = resources;
   const { values } = world;
   return {
     resources,

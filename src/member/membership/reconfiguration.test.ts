@@ -221,7 +221,7 @@ test('a removed leader stops one second after its removal, and another one leads
   deepEqual(few.member(2).peerChanges.slice(-1), ['remove 1']);
 });
 
-test('a learner with a full disk is not promoted if the quorum would need it', () => {
+test('a learner that is full or away is not promoted if the quorum would need it', () => {
   const few = new MemoryCluster(1);
   const leader = ledBy(few, 1);
   add(leader, { id: id(2), peerUrls: [url(2)], isLearner: true });
@@ -229,11 +229,14 @@ test('a learner with a full disk is not promoted if the quorum would need it', (
   few.join(id(2));
   connect(few);
   few.pass(2000);
-  for (const [isDiskFull, outcome] of [
+  leader.activeSince.delete(id(2));
+  deepEqual(promote(leader, 2), ['unhealthy']);
+  connect(few);
+  for (const [isFull, outcome] of [
     [true, 'unhealthy'],
     [false, [1, 2]],
   ] as const) {
-    const learner = { state: { kind: 'etcd' }, isHealthy: true, isDiskFull } as const;
+    const learner = { state: { kind: 'etcd' }, isHealthy: true, isFull } as const;
     leader.parts.repair.survey = (done) => done(new Map([[id(2), learner]]));
     const told = promote(leader, 2);
     few.settle();

@@ -229,11 +229,13 @@ export class Reconfiguration {
         // How far a learner has caught up was checked already.
         if (id !== nodeId && (member.loop.needsSnapshot(id) || isBehind(survey, id, member.leader))) return true;
         // Learners send no reports of their space.
-        if (id === nodeId ? survey.get(id)?.isDiskFull : this.#parts.isSparedAsFull(id)) return true;
+        if (id === nodeId ? survey.get(id)?.isFull : this.#parts.isSparedAsFull(id)) return true;
         if (id === member.memberId) return member.isStalled;
         return survey.has(id) && survey.get(id)?.isHealthy !== true;
       });
-      if (unhealthy.length === 0 || connected.length - unhealthy.length >= quorumOf(voters.length))
+      // A learner that has exited, for example on a full disk, may still have most of the log.
+      const isLearnerAway = addsVoter && members.member(nodeId) !== undefined && !connected.includes(nodeId);
+      if ((unhealthy.length === 0 && !isLearnerAway) || connected.length - unhealthy.length >= quorumOf(voters.length))
         return this.#propose(change, waiter);
       const asked = { 'member-id': idToHex(nodeId), 'unhealthy-members': unhealthy.map(idToHex).join() };
       waiter.failed(this.#reject('rejecting membership change; not enough healthy members', asked, 'unhealthy'));

@@ -50,6 +50,8 @@ export interface RepairParts {
 }
 
 export class Repair {
+  /** Set once it exists, for the member's report. */
+  resources: { readonly isFull: boolean } | undefined;
   readonly #boundary: Boundary;
   readonly directory: RepairDirectory | undefined;
   readonly #parts: RepairParts;
@@ -158,7 +160,6 @@ export class Repair {
   describe(mark?: HistoryMark): RepairReport {
     const { member, members, store, alarms, v2, mode, link } = this.#parts;
     const { memberId, clusterId, applied, isLeader } = member;
-    const { space } = store.values;
     // Peers must get this report during a restore too.
     const revision = mode.current !== 'running' || store.isChanging ? 0 : store.revision;
     const raft = { applied, revision, hasLeader: member.leader !== noMember, isLeader, members: members.list() };
@@ -173,7 +174,7 @@ export class Repair {
       isCorrupt: alarms.corrupt,
       lacksV2: v2.state === 'lost',
       isStalled: member.isStalled,
-      isDiskFull: space !== undefined && (space.isExhausted || space.headroom <= 0),
+      isFull: this.resources?.isFull === true,
       isStarting: link?.lifecycle.state === 'starting',
       needingSnapshot: raft.members.flatMap(({ id }) => (member.loop.needsSnapshot(id) ? id : [])),
       learnersMax: this.#options.learnersMax,

@@ -36,8 +36,8 @@ export interface RepairReport extends WalMetadata {
   readonly lacksV2?: boolean;
   /** Its disk is full or has stalled, so that it cannot store entries. */
   readonly isStalled?: boolean;
-  /** Its disk has only its margin or its reserve left. */
-  readonly isDiskFull?: boolean;
+  /** Its memory or its disk is full. */
+  readonly isFull?: boolean;
   /** It has not caught up since its start, so nobody knows yet whether its disk can hold the data. */
   readonly isStarting?: boolean;
   /** If it leads: the followers that its log cannot bring up to date. */
@@ -84,7 +84,7 @@ export interface Surveyed {
   /** A quorum can count on it: it votes, and stores entries. */
   readonly isHealthy?: boolean;
   readonly isStarting?: boolean;
-  readonly isDiskFull?: boolean;
+  readonly isFull?: boolean;
   /** Their IDs in hexadecimal. */
   readonly needingSnapshot?: readonly unknown[];
   /** Undefined if it does not say. */
@@ -150,7 +150,7 @@ function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Survey
     history: historyVerdicts.find((each) => each === fieldOf(json, 'history')),
     isHealthy: isHealthy({ answers: true, repair: repairIn(json) }) && !says('isStalled'),
     isStarting: says('isStarting'),
-    isDiskFull: says('isDiskFull'),
+    isFull: says('isFull'),
     needingSnapshot: Array.isArray(needingSnapshot) ? needingSnapshot : [],
     hasLeader: says('hasLeader'),
     mayBeIntact: says('mayBeIntact'),

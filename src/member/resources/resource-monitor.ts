@@ -99,6 +99,10 @@ export class ResourceMonitor {
     return sizeAtRefusal(this.#parts.store.values, this.#stateBytes, unreservedShare * this.#stateBytesMax);
   }
 
+  get isFull(): boolean {
+    return isFull({ status: this.#status });
+  }
+
   /** Whether writes would stop if the quorum came to need this voter. False once they have stopped anyway. */
   isSparedAsFull(id: MemberId): boolean {
     return clusterStatusOf(this.#voters) !== 'full' && this.#voters.some((voter) => voter.id === id && isFull(voter));

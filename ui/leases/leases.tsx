@@ -122,7 +122,7 @@ function WaitListRow({ list: { name, holders, waiting, more, items, behind }, cl
   const release = async ({ lease, key }: Contender) => {
     const readKeys = () =>
       leaseOf(decimalOf(lease), true).then(
-        ({ keys }) => keys.map(shownKey).sort(),
+        ({ keys = [] }) => keys.map(shownKey).sort(),
         () => undefined,
       );
     const keys = await readKeys();

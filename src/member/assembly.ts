@@ -274,16 +274,7 @@ function backgroundTasksOf(
   const checkpointMs = options.leaseCheckpointMs;
   const leaseTasks = new LeaseTasks({ guard, member, log, leases, deadlines, times: options, checkpointMs });
   const reconfiguration = new Reconfiguration(
-    {
-      guard,
-      member,
-      world,
-      log,
-      members,
-      counters: counters.server,
-      survey: (done) => core.repair.survey(done),
-      isSparedAsFull: (id): boolean => resources.isSparedAsFull(id),
-    },
+    { guard, member, world, log, members, counters: counters.server, survey: (done) => core.repair.surveyAll(done) },
     options.strictReconfigCheck,
   );
   const transfer = new LeaderTransfer({ member, members, peers: world.peers, log, heartbeatMs: options.heartbeatMs });

@@ -15,7 +15,7 @@ import type { LeaderTransfer } from './leadership/leader-transfer.js';
 import type { Boundary } from './lifecycle/boundary.js';
 import type { MemberApi } from './ports/member-api.js';
 import type { Repair } from './repair/repair.js';
-import { isBehind, type Survey } from './repair/survey.js';
+import { canCommit, type Survey } from './repair/survey.js';
 import type { ResourceMonitor } from './resources/resource-monitor.js';
 
 /** Space may return within this many election timeouts, for example when a log file is deleted. */
@@ -34,14 +34,11 @@ export interface ExitFacts {
 export type ExitDecision = 'stay' | 'transferLeadership' | 'exit';
 
 export function decideExit({ own, leader, members, survey }: ExitFacts): ExitDecision {
-  const canCommit = (id: MemberId) => {
-    const { isHealthy = false, hasLeader = true } = survey.get(id) ?? {};
-    return isHealthy && hasLeader && !isBehind(survey, id, leader);
-  };
-  if (leader === noMember || (leader !== own && !canCommit(leader))) return 'stay';
+  const works = (id: MemberId) => canCommit(survey, id, leader) && survey.get(id)?.hasLeader !== false;
+  if (leader === noMember || (leader !== own && !works(leader))) return 'stay';
   // A member that cannot store entries may have missed a membership change.
   const voters = (survey.get(leader)?.members ?? members).filter(({ isLearner }) => !isLearner);
-  if (voters.filter(({ id }) => id !== own && canCommit(id)).length < quorumOf(voters.length)) return 'stay';
+  if (voters.filter(({ id }) => id !== own && works(id)).length < quorumOf(voters.length)) return 'stay';
   return leader === own ? 'transferLeadership' : 'exit';
 }
 

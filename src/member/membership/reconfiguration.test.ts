@@ -230,10 +230,10 @@ test('a learner that is full or away is not promoted if the quorum would need it
   connect(few);
   few.pass(2000);
   leader.activeSince.delete(id(2));
-  deepEqual(promote(leader, 2), ['unhealthy']);
+  deepEqual(promote(leader, 2), ['learnerNotReady']);
   connect(few);
   for (const [isFull, outcome] of [
-    [true, 'unhealthy'],
+    [true, 'learnerNotReady'],
     [false, [1, 2]],
   ] as const) {
     const learner = { state: { kind: 'etcd' }, isHealthy: true, isFull } as const;

@@ -22,9 +22,10 @@ import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
 import type { PeerAnswer } from '../ports/peers.js';
 import type { World } from '../ports/world.js';
-import { isBehind, type Survey } from '../repair/survey.js';
+import type { Survey } from '../repair/survey.js';
 import type { Replica } from '../replica/replica.js';
 import { askLearnerIndex } from './learner-progress.js';
+import { unfitForChange } from './quorum-check.js';
 
 export interface ChangeWaiter {
   /** The members after the change. */
@@ -46,9 +47,8 @@ export interface ReconfigurationParts {
   readonly log: Logger;
   readonly members: MembershipStore;
   readonly counters: ServerCounters;
+  /** Asks the connected members, and this one, for their state. */
   survey(done: (survey: Survey) => void): void;
-  /** See `ResourceMonitor`. */
-  isSparedAsFull(id: MemberId): boolean;
 }
 
 /** A promotion that the leader must decide on. */
@@ -211,34 +211,22 @@ export class Reconfiguration {
     this.#forwarded = this.#forwarded.filter((other) => other !== forwarded);
   }
 
-  /**
-   * etcd's checks count connections. A member under repair, with a full or stalled disk, or between two
-   * snapshots that fail, is connected too.
-   */
   #proposeIfHealthy(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): void {
-    const { member, members, world } = this.#parts;
+    const { member, members } = this.#parts;
     const { type, nodeId } = change;
     const addsVoter = type === confChangeType.addNode;
     if (!this.#strict || !(addsVoter || members.member(nodeId)?.isLearner === false))
       return this.#propose(change, waiter);
     this.#parts.survey((survey) => {
-      const staying = members.list().flatMap(({ id, isLearner }) => (isLearner || id === nodeId ? [] : [id]));
-      const voters = addsVoter ? [...staying, nodeId] : staying;
-      const connected = voters.filter((id) => id === member.memberId || world.peers.activeSinceMs(id) !== undefined);
-      const unhealthy = connected.filter((id) => {
-        // How far a learner has caught up was checked already.
-        if (id !== nodeId && (member.loop.needsSnapshot(id) || isBehind(survey, id, member.leader))) return true;
-        // Learners send no reports of their space.
-        if (id === nodeId ? survey.get(id)?.isFull : this.#parts.isSparedAsFull(id)) return true;
-        if (id === member.memberId) return member.isStalled;
-        return survey.has(id) && survey.get(id)?.isHealthy !== true;
-      });
-      // A learner that has exited, for example on a full disk, may still have most of the log.
-      const isLearnerAway = addsVoter && members.member(nodeId) !== undefined && !connected.includes(nodeId);
-      if ((unhealthy.length === 0 && !isLearnerAway) || connected.length - unhealthy.length >= quorumOf(voters.length))
-        return this.#propose(change, waiter);
-      const asked = { 'member-id': idToHex(nodeId), 'unhealthy-members': unhealthy.map(idToHex).join() };
-      waiter.failed(this.#reject('rejecting membership change; not enough healthy members', asked, 'unhealthy'));
+      const votersBefore = members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
+      const staying = votersBefore.filter((id) => id !== nodeId);
+      const votersAfter = addsVoter ? [...staying, nodeId] : staying;
+      const promoted = addsVoter && members.member(nodeId)?.isLearner === true ? nodeId : undefined;
+      const unfit = unfitForChange({ votersBefore, votersAfter, promoted, leader: member.leader, survey });
+      if (unfit.length === 0) return this.#propose(change, waiter);
+      const asked = { 'member-id': idToHex(nodeId), 'unhealthy-members': unfit.map(idToHex).join() };
+      const error = unfit.includes(nodeId) ? 'learnerNotReady' : 'unhealthy';
+      waiter.failed(this.#reject('rejecting membership change; not enough healthy members', asked, error));
     });
   }
 

@@ -28,7 +28,7 @@ import type { StateCommitter } from '../state/state-committer.js';
 import { HistoryGuard, ownHistory } from './history-guard.js';
 import { isSpared } from './plan.js';
 import { type RevisionRange, type Revisions, readRevisions } from './revisions.js';
-import { askPeers, type RepairReport, type Survey } from './survey.js';
+import { askPeers, type RepairReport, reportJson, type Survey, surveyedOf, unreported } from './survey.js';
 
 const surveyTimeoutMs = 2000;
 /** A single stray heartbeat proves nothing. After many more, the leader may have lost its quorum. */
@@ -144,6 +144,16 @@ export class Repair {
       peers.activeSinceMs(id) === undefined ? answered(undefined) : peers.ask(id, request, answered);
     const asked = this.directory === undefined ? [] : members.list();
     askPeers({ peers: { ask }, own: member, timeoutMs: surveyTimeoutMs }, asked, done);
+  }
+
+  /** Like `survey`, but only of the connected members, and with this member's own report. */
+  surveyAll(done: (survey: Survey) => void): void {
+    const { member, members, world } = this.#parts;
+    this.survey((survey) => {
+      const connected = members.list().filter(({ id }) => world.peers.activeSinceMs(id) !== undefined);
+      const all = new Map(connected.map(({ id }) => [id, survey.get(id) ?? unreported]));
+      done(all.set(member.memberId, surveyedOf(reportJson(this.describe()), member)));
+    });
   }
 
   askToBeSpared(): void {

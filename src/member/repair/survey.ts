@@ -99,11 +99,15 @@ export interface Surveyed {
 
 export type Survey = ReadonlyMap<MemberId, Surveyed>;
 
-/** Whether a member says that it has not caught up since its start, or the leader says that it needs a snapshot. */
-export const isBehind = (survey: Survey, id: MemberId, leader: MemberId): boolean =>
-  survey.get(id)?.isStarting === true || survey.get(leader)?.needingSnapshot?.includes(idToHex(id)) === true;
+/** Whether a member votes, stores entries, has caught up since its start, and needs no snapshot from `leader`. */
+export function canCommit(survey: Survey, id: MemberId, leader: MemberId): boolean {
+  const { isHealthy = false, isStarting = false } = survey.get(id) ?? {};
+  return isHealthy && !isStarting && survey.get(leader)?.needingSnapshot?.includes(idToHex(id)) !== true;
+}
 
 const silent: Surveyed = { state: { kind: 'silent' } };
+/** All that is known of a member that has no report. */
+export const unreported: Surveyed = { state: { kind: 'etcd' }, isHealthy: true };
 
 export interface SurveyParts {
   readonly peers: Pick<Peers, 'ask'>;
@@ -126,7 +130,7 @@ export function askPeer(parts: SurveyParts, id: MemberId, done: (found: Surveyed
       const members = membersOfJson(jsonOf(listed));
       // Another cluster may have taken over the address.
       const isOurs = [id, own.memberId].every((wanted) => members?.some((member) => member.id === wanted));
-      done(isOurs ? { state: { kind: 'etcd' }, members, isHealthy: true } : silent);
+      done(isOurs ? { ...unreported, members } : silent);
     });
   });
 }
@@ -134,7 +138,7 @@ export function askPeer(parts: SurveyParts, id: MemberId, done: (found: Surveyed
 const jsonOf = (answer: PeerAnswer | undefined): unknown =>
   answer?.status === 200 ? parseJson(text(answer.body)) : undefined;
 
-function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Surveyed {
+export function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Surveyed {
   if (fieldOf(json, 'memberId') !== idToHex(memberId) || fieldOf(json, 'clusterId') !== idToHex(clusterId))
     return silent;
   const says = (name: string) => fieldOf(json, name) === true;

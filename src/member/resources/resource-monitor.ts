@@ -8,7 +8,6 @@
  */
 
 import type { ServerCounters } from '../../base/counters.js';
-import type { MemberId } from '../../base/ids.js';
 import { idToHex } from '../../base/ids.js';
 import { type MemoryPlan, memoryPlanOf } from '../config/memory-plan.js';
 import type { Mode } from '../ports/mode.js';
@@ -99,13 +98,9 @@ export class ResourceMonitor {
     return sizeAtRefusal(this.#parts.store.values, this.#stateBytes, unreservedShare * this.#stateBytesMax);
   }
 
+  /** Whether the next writes may raise NOSPACE, if the quorum needs this member. */
   get isFull(): boolean {
-    return isFull({ status: this.#status });
-  }
-
-  /** Whether writes would stop if the quorum came to need this voter. False once they have stopped anyway. */
-  isSparedAsFull(id: MemberId): boolean {
-    return clusterStatusOf(this.#voters) !== 'full' && this.#voters.some((voter) => voter.id === id && isFull(voter));
+    return this.#levels.memory === 'full' || isFull({ status: this.#status });
   }
 
   /** Whether the other voters that are connected, and do not wait for space, form a quorum. */

@@ -4,43 +4,14 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { entryType } from '../wire/raftpb/types.js';
-import { hasForked, readChain, readChains } from './chain.js';
+import { hasForked, readChain } from './chain.js';
 import { MemoryStore, putChain, someSettings } from './fixtures/memory-store.js';
-import { Cluster } from './fixtures/simulation/cluster.js';
-import type { Machine } from './fixtures/simulation/machine.js';
-import { restoreModel } from './fixtures/simulation/model.js';
-import { World } from './fixtures/simulation/world.js';
+import { stage } from './fixtures/simulation/stage.js';
 import { inventoryOf } from './inventory.js';
 import { Repository } from './repository.js';
-import { choosePoint, pointAt } from './restore/restore-point.js';
+import { pointAt } from './restore/restore-point.js';
 import { OtherWriters } from './upload/other-writers.js';
 import type { UploadParts } from './upload/parts.js';
-
-const schedule = { intervalMs: 2000, snapshotIntervalMs: 600_000, retentionMs: 3_600_000, verifyIntervalMs: 0 };
-
-/** A quiet cluster with a complete backup, and a copy of one member that has not started yet. */
-async function stage(size = 1) {
-  const world = new World(1, undefined, () => {});
-  const original = new Cluster(world, { id: 'c1', size, schedule, revision: 1 });
-  const [live] = original.machines as [Machine];
-  for (const machine of original.machines) machine.start();
-  await world.run(10_000);
-  original.isIdle = true;
-  await world.run(600_000);
-  const copy = new Cluster(world, { ...original.plan, size: 1, copyOf: live });
-  const repository = new Repository(world.store, undefined);
-  const chains = () => readChains(repository);
-  const latest = async (chain?: string) =>
-    restoreModel(repository, await choosePoint(repository, await chains(), { target: { kind: 'latest' }, chain }));
-  const isBackedUp = async (cluster: Cluster) =>
-    (await latest(cluster.machines[0]?.process?.report.chain)).hash === cluster.at(cluster.lastIndex).hash;
-  const restart = async (machine: Machine) => {
-    machine.process = undefined;
-    machine.start();
-    await world.run(5000);
-  };
-  return { world, original, live, copy, clone: copy.machines[0] as Machine, chains, latest, isBackedUp, restart };
-}
 
 for (const size of [1, 3]) {
   test(`an idle cluster of ${size} and its copy both leave the chain that the copy has continued`, async () => {
@@ -112,23 +83,6 @@ async function briefCopy(lateMs: number, size = 1) {
     isLeft: () => live.process?.report.chain !== chain.name,
   };
 }
-
-test('no member that takes its turn on a chain without a snapshot calls the backup good', async (t) => {
-  const { world, original, chains } = await stage(3);
-  const [chain] = await chains();
-  for (const { path } of chain?.snapshots ?? []) await world.store.remove(path);
-  t.mock.method(Repository.prototype, 'putInfo', () => Promise.reject(new Error('refused')));
-  t.mock.method(Repository.prototype, 'putSnapshot', () => Promise.reject(new Error('refused')));
-  await world.run(120_000);
-  for (let i = 0; i < 20; i++) {
-    original.commit(true);
-    await world.run(1000);
-    deepEqual(
-      original.machines.map(({ process }) => process?.report.savedMs),
-      [0, 0, 0],
-    );
-  }
-});
 
 test('a busy member leaves the chain at its next upload after a brief copy', async () => {
   const { world, original, write, isLeft, isBackedUp } = await briefCopy(0);

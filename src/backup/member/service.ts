@@ -54,7 +54,7 @@ export function prepareBackups(options: MemberBackup): CreateBackups {
   return (parts, turn) => new BackupService(settingsOf(options, access, parts), parts, turn);
 }
 
-type Settings = Omit<WorkerSettings, 'chain'>;
+type Settings = Omit<WorkerSettings, 'chain' | 'savedMs'>;
 
 function settingsOf(backup: MemberBackup, access: Access, { options, store }: BackedUpMember): Settings {
   const { heartbeatMs, electionMs, learnersMax, leaseCheckpointPersist } = options;
@@ -120,7 +120,11 @@ export class BackupService {
     this.#counters.verifyIntervalSeconds = settings.schedule.verifyIntervalMs / 1000;
     // Take the chain from the counters, which survive a repair. The repaired log may lack the anchor that proves the
     // chain is ours.
-    this.#report = { ...idleReport, chain: this.#counters.chain };
+    this.#report = {
+      ...idleReport,
+      chain: this.#counters.chain,
+      savedMs: Math.round(this.#counters.lastSuccessSeconds * 1000),
+    };
     this.#turn = turn;
     turn.onEnd(this.#source.mark);
   }
@@ -157,11 +161,12 @@ export class BackupService {
   }
 
   #peerStatus() {
-    const { chain, savedIndex, savedMs, retractedMs, verifiedMs, timedIndex, timedMs, isActive } = this.#report;
-    const progress = { chain, savedIndex, savedMs, retractedMs, verifiedMs, timedIndex, timedMs, isActive };
+    const { chain, savedIndex, savedMs, version, broken, verifiedMs, timedIndex, timedMs, isActive } = this.#report;
+    const progress = { chain, savedIndex, savedMs, version, verifiedMs, timedIndex, timedMs, isActive };
     const recordsTimes = this.#source.timeline.isRecording(readClocks());
     return {
       ...progress,
+      broken: broken === undefined ? null : { ...broken },
       isWorking: this.#isWorking,
       recordsTimes,
       suspectIndex: this.#counters.suspectIndex,
@@ -180,10 +185,10 @@ export class BackupService {
 
   #startWorker(): void {
     if (this.#isStopping) return;
-    this.#report = { ...this.#report, savedMs: 0 };
+    const { chain, savedMs } = this.#report;
     const worker = new Worker(workerUrl(), {
       execArgv: [],
-      workerData: { ...this.#settings, chain: this.#report.chain } satisfies WorkerSettings,
+      workerData: { ...this.#settings, chain, savedMs } satisfies WorkerSettings,
       resourceLimits: { maxYoungGenerationSizeMb: 16, maxOldGenerationSizeMb: 512 },
     });
     worker.on('message', (message: FromWorker) => this.#received(worker, message));
@@ -250,8 +255,7 @@ export class BackupService {
 
   #reported(report: Report): void {
     const counters = this.#counters;
-    // A new worker knows no time yet, whereas one that has found the backup broken takes its time back.
-    if (report.savedMs > 0 || this.#report.savedMs > 0) counters.lastSuccessSeconds = report.savedMs / 1000;
+    counters.lastSuccessSeconds = report.savedMs / 1000;
     this.#report = report;
     this.#source.timeline.forget(report);
     counters.active = report.isActive ? 1 : 0;

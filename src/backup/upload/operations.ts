@@ -61,7 +61,7 @@ export class Operations {
         const found = await findChain(parts, operation.known, operation.broken);
         return 'writer' in found
           ? this.#opened(found)
-          : { kind: 'noChain', why: found, keyId: await keyIdBefore(parts, found) };
+          : { kind: 'noChain', why: found, end: found.end, keyId: await keyIdBefore(parts, found) };
       }
       case 'begin':
         return this.#opened(await beginChain(parts, operation.why));
@@ -107,9 +107,9 @@ export class Operations {
     return { kind: 'surveyed', survey, visible: chains.filter((chain) => this.#visible.has(chain)) };
   }
 
-  #opened({ writer, hasSnapshot }: Continuation): UploadResult {
+  #opened({ writer, end }: Continuation): UploadResult {
     this.#writer = writer;
-    return { kind: 'opened', chain: writer.chain, index: writer.head.index, hasSnapshot };
+    return { kind: 'opened', chain: writer.chain, index: writer.head.index, end };
   }
 
   async #inspect(name: string): Promise<Inspection> {
@@ -130,7 +130,8 @@ export class Operations {
       refusal !== undefined ||
       hasForked(name, others) ||
       (!isChecked && (await compareWithLog(this.#parts, [head])) === 'foreign');
-    const restorable = refusal === undefined ? chain.tail?.end : (refusal.fork.before ?? chain.tail?.snapshot);
+    // Only overlapping files show where a fork is. Without them, any of the last points may be the copy's.
+    const restorable = isForked ? refusal?.fork.before : chain.tail?.end;
     return {
       chain,
       isSuperseded,

@@ -12,9 +12,9 @@
 import { type Chain, forcedText, forkText, hasForked, historiesOf, readChain, strangerText } from '../chain.js';
 import { BackupError } from '../errors.js';
 import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
-import type { Position } from '../member/source.js';
+import type { BrokenChain, Position } from '../member/source.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
-import type { BrokenChain, NoChain } from '../uploader/protocol.js';
+import type { NoChain, Restorable } from '../uploader/protocol.js';
 import { ChangeWriter } from './change-writer.js';
 import { descentOf } from './descent.js';
 import { anchorAfter } from './log-reader.js';
@@ -22,10 +22,11 @@ import type { EntryReader, UploadParts } from './parts.js';
 import { lineageOf, Removal } from './retention.js';
 import { LogGap } from './segment-records.js';
 
-export interface Continuation {
+export interface Continuation extends Restorable {
   readonly writer: ChangeWriter;
-  readonly hasSnapshot: boolean;
 }
+
+type Found = Continuation | (NoChain & Restorable);
 
 /** The last chain of a history. */
 interface Candidate {
@@ -36,7 +37,7 @@ interface Candidate {
 }
 
 interface Verdict {
-  readonly found: Continuation | NoChain;
+  readonly found: Found;
   /** The index of the newest request that the chain shares with this member, or -1 if it is not of its history. */
   readonly shared: number;
   readonly isKnown: boolean;
@@ -53,7 +54,7 @@ export async function findChain(
   parts: UploadParts,
   known: readonly string[],
   broken: BrokenChain | undefined,
-): Promise<Continuation | NoChain> {
+): Promise<Found> {
   const chains = await chainsOfCluster(parts);
   const candidates = historiesOf(chains).flatMap((history) => {
     const isKnown = history.some(({ name }) => known.includes(name));
@@ -74,8 +75,8 @@ export async function findChain(
   const refusal = verdicts.find(({ isKnown }) => isKnown);
   if (refusal !== undefined) return refusal.found;
   const [own = ''] = known;
-  if (own === '') return verdicts[0]?.found ?? { previous: '', isOurs: false, reason: '', lacksLog: false };
-  return { previous: own, isOurs: false, reason: 'its files are gone', lacksLog: false };
+  const none = { previous: own, isOurs: false, lacksLog: false, end: undefined };
+  return own === '' ? (verdicts[0]?.found ?? { ...none, reason: '' }) : { ...none, reason: 'its files are gone' };
 }
 
 /** The chains that have this cluster's ID, oldest first. */
@@ -93,10 +94,10 @@ export async function chainsOfCluster(
 async function judge(parts: UploadParts, candidate: Candidate, broken: BrokenChain | undefined): Promise<Verdict> {
   const { name, isKnown, isClosed } = candidate;
   const chain = await readChain(parts.repository, name);
-  const { head } = chain;
+  const [head, end] = [chain.head, chain.tail?.end];
   const shared = head?.anchor.index ?? 0;
   const verdict = (reason: string, kin: 'ours' | 'ancestor' | 'stranger', lacksLog = false): Verdict => ({
-    found: { previous: name, isOurs: kin === 'ours', reason, lacksLog },
+    found: { previous: name, isOurs: kin === 'ours', reason, lacksLog, end: kin === 'ours' ? end : undefined },
     shared: kin === 'stranger' ? -1 : shared,
     isKnown,
   });
@@ -125,7 +126,7 @@ async function judge(parts: UploadParts, candidate: Candidate, broken: BrokenCha
   const unfit = whyUnfit(parts, chain);
   if (unfit !== undefined) return verdict(unfit, 'ours');
   const writer = new ChangeWriter(parts, chain, head, chain.coverage ?? []);
-  return { found: { hasSnapshot: chain.tail !== undefined, writer }, shared, isKnown };
+  return { found: { end, writer }, shared, isKnown };
 }
 
 const noLeader = () => new BackupError('no leader has confirmed that this member is up to date');
@@ -157,7 +158,7 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
       reason: [previous && `${previous}: ${reason}`, settings.isForced ? forcedText : ''].filter(Boolean).join('; '),
     });
     await repository.putChanges(name, head, { settings: settings.apply, entries: [], marks: [] }, []);
-    return { hasSnapshot: false, writer: new ChangeWriter(parts, { name, info }, head, []) };
+    return { end: undefined, writer: new ChangeWriter(parts, { name, info }, head, []) };
   } catch (cause) {
     // Clean up, or every attempt on a full disk would leave folders behind.
     await new Removal(repository).chain({ name, info: undefined }).catch(() => {});

@@ -37,11 +37,8 @@ export interface Session {
   readonly failingSinceMs?: number;
 }
 
-/** Why a session must end. */
-export type Ending =
-  | { readonly kind: 'broken'; readonly reason: string }
-  | { readonly kind: 'superseded' | 'forked' }
-  | Failed;
+/** Why a session must end, although its chain is not known to be broken. */
+export type Ending = { readonly kind: 'superseded' } | Failed;
 
 type Step =
   | { readonly kind: 'inspection'; readonly savedIndex: number }
@@ -65,7 +62,7 @@ const retryMsMax = 3_600_000;
 const inspectionMsMax = 30_000;
 
 export class Maintenance {
-  /** The chain that the last inspection found restorable. Uploads to any other prove nothing yet. */
+  /** The last chain that passed an inspection. Uploads to any other prove nothing yet. */
   soundChain = '';
   readonly #schedule: Schedule;
   readonly #status: Status;
@@ -169,7 +166,7 @@ export class Maintenance {
       check(result.kind === 'inspected' || result.kind === 'failed', 'an inspection returns its result or fails');
       return result.kind === 'failed' ? result : this.#inspected(session, result, step.savedIndex, now);
     }
-    if (result.kind === 'verified' && 'live' in step) return this.#compare(running, step.live, result.result, now);
+    if (result.kind === 'verified' && 'live' in step) return void this.#compare(running, step.live, result.result, now);
     const task = 'found' in step ? step.kind : 'verification';
     if (result.kind === 'failed') this.#failed(task, result.error, now);
     else if (result.kind === 'fingerprinted')
@@ -184,11 +181,7 @@ export class Maintenance {
     const { chain, verifiedMs, contents } = found;
     if (found.isSuperseded && !found.isForked) return { kind: 'superseded' };
     const reason = found.isForked ? forkText : faultIn(chain, savedIndex, session.hasSnapshot);
-    if (reason !== undefined) {
-      this.soundChain = '';
-      this.#status.retract(found.restorableMs);
-      return found.isForked ? { kind: 'forked' } : { kind: 'broken', reason };
-    }
+    if (reason !== undefined) return void this.#status.markBroken({ chain: session.chain, reason }, found.restorableMs);
     session.hasSnapshot = chain.tail !== undefined;
     this.soundChain = session.chain;
     this.#status.update({ contents, ...(verifiedMs > 0 && { verifiedMs }) });
@@ -234,31 +227,27 @@ export class Maintenance {
       this.#start(session, { kind: 'fingerprint' }, { kind: 'fingerprint' }, now);
   }
 
-  #compare(
-    { session, beganMs }: Running,
-    live: LiveState,
-    result: VerifyResult,
-    now: ClockReading,
-  ): Ending | undefined {
-    if (result.kind === 'failed') return void this.#failed('verification', result.why, now);
-    if (result.kind !== 'restored') return this.#foundBroken(result.why, now);
+  #compare({ session, beganMs }: Running, live: LiveState, result: VerifyResult, now: ClockReading): void {
+    const { chain } = session;
+    if (result.kind === 'failed') return this.#failed('verification', result.why, now);
+    if (result.kind !== 'restored') return this.#foundBroken(chain, result.why, now);
     const difference = differenceOf(live.fingerprint, result.fingerprint);
     if (difference !== undefined)
-      return this.#foundBroken(`in a test restore to revision ${live.revision}, ${differsText}: ${difference}`, now);
-    const { chain } = session;
+      return this.#foundBroken(
+        chain,
+        `in a test restore to revision ${live.revision}, ${differsText}: ${difference}`,
+        now,
+      );
     const { revision, hash } = live.fingerprint;
     const cost = { took: tookSince(beganMs, now), memory: printBytes(result.peakBytes) };
     this.#status.log('info', 'verified the backup by restoring it', { chain, revision, hash, ...cost });
     this.#start(session, { kind: 'marking', live }, { kind: 'markVerified', chain, mark: live }, now);
-    return undefined;
   }
 
-  #foundBroken(reason: string, now: ClockReading): Ending {
+  #foundBroken(chain: string, reason: string, now: ClockReading): void {
     // Even the last verified point may need the file that is damaged now.
-    this.#status.retract(0);
-    this.soundChain = '';
+    this.#status.markBroken({ chain, reason }, 0);
     this.#backOff('verification', now);
-    return { kind: 'broken', reason };
   }
 
   #succeeded(task: Task, { session, step, beganMs }: Running, result: MaintenanceResult, now: ClockReading): void {

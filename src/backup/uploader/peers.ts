@@ -51,6 +51,14 @@ export class Peers {
     return chain !== '' && this.#misses.get(id) === 0;
   }
 
+  /** Members whose verdict is about this member's backup. One that has just started cannot tell, unless a peer works. */
+  get sharing(): PeerStatus[] {
+    const own = this.#status.report.chain;
+    return this.all.filter(
+      (peer) => this.isShared(peer) || (peer.chain !== '' && (own === '' ? !peer.isWorking : peer.chain === own)),
+    );
+  }
+
   /** The number of members ahead of this one in the takeover order. */
   get rank(): number {
     return this.all.filter((peer) => this.precedes(peer)).length;

@@ -4,15 +4,9 @@ import type { Fields } from '../../base/logger.js';
 import type { Chain } from '../chain.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { Mark } from '../format/names.js';
-import type { MaintenanceInputs, Progress, Report, Survey } from '../member/source.js';
+import type { BrokenChain, MaintenanceInputs, Progress, Report, Survey } from '../member/source.js';
 import type { VerifyResult } from '../upload/verification.js';
 import type { RetentionPeriod } from './retention-plan.js';
-
-/** A chain whose newest state cannot be restored, or that has forked. */
-export interface BrokenChain {
-  readonly chain: string;
-  readonly reason: string;
-}
 
 /** Why a new chain is needed. */
 export interface NoChain {
@@ -22,6 +16,11 @@ export interface NoChain {
   readonly reason: string;
   /** True if this member's log lacks entries that the chain needs. Another member may still have them. */
   readonly lacksLog: boolean;
+}
+
+export interface Restorable {
+  /** The newest state of this cluster that the chain's files lead to. Undefined if there is none, or it is not known. */
+  readonly end: Mark | undefined;
 }
 
 export type LiveState = Mark & { readonly fingerprint: Fingerprint };
@@ -41,9 +40,9 @@ export type UploadResult =
   | { readonly kind: 'linked' }
   /** Nothing was saved, because a copy of this cluster has written to the chain. */
   | { readonly kind: 'forked' }
-  | { readonly kind: 'opened'; readonly chain: string; readonly index: number; readonly hasSnapshot: boolean }
+  | ({ readonly kind: 'opened'; readonly chain: string; readonly index: number } & Restorable)
   /** `keyId` identifies the existing backup's encryption key, or is empty. */
-  | { readonly kind: 'noChain'; readonly why: NoChain; readonly keyId: string }
+  | ({ readonly kind: 'noChain'; readonly why: NoChain; readonly keyId: string } & Restorable)
   /** At most one file was saved. The chain has all writes up to `completeMs`, which is 0 if unknown. */
   | ({
       readonly kind: 'saved';
@@ -68,7 +67,7 @@ export interface Inspection {
   readonly isSuperseded: boolean;
   /** Two copies of this cluster have written to the chain. */
   readonly isForked: boolean;
-  /** The time of the last point that a restore accepts. It is 0 if there is none. */
+  /** The time of this cluster's last point that a restore accepts. It is 0 if there is none, or it is not known. */
   readonly restorableMs: number;
   readonly verifiedMs: number;
   readonly demands: MaintenanceInputs;

@@ -3,7 +3,14 @@
  * minute.
  */
 import type { Fields } from '../../base/logger.js';
-import { idleReport, type PeerStatus, type Report } from '../member/source.js';
+import {
+  type BrokenChain,
+  idleReport,
+  type PeerStatus,
+  type Report,
+  type UploaderSettings,
+  type Verdict,
+} from '../member/source.js';
 import type { Action } from './protocol.js';
 
 export type Task = 'changes' | 'snapshot' | 'verification' | 'retention';
@@ -17,8 +24,8 @@ export class Status {
   #actions: Action[] = [];
   #sent: Report | undefined;
 
-  constructor(place: string, chain: string) {
-    this.report = { ...idleReport, chain };
+  constructor({ place, chain, savedMs }: UploaderSettings) {
+    this.report = { ...idleReport, chain, savedMs };
     this.#place = place;
   }
 
@@ -37,24 +44,41 @@ export class Status {
     this.emit({ kind: 'log', level, message, fields });
   }
 
-  update(changes: Partial<Report>): void {
+  update(changes: Partial<Omit<Report, keyof Verdict>>): void {
     const [oldest] = this.#failing.values();
     const error = (this.#failing.get('changes') ?? this.#failing.get('snapshot') ?? oldest)?.error ?? '';
-    // A later claim was made after the chain had passed an inspection again.
-    const isRenewed = (changes.savedMs ?? 0) > this.report.savedMs;
-    this.report = { ...this.report, ...(isRenewed && { retractedMs: 0 }), ...changes, error };
+    this.report = { ...this.report, ...changes, error };
   }
 
-  /** Takes back the claim that the backup reaches beyond this time. */
-  retract(restorableMs: number): void {
-    const { savedMs, retractedMs } = this.report;
-    if (restorableMs < savedMs) this.update({ savedMs: restorableMs, retractedMs: Math.max(savedMs, retractedMs) });
+  /** Records that the backup is good up to this time. */
+  confirm(savedMs: number): void {
+    this.#judge(savedMs, this.report.broken);
   }
 
-  /** Takes back a claim that a peer has taken back. */
-  shareRetractions(peers: readonly PeerStatus[]): void {
-    for (const { chain, savedMs, retractedMs } of peers)
-      if (chain === this.report.chain && this.report.savedMs <= retractedMs) this.retract(savedMs);
+  /** Records that the backup is good up to this time at most. */
+  limit(restorableMs: number): void {
+    if (restorableMs < this.report.savedMs) this.#judge(restorableMs, this.report.broken);
+  }
+
+  markBroken(broken: BrokenChain, restorableMs: number): void {
+    this.#judge(Math.min(this.report.savedMs, restorableMs), broken);
+  }
+
+  /** Takes the newest verdict of these members. Of two that were made at once, the worse one counts. */
+  share(peers: readonly PeerStatus[]): void {
+    for (const { chain, version, savedMs, broken, isActive, isWorking } of peers) {
+      const own = this.report;
+      // This peer has yet to learn that its chain is broken.
+      if (chain === own.broken?.chain && chain !== broken?.chain) continue;
+      if (version === 0) {
+        if (isActive && isWorking && savedMs > 0 && savedMs !== own.savedMs) this.confirm(savedMs);
+      } else if (version > own.version || (version === own.version && savedMs < own.savedMs))
+        this.report = { ...own, version, savedMs, broken: broken ?? own.broken };
+    }
+  }
+
+  #judge(savedMs: number, broken: BrokenChain | undefined): void {
+    this.report = { ...this.report, version: this.report.version + 1, savedMs, broken };
   }
 
   failed(task: Task, error: string, monotonicMs: number): void {

@@ -11,11 +11,10 @@
  */
 import { check } from '../../base/check.js';
 import { forkText } from '../chain.js';
-import { skewMs } from '../coverage.js';
-import type { ClockReading, PeerStatus, UploaderSettings } from '../member/source.js';
+import type { BrokenChain, ClockReading, PeerStatus, UploaderSettings } from '../member/source.js';
 import { type Ending, Maintenance, type Session } from './maintenance.js';
 import { Peers } from './peers.js';
-import type { Action, BrokenChain, NoChain, UploaderEvent, UploadOperation, UploadResult } from './protocol.js';
+import type { Action, NoChain, Restorable, UploaderEvent, UploadOperation, UploadResult } from './protocol.js';
 import { Status } from './status.js';
 
 type Role =
@@ -74,14 +73,13 @@ export class Uploader {
   #role: Role = { kind: 'standby' };
   #round: Round = { kind: 'paused' };
   #attempts: Attempts = { vacantPolls: 0, failures: 0, hasDeferred: false };
-  #broken: BrokenChain | undefined;
   #failingSinceMs = 0;
   #isFinishing = false;
   #isSaveWanted = false;
 
   constructor(settings: UploaderSettings) {
     this.#settings = settings;
-    this.#status = new Status(settings.place, settings.chain);
+    this.#status = new Status(settings);
     this.#peers = new Peers(settings, this.#status);
     this.#maintenance = new Maintenance(settings.schedule, this.#status, this.#peers);
   }
@@ -98,7 +96,16 @@ export class Uploader {
   /** The session that maintenance may work on. */
   get #session(): Session | undefined {
     const role = this.#role;
-    return role.kind === 'active' && role.ending === undefined && !this.#isFinishing ? role.session : undefined;
+    return role.kind === 'active' && !this.#isEnding(role) && !this.#isFinishing ? role.session : undefined;
+  }
+
+  #isEnding({ session, ending }: Active): boolean {
+    return ending !== undefined || this.#faultOf(session.chain) !== undefined;
+  }
+
+  #faultOf(chain: string): BrokenChain | undefined {
+    const { broken } = this.#status.report;
+    return broken?.chain === chain ? broken : undefined;
   }
 
   #handle(event: UploaderEvent, now: ClockReading): void {
@@ -106,9 +113,10 @@ export class Uploader {
       case 'uploaded':
         return this.#uploaded(event.result, now);
       case 'maintained': {
-        const ending = this.#maintenance.completed(event.result, this.#session, now);
+        const session = this.#session;
+        const ending = this.#maintenance.completed(event.result, session, now);
         if (ending !== undefined && this.#role.kind === 'active') this.#role.ending = ending;
-        if (event.result.kind === 'snapshotSaved' || ending?.kind === 'forked') this.#wake(now);
+        if (event.result.kind === 'snapshotSaved' || (session && this.#faultOf(session.chain))) this.#wake(now);
         return;
       }
       case 'snapshotWanted':
@@ -151,34 +159,53 @@ export class Uploader {
     switch (result.kind) {
       case 'surveyed':
         this.#peers.update(result.survey, result.visible, now.monotonicMs);
-        this.#status.shareRetractions(result.survey.peers);
+        this.#share();
         if (role.kind === 'active') return this.#yieldOrSettle(role, now);
         return role.kind === 'claiming' ? this.#beginIfAlone(role.why, now) : this.#standBy(now);
       case 'linked':
         check(role.kind === 'linking', 'a link result arrives only while linking');
-        this.#adopt(role.uploader, now);
+        this.#adopt(role.uploader);
         return this.#standDown(now);
       case 'noChain':
+        this.#compareEnd(result);
         return this.#claimNewChain(result.why, result.keyId, now);
       case 'opened':
+        if (role.kind === 'searching') this.#compareEnd(result);
         return this.#activate(result, now);
       case 'saved':
         check(role.kind === 'active', 'only the active uploader saves changes');
         return this.#saved(role, result, now);
       case 'forked':
         check(role.kind === 'active', 'only the active uploader meets a fork');
-        return this.#leaveFork(role.session);
+        this.#status.markBroken({ chain: role.session.chain, reason: forkText }, 0);
+        return this.#save(role, now);
       case 'failed':
         this.#makeRoom(role, now);
         return this.#fail(result.error, now);
     }
   }
 
+  #share(): void {
+    const { sharing } = this.#peers;
+    const beforeMs = this.#status.report.savedMs;
+    this.#status.share(sharing);
+    // Only an active uploader's progress shows that the store works.
+    const hasAdvanced = this.#status.report.savedMs > beforeMs && sharing.some(({ isActive }) => isActive);
+    if (!hasAdvanced || this.#role.kind !== 'standby') return;
+    this.#status.handedOver();
+    this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
+  }
+
+  /** Takes the time back if a search has found less than was saved. No inspection runs while uploads fail. */
+  #compareEnd({ end }: Restorable): void {
+    if (end === undefined || end.index < this.#status.report.savedIndex) this.#status.limit(end?.timeMs ?? 0);
+  }
+
   /** Runs retention after repeated write failures on a readable store, because it may be full. */
   #makeRoom(role: Role, now: ClockReading): void {
     if (this.#attempts.failures === 0 || this.#isFinishing) return;
     if (role.kind === 'active') this.#maintenance.makeRoom(role.session.chain, this.#failingSinceMs, now);
-    else if (role.kind === 'beginning' && role.why.isOurs && role.why.previous !== this.#broken?.chain)
+    else if (role.kind === 'beginning' && role.why.isOurs && this.#faultOf(role.why.previous) === undefined)
       this.#maintenance.makeRoom(role.why.previous, this.#failingSinceMs, now);
   }
 
@@ -197,14 +224,14 @@ export class Uploader {
     this.#start({
       kind: 'search',
       known: [this.#status.report, ...peers.all].map(({ chain }) => chain),
-      broken: this.#broken,
+      broken: this.#status.report.broken,
     });
   }
 
   #follow(uploader: PeerStatus, now: ClockReading): void {
     if (!this.#peers.isShared(uploader)) return this.#standDown(now);
     const abandoned = this.#status.report.chain;
-    if (abandoned === '' || abandoned === uploader.chain) this.#adopt(uploader, now);
+    if (abandoned === '' || abandoned === uploader.chain) this.#adopt(uploader);
     else if (uploader.isActive) {
       this.#release({ kind: 'linking', uploader });
       return this.#start({ kind: 'link', abandoned, current: uploader.chain });
@@ -212,33 +239,18 @@ export class Uploader {
     this.#standDown(now);
   }
 
-  #adopt(
-    { chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive }: PeerStatus,
-    now: ClockReading,
-  ): void {
-    const before = Math.max(this.#status.report.savedMs, this.#status.report.retractedMs);
-    // A time in the future came from a wrong clock.
-    const hasAdvanced = savedMs > before || (before > now.wallMs + skewMs && savedMs > 0);
-    // The uploader may have left the old chain because a restore refuses its end.
-    const isRetracted = isActive && chain !== this.#status.report.chain;
-    // Only an active uploader's progress shows that the store works.
-    if (hasAdvanced && isActive) {
-      this.#status.handedOver();
-      this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
-    }
+  #adopt({ chain, savedIndex, verifiedMs, timedIndex, timedMs, isActive }: PeerStatus): void {
     this.#status.update({
       chain,
       savedIndex,
       verifiedMs,
       timedIndex,
       timedMs,
-      ...((hasAdvanced || isRetracted) && { savedMs }),
       ...(isActive && { contents: undefined }),
     });
   }
 
   #claimNewChain(why: NoChain, previousKeyId: string, now: ClockReading): void {
-    if (why.previous === '') this.#status.retract(0);
     if (this.#isFinishing) return this.#standDown(now);
     const refusal = this.#peers.keyRefusal(previousKeyId);
     if (refusal !== undefined) return this.#fail(refusal, now);
@@ -263,25 +275,20 @@ export class Uploader {
     this.#start({ kind: 'begin', why });
   }
 
-  /** This is done even by a member that is stopping, because only the new chain shows readers that there is a fork. */
-  #leaveFork({ chain }: Session): void {
-    this.#broken = { chain, reason: forkText };
-    this.#leave(chain, { isOurs: false, reason: forkText });
-  }
-
-  #leave(previous: string, cause: Pick<NoChain, 'isOurs' | 'reason'>): void {
-    const why = { ...cause, previous, lacksLog: false };
+  /** Even a member that is stopping leaves a fork, because only the new chain shows readers that there is one. */
+  #leave({ chain, reason }: BrokenChain, now: ClockReading): void {
+    const isOurs = reason !== forkText;
+    const error = `chain ${chain} is broken: ${reason}`;
+    if (isOurs && this.#isFinishing) return this.#fail(error, now);
+    if (isOurs) this.#status.failed('changes', error, now.monotonicMs);
+    const why = { previous: chain, isOurs, reason, lacksLog: false };
     this.#role = { kind: 'beginning', why };
     this.#status.update({ isActive: false });
     this.#claim(beginningMs);
     this.#start({ kind: 'begin', why });
   }
 
-  #activate({ chain, index, hasSnapshot }: Extract<UploadResult, { kind: 'opened' }>, now: ClockReading): void {
-    if (this.#role.kind !== 'beginning') {
-      this.#status.update({ savedIndex: index });
-      if (!hasSnapshot) this.#status.retract(0);
-    }
+  #activate({ chain, index, end }: Extract<UploadResult, { kind: 'opened' }>, now: ClockReading): void {
     if (this.#role.kind === 'beginning') {
       const { previous, reason } = this.#role.why;
       if (previous === '') this.#status.log('info', 'began a backup chain', { chain });
@@ -291,25 +298,18 @@ export class Uploader {
           previous,
           reason,
         });
-    }
-    const session = { chain, savedIndex: index, hasSnapshot, isSettled: false, nextRoundMs: 0 };
+    } else this.#status.update({ savedIndex: index });
+    const session = { chain, savedIndex: index, hasSnapshot: end !== undefined, isSettled: false, nextRoundMs: 0 };
     this.#role = { kind: 'active', session, changedMs: now.monotonicMs, writtenMs: -Infinity, ending: undefined };
     this.#status.update({ chain });
     this.#save(this.#role, now);
   }
 
   #save({ session, ending, changedMs, writtenMs }: Active, now: ClockReading): void {
-    if (ending?.kind === 'forked') return this.#leaveFork(session);
+    const broken = this.#faultOf(session.chain);
+    if (broken !== undefined) return this.#leave(broken, now);
     if (ending?.kind === 'superseded') return this.#standDown(now);
     if (ending?.kind === 'failed') return this.#fail(ending.error, now);
-    if (ending?.kind === 'broken') {
-      const error = `chain ${session.chain} is broken: ${ending.reason}`;
-      this.#broken = { chain: session.chain, reason: ending.reason };
-      if (this.#isFinishing) return this.#fail(error, now);
-      this.#status.failed('changes', error, now.monotonicMs);
-      // Another member would continue the chain, because only this one knows of the fault.
-      return this.#leave(session.chain, { isOurs: true, reason: ending.reason });
-    }
     const isDue = now.monotonicMs - writtenMs >= Math.min((writtenMs - changedMs) / 4, idleRecordMsMax);
     this.#start({ kind: 'save', evenIfIdle: isDue || this.#isFinishing || this.#isSaveWanted });
     this.#isSaveWanted = false;
@@ -328,15 +328,9 @@ export class Uploader {
         chain: session.chain,
       });
     status.succeeded('changes');
-    const isRestorable =
-      this.#maintenance.soundChain === session.chain && session.hasSnapshot && role.ending === undefined;
-    status.update({
-      isActive: true,
-      savedIndex,
-      timedIndex,
-      timedMs,
-      ...(isRestorable && completeMs > 0 && { savedMs: completeMs }),
-    });
+    status.update({ isActive: true, savedIndex, timedIndex, timedMs });
+    const isRestorable = this.#maintenance.soundChain === session.chain && session.hasSnapshot && !this.#isEnding(role);
+    if (isRestorable && completeMs > 0) status.confirm(completeMs);
     this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
     this.#claim();
     if (saved.hasMore) this.#save(role, now);

@@ -34,6 +34,18 @@ export class BackupApi extends ViewApi {
   }
 }
 
+/**
+ * Whether the cluster itself has saved the entry `index`, in one of the `chains` that it had before the restore began. It
+ * may have begun a later one because of a copy. Users other than root get no reports, and members of 0.4.0 report no index.
+ */
+export const hasSaved = (
+  reports: readonly Pick<BackupReport, 'chain' | 'savedIndex'>[],
+  chains: readonly string[],
+  index: number,
+): boolean =>
+  reports.length === 0 ||
+  reports.some(({ chain, savedIndex = index }) => chains.includes(chain) && savedIndex >= index);
+
 /** Formats the members' backup errors and mismatched flags. */
 export function problemLines(reports: readonly NamedReport[]): string[] {
   const flags = new Set(reports.flatMap(({ differingFlags }) => differingFlags));

@@ -15,7 +15,7 @@ import { argumentBytes } from '../argument-bytes.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
-import { BackupApi } from './backup-reports.js';
+import { BackupApi, hasSaved } from './backup-reports.js';
 import { PrefixRestore } from './prefix-restore.js';
 import { snapshotNowCommand } from './snapshot-now.js';
 
@@ -111,15 +111,7 @@ async function refuseForeignPoint(
   point: Pick<Mark, 'index' | 'revision'>,
   { chains, revision }: { readonly chains: readonly string[]; readonly revision: number },
 ) {
-  const isSaved = async () => {
-    // Users other than root, and members of 0.4.0, leave only the revision to go by.
-    const reports = await new BackupApi(session).reports().catch(() => []);
-    // A cluster that has begun another chain meanwhile may have done so because of the copy.
-    return (
-      reports.length === 0 ||
-      reports.some(({ chain, savedIndex = point.index }) => chains.includes(chain) && savedIndex >= point.index)
-    );
-  };
+  const isSaved = async () => hasSaved(await new BackupApi(session).reports().catch(() => []), chains, point.index);
   if (point.revision <= revision && ((await isSaved()) || (await setTimeout(reportLagMs).then(isSaved)))) return;
   throw new Failure(
     `this cluster has not saved revision ${point.revision}, so a copy of it may have: ` +

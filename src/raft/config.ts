@@ -45,6 +45,8 @@ export interface Config {
    * no entries unless their number has doubled, because a follower that cannot store them would be sent the same ones for as long as that lasts.
    */
   readonly paceProbes?: boolean;
+  /** The heartbeats that confirm a read go only to voters, because the responses of learners do not count. */
+  readonly readsSkipLearners?: boolean;
   /**
    * A leader steps down if it hears from no quorum for an election timeout. A follower that hears from its leader
    * ignores vote requests.

@@ -23,7 +23,7 @@ function serve(raft: Raft, request: Message): void {
   }
   raft.readOnly.add(request, raft.log.committed);
   raft.readOnly.acknowledge(raft.id, raft.readOnly.heartbeatContext());
-  broadcastHeartbeat(raft);
+  broadcastHeartbeat(raft, raft.config.readsSkipLearners);
 }
 
 /** Serves the reads that waited for the first commit of this term. */

@@ -70,10 +70,10 @@ export function broadcastAppend(raft: Raft): void {
 }
 
 /** Heartbeats also request the confirmations that waiting reads need. */
-export function broadcastHeartbeat(raft: Raft): void {
+export function broadcastHeartbeat(raft: Raft, skipsLearners = false): void {
   const context = raft.readOnly.heartbeatContext();
   for (const progress of raft.tracker.progresses) {
-    if (progress.id === raft.id) continue;
+    if (progress.id === raft.id || (skipsLearners && progress.isLearner)) continue;
     // The leader never announces a commit index beyond the entries known to match.
     const commit = Math.min(progress.match, raft.log.committed);
     const message = newMessage(messageType.heartbeat, progress.id);

@@ -179,7 +179,8 @@ export function memberServices(
 function corruptionChecker({ member, members, peers, log, store }: Assembled, hashing: KvHashing): CorruptionChecker {
   const { memberId, clusterId, requestTimeoutMs } = member;
   const compactionHashes = () => store.hashes.all;
-  const asks = { memberId, clusterId, members, peers, log, requestTimeoutMs };
+  const voters = { list: () => members.list().filter(({ isLearner }) => !isLearner) };
+  const asks = { memberId, clusterId, members: voters, peers, log, requestTimeoutMs };
   return new CorruptionChecker({ ...asks, member, hashing, compactionHashes });
 }
 

@@ -8,6 +8,8 @@
  * - The leader regularly compares its newest history with that of all others.
  * - The leader also compares the hashes that finished compactions have left, because these no longer change.
  *
+ * Unlike in etcd, only voters are asked, because the alarm for a learner would stop the whole cluster.
+ *
  * If no key is alive, a hash depends only on how far compactions have come, and not on any data. etcd then reports
  * members that differ, this server does not.
  */
@@ -265,7 +267,6 @@ export class CorruptionChecker {
       'leader-hash': local.hash,
     };
     const hashOf = (id: MemberId) => [...byHash].find(([, ids]) => ids.includes(id))?.[0];
-    // As in etcd, learners count here.
     const verdict = compareHashes(asked.map((id) => ({ id, isLearner: false, hash: hashOf(id) })));
     const majority = verdict.kind === 'majority' ? verdict.hash : undefined;
     if (majority === undefined) {

@@ -26,12 +26,14 @@ class Other {
   /** Its answer when it is told to check itself. */
   status = 200;
   told = 0;
+  asked = 0;
 
   constructor(public hash: number) {}
 
   answer({ path, body }: PeerRequest): PeerAnswer {
     if (path === checkYourselfPath) this.told++;
     if (path === checkYourselfPath) return { status: this.status, body: noBytes };
+    this.asked++;
     const asked = decodeHashKvRequest(body) ?? 0;
     if (asked > this.revision) return { status: 400, body: utf8(hashKvRefusals.futureRevision) };
     const { hash, compactRevision } = this.kept?.revision === asked ? this.kept : this;
@@ -44,6 +46,7 @@ function clusterOf(...hashes: number[]) {
   const others = hashes.map((hash) => new Other(hash));
   const otherOf = (id: MemberId) => others[Number(id) - 2];
   const state = { nowMs: 0, hashed: 0, repairs: 0, alarms: [] as bigint[], canRepair: true, ofNothing: false };
+  const own = { isLearner: false };
   const store = {
     revision: 100,
     compactedRevision: -1,
@@ -68,7 +71,7 @@ function clusterOf(...hashes: number[]) {
       readIndex: (waiter) => waiter.confirmed(),
       propose: (_field, bytes) => state.alarms.push(fromBinary(AlarmRequestSchema, bytes).memberID),
     },
-    members: { list: () => ids.map((id) => ({ ...blank, id, isLearner: otherOf(id)?.isLearner === true })) },
+    members: { list: () => ids.map((id) => ({ ...blank, id, isLearner: (otherOf(id) ?? own).isLearner })) },
     peers: {
       activeSinceMs: (id) => (otherOf(id)?.isConnected ? 0 : undefined),
       ask: (id, request, answered) => answered(otherOf(id)?.answer(request)),
@@ -106,7 +109,7 @@ function clusterOf(...hashes: number[]) {
     }
     return { repairs: state.repairs, alarms: state.alarms };
   };
-  return { others: others as [Other, Other, ...Other[]], state, store, check, pass };
+  return { others: others as [Other, Other, ...Other[]], own, state, store, check, pass };
 }
 
 const nothing = { repairs: 0, alarms: [] };
@@ -135,11 +138,29 @@ test('without a majority of the voters, the alarm names member 0', () => {
   deepEqual(pass(65), { repairs: 0, alarms: [0n] });
 });
 
-test('a learner that differs stops nobody', () => {
-  const { others, store, pass } = clusterOf(7, 8);
+test('a learner is asked for its hash only for the dashboard, and stops nobody', () => {
+  const { others, check, pass } = clusterOf(7, 8);
   Object.assign(others[1], { isLearner: true, status: 404 });
   deepEqual(pass(600), nothing);
-  equal(store.counters.hashMismatches > 0, true);
+  deepEqual([others[0].asked > 0, others[1].asked], [true, 0]);
+  check.refresh();
+  deepEqual(check.result?.hashes, { 1: 7, 2: 7, 3: 8 });
+});
+
+test('a learner repairs itself, and accuses nobody', () => {
+  for (const [hashes, canRepair, repairs] of [
+    [[8, 8], true, 1],
+    [[8, 8], false, 0],
+    [[8, 9], true, 0],
+    [[7, 7, 8], true, 0],
+  ] as const) {
+    const { others, own, state, store, pass } = clusterOf(...hashes);
+    own.isLearner = true;
+    state.canRepair = canRepair;
+    for (const other of others) other.status = 404;
+    deepEqual(pass(70), { repairs, alarms: [] });
+    equal(store.counters.hashMismatches, 1);
+  }
 });
 
 test('a voter that is away may still decide a split', () => {

@@ -1,6 +1,6 @@
 /**
- * Compares this member's data with that of the others, by default. Every member does so, because the leader may be a Go
- * etcd, or the one that differs.
+ * Compares this member's data with that of the voters, by default. Every member does so, because the leader may be a Go
+ * etcd, or the one that differs. Nobody waits for a learner's hash, and a learner acts only on its own difference.
  *
  *     this member differs from a majority      it rebuilds itself; if it cannot, CORRUPT names it
  *     another one does                         it is asked to check itself; if it does not do that, CORRUPT names it
@@ -25,7 +25,7 @@ import type { MemberApi } from '../ports/member-api.js';
 import type { Mode } from '../ports/mode.js';
 import { raiseCorrupt } from '../ports/own-requests.js';
 import type { Repair } from '../repair/repair.js';
-import { compareHash, type HashRound, type HashRoundParts } from './hash-round.js';
+import { compareHash, type HashQuestion, type HashRound, type HashRoundParts } from './hash-round.js';
 
 /** On the peer port. A member answers 200 if it checks itself now, and repairs itself if it differs. */
 export const checkYourselfPath = '/quorate/check-hash';
@@ -110,8 +110,10 @@ export class HashCheck {
     if (member.nowMs() < this.#refreshAtMs || mode.current === 'restoring') return;
     this.#refreshAtMs = member.nowMs() + refreshMs;
     const revision = this.#costBytes() <= bytesPerInterval ? store.revision : store.hashes.all.at(-1)?.revision;
-    if (revision !== undefined)
-      hashing.hashKv(revision, (own) => own.ok && own.ofNothing !== true && this.#compare(own, revision, () => {}));
+    if (revision === undefined) return;
+    hashing.hashKv(revision, (own) => {
+      if (own.ok && own.ofNothing !== true) this.#compare({ own, asked: revision, asksLearners: true }, () => {});
+    });
   }
 
   #costBytes(): number {
@@ -119,9 +121,9 @@ export class HashCheck {
     return values.sizeInUseBytes() + index.liveKeys * keyBytes;
   }
 
-  #compare(own: KvHash, asked: number, done: (round: HashRound) => void): void {
+  #compare(question: HashQuestion, done: (round: HashRound) => void): void {
     const { member, repair } = this.#parts;
-    compareHash(this.#parts, own, asked, (round) => {
+    compareHash(this.#parts, question, (round) => {
       const given = round.hashes.flatMap(({ id, hash }) => (hash === undefined ? [] : [[idToHex(id), hash] as const]));
       this.result = { revision: round.revision, hashes: Object.fromEntries(given) };
       if (!repair.isCopy && suspicionOf(compareHashes(round.hashes)) === '') return done(round);
@@ -170,16 +172,21 @@ export class HashCheck {
   }
 
   #begin(): void {
-    const { store, members, peers } = this.#parts;
-    if (members.list().every(({ id }) => peers.activeSinceMs(id) === undefined)) return this.#rest();
+    const { store, peers } = this.#parts;
+    if (this.#voters.every(({ id }) => peers.activeSinceMs(id) === undefined)) return this.#rest();
     const compaction = store.hashes.all.at(-1);
     if (this.#isFullWanted || this.#isFullDue()) this.#compareFully();
     else if (compaction !== undefined && compaction.revision > this.#comparedCompaction) this.#compareKept(compaction);
     else this.#rest();
   }
 
+  get #voters() {
+    return this.#parts.members.list().filter(({ isLearner }) => !isLearner);
+  }
+
   #isFullDue(): boolean {
     const { members, member } = this.#parts;
+    // Learners count, because each of them has the voters hash too.
     const cost = this.#costBytes() * members.list().length;
     const restMs = Math.ceil(cost / bytesPerInterval) * this.#intervalMs;
     const isIdle = this.#situation() === this.#fullSituation;
@@ -187,16 +194,16 @@ export class HashCheck {
     return nowMs - this.#fullMs >= restMs * (isIdle ? idleFactor : 1) && nowMs - this.#triedMs >= restMs * retryShare;
   }
 
-  /** Changes with the data, and when a member connects, because it may have been started on other data. */
+  /** Changes with the data, and when a voter connects, because it may have been started on other data. */
   #situation(): string {
-    const { store, members, peers } = this.#parts;
-    return [store.revision, store.compactedRevision, ...members.list().map(({ id }) => peers.activeSinceMs(id))].join();
+    const { store, peers } = this.#parts;
+    return [store.revision, store.compactedRevision, ...this.#voters.map(({ id }) => peers.activeSinceMs(id))].join();
   }
 
   #compareKept(own: KvHash): void {
     this.#comparedCompaction = own.revision;
     if (own.ofNothing === true) return this.#rest();
-    this.#compare(own, own.revision, ({ hashes }) => {
+    this.#compare({ own, asked: own.revision }, ({ hashes }) => {
       const verdict = compareHashes(hashes);
       if (suspicionOf(verdict) !== '') this.#isFullWanted = true;
       else if (verdict.kind === 'majority') this.#matched();
@@ -217,7 +224,7 @@ export class HashCheck {
       if (own.ok && own.ofNothing === true) this.#parts.repair.hashMatched(false);
       if (!own.ok || own.ofNothing === true) return this.#rest();
       this.#after(this.#settleMs, () =>
-        this.#compare(own, asked, (round) => {
+        this.#compare({ own, asked }, (round) => {
           // A snapshot has replaced the data since it was hashed, or is replacing it.
           if (store.resets !== resets || this.#parts.mode.current === 'restoring') this.#suspicion = '';
           else this.#compared(round, situation);
@@ -258,18 +265,21 @@ export class HashCheck {
     this.#fullMs = this.#triedMs = Number.NEGATIVE_INFINITY;
     this.#suspicion = '';
     store.counters.hashMismatches++;
+    // The alarm stops every member's writes, and the voters do not depend on a learner.
+    const mayAccuse = this.#voters.some(({ id }) => id === member.memberId);
     const fields = { revision, hashes: Object.fromEntries(hashes.map(({ id, hash }) => [idToHex(id), hash ?? null])) };
     if (verdict.kind === 'split') {
       log.error('the data of members differs, and no majority agrees', fields);
       // A voter that has not answered may still decide the split.
-      if (verdict.isFinal) this.#raise(noMember);
+      if (verdict.isFinal && mayAccuse) this.#raise(noMember);
       return;
     }
     log.error('the data of members differs from the majority', { members: verdict.differing.map(idToHex), ...fields });
     const error = `its hash at revision ${revision} differs from that of a majority`;
-    if (!verdict.differing.includes(member.memberId)) for (const id of verdict.differing) this.#tell(id);
-    else if (repair.isPossible) repair.hashDiffers(error);
-    else this.#raise(member.memberId);
+    const differs = verdict.differing.includes(member.memberId);
+    if (differs && repair.isPossible) repair.hashDiffers(error);
+    else if (mayAccuse && differs) this.#raise(member.memberId);
+    else if (mayAccuse) for (const id of verdict.differing) this.#tell(id);
   }
 
   /** A member that does not answer may have stopped to repair itself. If not, the next comparison finds it again. */
@@ -292,9 +302,7 @@ export class HashCheck {
   }
 
   #raise(memberID: MemberId): void {
-    const { member, members, alarms, log } = this.#parts;
-    // The alarm stops every member's writes, and the voters do not depend on a learner.
-    if (members.list().some(({ id, isLearner }) => id === memberID && isLearner)) return;
+    const { member, alarms, log } = this.#parts;
     if (alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === memberID)) return;
     log.warn('raising the CORRUPT alarm', { 'member-id': idToHex(memberID) });
     raiseCorrupt(member, memberID, log);

@@ -1,5 +1,5 @@
 /**
- * One comparison of this member's history with that of the connected members, through etcd's own `/members/hashkv`.
+ * One comparison of this member's history with that of other members, through etcd's own `/members/hashkv`.
  *
  * Two hashes can be compared only if they cover the same revisions: since the same compaction, up to the same revision,
  * and with at least one key alive (see `KvHash`).
@@ -35,11 +35,20 @@ export interface HashRound {
 /** No CRC has this value. It stands for the hash of a member that lacks revisions which the others have. */
 const incomplete = -1;
 
-/** Compares a hash that this member has. `asked` is the revision to ask for; 0 is each member's newest one. */
-export function compareHash(parts: HashRoundParts, own: KvHash, asked: number, done: (round: HashRound) => void): void {
+export interface HashQuestion {
+  /** A hash that this member has. */
+  readonly own: KvHash;
+  /** The revision to ask for; 0 is each member's newest one. */
+  readonly asked: number;
+  /** By default, only voters are asked. */
+  readonly asksLearners?: boolean;
+}
+
+export function compareHash(parts: HashRoundParts, question: HashQuestion, done: (round: HashRound) => void): void {
+  const { own, asked, asksLearners = false } = question;
   const { member, members, peers } = parts;
   const { memberId, clusterId } = member;
-  const connected = { list: () => members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined) };
+  const connected = { list: () => members.list().filter(({ id, isLearner }) => (asksLearners || !isLearner) && peers.activeSinceMs(id) !== undefined) };
   // A member that cannot answer is common here, and not worth a warning.
   const asks = { memberId, clusterId, members: connected, peers, log: silentLogger, requestTimeoutMs: askTimeoutMs };
   askPeerHashes(asks, asked, (answers) => {

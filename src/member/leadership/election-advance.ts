@@ -2,7 +2,7 @@
  * Shortens the first election timeout of a member that starts among others (`--initial-election-tick-advance`).
  *
  * Such a member need not wait a whole election timeout to find out that there is no leader. As soon as it is connected
- * to two others, most of that time counts as passed. The rest is long enough for a leader's heartbeat to arrive first.
+ * to two other voters, most of that time counts as passed. The rest is long enough for a leader's heartbeat to arrive first.
  */
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, noMember } from '../../base/ids.js';
@@ -70,7 +70,7 @@ export class ElectionAdvance {
     // follower would campaign against its leader.
     this.#done = member.leader !== noMember;
     if (this.#done) return;
-    const active = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined).length;
+    const active = members.list().filter(({ id, isLearner }) => !isLearner && peers.activeSinceMs(id) !== undefined).length;
     if (active < 2) return;
     this.#done = true;
     const forward = this.#electionTicks - 2;

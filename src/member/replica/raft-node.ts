@@ -32,6 +32,7 @@ export function raftNode(options: MemberOptions, { storage, applied, world, log 
     maxInflightBytes: plan.appendBytes,
     maxUncommittedBytes: plan.uncommittedBytes,
     paceProbes: true,
+    readsSkipLearners: true,
     checkQuorum: true,
     preVote: options.preVote,
     logger: raftLogger(log.named('raft')),

@@ -22,6 +22,7 @@ export class ServerCounters {
   hasLeader = 0;
   isLeader = 0;
   isLearner = 0;
+  isReplica = 0;
   leaderChangesSeen = 0;
   heartbeatSendFailures = 0;
   learnerPromoteSuccesses = 0;

@@ -68,6 +68,7 @@ export class HostParts {
       dialTimeoutMs: 1000 + member.electionMs,
       timeouts: peerTimeouts ?? { readMs: streamTimeoutMsMin, writeMs: streamTimeoutMsMin },
       snapshotBytesPerSecond,
+      readReplica: member.readReplica,
       log: this.log,
       counters: this.counters.peers,
       dialing: this.dialing,

@@ -161,6 +161,7 @@ class FirstStart {
       name: member.name,
       advertisePeerUrls: urls.advertisePeerUrls,
       learnersMax: member.learnersMax,
+      readReplica: member.readReplica,
       requestTimeoutMs: requestTimeoutMsOf(member.electionMs),
       log,
       dialing,

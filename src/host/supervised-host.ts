@@ -74,14 +74,14 @@ export class SupervisedHost implements Host, SupervisedMachine {
   #clients: 'unserved' | 'served' | 'turnedAway' = 'unserved';
 
   constructor(options: HostOptions, parts: HostParts, directory: RepairDirectory | undefined, steps: StartSteps) {
-    const { heartbeatMs, electionMs, autoRepair } = options.member;
+    const { heartbeatMs, electionMs, autoRepair, readReplica } = options.member;
     this.clientUrls = parts.ports.clientUrls;
     this.#autoRepair = autoRepair;
     this.#parts = parts;
     this.#steps = steps;
     const replaces = options.replacement && (options.replacement.rejoins ? 'lostOrRemoved' : 'lost');
     const stored = this.#storedIn(directory);
-    this.#supervisor = new Supervisor({ machine: this, stored, log: parts.log, electionMs, replaces });
+    this.#supervisor = new Supervisor({ machine: this, stored, log: parts.log, electionMs, replaces, readReplica });
     this.#peerPort = stoppedPeerPort(this.#supervisor);
     this.#ticker = new Ticker(heartbeatMs, () => this.#attempt(() => this.#supervisor.tick()));
     if (options.isBackground === true) this.#ticker.unref();

@@ -11,6 +11,7 @@ export interface HealthProbe {
   /** The active alarms of all members, as numbers of `AlarmType`. */
   alarms(): readonly number[];
   hasLeader(): boolean;
+  /** Whether this member refuses clients because it has no vote. */
   isLearner(): boolean;
   /** Tries the way that lease renewals take to the leader. Calls `done` once, with the error if there is one. */
   reachLeader(done: (error: string | undefined) => void): void;

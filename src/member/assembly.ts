@@ -208,7 +208,7 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
     log,
     memberId: options.memberId,
     marshalSeconds: counters.disk.snapMarshalSeconds,
-    neededAfter: () => loop.neededAfter(),
+    neededAfter: (readers) => loop.neededAfter(readers),
     raftApplied: () => node.basicStatus().applied,
   });
   const hub = new WatchHub(store, { responseBytes: state.budget.responseBytes });
@@ -289,6 +289,7 @@ function backgroundTasksOf(
     deadlines,
     alarms,
     members,
+    events: core.events,
     transfer,
     leases: leaseTasks,
     v2: new V2Tasks({ guard, member, world, log, leases, members, v2 }, options.servesV2),

@@ -20,6 +20,7 @@ import type { LeaseTasks } from './leases/lease-tasks.js';
 import type { V2Tasks } from './leases/v2-tasks.js';
 import { ClusterVersionMonitor } from './membership/cluster-version.js';
 import { Publication } from './membership/publication.js';
+import { ReadReplica } from './membership/read-replica.js';
 import { RemovedAlarms } from './membership/removed-alarms.js';
 import type { Mode } from './ports/mode.js';
 import { proposeAlarm } from './ports/own-requests.js';
@@ -27,7 +28,10 @@ import type { World } from './ports/world.js';
 import type { Replica, ReplicaListener } from './replica/replica.js';
 import type { Restoring } from './snapshot/restoring.js';
 import { AutoCompactionTask } from './state/auto-compaction.js';
+import type { ClusterEvents } from './state/cluster-events.js';
 import type { StateCommitter } from './state/state-committer.js';
+
+const quotaWarningMs = 60_000;
 
 export interface BackgroundTaskParts {
   readonly member: Replica;
@@ -41,6 +45,7 @@ export interface BackgroundTaskParts {
   readonly leases: LeaseTasks;
   readonly alarms: AlarmStore;
   readonly members: MembershipStore;
+  readonly events: ClusterEvents;
   readonly transfer: LeaderTransfer;
   readonly v2: V2Tasks;
 }
@@ -50,19 +55,22 @@ export class BackgroundTasks implements ReplicaListener {
   readonly #parts: BackgroundTaskParts;
   readonly autoCompaction: AutoCompactionTask | undefined;
   readonly publication: Publication;
+  readonly readReplica: ReadReplica;
   readonly versions: ClusterVersionMonitor;
   readonly electionAdvance: ElectionAdvance;
   readonly stalledLeader: StalledLeader;
   readonly removedAlarms: RemovedAlarms;
   readonly v2: V2Tasks;
   #alarmAsked = false;
+  #warnAtMs = 0;
   leaderChanges = 0;
 
   constructor(options: MemberOptions, parts: BackgroundTaskParts) {
     this.#options = options;
     this.#parts = parts;
     this.autoCompaction = options.autoCompaction && new AutoCompactionTask(options.autoCompaction, parts);
-    this.publication = new Publication(options, parts.member, parts.mode, parts.log);
+    this.readReplica = new ReadReplica(options, parts);
+    this.publication = new Publication(options, { ...parts, mayBegin: () => this.readReplica.mayPublish });
     parts.restoring.follow(this.publication);
     this.versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
     this.electionAdvance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
@@ -95,12 +103,17 @@ export class BackgroundTasks implements ReplicaListener {
     this.removedAlarms.check();
   }
 
-  /** Raises the NOSPACE alarm for this member's quota. */
+  /** Raises the NOSPACE alarm for this member's quota. A read replica only refuses its own clients' writes. */
   quotaExceeded(): void {
-    const { member, log, alarms } = this.#parts;
+    const { member, log, alarms, events } = this.#parts;
+    const { quotaBytes } = this.#options;
+    if (events.isReadReplica) {
+      if (member.nowMs() < this.#warnAtMs) return;
+      this.#warnAtMs = member.nowMs() + quotaWarningMs;
+      return log.warn('this replica exceeds its backend quota; refusing writes', { 'quota-size-bytes': quotaBytes });
+    }
     if (this.#alarmAsked || alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId)) return;
     this.#alarmAsked = true;
-    const { quotaBytes } = this.#options;
     log.warn('message exceeded backend quota; raising alarm', {
       'quota-size-bytes': quotaBytes,
       'quota-size': printBytes(quotaBytes),

@@ -69,6 +69,7 @@ export interface SupervisorParts {
   /** Undefined for a member in memory. */
   readonly stored: Stored | undefined;
   readonly replaces?: Facts['replaces'];
+  readonly readReplica?: Facts['readReplica'];
   readonly log: Logger;
   readonly electionMs: number;
   /** The simulator replaces the decisions, to watch them and to plant mistakes. */
@@ -165,10 +166,11 @@ export class Supervisor implements LifecycleLink {
   }
 
   #facts(): Facts {
-    const { machine, electionMs, replaces } = this.#parts;
+    const { machine, electionMs, replaces, readReplica } = this.#parts;
     const { options, knowsPeers = false } = this.directory ?? {};
     const isEnabled = options?.isEnabled === true;
-    return { nowMs: machine.nowMs(), electionMs, isEnabled, knowsPeers, replaces, hasServed: this.#hasServed };
+    const hasServed = this.#hasServed;
+    return { nowMs: machine.nowMs(), electionMs, isEnabled, knowsPeers, replaces, readReplica, hasServed };
   }
 
   #enter([next, ...effects]: Transition): void {
@@ -253,7 +255,7 @@ export class Supervisor implements LifecycleLink {
         this.#task = new Rebuild(effect.damage, this.#examination, this.#taskParts());
         break;
       case 'alarm':
-        this.#task = new ConflictAlarm(effect.conflict, this.#taskParts());
+        this.#task = new ConflictAlarm(effect.conflict, this.#taskParts(), this.#parts.readReplica);
         break;
       case 'forgetConflict':
         this.#stored.directory.forgetConflict();

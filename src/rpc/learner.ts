@@ -2,7 +2,7 @@
  * The methods that a learner serves. It may be far behind, so it serves only requests that accept this: its status,
  * serializable ranges, and a copy of its database.
  *
- * Voters do not pay for these checks, because their methods are served without them.
+ * Voters and read replicas do not pay for these checks, because their methods are served without them.
  */
 import { localLoginPath } from '../auth/local-logins.js';
 import type { Bytes } from '../base/bytes.js';

@@ -12,6 +12,7 @@ export function readMetrics(
   server.hasLeader = member.leader === noMember ? 0 : 1;
   server.isLeader = member.isLeader ? 1 : 0;
   server.isLearner = events.isLearner ? 1 : 0;
+  server.isReplica = events.isReadReplica ? 1 : 0;
   server.leaderChangesSeen = background.leaderChanges;
   server.proposalsCommitted = member.committed;
   server.proposalsApplied = member.applied;

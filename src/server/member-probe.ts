@@ -44,10 +44,10 @@ export class MemberProbe implements HealthProbe {
     return this.#parts.member.leader !== noMember;
   }
 
-  /** A member that has just joined has no vote either, until it finds itself in the log. */
+  /** A member that has just joined has no vote either, until it finds itself in the log. A read replica passes. */
   isLearner(): boolean {
     const { events, members, member } = this.#parts;
-    return events.isLearner || members.member(member.memberId) === undefined;
+    return (events.isLearner && !events.isReadReplica) || members.member(member.memberId) === undefined;
   }
 
   read(consistency: 'serializable' | 'linearizable', done: Done): void {

@@ -45,6 +45,8 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
   return [
     // Raft sends a heartbeat, or campaigns after 1 to 2 election timeouts. Proposals and reads fail after the request timeout.
     { run: () => member.tick() },
+    // A read replica drops a leader that has been silent for an election timeout.
+    { run: () => background.readReplica.tick() },
     // Commits the applied state every 0.1 to 1 s while it changes, and takes a snapshot every --snapshot-count entries.
     { run: (nowMs) => committer.tick(nowMs) },
 

@@ -282,7 +282,7 @@ export class Server {
   /** The methods that clients can call. The map changes when a learner becomes a voter. */
   #offered(): ReadonlyMap<string, Method> {
     const { methods } = this.services;
-    const ofLearner = learnerServices(methods);
+    const ofLearner = this.assembled.options.readReplica ? methods : learnerServices(methods);
     const offered = new Map<string, Method>();
     this.assembled.events.whenRole((isLearner) => {
       for (const [path, method] of isLearner ? ofLearner : methods) offered.set(path, method);

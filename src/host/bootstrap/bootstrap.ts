@@ -45,6 +45,8 @@ export interface BootstrapOptions extends Local {
   readonly discovery?: Discovery | undefined;
   readonly state: 'new' | 'existing';
   readonly learnersMax: number;
+  /** `--replica`. Such a member founds no cluster, and joins one only as a learner. */
+  readonly readReplica?: boolean;
   /** Timeout for the members of a running cluster to report their versions. */
   readonly requestTimeoutMs: number;
   readonly log: Logger;
@@ -65,7 +67,12 @@ export interface Bootstrap {
 
 /** Rejects with etcd's error message if this member cannot start. */
 export async function bootstrapCluster(options: BootstrapOptions): Promise<Bootstrap> {
-  const { discovery } = options;
+  const { discovery, readReplica = false } = options;
+  const mayOnlyFound = discovery !== undefined || (options.state === 'new' && options.replacement === undefined);
+  if (readReplica && mayOnlyFound)
+    throw new Error(
+      '--replica cannot found a cluster: add this member with `quoratectl member add --replica`, and start it with --initial-cluster-state=existing',
+    );
   const named = discovery === undefined ? options : { ...options, ...(await discover(discovery, options)) };
   const found = await (named.state === 'new' || named.replacement !== undefined
     ? foundOrJoin(named)
@@ -106,7 +113,7 @@ async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   );
   const { own, members } = named;
   const clusterId = clusterIdFrom(named);
-  const mayCreate = options.state === 'new';
+  const mayCreate = options.state === 'new' && options.readReplica !== true;
   if (!mayCreate && members.length === 1) throw new Error('--initial-cluster names no other member to join');
   let isReplacing = false;
   if (members.length > 1) answerAsEmpty(ports, mayCreate ? clusterId : undefined, () => isReplacing);
@@ -131,6 +138,7 @@ async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
     await replacement.join({
       ...request,
       learnersMax: options.learnersMax,
+      readReplica: options.readReplica,
       learnersMaxOf: (member) => learnersMaxOf(member, ask),
     }),
   );
@@ -165,6 +173,10 @@ const incompatible = 'incompatible with current running cluster';
 
 async function joinAs({ cluster, own }: JoinResult, options: BootstrapOptions): Promise<Bootstrap> {
   const { log, learnersMax, requestTimeoutMs, dialing, replacement } = options;
+  if (options.readReplica === true && !own.isLearner)
+    throw new Error(
+      `member ${idToHex(own.id)} was added as a voter: start it without --replica, or remove it and add it again with --replica`,
+    );
   const others = cluster.members.filter(({ id }) => id !== own.id);
   const why = await incompatibilityWith(others, { timeoutMs: requestTimeoutMs, dialing }, log);
   // A cluster that is still waiting for this member has no version yet.

@@ -19,6 +19,8 @@ export interface MemberOptions {
   /** Applying an entry for longer than this is logged. */
   readonly warningApplyMs: number;
   readonly learnersMax: number;
+  /** `--replica`: while this member is a learner, it serves clients as a follower does, and never asks for its promotion. */
+  readonly readReplica: boolean;
   /** Refuses membership changes that would cost the cluster its quorum. */
   readonly strictReconfigCheck: boolean;
   /** Interval at which a leader checks whether a downgrade is complete; 0 for never. */
@@ -94,6 +96,7 @@ export const memberDefaults = {
   maxRequestBytes: 1_572_864,
   warningApplyMs: 100,
   learnersMax: 1,
+  readReplica: false,
   strictReconfigCheck: true,
   downgradeCheckMs: 5000,
   sliceCost,

@@ -48,7 +48,12 @@ export function compareHash(parts: HashRoundParts, question: HashQuestion, done:
   const { own, asked, asksLearners = false } = question;
   const { member, members, peers } = parts;
   const { memberId, clusterId } = member;
-  const connected = { list: () => members.list().filter(({ id, isLearner }) => (asksLearners || !isLearner) && peers.activeSinceMs(id) !== undefined) };
+  const connected = {
+    list: () =>
+      members
+        .list()
+        .filter(({ id, isLearner }) => (asksLearners || !isLearner) && peers.activeSinceMs(id) !== undefined),
+  };
   // A member that cannot answer is common here, and not worth a warning.
   const asks = { memberId, clusterId, members: connected, peers, log: silentLogger, requestTimeoutMs: askTimeoutMs };
   askPeerHashes(asks, asked, (answers) => {

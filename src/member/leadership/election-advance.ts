@@ -70,7 +70,9 @@ export class ElectionAdvance {
     // follower would campaign against its leader.
     this.#done = member.leader !== noMember;
     if (this.#done) return;
-    const active = members.list().filter(({ id, isLearner }) => !isLearner && peers.activeSinceMs(id) !== undefined).length;
+    const active = members
+      .list()
+      .filter(({ id, isLearner }) => !isLearner && peers.activeSinceMs(id) !== undefined).length;
     if (active < 2) return;
     this.#done = true;
     const forward = this.#electionTicks - 2;

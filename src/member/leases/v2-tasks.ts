@@ -51,6 +51,12 @@ export class V2Tasks {
     if (member.isLeader && nowMs >= this.#expireAtMs) this.#expire(nowMs);
   }
 
+  /** Whether this member has said that it keeps the store, or has nothing to say. */
+  get isSettled(): boolean {
+    const { leases, v2, member } = this.#parts;
+    return !this.#isWanted || v2.state === 'lost' || leases.has(memberMarker(member.memberId));
+  }
+
   /** All members keep the store as soon as one of them does. */
   get #isWanted(): boolean {
     const { leases, members } = this.#parts;

@@ -163,6 +163,8 @@ export interface Facts {
   readonly knowsPeers: boolean;
   /** `--replace-lost-member`, without or with `--rejoin-after-removal`. */
   readonly replaces?: 'lost' | 'lostOrRemoved' | undefined;
+  /** `--replica`. */
+  readonly readReplica?: boolean | undefined;
   /** Whether this process has ever served clients. */
   readonly hasServed?: boolean;
 }
@@ -265,11 +267,13 @@ function whileRunning(now: Starting | Serving, event: LifecycleEvent, facts: Fac
   return [{ state: 'starting', latent: now.latent }, halt, abstain, close, open];
 }
 
-function whileStarting(now: Starting, { kind }: LifecycleEvent, { replaces, hasServed }: Facts): Transition {
+function whileStarting(now: Starting, { kind }: LifecycleEvent, facts: Facts): Transition {
+  const { replaces, hasServed, readReplica } = facts;
   const isPublished = now.isPublished === true || kind === 'published';
   if (now.isSuspect === true && kind !== 'hashMatched') return [{ ...now, isPublished }];
   if (!isPublished) return now.isSuspect === true ? [{ ...now, isSuspect: false }, { do: 'vote' }] : [now];
-  const promote = replaces !== undefined && hasServed !== true ? [{ do: 'promote' } as const] : [];
+  const promote =
+    replaces !== undefined && hasServed !== true && readReplica !== true ? [{ do: 'promote' } as const] : [];
   return [{ state: 'serving', latent: now.latent, unproven: now.unproven }, { do: 'serve' }, ...promote];
 }
 

@@ -122,14 +122,19 @@ export class RetainedLog implements Storage {
     }
   }
 
-  /** Stops serving the entries on disk up to `index`, and then the oldest ones until at most `bytesMax` remain. It deletes no file. */
-  compact(index: number, bytesMax: number): void {
+  /** The entries on disk after this index hold at most `bytesMax`. */
+  indexBefore(bytesMax: number): number {
     let bytes = 0;
     const excess = this.#runs.findLast((run) => {
       bytes += run.bytes;
       return bytes > bytesMax;
     });
-    this.#compacted = Math.max(this.#compacted, index, excess?.last ?? 0);
+    return excess?.last ?? 0;
+  }
+
+  /** Stops serving the entries on disk up to `index`, and then the oldest ones until at most `bytesMax` remain. It deletes no file. */
+  compact(index: number, bytesMax: number): void {
+    this.#compacted = Math.max(this.#compacted, index, this.indexBefore(bytesMax));
     this.#runs = this.hasFiles ? this.#runs.filter(({ last }) => last >= this.#compacted) : [];
     this.#cursors = this.#cursors.filter(({ reader }) => reader.next >= this.firstIndex());
   }

@@ -28,7 +28,10 @@ class FakeMember {
 function begin() {
   const member = new FakeMember();
   const mode = new Mode();
-  const publication = new Publication({ name: 'a', clientUrls: [] }, member, mode, silentLogger);
+  const publication = new Publication(
+    { name: 'a', clientUrls: [] },
+    { member, mode, log: silentLogger, mayBegin: () => true },
+  );
   const restore = {
     begin: () => mode.enter('restoring'),
     end() {

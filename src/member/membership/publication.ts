@@ -23,18 +23,27 @@ import type { RestoringFollower } from '../snapshot/restoring.js';
 type PublishingMember = Pick<MemberApi, 'memberId' | 'clusterId' | 'leader' | 'term' | 'propose'> &
   Pick<Replica, 'requestTimeoutMs'>;
 
+export interface PublicationParts {
+  readonly member: PublishingMember;
+  readonly mode: Mode;
+  readonly log: Logger;
+  mayBegin(): boolean;
+}
+
 export class Publication implements RestoringFollower {
   readonly #options: Pick<MemberOptions, 'name' | 'clientUrls'>;
   readonly #member: PublishingMember;
   readonly #mode: Mode;
   readonly #log: Logger;
+  readonly #mayBegin: () => boolean;
   #state: 'no' | 'asked' | 'yes' = 'no';
   /** The number of announcements so far, and the term of the last one. */
   #asks = 0;
   #askedTerm = 0;
   readonly #onDone: (() => void)[] = [];
 
-  constructor(options: Pick<MemberOptions, 'name' | 'clientUrls'>, member: PublishingMember, mode: Mode, log: Logger) {
+  constructor(options: Pick<MemberOptions, 'name' | 'clientUrls'>, { member, mode, log, mayBegin }: PublicationParts) {
+    this.#mayBegin = mayBegin;
     this.#mode = mode;
     this.#options = options;
     this.#member = member;
@@ -59,7 +68,7 @@ export class Publication implements RestoringFollower {
     const { leader, term } = this.#member;
     // The leader can change in the middle of a restore, and `ended` asks the new one.
     if (this.#state === 'yes' || leader === noMember || this.#mode.current === 'restoring') return;
-    if (this.#state === 'asked' && term === this.#askedTerm) return;
+    if ((this.#state === 'asked' && term === this.#askedTerm) || !this.#mayBegin()) return;
     const ask = ++this.#asks;
     this.#state = 'asked';
     this.#askedTerm = term;

@@ -27,7 +27,8 @@ export interface PeerAnswer {
  * peer that has announced it. Go members and version 0.2.0 announce nothing.
  */
 export const peerFeatures = ['lease-batches', 'pressure', 'bound-proposals', 'format-4', 'room', 'progress'] as const;
-export type PeerFeature = (typeof peerFeatures)[number];
+/** A member with `--replica` also announces `replica`. It is one only while it is a learner. */
+export type PeerFeature = (typeof peerFeatures)[number] | 'replica';
 
 export interface Peers {
   /** Adds a peer that is reachable at any of `peerUrls`. */

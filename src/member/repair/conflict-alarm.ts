@@ -1,6 +1,7 @@
 /**
  * What a member does while its history conflicts with a peer's. It takes no part in raft, but proposes the CORRUPT
- * alarm to the others, so that they stop building on a history that may lack acknowledged writes.
+ * alarm to the others, so that they stop building on a history that may lack acknowledged writes. A read replica only
+ * halts, because it must never stop the voters.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { idToHex, type MemberId } from '../../base/ids.js';
@@ -21,12 +22,15 @@ export const conflictAdvice =
 export class ConflictAlarm {
   readonly #conflict: Conflict;
   readonly #parts: RebuildParts;
+  readonly #isReplica: boolean;
   #nextMs = 0;
   #remindAtMs = 0;
   #surveys = 0;
   #isOver = false;
 
-  constructor(conflict: Conflict, parts: RebuildParts) {
+  constructor(conflict: Conflict, parts: RebuildParts, readReplica = false) {
+    const own = parts.directory.identity?.members.find(({ id }) => id === parts.contacts.own.memberId);
+    this.#isReplica = readReplica && own?.isLearner !== false;
     this.#conflict = conflict;
     this.#parts = parts;
     parts.directory.recordConflict(conflict);
@@ -61,7 +65,7 @@ export class ConflictAlarm {
       log.info('the leader has the history of this member; starting again');
       return report({ kind: 'historyConfirmed' });
     }
-    if (answers.some(({ isCorrupt }) => isCorrupt)) return;
+    if (this.#isReplica || answers.some(({ isCorrupt }) => isCorrupt)) return;
     // A follower passes the proposal on.
     for (const [id, { state, history }] of survey)
       if (state.kind === 'etcd' || (state.kind === 'intact' && history !== 'same')) this.#propose(id);

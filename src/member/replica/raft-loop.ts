@@ -17,6 +17,7 @@ import type { Message, Snapshot } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
 import { afterOwnVote, LogWriter } from '../log/log-writer.js';
 import { PeerMessages, type PeerMessagesParts } from '../peers/peer-messages.js';
+import type { LogReaders } from '../state/state-committer.js';
 import { KnownLeader } from './known-leader.js';
 
 export interface RaftLoopParts extends Omit<PeerMessagesParts, 'isInstalling'> {
@@ -176,13 +177,15 @@ export class RaftLoop {
 
   /**
    * The last index that the slowest reachable follower has, or will have after a snapshot. It will need the entries
-   * after that. `Infinity` if there is no such follower.
+   * after that. `Infinity` if there is no such follower. Read replicas are counted apart from all others.
    */
-  neededAfter(): number {
-    const { memberId, snapshotSends } = this.#parts;
-    let lowest = snapshotSends.neededAfter();
+  neededAfter(readers: LogReaders): number {
+    const { memberId, snapshotSends, members, world } = this.#parts;
+    const isReplica = (id: MemberId) => members.member(id)?.isLearner === true && world.peers.supports(id, 'replica');
+    const counts = (id: MemberId) => id !== memberId && isReplica(id) === (readers === 'replicas');
+    let lowest = snapshotSends.neededAfter(counts);
     for (const { id, match, state, recentActive } of this.leader.isOwn ? this.node.status().progress : []) {
-      if (id !== memberId && match > 0 && (recentActive || state === 'replicate')) lowest = Math.min(lowest, match);
+      if (counts(id) && match > 0 && (recentActive || state === 'replicate')) lowest = Math.min(lowest, match);
     }
     return lowest;
   }
@@ -210,6 +213,13 @@ export class RaftLoop {
   campaign(): void {
     if (this.isStopped) return;
     this.node.campaign();
+    this.drive();
+  }
+
+  /** Makes this follower do without a leader until it hears from one again. */
+  forgetLeader(): void {
+    if (this.isStopped) return;
+    this.node.forgetLeader();
     this.drive();
   }
 

@@ -121,7 +121,9 @@ export class ResourceMonitor {
     const { background, member } = this.#parts;
     if (limit === 'quota') background.quotaExceeded();
     // If the only reason is an absent voter, the leader decides, because it may still reach that voter.
-    else if (areMostLow(this.#voters)) this.#alarm.raise(member.memberId);
+    // A learner's disk never counts.
+    else if (areMostLow(this.#voters) && this.#voters.some(({ id }) => id === member.memberId))
+      this.#alarm.raise(member.memberId);
   }
 
   /** A peer has sent a report. Returns false if the cluster has no such member. */

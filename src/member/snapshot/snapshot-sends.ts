@@ -37,7 +37,7 @@ export class SnapshotSends {
   readonly #underWay = new Map<MemberId, number>();
   /** The receivers of the snapshots that raft has asked for. A repair's snapshot has no term, and needs no leader. */
   readonly #forRaft = new Set<MemberId>();
-  readonly #arrived: { readonly index: number; readonly untilMs: number }[] = [];
+  readonly #arrived: { readonly to: MemberId; readonly index: number; readonly untilMs: number }[] = [];
   readonly #failures = new Map<MemberId, { readonly count: number; readonly retryAtMs: number }>();
 
   constructor(parts: SnapshotSendsParts) {
@@ -45,13 +45,14 @@ export class SnapshotSends {
   }
 
   /**
-   * Followers that were sent a snapshot may need the entries after this index. `Infinity` if there are no such
-   * followers.
+   * The followers that count and were sent a snapshot may need the entries after this index. `Infinity` if there are no
+   * such followers.
    */
-  neededAfter(): number {
+  neededAfter(counts: (id: MemberId) => boolean): number {
     const nowMs = this.#parts.world.nowMs();
     while ((this.#arrived[0]?.untilMs ?? nowMs) < nowMs) this.#arrived.shift();
-    return Math.min(...this.#underWay.values(), ...this.#arrived.map(({ index }) => index));
+    const sent = [...this.#underWay, ...this.#arrived.map(({ to, index }) => [to, index] as const)];
+    return Math.min(...sent.flatMap(([to, index]) => (counts(to) ? index : [])));
   }
 
   isSending(to: MemberId): boolean {
@@ -89,7 +90,7 @@ export class SnapshotSends {
       const kept = this.#underWay.get(to) ?? index;
       this.#underWay.delete(to);
       this.#forRaft.delete(to);
-      if (arrived) this.#arrived.push({ index: kept, untilMs: nowMs + keepMs });
+      if (arrived) this.#arrived.push({ to, index: kept, untilMs: nowMs + keepMs });
       if (arrived) this.#failures.delete(to);
       else this.#failed(to, nowMs);
       const took = printDuration(nowMs - beganMs);

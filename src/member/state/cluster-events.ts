@@ -46,6 +46,11 @@ export class ClusterEvents {
     return this.#members.member(this.#own.memberId)?.isLearner === true;
   }
 
+  /** A member with `--replica` is one from its first start, before the log lists it, until it is promoted. */
+  get isReadReplica(): boolean {
+    return this.#own.readReplica && this.#members.member(this.#own.memberId)?.isLearner !== false;
+  }
+
   /** Calls `listener` now, and whenever this member's role changes. */
   whenRole(listener: (isLearner: boolean) => void): void {
     this.#onRole = listener;
@@ -69,13 +74,19 @@ export class ClusterEvents {
     if (this.#members.isRemoved(this.#own.memberId)) this.#departure.removedSelf();
     this.#roster.follow();
     this.#storageVersion.follow();
+    this.#roleChanged();
+  }
+
+  #roleChanged(): void {
+    if (this.#own.readReplica && !this.isReadReplica)
+      this.#log.warn('--replica has no effect, because this member is a voter', this.#ids());
     this.#onRole(this.isLearner);
   }
 
   /** Called after a membership change. `before` is the member's previous entry in the store. */
   changed({ type, nodeId }: ConfChange, before: Member | undefined): void {
     this.#roster.follow();
-    if (nodeId === this.#own.memberId) this.#onRole(this.isLearner);
+    if (nodeId === this.#own.memberId) this.#roleChanged();
     const now = this.#members.member(nodeId);
     if (type === confChangeType.removeNode) {
       this.#logMember('removed member', 'removed-remote-peer', before);

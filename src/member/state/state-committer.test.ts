@@ -27,7 +27,13 @@ const limits = {
 };
 
 /** Creates committer over a state that the caller advances. `save` stands for writing a snapshot file. */
-function stage(voters: readonly bigint[], neededAfter: number, save: (done: () => void) => void, files?: LogFiles) {
+function stage(
+  voters: readonly bigint[],
+  neededAfter: number,
+  save: (done: () => void) => void,
+  files?: LogFiles,
+  readers = 'followers',
+) {
   const storage = new MemoryStorage();
   const values = new MemoryValues();
   const confState = { ...emptyConfState, voters: voters as (typeof emptyConfState)['voters'] };
@@ -70,7 +76,7 @@ function stage(voters: readonly bigint[], neededAfter: number, save: (done: () =
     log: silentLogger,
     marshalSeconds: new Histogram([1]),
     memberId: 1n as MemberId,
-    neededAfter: () => neededAfter,
+    neededAfter: (asked) => (asked === readers ? neededAfter : Number.POSITIVE_INFINITY),
     raftApplied: () => state.applied,
   });
   const apply = (index: number) => {
@@ -110,6 +116,22 @@ test('more is kept for a follower that is catching up, within bounds, and withou
   const { bytesMax, snapshots } = run([1n, 2n, 3n], 1200, 10);
   ok(bytesMax > 15 * logBytesMax && bytesMax <= 17 * logBytesMax, `${bytesMax} bytes`);
   ok(snapshots.length > 20 && snapshots.length < 40, `${snapshots.length} snapshots`);
+});
+
+test('a read replica that lags takes no memory, and is served from the files', () => {
+  const files = { checksum: () => 0, segments: () => [], read() {} };
+  const [inMemory, first] = [[] as number[], [] as number[]];
+  for (const neededAfter of [Number.POSITIVE_INFINITY, 10]) {
+    const { storage, retained, values, apply } = stage([1n, 2n, 3n], neededAfter, (done) => done(), files, 'replicas');
+    for (let index = 1; index <= 20_000; index++) {
+      apply(index);
+      values.finishCommits();
+    }
+    inMemory.push(storage.dataBytes);
+    first.push(retained.firstIndex());
+  }
+  equal(inMemory[1], inMemory[0]);
+  deepEqual([Number(first[0]) > 10_000, first[1]], [true, 11]);
 });
 
 test('small entries trigger no early snapshot', () => {

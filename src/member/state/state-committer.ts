@@ -61,6 +61,9 @@ export interface CommittedState {
   image(): Uint8Array;
 }
 
+/** Followers are waited for. Read replicas are served only from as much of the log as is kept on disk anyway. */
+export type LogReaders = 'followers' | 'replicas';
+
 interface Position {
   readonly index: number;
   readonly term: number;
@@ -78,7 +81,7 @@ export class StateCommitter {
   readonly #marshalSeconds: Histogram;
   readonly #log: Logger;
   readonly #memberId: MemberId;
-  readonly #neededAfter: () => number;
+  readonly #neededAfter: (readers: LogReaders) => number;
   readonly #raftApplied: () => number;
   /** When the commit in progress began, or `Infinity`. */
   committingSinceMs = Number.POSITIVE_INFINITY;
@@ -136,7 +139,7 @@ export class StateCommitter {
        * Returns the last index that all known and reachable followers have. They will need the entries after it.
        * `Infinity` if there are no such followers.
        */
-      readonly neededAfter: () => number;
+      readonly neededAfter: (readers: LogReaders) => number;
       /** Returns the applied index that raft knows. It may lag, and raft still reads the entries after it. */
       readonly raftApplied: () => number;
     },
@@ -367,7 +370,7 @@ export class StateCommitter {
     const newestBytes = (inMemoryShare * this.#limits.logBytesMax) / 2;
     if (this.#retained.hasFiles && this.#snapshotIndex > 0 && dataBytes > 2 * newestBytes)
       this.#retained.moveToDisk(
-        Math.min(index, this.#raftApplied(), this.#neededAfter(), storage.indexBefore(newestBytes)),
+        Math.min(index, this.#raftApplied(), this.#neededAfter('followers'), storage.indexBefore(newestBytes)),
       );
     this.#movedBytes += dataBytes - storage.dataBytes;
   }
@@ -376,7 +379,7 @@ export class StateCommitter {
   #compactLog({ index, confState }: Position): void {
     const { catchUpEntries, logBytesMax } = this.#limits;
     const storage = this.#storage;
-    const needed = Math.min(index, this.#neededAfter());
+    const needed = Math.min(index, this.#neededAfter('followers'));
     const wanted = hasFollowers(confState) ? Math.min(needed, index - catchUpEntries) : index;
     // More is kept for a known follower that is catching up than for an unknown one, because a snapshot costs more than
     // memory.
@@ -389,7 +392,9 @@ export class StateCommitter {
     this.#retained.moveToDisk(keepFrom);
     // A follower that can catch up at all misses less than the size of the database while it receives a snapshot.
     const diskBytesMax = Math.max(onDiskBytesMax, isAwaited ? 2 * values.sizeBytes() : 0);
-    this.#retained.compact(values.space?.wantsSnapshot === true ? index : wanted, diskBytesMax);
+    // A voter is nearly always awaited for its last few entries, which must not extend what is kept for replicas.
+    const forReplicas = Math.max(this.#neededAfter('replicas'), this.#retained.indexBefore(onDiskBytesMax));
+    this.#retained.compact(values.space?.wantsSnapshot === true ? index : Math.min(wanted, forReplicas), diskBytesMax);
     this.#movedBytes = 0;
     this.#bytesMax = Math.max(logBytesMax, storage.dataBytes + logBytesMax / 2);
   }

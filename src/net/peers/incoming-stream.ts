@@ -162,7 +162,7 @@ class Attempt {
     clearTimeout(this.#timer);
     socket.setTimeout(setup.timeouts.readMs, () => this.#unlessHeard(() => this.#end('i/o timeout')));
     socket.write(
-      requestText(route, path, { ...requestHeaders(setup), ...ownFeatures, 'X-Raft-To': idToHex(status.id) }),
+      requestText(route, path, { ...requestHeaders(setup), ...ownFeatures(setup), 'X-Raft-To': idToHex(status.id) }),
     );
     socket.on('data', (chunk: Buffer) => this.#receive(plainBytes(chunk)));
     socket.on('end', () => this.#end(this.#refused() ?? 'EOF', true));

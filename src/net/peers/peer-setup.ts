@@ -40,6 +40,8 @@ export interface PeerSetup {
   readonly timeouts: StreamTimeouts;
   /** The rate limit for each outgoing snapshot. Default: none. */
   readonly snapshotBytesPerSecond?: number | undefined;
+  /** `--replica`. */
+  readonly readReplica?: boolean;
   readonly log: Logger;
   readonly counters: PeerCounters;
   readonly turn: Turn;
@@ -69,7 +71,9 @@ export const checksumTrailer = 'X-Quorate-Crc32c';
 
 /** Lists the sender's `peerFeatures`, in the request that opens a stream and in the response to it. */
 export const featuresHeader = 'x-quorate-features';
-export const ownFeatures = { [featuresHeader]: peerFeatures.join(',') };
+export const ownFeatures = ({ readReplica }: PeerSetup) => ({
+  [featuresHeader]: [...peerFeatures, ...(readReplica === true ? ['replica'] : [])].join(','),
+});
 
 /** Headers that identify us in every request to a peer. */
 export function requestHeaders(setup: PeerSetup): Record<string, string> {

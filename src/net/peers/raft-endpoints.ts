@@ -87,7 +87,7 @@ export class RaftEndpoints {
       return refuse(exchange, 412, 'to field mismatch');
     }
     peer.status.features = exchange.head.headers[featuresHeader]?.split(',') ?? [];
-    if (peer.status.features.length > 0) exchange.addHeaders(ownFeatures);
+    if (peer.status.features.length > 0) exchange.addHeaders(ownFeatures(this.#setup));
     // From here on, the stream writes the chunks of the body directly to the socket, one per turn.
     const socket = exchange.handOver();
     check(socket instanceof Socket, 'a peer connection is a socket');

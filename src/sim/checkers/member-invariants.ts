@@ -3,7 +3,7 @@
  * counter or a stale copy may change only much later, or only under a load that no simulation reaches.
  *
  *     log         snapshot <= durable <= applied <= committed <= last entry; none of them goes back
- *     replica     its term and its leader are raft's
+ *     replica     its term and its leader are raft's; a read replica has no leader that has been silent for long
  *     store       a reader of compacted revisions has a view that still holds them
  *     leases      only a leader has deadlines, and it has one for every lease
  *     requests    the bytes in flight, in all and by client, are those of the proposals that wait; none outlives its timeout
@@ -11,7 +11,7 @@
  *
  * A halted or stopped member is exempt, because it runs no more code.
  */
-import { noLease } from '../../base/ids.js';
+import { noLease, noMember } from '../../base/ids.js';
 import type { Usage } from '../../base/usage.js';
 import { callBytes, type InFlight } from '../../member/proposals/writes-in-flight.js';
 import type { Server } from '../../server/server.js';
@@ -64,6 +64,9 @@ export class MemberInvariants {
     const { term, leader, node } = this.#server.assembled.member;
     invariant(term === node.raft.term, "the term is raft's", term, node.raft.term);
     invariant(leader === node.raft.lead, "the leader is raft's", leader, node.raft.lead);
+    const { events, options } = this.#server.assembled;
+    const isOverdue = leader !== noMember && node.silentTicks >= (2 * options.electionMs) / options.heartbeatMs;
+    invariant(!(isOverdue && events.isReadReplica), 'a read replica drops a silent leader', node.silentTicks);
   }
 
   #store(): void {

@@ -54,7 +54,7 @@ export class Operator {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
     this.#names = cluster.machines.length;
-    this.#everyMs = this.#random.pick([never, 1000, 1500, 4000]);
+    this.#everyMs = this.#random.pick(cluster.replicas > 0 ? [1000, 4000] : [never, 1000, 1500, 4000]);
     if (this.#everyMs !== never) this.#later();
   }
 
@@ -108,6 +108,7 @@ export class Operator {
     const lost = this.#lost();
     const dice = random.below(12);
     if (lost !== undefined && dice < 6) this.#remove(lost.id);
+    else if (learners.length < this.#cluster.replicas && members.length < membersMax) this.#add(true);
     else if (dice < 3 && members.length < membersMax) this.#add(random.oneIn(2));
     else if (dice < 5 && learners.length > 0) this.#promote(random.pick(learners).id);
     else if (dice < 6 && lost === undefined && voters.length >= 3) this.#loseOneOf(voters);

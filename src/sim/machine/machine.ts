@@ -100,6 +100,10 @@ export class Machine implements NetworkHost {
     return this.world.site.own.id;
   }
 
+  get readReplica(): boolean {
+    return this.world.options.member?.readReplica === true;
+  }
+
   get up(): boolean {
     return this.#supervisor !== undefined;
   }
@@ -147,7 +151,12 @@ export class Machine implements NetworkHost {
       const directory = world.options.repairs ? repairDirectoryOf(world, watchedLog, () => machine.nowMs()) : undefined;
       const parts = { machine, stored: directory && { directory, files }, log: watchedLog, electionMs };
       const replaces = this.#parts.quarantined && 'lostOrRemoved';
-      this.#supervisor = new Supervisor({ ...parts, replaces, decisions: watchedDecisions(world) });
+      this.#supervisor = new Supervisor({
+        ...parts,
+        replaces,
+        readReplica: this.readReplica,
+        decisions: watchedDecisions(world),
+      });
       this.#halted = new HaltedProcess(world, io, this.#supervisor);
       this.#supervisor.start();
     } catch (error) {

@@ -24,6 +24,8 @@ import { sendSnapshotOver } from './snapshots.js';
 /** A machine as the network sees it. */
 export interface NetworkHost {
   readonly id: MemberId;
+  /** Whether its processes run with `--replica`. */
+  readonly readReplica?: boolean;
   /** Changes with every process; 0 while none is running. */
   readonly life: number;
   /** Whether the machine's process knows that a member was removed. */
@@ -164,7 +166,8 @@ class SimPeers implements Peers {
     if (other !== undefined) this.network.link(this.own, other).cut();
   }
 
-  supports(_id: MemberId, feature: PeerFeature): boolean {
+  supports(id: MemberId, feature: PeerFeature): boolean {
+    if (feature === 'replica') return this.network.station(id)?.readReplica === true;
     return !this.network.unannounced.includes(feature);
   }
 

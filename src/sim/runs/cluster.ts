@@ -46,6 +46,9 @@ const revisionsMax = 6;
 /** The longest lease ends within this time, because nothing renews leases any more. */
 const leasesEndWithinMs = 25_000;
 
+/** In every seventh run, the learners are read replicas, and the operator keeps adding them up to this many. */
+const replicasOf = (seed: number): number => (seed % 7 === 3 ? 1 + (seed % 3) : 0);
+
 export class SimCluster {
   readonly schedule = new Schedule();
   readonly random: Random;
@@ -56,10 +59,20 @@ export class SimCluster {
   readonly machines: Machine[] = [];
   /** The members whose removal was requested. */
   readonly removals = new Set<MemberId>();
-  readonly counts = { starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0, quarantined: 0 };
+  readonly counts = {
+    starts: 0,
+    powerFailures: 0,
+    kills: 0,
+    diskFailures: 0,
+    removed: 0,
+    quarantined: 0,
+    replicasServing: 0,
+  };
   /** Members that do not repair themselves, and help a damaged peer only as much as a Go etcd does. */
   readonly likeEtcd = new Set<MemberId>();
   readonly operator: Operator;
+  /** How many read replicas the cluster should have. */
+  readonly replicas: number;
   readonly v2: V2Users | undefined;
   /** Set when no more faults are injected. */
   healing = false;
@@ -75,6 +88,8 @@ export class SimCluster {
     this.random = new Random(seed);
     const { random, schedule } = this;
     this.#fault = fault;
+    this.replicas = replicasOf(seed);
+    const learnersMax = this.replicas + 1;
     // Runs with damage are many and short.
     const ordinary = isOrdinary(seed) && !repairs;
     const options = worldOptions(random.fork(), fault);
@@ -82,13 +97,14 @@ export class SimCluster {
       ...options,
       repairs,
       ...(ordinary && ordinaryOptions),
-      member: { ...options.member, servesV2: usesV2(seed) },
+      member: { ...options.member, servesV2: usesV2(seed), learnersMax },
     };
     this.network = new SimNetwork(schedule, random.fork());
     if (random.oneIn(4)) this.network.unannounced = ['format-4', 'lease-batches', 'bound-proposals'];
     tamper(fault, this.network);
     const nowMs = () => schedule.nowMs;
     this.checker = new ClusterChecker(nowMs);
+    this.checker.model.v2.allowLearners(learnersMax);
     this.debt = new DebtUnderLoad(this.checker.model.store);
     this.clients = new Clients(random.fork(), this.checker, nowMs, {
       ordinary,
@@ -145,7 +161,8 @@ export class SimCluster {
     // The network port exists only after the machine has been attached.
     const port = { begin: (host: PeerProcess) => attached.begin(host) };
     const site = { own, clusterId, founders, known, network: port };
-    const world = new SimWorld(random.fork(), this.#options, site);
+    const member = { ...this.#options.member, readReplica: own.isLearner && this.replicas > 0 };
+    const world = new SimWorld(random.fork(), { ...this.#options, member }, site);
     world.clockRate = clockRateMax - random.below(60) / 1000;
     const machine = new Machine(world, {
       schedule,
@@ -356,6 +373,7 @@ export class SimCluster {
       this.v2?.listen(host);
     } else if (host.ready && this.machine(host.id)?.host === host) {
       this.#serving.add(host);
+      if (host.assembled.events.isReadReplica) this.counts.replicasServing++;
       this.clients.join(host);
     }
   }

@@ -24,7 +24,7 @@ const nsPerMs = 1_000_000n;
 type Leases = ReadonlyMap<bigint, number>;
 
 export class V2Model {
-  readonly #members = new MembershipStore(memberDefaults.learnersMax);
+  #members = new MembershipStore(memberDefaults.learnersMax);
   readonly #states: PlainNodes[] = [];
   readonly #events: PlainEvent[] = [];
   /** The time up to which nodes have been ended. */
@@ -33,6 +33,11 @@ export class V2Model {
 
   constructor() {
     this.#states[firstIndex] = new Map();
+  }
+
+  /** Call this before the first entry, if the members have another `--max-learners` than the default. */
+  allowLearners(max: number): void {
+    this.#members = new MembershipStore(max);
   }
 
   get index(): number {

@@ -182,4 +182,10 @@ export const clustering = {
     'Accepted and ignored; "write-only" always applies. Deprecated.',
   ),
   learnersMax: option('max-learners', memberDefaults.learnersMax, int, 'Maximum number of learners in the cluster.'),
+  readReplica: option(
+    'replica',
+    memberDefaults.readReplica,
+    boolean,
+    'Run this learner as a read replica, which serves clients as a follower does but has no vote. Every member needs a --max-learners of the number of replicas plus one.',
+  ),
 };

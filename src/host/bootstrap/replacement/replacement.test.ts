@@ -21,6 +21,7 @@ const clusterId = 9n as ClusterId;
 class Cluster implements AdminClient {
   members = [own, memberOf('b', 2), memberOf('c', 3)];
   learnersMax = 1;
+  readReplica = false;
   learnersMaxOfOthers = (): number | undefined => this.learnersMax;
   states: Record<string, PeerState> = {};
   after: () => Promise<void> = async () => {};
@@ -61,6 +62,7 @@ class Cluster implements AdminClient {
       cluster: current(),
       loggedId,
       learnersMax: this.learnersMax,
+      readReplica: this.readReplica,
       learnersMaxOf: async () => this.learnersMaxOfOthers(),
       stateOf,
     });
@@ -78,6 +80,24 @@ function checkReplaced({ members }: Cluster, id: MemberId): void {
 }
 
 const callsOfOneRun = 6;
+
+test('a replica never takes the place of a voter', async () => {
+  const cluster = Object.assign(new Cluster(), { readReplica: true, learnersMax: 2 });
+  const { members } = cluster;
+  await rejects(cluster.run(), /is a voter: start it without --replica/);
+  equal(cluster.members, members);
+});
+
+test('a replica adds itself only once every member has room for it and one more learner', async () => {
+  const cluster = Object.assign(new Cluster(), { readReplica: true, learnersMax: 2 });
+  const answers = [undefined, 1, 2].flatMap((limit) => [limit, limit, limit]);
+  cluster.learnersMaxOfOthers = () => {
+    equal(cluster.members.length, 3);
+    return answers.shift();
+  };
+  await cluster.run(memberOf('r', 4));
+  deepEqual([answers.length, cluster.members.length], [0, 4]);
+});
 
 test('the answer to any call may be lost', async () => {
   for (let lost = 1; lost <= callsOfOneRun; lost++) {

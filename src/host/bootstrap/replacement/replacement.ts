@@ -3,6 +3,8 @@
  *
  *     remove the old member  ->  add a learner  ->  (the member starts and catches up)  ->  promote it
  *
+ * A read replica leaves out the last step.
+ *
  * The next step follows from the cluster's current list of members, and nothing else is stored. So any step can safely
  * be interrupted by a crash or a lost response. The old member is removed only if the list has room for the learner.
  *
@@ -19,6 +21,7 @@ import { EtcdError } from '../../../client/errors.js';
 import { entryOf, hasRun, lostMajority, type PeerState, sharesUrl } from '../../../cluster/first-start.js';
 import type { RunningCluster } from '../../../cluster/joining.js';
 import type { Member } from '../../../cluster/member.js';
+import { replicaLimitFault } from '../../../cluster/replica-limit.js';
 import { type AdminClient, asAuthError, NotAuthorized } from './admin-client.js';
 
 const retryMs = 500;
@@ -46,6 +49,8 @@ export interface JoinRequest {
   /** The member ID in the log, if an earlier start created a log that is still empty. */
   readonly loggedId: MemberId | undefined;
   readonly learnersMax: number;
+  /** `--replica`. */
+  readonly readReplica?: boolean | undefined;
   stateOf(member: Member): Promise<PeerState | string>;
   /** Undefined if the member does not say, as etcd and version 0.4.0 do not. */
   learnersMaxOf(member: Member): Promise<number | undefined>;
@@ -68,10 +73,20 @@ function checkCanAdd({ own, learnersMax }: JoinRequest, others: readonly Member[
     throw new Refused(`${describe(sharing)} has one of this member's peer URLs too; nothing was changed`);
   const learners = others.filter(({ isLearner }) => isLearner);
   if (learners.length < learnersMax) return;
-  throw new Error(
-    `the cluster has reached --max-learners: promote or remove ${learners.map(describe).join(' or ')}, ` +
-      'or raise the limit on all members',
+  throw new Error(`the cluster has reached --max-learners: ${makingRoom(learners)}`);
+}
+
+const makingRoom = (learners: readonly Member[]): string =>
+  `set --max-learners=${learners.length + 1} on all members, or promote or remove ${learners.map(describe).join(' or ')} unless it is a replica`;
+
+/** A new replica stays a learner, so it must leave room for one more, with which a voter can be replaced. */
+async function checkReplicaFits(request: JoinRequest, members: readonly Member[]): Promise<void> {
+  const reported = await Promise.all(
+    members.map(async (member) => [member, await request.learnersMaxOf(member)] as const),
   );
+  const limits = [[request.own, request.learnersMax] as const, ...reported];
+  const fault = replicaLimitFault(limits.map(([member, learnersMax]) => ({ ...member, learnersMax })));
+  if (fault !== undefined) throw new Error(fault);
 }
 
 /** Each member checks its own limit when it applies the addition, so this member's limit proves nothing about the others. */
@@ -85,7 +100,7 @@ async function checkOthersCanAdd({ learnersMaxOf, stateOf }: JoinRequest, others
     const state = limit === undefined ? await stateOf(other) : undefined;
     if (state !== undefined && (typeof state === 'string' || state.kind !== 'running')) continue;
     const why = limit === undefined ? 'does not report its --max-learners' : `has --max-learners=${limit}`;
-    throw new Error(`${describe(other)} ${why}: promote or remove ${learners.map(describe).join(' or ')}`);
+    throw new Error(`${describe(other)} ${why}: ${makingRoom(learners)}`);
   }
 }
 
@@ -94,6 +109,7 @@ const describe = ({ id, name, peerUrls }: Member): string => `member ${idToHex(i
 export class Replacement {
   readonly #parts: ReplacementParts;
   #added: MemberId | undefined;
+  #hasRemoved = false;
   #failure = { error: '', attempts: 0 };
 
   constructor(parts: ReplacementParts) {
@@ -129,10 +145,17 @@ export class Replacement {
     if (old === undefined) {
       // Raft allows one membership change at a time, so a doomed request could block another learner's promotion.
       checkCanAdd(request, cluster.members);
+      // Otherwise the other members' limits were checked before the removal.
+      if (!this.#hasRemoved)
+        await (request.readReplica === true ? checkReplicaFits : checkOthersCanAdd)(request, cluster.members);
       this.#added = await changes.addLearner(own.peerUrls);
       log.info('added this member to its cluster as a learner', { 'local-member-id': idToHex(this.#added) });
       return undefined;
     }
+    if (request.readReplica === true && !old.isLearner)
+      throw new Refused(
+        `${describe(old)} is a voter: start it without --replica, or remove it first; nothing was changed`,
+      );
     // The leader remembers what a learner has acknowledged, so reuse an entry only if it is known never to have run.
     if (old.isLearner ? old.id === this.#added || old.id === loggedId : !hasRun(old)) return old;
     const shown = describe(old);
@@ -144,6 +167,7 @@ export class Replacement {
     const others = cluster.members.filter((member) => member !== old);
     checkCanAdd(request, others);
     await checkOthersCanAdd(request, others);
+    this.#hasRemoved = true;
     await changes.remove(old.id);
     log.info('removed the member that has lost its data', { 'removed-member-id': idToHex(old.id) });
     this.#parts.counters.replacements++;

@@ -1,0 +1,59 @@
+/**
+ * What a read replica does that a follower need not do.
+ *
+ * A follower drops its leader when it campaigns, and so refuses the requests that require one. A learner never
+ * campaigns, so a replica drops a leader that has been silent for an election timeout.
+ *
+ * v2 writes fail while a published member does not keep the v2 store. So a new replica catches up, and says that it
+ * keeps the store, before it publishes itself.
+ */
+import { noMember } from '../../base/ids.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import type { MemberOptions } from '../config/options.js';
+import type { V2Tasks } from '../leases/v2-tasks.js';
+import type { Replica } from '../replica/replica.js';
+import type { ClusterEvents } from '../state/cluster-events.js';
+
+export interface ReadReplicaParts {
+  readonly member: Replica;
+  readonly members: Pick<MembershipStore, 'member'>;
+  readonly events: Pick<ClusterEvents, 'isReadReplica'>;
+  readonly v2: Pick<V2Tasks, 'isSettled'>;
+}
+
+export class ReadReplica {
+  readonly #parts: ReadReplicaParts;
+  readonly #electionTicks: number;
+  #catchUp: 'behind' | 'reading' | 'done' = 'behind';
+
+  constructor({ electionMs, heartbeatMs }: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, parts: ReadReplicaParts) {
+    this.#parts = parts;
+    this.#electionTicks = Math.floor(electionMs / heartbeatMs);
+  }
+
+  /** Must not be read while a snapshot replaces the state. */
+  get mayPublish(): boolean {
+    return !this.#isNew || (this.#catchUp === 'done' && this.#parts.v2.isSettled);
+  }
+
+  get #isNew(): boolean {
+    const { member, members, events } = this.#parts;
+    return events.isReadReplica && (members.member(member.memberId)?.name ?? '') === '';
+  }
+
+  tick(): void {
+    const { member, events } = this.#parts;
+    if (!events.isReadReplica || member.leader === noMember) return;
+    if (member.node.silentTicks >= this.#electionTicks) return member.loop.forgetLeader();
+    if (this.#catchUp !== 'behind' || !this.#isNew) return;
+    this.#catchUp = 'reading';
+    member.readIndex({
+      confirmed: () => {
+        this.#catchUp = 'done';
+      },
+      failed: () => {
+        this.#catchUp = 'behind';
+      },
+    });
+  }
+}

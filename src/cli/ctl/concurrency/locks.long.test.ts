@@ -61,6 +61,31 @@ test('a lock behind a nested one is not said to be held', async () => {
   match(err, /^deploy: etcdctl or a Go client waits for the older key deploy\/eu\//m);
 });
 
+test('a waiter is not called a holder, however many keys are older than the one that it waits for', async (t) => {
+  const stop = new AbortController();
+  t.after(() => stop.abort());
+  const options = { signal: stop.signal, ttlSeconds: 600 };
+  const queue = async (name: string, way: 'read' | 'write') => {
+    const count = async () => (await etcd.list({ prefix: `${name}/` })).count;
+    const before = await count();
+    readWriteLock(etcd, name)
+      [way](options)
+      .catch(() => {});
+    while ((await count()) === before);
+  };
+  const states = async (...prefix: string[]) =>
+    JSON.parse((await ctl('locks', ...prefix, '-w', 'json')).out).locks.map(({ state }: { state: string }) => state);
+  for (let i = 0; i < 70; i++) await queue('rw', 'read');
+  await queue('rw', 'write');
+  await queue('rw', 'read');
+  deepEqual(await states('rw/read/'), [...Array(70).fill('holds'), 'waits']);
+
+  for (let i = 0; i < 70; i++) await etcd.put(`busy/data/${i}`, '');
+  await etcd.put('busy/instance', '', { lease: await etcd.lease(600) });
+  await queue('busy', 'write');
+  deepEqual(await states('busy'), ['waits']);
+});
+
 test('mv warns of locks among many keys, and only of those', async () => {
   await Promise.all(Array.from({ length: 130 }, (_, i) => etcd.put(`app/data/${i}`, '')));
   doesNotMatch((await ctl('mv', '--prefix', 'app/', 'new/', '--dry-run')).err, /Warning/);

@@ -29,7 +29,7 @@ type Contender = Standing<KeyValue> & { readonly name: string };
 export const locksCommand: Command = {
   use: 'locks [prefix]',
   short: 'Lists the holders and waiters of locks and elections',
-  long: `Lists the holders and waiters of all locks, elections, read-write locks and semaphores, or of those whose name begins with the prefix.
+  long: `Lists the holders and waiters of all locks, elections, read-write locks and semaphores, or those whose key begins with the prefix.
 
 The user and the address are those of the client that last renewed the lease. Only Quorate members know them, and tell only root.`,
   group: groups.concurrency,
@@ -65,9 +65,9 @@ The user and the address are those of the client that last renewed the lease. On
   }),
 };
 
-function notesOn({ name, state, behind }: Contender): string[] {
+function notesOn({ name, kind, state, behind }: Contender): string[] {
   if (behind === undefined)
-    return state === 'unknown'
+    return state === 'unknown' && kind === 'permit'
       ? [`${name}: the size of this semaphore is unknown, because its clients run 0.4.0 or older.`]
       : [];
   const key = visibleText(behind);
@@ -81,7 +81,8 @@ async function contendersOf(session: Session): Promise<readonly Contender[]> {
   // The value is not read yet, so any key that could be a semaphore's is a candidate.
   const anyPermit = utf8(permitValue.holds);
   const mayBeLock = (key: Bytes, lease: bigint) => lockKeyOf(key, lease, () => anyPermit) !== undefined;
-  for await (const pair of candidatePairs(session, prefixOf(session, 'locks'), mayBeLock)) {
+  const prefix = prefixOf(session, 'locks');
+  for await (const pair of candidatePairs(session, prefix, mayBeLock)) {
     const name = lockKeyIn(pair)?.name;
     if (name === undefined) continue;
     const lock = locks.get(keyChars(name)) ?? { name, pairs: [] };
@@ -89,27 +90,36 @@ async function contendersOf(session: Session): Promise<readonly Contender[]> {
     lock.pairs.push(pair);
   }
   const sorted = [...locks.values()].sort((a, b) => compareBytes(a.name, b.name));
-  const standings = await inBatches(sorted, async ({ name, pairs }) => {
-    const byKey = new Map([...pairs, ...(await oldestUnder(session, name))].map((pair) => [keyChars(pair.key), pair]));
-    return standingsOf(name, [...byKey.values()]).map((standing) => ({ ...standing, name: visibleText(name) }));
-  });
-  return standings.flat();
+  const standings = await inBatches(sorted, async ({ name, pairs }) =>
+    (await readStandings(session, name, pairs)).map((standing) => ({ ...standing, name: visibleText(name) })),
+  );
+  return standings.flat().filter(({ pair }) => keyChars(pair.key).startsWith(keyChars(prefix)));
 }
 
-/** Few, because these keys may have large values. */
-const oldestMax = 16;
-
-/** A lock can also wait for keys that are not its own. A user who may read only part of the name does not see them. */
-async function oldestUnder(session: Session, name: Bytes): Promise<readonly KeyValue[]> {
+/**
+ * A contender can wait for keys that were not `found`, so it is called a holder only once every older key under the name
+ * has been read. The first read is small, because those keys may have large values.
+ */
+async function readStandings(session: Session, name: Bytes, found: readonly KeyValue[]): Promise<Standing<KeyValue>[]> {
   const key = concatBytes([name, utf8('/')]);
   const order = { sortTarget: RangeRequestSortTarget.CREATE, sortOrder: RangeRequestSortOrder.ASCEND };
   try {
-    return (await session.call(kvService.range, { key, rangeEnd: rangeEndOfPrefix(key), limit: oldestMax, ...order }))
-      .kvs;
+    for (let limit = 16; ; limit *= 4) {
+      const { kvs, more } = await session.call(kvService.range, {
+        key,
+        rangeEnd: rangeEndOfPrefix(key),
+        limit,
+        ...order,
+      });
+      const byKey = new Map([...found, ...kvs].map((pair) => [keyChars(pair.key), pair]));
+      const standings = standingsOf(name, [...byKey.values()]);
+      const readUpTo = more ? (kvs.at(-1)?.createRevision ?? 0) : Infinity;
+      if (standings.every(({ state, pair }) => state !== 'holds' || pair.createRevision <= readUpTo)) return standings;
+    }
   } catch (cause) {
     if (!(cause instanceof EtcdError && cause.is('permissionDenied'))) throw cause;
-    session.output.err(`Warning: you may not read all of ${visibleText(key)}, so its states may be wrong.\n`);
-    return [];
+    session.output.err(`Warning: you may not read all of ${visibleText(key)}, so its holders are unknown.\n`);
+    return standingsOf(name, found).map((each) => (each.state === 'holds' ? { ...each, state: 'unknown' } : each));
   }
 }
 

@@ -90,6 +90,18 @@ test('a command with its own endpoints and credentials takes nothing from the cu
   }
 });
 
+test('a change says that the context is not used, whatever credentials it has', async () => {
+  const warning = (cause: string) => new RegExp(`^Warning: the context is not used, because ${cause} names`, 'm');
+  for (const own of [{}, { ETCDCTL_USER: 'me:secret' }, { ETCDCTL_INSECURE_SKIP_TLS_VERIFY: 'true' }]) {
+    const { said } = await shell('quoratectl del none', { ETCDCTL_ENDPOINTS: staging.clientUrl, ...own });
+    match(said, warning('ETCDCTL_ENDPOINTS'));
+  }
+  // The files of this context do not exist, so the command would fail if it used them.
+  const { failed, said } = await shell(`quoratectl --context=secure --endpoints=${staging.clientUrl} del none`);
+  ok(!failed, said);
+  match(said, warning('--endpoints'));
+});
+
 test('advice has what is needed to log in, but no secret', async () => {
   const defrag = (member: string) => suggested(`quoratectl defrag --endpoints=${member}`, ['--context=secure']);
   equal(await defrag('https://b:2379'), 'quoratectl --context=secure defrag --endpoints=https://b:2379');

@@ -50,12 +50,14 @@ export function contextSettings(session: Session): ReadonlyMap<string, string> {
     const variable = session.line.given.has(outside) ? undefined : variablesOf(process.env, outside).at(-1);
     const why = visibleText(`${variable ?? `--${outside}`} names endpoints outside the context ${name}`);
     // Without the context, a name alone would leave the command with the default endpoint.
-    if (variable !== undefined && (isNamed || !(session.isGiven('endpoints') || session.isGiven('discovery-srv'))))
+    if (variable !== undefined && (isNamed || !hasPlace(session)))
       throw new Failure(`${why}: unset the variable${isNamed ? ', or name no context' : ''}`, exitCode.error);
     if (isNamed || (variable !== undefined && mayChange))
       session.output.err(`Warning: the context is not used, because ${why}.\n`);
     return new Map(isNamed ? [['context', '']] : []);
   }
+  // A command that says where to go, and how, must not gain the rights or lose the checks of a context that it never named.
+  if (!isNamed && hasPlace(session) && ownAccessFlags.some((flag) => session.isGiven(flag))) return new Map();
   const place = session.isGiven('endpoints') ? session.text('endpoints') : placeOf(context);
   if (mayChange) session.output.err(`${visibleText(`Context: ${name} (${place})`)}\n`);
   const settings = Object.entries(context).filter(
@@ -68,20 +70,19 @@ export function contextSettings(session: Session): ReadonlyMap<string, string> {
   return new Map([...values, ['context', name]]);
 }
 
+const hasPlace = (session: Session): boolean => session.isGiven('endpoints') || session.isGiven('discovery-srv');
+
 function chosenContext(session: Session): { readonly name: string; readonly context: Context } | undefined {
   const named = session.text('context');
   if (named !== '') return { name: named, context: contextNamed(readContexts(), named) };
   // Scripts that were written for etcdctl expect its default endpoint.
   if (session.isGiven('context') || /^etcdctl\b/.test(basename(process.argv[1] ?? ''))) return undefined;
-  // A command that says where to go, and how, must not gain the rights or lose the checks of a context that it never named.
-  const hasPlace = session.isGiven('endpoints') || session.isGiven('discovery-srv');
-  if (hasPlace && ownAccessFlags.some((flag) => session.isGiven(flag))) return undefined;
   try {
     const all = readContexts();
     return all.current === '' ? undefined : { name: all.current, context: contextNamed(all, all.current) };
   } catch (cause) {
     // A command that says where to go does not depend on the file.
-    if (hasPlace) return undefined;
+    if (hasPlace(session)) return undefined;
     throw cause;
   }
 }

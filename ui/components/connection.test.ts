@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { shellCommand } from '../../src/base/shell-word';
 import type { Access } from '../../src/http/ui-api/views';
 import { typedKey } from '../api/bytes';
-import { type Connection, connectionOf, withConnection, withoutConnection } from './connection';
+import { type Connection, connectionOf, isOnThisMachine, withConnection, withoutConnection } from './connection';
 
 const open: Access = { user: '', isRoot: true, login: 'none', needsCertificate: false, servesGrpc: true };
 const page = { origin: 'https://localhost:8443', pathname: '/ui/' };
@@ -26,6 +26,13 @@ test('the flags follow from how the user has logged in', () => {
   );
   equal(flags({}, { ...page, pathname: '/etcd/ui/' }), 'quoratectl --endpoints=http://m1:2379 get a');
   equal(connectionOf(undefined, ['http://localhost:2379'], { ...page, pathname: '/etcd/ui/' }).endpoints, 'URL');
+});
+
+test('a local URL is trusted only on a page that came from one', () => {
+  const trusts = (origin: string) => isOnThisMachine(['http://localhost:2379'], origin);
+  equal(trusts('http://127.0.0.1:2379'), true);
+  for (const origin of ['http://staging:2379', 'http://localhost:8080', 'http://localhost', ''])
+    equal(trusts(origin), false, origin);
 });
 
 test('each program of a pipe gets them, and nothing in a key does', () => {

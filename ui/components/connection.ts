@@ -8,6 +8,10 @@ export type Connection = Readonly<Record<string, string>>;
 /** On the user's machine, such an advertised URL may lead to another cluster. */
 export const isLocal = (url: string): boolean => /\/\/(localhost|127\.|0\.0\.0\.0|\[::1?\])/.test(url);
 
+/** Whether local URLs lead to this cluster from the user's machine. That is known only if the page came from one of them. */
+export const isOnThisMachine = (clientUrls: readonly string[], origin: string): boolean =>
+  isLocal(origin) && clientUrls.some((url) => isLocal(url) && url.endsWith(origin.slice(origin.lastIndexOf(':'))));
+
 export function connectionOf(
   access: Access | undefined,
   clientUrls: readonly string[],

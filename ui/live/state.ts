@@ -5,7 +5,7 @@ import type { ClusterState, MemberState } from '../../src/diagnosis/state';
 import type { Expirations } from '../../src/diagnosis/vitals';
 import type { Cluster, Member, Row } from '../../src/http/ui-api/views';
 import { fullNameOf, nameOf, viewsOf } from '../api/membership';
-import { isLocal } from '../components/connection';
+import { isLocal, isOnThisMachine } from '../components/connection';
 import { slowSyncOf } from './syncs';
 import { newestSecond, rowOf } from './time-series';
 
@@ -19,9 +19,9 @@ export function stateOf(cluster: Cluster, leader: Member | undefined): ClusterSt
   const { members, alarms, compared } = cluster;
   const views = viewsOf(members);
   const total = (count: (id: string) => number) => members.reduce((all, { id }) => all + count(id), 0);
-  // If the page comes through another port, a local URL does not lead to this cluster from the user's machine.
-  const isBeside = members.some(({ clientUrls }) =>
-    clientUrls.some((url) => url.endsWith(`:${globalThis.location?.port}`)),
+  const isBeside = isOnThisMachine(
+    members.flatMap(({ clientUrls }) => clientUrls),
+    globalThis.location?.origin ?? '',
   );
   return {
     // The browser's clock may be wrong.

@@ -183,7 +183,7 @@ export function endpointsOf(
             log,
             guard: assembled.guard,
             members: () => members.list(),
-            promote: (id, token, waiter) => reconfiguration.promote(id, token, waiter),
+            promote: (id, token, waiter) => reconfiguration.promoteForPeer(id, token, waiter),
             readIndex: (waiter) => member.readIndex(waiter),
             progressJson: () => progressJson(member),
             downgradeEnabled: () => members.downgrade.enabled,

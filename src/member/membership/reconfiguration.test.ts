@@ -243,3 +243,19 @@ test('a learner that is full or away is not promoted if the quorum would need it
     deepEqual(told, [outcome]);
   }
 });
+
+test('a forwarded promotion that is lost with its leader does not stay pending', () => {
+  const few = new MemoryCluster(3);
+  const leader = ledBy(few, 1);
+  connect(few);
+  add(leader, { id: id(4), isLearner: true });
+  few.settle();
+  few.join(id(4));
+  few.pass(1000);
+  few.isolate(1);
+  toldOf((waiter) => leader.parts.reconfiguration.promoteForPeer(id(4), undefined, waiter));
+  few.pass(6000);
+  equal(leader.replica.pendingProposals, 1);
+  few.pass(1200);
+  equal(leader.replica.pendingProposals, 0);
+});

@@ -119,6 +119,13 @@ export class Reconfiguration {
     this.#decidePromotion(id, match / (matchOf(member.memberId) ?? member.committed), waiter);
   }
 
+  /** The member that forwards a promotion gives up after the request timeout, so it must not wait for a later leader here. */
+  promoteForPeer(id: MemberId, token: string | undefined, waiter: ChangeWaiter): void {
+    const { member } = this.#parts;
+    const untilMs = member.nowMs() + member.requestTimeoutMs;
+    this.promote(id, token, { ...waiter, gone: () => member.nowMs() >= untilMs });
+  }
+
   /** `share` is how much of the log the learner has. */
   #decidePromotion(id: MemberId, share: number, waiter: ChangeWaiter): void {
     const counted = this.#counted(waiter);

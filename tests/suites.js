@@ -232,6 +232,12 @@ export const suites = [
     proves: "while the leader's file system is frozen, another member takes over, and no write or lease is lost",
   },
   {
+    name: 'preferred-leader',
+    args: nodeTest('tests/e2e/preferred-leader.test.js'),
+    needs: ['go'],
+    proves: 'the leadership moves to the highest priority, and seldom to a member that fails again and again',
+  },
+  {
     name: 'renewals',
     args: nodeTest('tests/e2e/renewals.test.js'),
     needs: ['go'],

@@ -65,6 +65,7 @@ export class HostParts {
       memberId,
       clusterId,
       peerUrls: urls.advertisePeerUrls,
+      leaderPriority: member.leaderPriority,
       dialTimeoutMs: 1000 + member.electionMs,
       timeouts: peerTimeouts ?? { readMs: streamTimeoutMsMin, writeMs: streamTimeoutMsMin },
       snapshotBytesPerSecond,

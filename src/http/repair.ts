@@ -163,5 +163,5 @@ function answerOf({ path, query }: HttpHead, report: () => RepairReport): HttpRe
   // Nobody can log in now, so paths and addresses are left out. The error of the damage has them too.
   const { repair, ...rest } = report();
   const shown = repair && { ...repair, path: '', error: repair.failure, setAside: '' };
-  return jsonResponse(jsonText(reportJson({ ...rest, members: [], repair: shown })));
+  return jsonResponse(jsonText(reportJson({ ...rest, members: [], connected: [], repair: shown })));
 }

@@ -25,6 +25,7 @@ import { RemovedAlarms } from './membership/removed-alarms.js';
 import type { Mode } from './ports/mode.js';
 import { proposeAlarm } from './ports/own-requests.js';
 import type { World } from './ports/world.js';
+import { PreferredLeader } from './preferred-leader.js';
 import type { Replica, ReplicaListener } from './replica/replica.js';
 import type { Restoring } from './snapshot/restoring.js';
 import { AutoCompactionTask } from './state/auto-compaction.js';
@@ -59,6 +60,7 @@ export class BackgroundTasks implements ReplicaListener {
   readonly versions: ClusterVersionMonitor;
   readonly electionAdvance: ElectionAdvance;
   readonly stalledLeader: StalledLeader;
+  readonly preferredLeader: PreferredLeader;
   readonly removedAlarms: RemovedAlarms;
   readonly v2: V2Tasks;
   #alarmAsked = false;
@@ -75,6 +77,7 @@ export class BackgroundTasks implements ReplicaListener {
     this.versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
     this.electionAdvance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
     this.stalledLeader = new StalledLeader(options, parts);
+    this.preferredLeader = new PreferredLeader(options, { ...parts, peers: parts.world.peers });
     this.v2 = parts.v2;
     this.removedAlarms = new RemovedAlarms(parts);
   }
@@ -86,6 +89,7 @@ export class BackgroundTasks implements ReplicaListener {
     }
     this.#parts.transfer.tick(this.#parts.world.nowMs());
     if (leader === noMember) return;
+    this.preferredLeader.leaderChanged(leader);
     this.leaderChanges++;
     this.publication.tick();
   }

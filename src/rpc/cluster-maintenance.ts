@@ -40,6 +40,7 @@ function moveLeader({ answers, transfer }: ClusterMaintenanceParts): Method {
   return generatedMethod(answers, MoveLeaderRequestSchema, MoveLeaderResponseSchema, (request, reply) => {
     const { call } = reply;
     transfer.move(request.targetID as MemberId, call.deadlineMs, {
+      isOperator: true,
       gone: () => call.ended,
       moved: () => reply.answer({}),
       failed: (error) => reply.refuse(error),

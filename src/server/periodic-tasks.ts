@@ -88,6 +88,8 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     { run: (nowMs) => background.electionAdvance.tick(nowMs) },
     // A leader hands over when its log has stalled for two election timeouts, or its value store for five.
     { run: (nowMs) => background.stalledLeader.tick(nowMs) },
+    // A leader checks the voters of higher --leader-priority, and hands over to one that has been healthy for 30 s or more.
+    { everyMs: options.electionMs, needs: ['leadership'], run: () => background.preferredLeader.check() },
     // Asks the leader again for the promotions that it has not answered, until the request timeout.
     { run: (nowMs) => reconfiguration.tick(nowMs) },
     // Ends the transfers of leadership that have succeeded, or have reached the deadline that their caller gave.

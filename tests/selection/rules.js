@@ -45,7 +45,7 @@ export const rules = [
   rule(
     'consensus',
     'src/raft/',
-    `raft* transcripts codec simulator* peers bad-peers members mixed failures robustness matrix soak stalled-disk
+    `raft* transcripts codec simulator* peers bad-peers members mixed failures robustness matrix soak stalled-disk preferred-leader
      catch-up repair replacement departures upgrade etcd-e2e etcd-common`,
   ),
   rule(

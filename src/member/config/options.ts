@@ -15,6 +15,10 @@ export interface MemberOptions {
   readonly preVote: boolean;
   /** Shortens the first election timeout of a member that starts among others. */
   readonly initialElectionTickAdvance: boolean;
+  /** A leader hands over to a voter whose priority is higher. */
+  readonly leaderPriority: number;
+  /** For how long that voter must first be healthy. The other times of `preference.ts` are multiples of this one. */
+  readonly handOverWaitMs: number;
   readonly maxRequestBytes: number;
   /** Applying an entry for longer than this is logged. */
   readonly warningApplyMs: number;
@@ -93,6 +97,8 @@ export const memberDefaults = {
   electionMs: 1000,
   preVote: true,
   initialElectionTickAdvance: true,
+  leaderPriority: 0,
+  handOverWaitMs: 30_000,
   maxRequestBytes: 1_572_864,
   warningApplyMs: 100,
   learnersMax: 1,

@@ -11,6 +11,8 @@ import type { Peers } from '../ports/peers.js';
 import type { Replica } from '../replica/replica.js';
 
 export interface TransferWaiter {
+  /** Set for `move-leader`. */
+  readonly isOperator?: true;
   /** Whether the client has gone. */
   gone(): boolean;
   moved(): void;
@@ -61,7 +63,7 @@ export class LeaderTransfer {
       'transferee-member-id': idToHex(transfer.to),
     });
     this.#waiting.push(transfer);
-    member.transferLeader(transfer.to);
+    member.transferLeader(transfer.to, transfer.waiter.isOperator);
     this.#finishSucceeded();
   }
 
@@ -137,13 +139,19 @@ export class LeaderTransfer {
     attempt('unhealthy');
   }
 
-  /** The connected member with the most entries. Among equals, as in etcd, the one that has been connected longest. */
+  /**
+   * The connected member with the highest priority among those that keep up, and then with the most entries. Among
+   * equals, as in etcd, the one that has been connected longest.
+   */
   #successorAmong(ids: ReadonlySet<MemberId>): MemberId | undefined {
-    const { member, peers } = this.#parts;
-    const connected = member.node.status().progress.flatMap(({ id, match }) => {
+    const { member, peers, heartbeatMs } = this.#parts;
+    const connected = member.node.status().progress.flatMap(({ id, match, next }) => {
       const sinceMs = peers.activeSinceMs(id);
-      return sinceMs === undefined || !ids.has(id) ? [] : [{ id, match, sinceMs }];
+      const keepsUp =
+        match >= member.committed || (next > member.committed && member.appendTimes.latestMs(id) <= heartbeatMs);
+      const priority = keepsUp ? peers.priorityOf(id) : -Number.MAX_VALUE;
+      return sinceMs === undefined || !ids.has(id) ? [] : [{ id, priority, match, sinceMs }];
     });
-    return connected.sort((a, b) => b.match - a.match || a.sinceMs - b.sinceMs)[0]?.id;
+    return connected.sort((a, b) => b.priority - a.priority || b.match - a.match || a.sinceMs - b.sinceMs)[0]?.id;
   }
 }

@@ -4,8 +4,9 @@
  *     raft -> add() -> Outbox -> flush() once per turn -> CommitNotices -> World.send, or a snapshot
  *     peer -> accepts() -> raft
  */
+import { utf8 } from '../../base/bytes.js';
 import type { ServerCounters } from '../../base/counters.js';
-import { idToHex, type MemberId } from '../../base/ids.js';
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
@@ -16,6 +17,9 @@ import { CommitNotices } from './commit-notices.js';
 import { HeartbeatTimes } from './heartbeat-times.js';
 import { faultOf } from './incoming.js';
 import { Outbox } from './outbox.js';
+
+/** The context of a `MsgTimeoutNow` that `move-leader` has caused. */
+const chosenContext = utf8('MoveLeader');
 
 export interface PeerMessagesParts {
   readonly world: World;
@@ -32,6 +36,8 @@ export interface PeerMessagesParts {
 
 export class PeerMessages {
   readonly appendTimes: AppendTimes;
+  /** The target of the last transfer of leadership, if an operator asked for that. */
+  chosen = noMember;
   readonly #parts: PeerMessagesParts;
   readonly #heartbeats: HeartbeatTimes;
   readonly #notices = new CommitNotices(
@@ -61,6 +67,11 @@ export class PeerMessages {
     else if (message.type === messageType.appResp && !message.reject)
       this.appendTimes.answered(message.from, message.index);
     return true;
+  }
+
+  /** Whether an operator may have asked for the transfer that `timeoutNow` ends. etcd and older releases do not say. */
+  mayBeChosen({ from, context }: Message): boolean {
+    return context?.length === chosenContext.length || !this.#parts.world.peers.supports(from, 'chosen-leader');
   }
 
   /** Sends a message, at the latest when the turn ends. */
@@ -100,6 +111,8 @@ export class PeerMessages {
       if (world.nowMs() < this.#respondAtMs) return;
       this.#respondAtMs = world.nowMs() + this.#parts.electionMs / 3;
     }
+    if (message.type === messageType.timeoutNow && message.to === this.chosen)
+      if (world.peers.supports(message.to, 'chosen-leader')) message.context = chosenContext;
     if (message.type === messageType.heartbeat) this.#heartbeats.sent(message.to, world.nowMs());
     if (message.type === messageType.app) {
       counters.appendsSent++;

@@ -26,7 +26,15 @@ export interface PeerAnswer {
  * What this version adds to etcd's peer protocol. A member announces these to its peers, and each is used only with a
  * peer that has announced it. Go members and version 0.2.0 announce nothing.
  */
-export const peerFeatures = ['lease-batches', 'pressure', 'bound-proposals', 'format-4', 'room', 'progress'] as const;
+export const peerFeatures = [
+  'lease-batches',
+  'pressure',
+  'bound-proposals',
+  'format-4',
+  'room',
+  'progress',
+  'chosen-leader',
+] as const;
 /** A member with `--replica` also announces `replica`. It is one only while it is a learner. */
 export type PeerFeature = (typeof peerFeatures)[number] | 'replica';
 
@@ -46,6 +54,8 @@ export interface Peers {
    * a request can still be answered with 404.
    */
   supports(id: MemberId, feature: PeerFeature): boolean;
+  /** The `--leader-priority` that the peer announced when it last connected, or 0. */
+  priorityOf(id: MemberId): number;
   /** Calls `answered` once. The answer is undefined if none arrived in time. */
   ask(id: MemberId, request: PeerRequest, answered: (answer: PeerAnswer | undefined) => void): void;
 }
@@ -57,6 +67,7 @@ export const noPeers: Peers = {
   remove() {},
   activeSinceMs: () => undefined,
   supports: () => false,
+  priorityOf: () => 0,
   ask: (_id, _request, answered) => answered(undefined),
 };
 

@@ -148,12 +148,16 @@ export class Repair {
 
   /** Like `survey`, but only of the connected members, and with this member's own report. */
   surveyAll(done: (survey: Survey) => void): void {
-    const { member, members, world } = this.#parts;
+    const { member } = this.#parts;
     this.survey((survey) => {
-      const connected = members.list().filter(({ id }) => world.peers.activeSinceMs(id) !== undefined);
-      const all = new Map(connected.map(({ id }) => [id, survey.get(id) ?? unreported]));
+      const all = new Map(this.#connected.map((id) => [id, survey.get(id) ?? unreported]));
       done(all.set(member.memberId, surveyedOf(reportJson(this.describe()), member)));
     });
+  }
+
+  get #connected(): MemberId[] {
+    const { members, world } = this.#parts;
+    return members.list().flatMap(({ id }) => (world.peers.activeSinceMs(id) === undefined ? [] : id));
   }
 
   askToBeSpared(): void {
@@ -187,6 +191,7 @@ export class Repair {
       isFull: this.resources?.isFull === true,
       isStarting: link?.lifecycle.state === 'starting',
       needingSnapshot: raft.members.flatMap(({ id }) => (member.loop.needsSnapshot(id) ? id : [])),
+      connected: this.#connected,
       learnersMax: this.#options.learnersMax,
       ...(mark && { history: judgeHistory(mark, ownHistory(this.#parts)) }),
     };

@@ -42,6 +42,8 @@ export interface RepairReport extends WalMetadata {
   readonly isStarting?: boolean;
   /** If it leads: the followers that its log cannot bring up to date. */
   readonly needingSnapshot?: readonly MemberId[];
+  /** The members that it is connected to. */
+  readonly connected?: readonly MemberId[];
   /** Its `--max-learners`. */
   readonly learnersMax?: number;
   readonly history?: HistoryVerdict;
@@ -55,11 +57,12 @@ export function stoppedReport(identity: StoredIdentity | undefined): RepairRepor
 }
 
 export function reportJson(report: RepairReport): JsonOut {
-  const { memberId, clusterId, members, repair, needingSnapshot = [] } = report;
+  const { memberId, clusterId, members, repair, needingSnapshot = [], connected = [] } = report;
   const ids = {
     memberId: idToHex(memberId),
     clusterId: idToHex(clusterId),
     needingSnapshot: needingSnapshot.map(idToHex),
+    connected: connected.map(idToHex),
   };
   return { ...report, ...ids, members: members.map(memberJson), repair: repair ?? null, offersRevisions: true };
 }
@@ -87,6 +90,8 @@ export interface Surveyed {
   readonly isFull?: boolean;
   /** Their IDs in hexadecimal. */
   readonly needingSnapshot?: readonly unknown[];
+  /** Their IDs in hexadecimal. Undefined if it does not say. */
+  readonly connected?: readonly unknown[] | undefined;
   /** Undefined if it does not say. */
   readonly hasLeader?: boolean;
   readonly isCopy?: boolean;
@@ -145,6 +150,7 @@ export function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata):
   const { phase = 'done', votes = true } = repairOf(json) ?? {};
   const position = { applied: countOf(json, 'applied'), revision: countOf(json, 'revision') };
   const needingSnapshot = fieldOf(json, 'needingSnapshot');
+  const connected = fieldOf(json, 'connected');
   const isIntact = votes && (phase === 'done' || phase === 'catching-up');
   return {
     state: isIntact
@@ -156,6 +162,7 @@ export function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata):
     isStarting: says('isStarting'),
     isFull: says('isFull'),
     needingSnapshot: Array.isArray(needingSnapshot) ? needingSnapshot : [],
+    connected: Array.isArray(connected) ? connected : undefined,
     hasLeader: says('hasLeader'),
     mayBeIntact: says('mayBeIntact'),
     isCopy: says('isCopy'),

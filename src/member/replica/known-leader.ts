@@ -18,6 +18,8 @@ export class KnownLeader {
   sinceMs = 0;
   /** When this member last heard of an election that the leader had asked for. */
   transferMs = Number.NEGATIVE_INFINITY;
+  /** The last term for which an operator chose this member as the leader, and when. */
+  chosen = { term: 0, atMs: Number.NEGATIVE_INFINITY };
   #openTerm = 0;
   #onNone: (() => void) | undefined;
 

@@ -190,6 +190,12 @@ export class Replica implements MemberApi {
     return this.#leader.sinceMs;
   }
 
+  /** When an operator chose this member to lead the present term, or `-Infinity`. */
+  get chosenMs(): number {
+    const { term, atMs } = this.#leader.chosen;
+    return term === this.term ? atMs : Number.NEGATIVE_INFINITY;
+  }
+
   get expectsLeader(): boolean {
     return this.#world.nowMs() - this.#leader.transferMs < this.#config.electionMs;
   }
@@ -413,6 +419,8 @@ export class Replica implements MemberApi {
     }
     if (message.type === messageType.timeoutNow || (message.type === messageType.vote && isTransfer(message)))
       this.#leader.transferMs = this.#world.nowMs();
+    if (message.type === messageType.timeoutNow && this.loop.peerMessages.mayBeChosen(message))
+      this.#leader.chosen = { term: message.term + 1, atMs: this.#world.nowMs() };
     this.node.step(message);
   }
 
@@ -431,7 +439,10 @@ export class Replica implements MemberApi {
     return committed >= unstable.offset || (this.#writes.isStoreBehind && committed > this.#parts.committer.durable);
   }
 
-  transferLeader(to: MemberId): void {
+  /** `isChosen`: an operator asks for it, so priorities do not undo it at once. */
+  transferLeader(to: MemberId, isChosen = false): void {
+    if (isChosen && to === this.memberId) this.#leader.chosen = { term: this.term, atMs: this.#world.nowMs() };
+    this.loop.peerMessages.chosen = isChosen ? to : noMember;
     this.loop.transferLeader(to);
   }
 

@@ -38,6 +38,7 @@ export interface PeerSetup {
   /** Timeout for establishing a connection. */
   readonly dialTimeoutMs: number;
   readonly timeouts: StreamTimeouts;
+  readonly leaderPriority?: number;
   /** The rate limit for each outgoing snapshot. Default: none. */
   readonly snapshotBytesPerSecond?: number | undefined;
   /** `--replica`. */
@@ -71,9 +72,17 @@ export const checksumTrailer = 'X-Quorate-Crc32c';
 
 /** Lists the sender's `peerFeatures`, in the request that opens a stream and in the response to it. */
 export const featuresHeader = 'x-quorate-features';
-export const ownFeatures = ({ readReplica }: PeerSetup) => ({
-  [featuresHeader]: [...peerFeatures, ...(readReplica === true ? ['replica'] : [])].join(','),
-});
+export function ownFeatures({ readReplica, leaderPriority = 0 }: PeerSetup): Record<string, string> {
+  const features: string[] = [...peerFeatures];
+  if (readReplica === true) features.push('replica');
+  if (leaderPriority !== 0) features.push(priorityPrefix + leaderPriority);
+  return { [featuresHeader]: features.join(',') };
+}
+
+/** A `--leader-priority` other than 0 is announced among the features. */
+const priorityPrefix = 'priority=';
+export const priorityIn = (features: readonly string[]): number =>
+  Number(features.find((each) => each.startsWith(priorityPrefix))?.slice(priorityPrefix.length)) || 0;
 
 /** Headers that identify us in every request to a peer. */
 export function requestHeaders(setup: PeerSetup): Record<string, string> {

@@ -12,7 +12,7 @@ import type { Message } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { Peer } from './peer.js';
 import { PeerHttp } from './peer-http.js';
-import type { PeerSetup } from './peer-setup.js';
+import { type PeerSetup, priorityIn } from './peer-setup.js';
 import { PeerStatus } from './peer-status.js';
 import { type PeerAddress, UrlPicker } from './peer-url.js';
 import { Pipeline } from './pipeline.js';
@@ -86,6 +86,10 @@ export class PeerTransport implements Peers {
 
   supports(id: MemberId, feature: PeerFeature): boolean {
     return this.#peers.get(id)?.status.features.includes(feature) === true;
+  }
+
+  priorityOf(id: MemberId): number {
+    return priorityIn(this.#peers.get(id)?.status.features ?? []);
   }
 
   send(to: MemberId, message: Message): void {

@@ -104,6 +104,10 @@ export class Machine implements NetworkHost {
     return this.world.options.member?.readReplica === true;
   }
 
+  get leaderPriority(): number {
+    return this.world.options.member?.leaderPriority ?? 0;
+  }
+
   get up(): boolean {
     return this.#supervisor !== undefined;
   }

@@ -28,6 +28,7 @@ export interface NetworkHost {
   readonly readReplica?: boolean;
   /** Changes with every process; 0 while none is running. */
   readonly life: number;
+  readonly leaderPriority?: number;
   /** Whether the machine's process knows that a member was removed. */
   hasRemoved(id: MemberId): boolean;
   /** Runs something in the process, now or when it wakes. Does nothing if there is no process. */
@@ -169,6 +170,10 @@ class SimPeers implements Peers {
   supports(id: MemberId, feature: PeerFeature): boolean {
     if (feature === 'replica') return this.network.station(id)?.readReplica === true;
     return !this.network.unannounced.includes(feature);
+  }
+
+  priorityOf(id: MemberId): number {
+    return this.network.station(id)?.leaderPriority ?? 0;
   }
 
   activeSinceMs(id: MemberId): number | undefined {

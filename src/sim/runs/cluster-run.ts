@@ -26,6 +26,8 @@ export interface ClusterTotals extends PathCounts {
   quarantined: number;
   /** How often a read replica began to serve clients. */
   replicasServing: number;
+  /** How often a leader began to hand over to a voter of higher priority. */
+  handOvers: number;
   elections: number;
   entries: number;
   answers: number;
@@ -55,7 +57,16 @@ export interface ClusterTotals extends PathCounts {
 
 export function noClusterTotals(): ClusterTotals {
   const none = { runs: 0, simulatedSeconds: 0, starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0 };
-  const more = { elections: 0, entries: 0, answers: 0, unknown: 0, watchEvents: 0, compactions: 0, expired: 0 };
+  const more = {
+    handOvers: 0,
+    elections: 0,
+    entries: 0,
+    answers: 0,
+    unknown: 0,
+    watchEvents: 0,
+    compactions: 0,
+    expired: 0,
+  };
   const members = { added: 0, promoted: 0, left: 0, lost: 0, moved: 0, quarantined: 0, replicasServing: 0 };
   return {
     ...none,
@@ -150,6 +161,7 @@ function add(cluster: SimCluster, totals: ClusterTotals): void {
   for (const name of ['starts', 'powerFailures', 'kills', 'diskFailures', 'removed', 'quarantined'] as const)
     totals[name] += counts[name];
   totals.replicasServing += counts.replicasServing;
+  for (const { transfers } of cluster.preferredLeaders ?? []) totals.handOvers += transfers;
   totals.elections += checker.raft.counts.elections;
   totals.entries += checker.lastIndex;
   totals.answers += clients.answers;

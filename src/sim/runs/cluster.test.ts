@@ -11,7 +11,7 @@ test('a cluster keeps its rules under faults, and recovers', async () => {
   const totals = noClusterTotals();
   await forRuns('node tools/sim.js cluster --seconds 30', [3], (seed) => simulateCluster(seed, totals, 'none', 30_000));
   checkTotals(totals, { elections: 2, entries: 100, answers: 50, starts: 4, v2Changes: 30, v2Events: 30 });
-  checkTotals(totals, { replicasServing: 1 });
+  checkTotals(totals, { replicasServing: 1, handOvers: 1 });
 });
 
 // A member rightly refuses requests while the leader changes, and the checker once took that for a fault.

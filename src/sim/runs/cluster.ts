@@ -6,11 +6,13 @@
  *     liveness   soon after all faults have ended, there is a leader, all requests are answered, all members and
  *                watches catch up, and all leases end
  */
+
 import { type MemberId, noMember } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { clusterIdOf } from '../../cluster/ids.js';
 import { type Member as ClusterMember, encodeContext } from '../../cluster/member.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { PreferredLeader } from '../../member/preferred-leader.js';
 import { encodeConfChange } from '../../raft/conf-change-codec.js';
 import { storeLease } from '../../v2/marker-leases.js';
 import { confChangeType, type Entry } from '../../wire/raftpb/types.js';
@@ -49,6 +51,10 @@ const leasesEndWithinMs = 25_000;
 /** In every seventh run, the learners are read replicas, and the operator keeps adding them up to this many. */
 const replicasOf = (seed: number): number => (seed % 7 === 3 ? 1 + (seed % 3) : 0);
 
+/** In every fifth run, the members have three different priorities, and a leader hands over soon. */
+const hasPriorities = (seed: number): boolean => seed % 5 === 3;
+const handOverWaitMs = 200;
+
 export class SimCluster {
   readonly schedule = new Schedule();
   readonly random: Random;
@@ -73,6 +79,8 @@ export class SimCluster {
   readonly operator: Operator;
   /** How many read replicas the cluster should have. */
   readonly replicas: number;
+  /** Those of all processes that have served, if the members have priorities. */
+  readonly preferredLeaders: PreferredLeader[] | undefined;
   readonly v2: V2Users | undefined;
   /** Set when no more faults are injected. */
   healing = false;
@@ -89,6 +97,7 @@ export class SimCluster {
     const { random, schedule } = this;
     this.#fault = fault;
     this.replicas = replicasOf(seed);
+    this.preferredLeaders = hasPriorities(seed) ? [] : undefined;
     const learnersMax = this.replicas + 1;
     // Runs with damage are many and short.
     const ordinary = isOrdinary(seed) && !repairs;
@@ -161,7 +170,8 @@ export class SimCluster {
     // The network port exists only after the machine has been attached.
     const port = { begin: (host: PeerProcess) => attached.begin(host) };
     const site = { own, clusterId, founders, known, network: port };
-    const member = { ...this.#options.member, readReplica: own.isLearner && this.replicas > 0 };
+    const priority = this.preferredLeaders && { leaderPriority: (this.machines.length % 3) - 1, handOverWaitMs };
+    const member = { ...this.#options.member, ...priority, readReplica: own.isLearner && this.replicas > 0 };
     const world = new SimWorld(random.fork(), { ...this.#options, member }, site);
     world.clockRate = clockRateMax - random.below(60) / 1000;
     const machine = new Machine(world, {
@@ -374,6 +384,7 @@ export class SimCluster {
     } else if (host.ready && this.machine(host.id)?.host === host) {
       this.#serving.add(host);
       if (host.assembled.events.isReadReplica) this.counts.replicasServing++;
+      this.preferredLeaders?.push(host.assembled.background.preferredLeader);
       this.clients.join(host);
     }
   }

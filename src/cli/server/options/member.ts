@@ -50,6 +50,12 @@ export const member = {
     boolean,
     'Shorten the first election timeout after startup.',
   ),
+  leaderPriority: option(
+    'leader-priority',
+    memberDefaults.leaderPriority,
+    int,
+    'A leader hands over to a voter whose priority is higher, once that voter has been healthy for a while. It may be negative.',
+  ),
   listenPeerUrls: option('listen-peer-urls', ['http://localhost:2380'], urls, 'URLs to listen on for other members.'),
   listenClientUrls: option(
     'listen-client-urls',

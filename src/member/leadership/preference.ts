@@ -1,0 +1,81 @@
+/**
+ * Decides when a leader hands over to a voter with a higher `--leader-priority`.
+ *
+ * Each new leader restarts the time to live of all leases, so a transfer has to be rare. The voter must have been healthy
+ * without a break for a whole waiting time, and that time is multiplied by four whenever the voter loses the leadership
+ * or fails to take it. A fault that repeats therefore soon falls into every waiting time, and a fault that only a leader
+ * has costs one more transfer each time that the pause has grown fourfold.
+ *
+ * Every member keeps this record, because any of them may lead next. It is not stored.
+ */
+import { type MemberId, noMember } from '../../base/ids.js';
+
+const growth = 4;
+/** The longest wait, as a multiple of the first. A voter that has led for this long starts afresh. */
+const longestWaits = 2880;
+/** For how long an operator's choice stands, as a multiple of the first wait. */
+const choiceWaits = 120;
+
+export interface Preference {
+  readonly firstWaitMs: number;
+  /** The last leader that was known. `isPreferred`: its priority was above this member's. */
+  readonly leader: { readonly id: MemberId; readonly sinceMs: number; readonly isPreferred: boolean };
+  readonly failures: ReadonlyMap<MemberId, number>;
+  /** Only a leader knows this, and only for its own term. */
+  readonly healthySinceMs: ReadonlyMap<MemberId, number>;
+}
+
+/** A voter whose priority is above that of this member, which leads. */
+export interface Candidate {
+  readonly id: MemberId;
+  readonly priority: number;
+  readonly isHealthy: boolean;
+  /** Whether it is connected to all the learners that this member is connected to. */
+  readonly reachesLearners: boolean;
+}
+
+export interface Observation {
+  readonly nowMs: number;
+  readonly candidates: readonly Candidate[];
+  /** When `move-leader` made this member the leader of the present term, or `-Infinity`. */
+  readonly chosenMs: number;
+}
+
+export function newPreference(firstWaitMs: number): Preference {
+  const leader = { id: noMember, sinceMs: 0, isPreferred: false };
+  return { firstWaitMs, leader, failures: new Map(), healthySinceMs: new Map() };
+}
+
+/** For how long a voter must be healthy before it gets the leadership. */
+export const waitMsOf = ({ firstWaitMs, failures }: Preference, id: MemberId): number =>
+  firstWaitMs * Math.min(growth ** (failures.get(id) ?? 0), longestWaits);
+
+export function afterFailure(before: Preference, id: MemberId): Preference {
+  const failures = new Map(before.failures).set(id, (before.failures.get(id) ?? 0) + 1);
+  return { ...before, failures, healthySinceMs: new Map([...before.healthySinceMs].filter(([each]) => each !== id)) };
+}
+
+export function afterElection(before: Preference, leader: Preference['leader']): Preference {
+  const last = before.leader;
+  const cleared = { ...before, healthySinceMs: new Map() };
+  if (leader.id === last.id) return cleared;
+  if (!last.isPreferred) return { ...cleared, leader };
+  const failures = new Map(before.failures);
+  if (leader.sinceMs - last.sinceMs >= longestWaits * before.firstWaitMs) failures.delete(last.id);
+  return afterFailure({ ...cleared, leader, failures }, last.id);
+}
+
+/** Returns the voter to which the leadership goes now, if there is one. */
+export function decideHandOver(
+  before: Preference,
+  { nowMs, candidates, chosenMs }: Observation,
+): { readonly preference: Preference; readonly to: MemberId | undefined } {
+  const healthy = candidates.filter(({ isHealthy }) => isHealthy);
+  const healthySinceMs = new Map(healthy.map(({ id }) => [id, before.healthySinceMs.get(id) ?? nowMs]));
+  const preference = { ...before, healthySinceMs };
+  if (nowMs - chosenMs < choiceWaits * before.firstWaitMs) return { preference, to: undefined };
+  const ready = healthy.filter(
+    ({ id, reachesLearners }) => reachesLearners && nowMs - (healthySinceMs.get(id) ?? nowMs) >= waitMsOf(before, id),
+  );
+  return { preference, to: ready.sort((a, b) => b.priority - a.priority)[0]?.id };
+}

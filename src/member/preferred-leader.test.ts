@@ -1,0 +1,123 @@
+// Proves: the leadership goes to the voter of highest priority once it has been healthy for a while, and stays where it
+// is if that voter would lead worse, or if an operator has put it there.
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8 } from '../base/bytes.js';
+import { jsonText } from '../base/json.js';
+import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
+import { messageType } from '../wire/raftpb/types.js';
+import { repairPath, reportJson } from './repair/survey.js';
+
+const waitMs = 3000;
+
+/** Member 1 leads. */
+function started(priorities: readonly number[], handOverWaitMs = waitMs) {
+  const few = new MemoryCluster(priorities.length, { handOverWaitMs });
+  const asked: string[] = [];
+  few.answer = ({ parts }, { path }, answered) => {
+    if (path !== repairPath) return answered(undefined);
+    asked.push(path);
+    answered({ status: 200, body: utf8(jsonText(reportJson(parts.repair.describe()))) });
+  };
+  few.untilLed();
+  few.settle();
+  for (const [at, member] of few.members.entries()) {
+    member.options = { ...member.options, leaderPriority: priorities[at] ?? 0 };
+    member.crash();
+    member.restart();
+    for (const other of few.members) if (member !== other) member.activeSince.set(other.id, -10_000);
+  }
+  few.untilLed().replica.transferLeader(few.member(1).id);
+  few.until(() => few.leader === few.member(1), 'member 1 leads');
+  const leaders = [1];
+  const write = (ms: number) => {
+    for (let passedMs = 0; passedMs < ms; passedMs += 100) {
+      few.leader?.put('k');
+      few.pass(100);
+      const id = Number(few.leader?.id ?? leaders.at(-1));
+      if (id !== leaders.at(-1)) leaders.push(id);
+    }
+  };
+  return { few, write, leaders, asked };
+}
+
+function moveLeader(few: MemoryCluster, to: number): void {
+  const waiter = { isOperator: true, gone: () => false, moved() {}, failed() {} } as const;
+  few.leader?.parts.transfer.move(few.member(to).id, few.nowMs + 5000, waiter);
+}
+
+test('equal priorities move nothing, and cost no request', () => {
+  const { write, leaders, asked } = started([0, 0, 0]);
+  write(3 * waitMs);
+  deepEqual([leaders, asked], [[1], []]);
+});
+
+test('the leadership goes straight to the highest priority, and only after the wait', () => {
+  const { write, leaders } = started([-1, 0, 5]);
+  write(waitMs);
+  deepEqual(leaders, [1]);
+  write(3 * waitMs);
+  deepEqual(leaders, [1, 3]);
+});
+
+const unfit: Record<string, (preferred: TestMember, few: MemoryCluster) => void> = {
+  'has a stalled disk': (preferred) => Object.assign(preferred, { isStalled: true }),
+  'falls behind': (preferred) => Object.assign(preferred, { diskMs: 1500 }),
+  'is full': (preferred) => Object.assign(preferred.parts.repair, { resources: { isFull: true } }),
+  'does not reach the third voter': (preferred, few) => preferred.activeSince.delete(few.member(2).id),
+  'does not answer': (preferred) => preferred.crash(),
+};
+for (const [name, spoil] of Object.entries(unfit))
+  test(`a preferred voter that ${name} does not get the leadership`, () => {
+    const { few, write, leaders } = started([0, 0, 1]);
+    const transfers = few.sent.get(messageType.timeoutNow);
+    spoil(few.member(3), few);
+    write(4 * waitMs);
+    deepEqual([leaders, few.sent.get(messageType.timeoutNow)], [[1], transfers]);
+  });
+
+test('a disk that stalls again and again does not trade the leadership back and forth', () => {
+  const { few, write, leaders } = started([0, 0, 1]);
+  for (let round = 0; round < 8; round++) {
+    write(3 * waitMs);
+    few.member(3).isStalled = true;
+    write(3000);
+    few.member(3).isStalled = false;
+  }
+  equal(leaders.length, 3, `${leaders}`);
+});
+
+test("an operator's choice stands for its time, even if the preferred voter restarts", () => {
+  const { few, write, leaders } = started([1, 0, 0], 100);
+  moveLeader(few, 2);
+  write(2000);
+  few.member(1).crash();
+  few.member(1).restart();
+  write(9000);
+  deepEqual(leaders, [1, 2]);
+  write(3000);
+  deepEqual(leaders, [1, 2, 1]);
+});
+
+test('choosing the present leader begins that time again', () => {
+  const { few, write, leaders } = started([0, 0, 1], 100);
+  moveLeader(few, 1);
+  write(11_000);
+  deepEqual(leaders, [1]);
+});
+
+test('a leader that stops names the highest priority, and that is no choice of an operator', () => {
+  const { few, write, leaders } = started([2, 0, 1], 100);
+  few.settle();
+  few.member(1).parts.transfer.beforeStop(() => {});
+  write(5000);
+  deepEqual(leaders, [1, 3, 1]);
+});
+
+test('a transfer from a leader that gives no reason counts as a choice', () => {
+  const { few, write, leaders } = started([1, 0, 0], 100);
+  few.hasFeatures = false;
+  moveLeader(few, 2);
+  write(11_000);
+  deepEqual(leaders, [1, 2]);
+});

@@ -1,0 +1,121 @@
+/**
+ * Observes the voters whose `--leader-priority` is above that of this member while it leads, and carries out what
+ * `leadership/preference.ts` decides. While there is no such voter, it asks nobody.
+ */
+import { printDuration } from '../base/go-text.js';
+import { idToHex, type MemberId } from '../base/ids.js';
+import type { Logger } from '../base/logger.js';
+import type { MembershipStore } from '../cluster/store.js';
+import type { MemberOptions } from './config/options.js';
+import type { LeaderTransfer } from './leadership/leader-transfer.js';
+import {
+  afterElection,
+  afterFailure,
+  type Candidate,
+  decideHandOver,
+  newPreference,
+  type Preference,
+  waitMsOf,
+} from './leadership/preference.js';
+import type { Peers } from './ports/peers.js';
+import { askPeers, canCommit, type Survey } from './repair/survey.js';
+import type { Replica } from './replica/replica.js';
+
+export interface PreferredLeaderParts {
+  readonly member: Replica;
+  readonly members: Pick<MembershipStore, 'list'>;
+  readonly peers: Pick<Peers, 'activeSinceMs' | 'priorityOf' | 'ask'>;
+  readonly transfer: Pick<LeaderTransfer, 'move'>;
+  readonly log: Logger;
+}
+
+type PreferredLeaderOptions = Pick<MemberOptions, 'electionMs' | 'leaderPriority' | 'handOverWaitMs'>;
+
+export class PreferredLeader {
+  /** How many transfers it has begun. */
+  transfers = 0;
+  readonly #options: PreferredLeaderOptions;
+  readonly #parts: PreferredLeaderParts;
+  #preference: Preference;
+  #isAsking = false;
+  /** A healthy voter was connected at the previous check, and has applied what was committed then. */
+  #previous = { nowMs: Number.NEGATIVE_INFINITY, committed: 0 };
+
+  constructor(options: PreferredLeaderOptions, parts: PreferredLeaderParts) {
+    this.#options = options;
+    this.#parts = parts;
+    this.#preference = newPreference(options.handOverWaitMs);
+  }
+
+  leaderChanged(id: MemberId): void {
+    const leader = { id, sinceMs: this.#parts.member.nowMs(), isPreferred: this.#isPreferred(id) };
+    this.#preference = afterElection(this.#preference, leader);
+  }
+
+  /** Called once per election timeout while this member leads. */
+  check(): void {
+    const { member, members, peers } = this.#parts;
+    if (this.#isAsking) return;
+    const { term } = member;
+    const present = { nowMs: member.nowMs(), committed: member.committed };
+    const voters = members
+      .list()
+      .filter(({ id, isLearner }) => !isLearner && this.#isPreferred(id) && peers.activeSinceMs(id) !== undefined);
+    this.#isAsking = true;
+    askPeers({ peers, own: member, timeoutMs: this.#options.electionMs }, voters, (survey) => {
+      this.#isAsking = false;
+      if (member.isLeader && member.term === term && !member.isHandingOver)
+        this.#decide(voters.map(({ id }) => this.#candidateOf(id, survey)));
+      this.#previous = present;
+    });
+  }
+
+  #isPreferred(id: MemberId): boolean {
+    const { member, peers } = this.#parts;
+    return id !== member.memberId && peers.priorityOf(id) > this.#options.leaderPriority;
+  }
+
+  #candidateOf(id: MemberId, survey: Survey): Candidate {
+    const { member, members, peers } = this.#parts;
+    const match = member.node.raft.tracker.get(id)?.match ?? 0;
+    const { state, isFull, hasLatentDamage, connected } = survey.get(id) ?? {};
+    const canLead = canCommit(survey, id, member.memberId) && isFull !== true && hasLatentDamage !== true;
+    const keepsUp = Math.min(match, state?.kind === 'intact' ? state.applied : match) >= this.#previous.committed;
+    const hasStayed = (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) <= this.#previous.nowMs;
+    // As their leader, it would cut off the members that it does not reach.
+    const unreached = members
+      .list()
+      .filter(
+        (other) =>
+          other.id !== id &&
+          peers.activeSinceMs(other.id) !== undefined &&
+          connected?.includes(idToHex(other.id)) === false,
+      );
+    const isHealthy = canLead && hasStayed && keepsUp && unreached.every(({ isLearner }) => isLearner);
+    return { id, priority: peers.priorityOf(id), isHealthy, reachesLearners: unreached.length === 0 };
+  }
+
+  #decide(candidates: readonly Candidate[]): void {
+    const { member, transfer, log } = this.#parts;
+    const nowMs = member.nowMs();
+    const before = this.#preference;
+    const { preference, to } = decideHandOver(before, { nowMs, candidates, chosenMs: member.chosenMs });
+    this.#preference = preference;
+    const fieldsOf = (id: MemberId) => ({
+      'preferred-member-id': idToHex(id),
+      wait: printDuration(waitMsOf(preference, id)),
+    });
+    if (to === undefined) {
+      for (const id of preference.healthySinceMs.keys())
+        if (!before.healthySinceMs.has(id))
+          log.info('a voter of higher priority has caught up; waiting to see whether it stays healthy', fieldsOf(id));
+      return;
+    }
+    log.info('a voter of higher priority has stayed healthy; transferring leadership', fieldsOf(to));
+    this.transfers++;
+    const failed = () => {
+      this.#preference = afterFailure(this.#preference, to);
+    };
+    transfer.move(to, nowMs + this.#options.electionMs, { gone: () => false, moved() {}, failed });
+  }
+}

@@ -2,23 +2,14 @@
 // is if that voter would lead worse, or if an operator has put it there.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { utf8 } from '../base/bytes.js';
-import { jsonText } from '../base/json.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
-import { repairPath, reportJson } from './repair/survey.js';
 
 const waitMs = 3000;
 
 /** Member 1 leads. */
 function started(priorities: readonly number[], handOverWaitMs = waitMs) {
   const few = new MemoryCluster(priorities.length, { handOverWaitMs });
-  const asked: string[] = [];
-  few.answer = ({ parts }, { path }, answered) => {
-    if (path !== repairPath) return answered(undefined);
-    asked.push(path);
-    answered({ status: 200, body: utf8(jsonText(reportJson(parts.repair.describe()))) });
-  };
   few.untilLed();
   few.settle();
   for (const [at, member] of few.members.entries()) {
@@ -38,7 +29,7 @@ function started(priorities: readonly number[], handOverWaitMs = waitMs) {
       if (id !== leaders.at(-1)) leaders.push(id);
     }
   };
-  return { few, write, leaders, asked };
+  return { few, write, leaders };
 }
 
 function moveLeader(few: MemoryCluster, to: number): void {
@@ -47,9 +38,9 @@ function moveLeader(few: MemoryCluster, to: number): void {
 }
 
 test('equal priorities move nothing, and cost no request', () => {
-  const { write, leaders, asked } = started([0, 0, 0]);
+  const { few, write, leaders } = started([0, 0, 0]);
   write(3 * waitMs);
-  deepEqual([leaders, asked], [[1], []]);
+  deepEqual([leaders, few.surveys], [[1], 0]);
 });
 
 test('the leadership goes straight to the highest priority, and only after the wait', () => {
@@ -63,7 +54,7 @@ test('the leadership goes straight to the highest priority, and only after the w
 const unfit: Record<string, (preferred: TestMember, few: MemoryCluster) => void> = {
   'has a stalled disk': (preferred) => Object.assign(preferred, { isStalled: true }),
   'falls behind': (preferred) => Object.assign(preferred, { diskMs: 1500 }),
-  'is full': (preferred) => Object.assign(preferred.parts.repair, { resources: { isFull: true } }),
+  'is full': (preferred) => Object.defineProperty(preferred.parts.resources, 'isFull', { value: true }),
   'does not reach the third voter': (preferred, few) => preferred.activeSince.delete(few.member(2).id),
   'does not answer': (preferred) => preferred.crash(),
 };

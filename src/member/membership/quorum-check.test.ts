@@ -3,7 +3,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../../base/ids.js';
-import { type Surveyed, unreported } from '../repair/survey.js';
+import type { Surveyed } from '../repair/survey.js';
 import { unfitForChange } from './quorum-check.js';
 
 const ids = (numbers: readonly number[]) => numbers.map((n) => BigInt(n) as MemberId);
@@ -14,7 +14,8 @@ function unfit(before: number[], after: number[], states: States): number[] {
   const survey = new Map<MemberId, Surveyed>();
   for (const n of [...before, ...after]) {
     const state = states[n];
-    if (state !== 'away' && n !== 9) survey.set(BigInt(n) as MemberId, { ...unreported, ...state });
+    if (state !== 'away' && n !== 9)
+      survey.set(BigInt(n) as MemberId, { state: { kind: 'etcd' }, isHealthy: true, ...state });
   }
   const [promoted] = ids(after.filter((n) => n !== 9 && !before.includes(n)));
   const facts = { votersBefore: ids(before), votersAfter: ids(after), promoted, leader: 1n as MemberId, survey };

@@ -230,18 +230,45 @@ test('a learner that is full or away is not promoted if the quorum would need it
   connect(few);
   few.pass(2000);
   leader.activeSince.delete(id(2));
-  deepEqual(promote(leader, 2), ['learnerNotReady']);
-  connect(few);
-  for (const [isFull, outcome] of [
-    [true, 'learnerNotReady'],
-    [false, [1, 2]],
-  ] as const) {
-    const learner = { state: { kind: 'etcd' }, isHealthy: true, isFull } as const;
-    leader.parts.repair.survey = (done) => done(new Map([[id(2), learner]]));
+  const outcome = () => {
     const told = promote(leader, 2);
     few.settle();
-    deepEqual(told, [outcome]);
+    return told;
+  };
+  deepEqual(outcome(), ['learnerNotReady']);
+  connect(few);
+  const { resources } = few.member(2).parts;
+  Object.defineProperty(resources, 'isFull', { value: true, configurable: true });
+  deepEqual(outcome(), ['learnerNotReady']);
+  Reflect.deleteProperty(resources, 'isFull');
+  deepEqual(outcome(), [[1, 2]]);
+});
+
+for (const report of ['full', 'waiting'] as const)
+  test(`a removal does not count on a voter that is ${report}, even if only its report of pressure says so`, () => {
+    const few = new MemoryCluster(3);
+    const leader = ledBy(few, 1);
+    connect(few);
+    leader.parts.resources.reported('3', report);
+    const told = remove(leader, 2);
+    few.settle();
+    deepEqual(told, ['unhealthy']);
+  });
+
+test('a removal is checked again after its survey, because another one may have come first', () => {
+  const few = new MemoryCluster(2);
+  const leader = ledBy(few, 1);
+  connect(few);
+  const { repair } = leader.parts;
+  const surveyAll = repair.surveyAll.bind(repair);
+  const surveys: (() => void)[] = [];
+  repair.surveyAll = (done) => surveys.push(() => surveyAll(done));
+  const told = [remove(leader, 2), remove(leader, 1)];
+  for (const survey of surveys) {
+    survey();
+    few.pass(300);
   }
+  deepEqual(told, [[[1]], ['notEnoughStarted']]);
 });
 
 test('a forwarded promotion that is lost with its leader does not stay pending', () => {
@@ -252,7 +279,7 @@ test('a forwarded promotion that is lost with its leader does not stay pending',
   few.settle();
   few.join(id(4));
   few.pass(1000);
-  few.isolate(1);
+  few.lose = ({ from }) => from === leader.id;
   toldOf((waiter) => leader.parts.reconfiguration.promoteForPeer(id(4), undefined, waiter));
   few.pass(6000);
   equal(leader.replica.pendingProposals, 1);

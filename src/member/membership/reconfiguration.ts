@@ -85,17 +85,15 @@ export class Reconfiguration {
   }
 
   add(added: ClusterMember, waiter: ChangeWaiter): void {
-    const refusal = this.#strict ? this.#refusalToAdd(added) : undefined;
-    if (refusal !== undefined) return waiter.failed(refusal);
+    const refusal = () => (this.#strict ? this.#refusalToAdd(added) : undefined);
     const type = added.isLearner ? confChangeType.addLearnerNode : confChangeType.addNode;
     const context = encodeContext({ member: added, isPromote: false });
-    this.#proposeIfHealthy({ type, nodeId: added.id, context }, waiter);
+    this.#proposeIfHealthy({ type, nodeId: added.id, context }, refusal, waiter);
   }
 
   remove(id: MemberId, waiter: ChangeWaiter): void {
-    const refusal = this.#strict || this.#isLastVoter(id) ? this.#refusalToRemove(id) : undefined;
-    if (refusal !== undefined) return waiter.failed(refusal);
-    this.#proposeIfHealthy({ type: confChangeType.removeNode, nodeId: id, context: undefined }, waiter);
+    const refusal = () => (this.#strict || this.#isLastVoter(id) ? this.#refusalToRemove(id) : undefined);
+    this.#proposeIfHealthy({ type: confChangeType.removeNode, nodeId: id, context: undefined }, refusal, waiter);
   }
 
   update(id: MemberId, peerUrls: readonly string[], waiter: ChangeWaiter): void {
@@ -128,12 +126,10 @@ export class Reconfiguration {
 
   /** `share` is how much of the log the learner has. */
   #decidePromotion(id: MemberId, share: number, waiter: ChangeWaiter): void {
-    const counted = this.#counted(waiter);
-    const refusal = this.#refusalToPromote(id, share);
-    if (refusal !== undefined) return counted.failed(refusal);
+    const refusal = () => this.#refusalToPromote(id, share);
     const promoted = { id, peerUrls: [], isLearner: false, name: '', clientUrls: [] };
     const context = encodeContext({ member: promoted, isPromote: true });
-    this.#proposeIfHealthy({ type: confChangeType.addNode, nodeId: id, context }, counted);
+    this.#proposeIfHealthy({ type: confChangeType.addNode, nodeId: id, context }, refusal, this.#counted(waiter));
   }
 
   /** Wraps a waiter to count the outcome. Only the member that decides on a promotion counts it. */
@@ -218,23 +214,31 @@ export class Reconfiguration {
     this.#forwarded = this.#forwarded.filter((other) => other !== forwarded);
   }
 
-  #proposeIfHealthy(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): void {
-    const { member, members } = this.#parts;
-    const { type, nodeId } = change;
-    const addsVoter = type === confChangeType.addNode;
-    if (!this.#strict || !(addsVoter || members.member(nodeId)?.isLearner === false))
-      return this.#propose(change, waiter);
+  /** `refusal` makes etcd's checks. They are repeated after the survey, which may take seconds in which members leave. */
+  #proposeIfHealthy(change: Omit<ConfChange, 'id'>, refusal: () => ErrorName | undefined, waiter: ChangeWaiter): void {
+    const { members } = this.#parts;
+    const conclude = (error: ErrorName | undefined) =>
+      error === undefined ? this.#propose(change, waiter) : waiter.failed(error);
+    const error = refusal();
+    const changesVoters = change.type === confChangeType.addNode || members.member(change.nodeId)?.isLearner === false;
+    if (error !== undefined || !this.#strict || !changesVoters) return conclude(error);
     this.#parts.survey((survey) => {
-      const votersBefore = members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
-      const staying = votersBefore.filter((id) => id !== nodeId);
-      const votersAfter = addsVoter ? [...staying, nodeId] : staying;
-      const promoted = addsVoter && members.member(nodeId)?.isLearner === true ? nodeId : undefined;
-      const unfit = unfitForChange({ votersBefore, votersAfter, promoted, leader: member.leader, survey });
-      if (unfit.length === 0) return this.#propose(change, waiter);
-      const asked = { 'member-id': idToHex(nodeId), 'unhealthy-members': unfit.map(idToHex).join() };
-      const error = unfit.includes(nodeId) ? 'learnerNotReady' : 'unhealthy';
-      waiter.failed(this.#reject('rejecting membership change; not enough healthy members', asked, error));
+      if (waiter.gone?.() !== true) conclude(refusal() ?? this.#refusalOfUnfit(change, survey));
     });
+  }
+
+  #refusalOfUnfit({ type, nodeId }: Omit<ConfChange, 'id'>, survey: Survey): ErrorName | undefined {
+    const { member, members } = this.#parts;
+    const addsVoter = type === confChangeType.addNode;
+    const votersBefore = members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
+    const staying = votersBefore.filter((id) => id !== nodeId);
+    const votersAfter = addsVoter ? [...staying, nodeId] : staying;
+    const promoted = addsVoter && members.member(nodeId)?.isLearner === true ? nodeId : undefined;
+    const unfit = unfitForChange({ votersBefore, votersAfter, promoted, leader: member.leader, survey });
+    if (unfit.length === 0) return undefined;
+    const asked = { 'member-id': idToHex(nodeId), 'unhealthy-members': unfit.map(idToHex).join() };
+    const error = promoted !== undefined && unfit.includes(promoted) ? 'learnerNotReady' : 'unhealthy';
+    return this.#reject('rejecting membership change; not enough healthy members', asked, error);
   }
 
   #propose(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): void {

@@ -23,12 +23,13 @@ import type { Boundary, LifecycleLink } from '../lifecycle/boundary.js';
 import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
+import type { ResourceMonitor } from '../resources/resource-monitor.js';
 import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
 import type { StateCommitter } from '../state/state-committer.js';
 import { HistoryGuard, ownHistory } from './history-guard.js';
 import { isSpared } from './plan.js';
 import { type RevisionRange, type Revisions, readRevisions } from './revisions.js';
-import { askPeers, type RepairReport, reportJson, type Survey, surveyedOf, unreported } from './survey.js';
+import { askPeers, type RepairReport, reportJson, type Survey, surveyedOf, withPressure } from './survey.js';
 
 const surveyTimeoutMs = 2000;
 /** A single stray heartbeat proves nothing. After many more, the leader may have lost its quorum. */
@@ -51,7 +52,7 @@ export interface RepairParts {
 
 export class Repair {
   /** Set once it exists, for the member's report. */
-  resources: { readonly isFull: boolean } | undefined;
+  resources: Pick<ResourceMonitor, 'isFull' | 'reportedBy'> | undefined;
   readonly #boundary: Boundary;
   readonly directory: RepairDirectory | undefined;
   readonly #parts: RepairParts;
@@ -136,23 +137,31 @@ export class Repair {
     this.#boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
   }
 
-  /** Asks the other members for their state. One that is not connected is silent. A member in memory asks nobody. */
+  /** Asks the other members for their state. A member in memory has nothing to repair, and asks nobody. */
   survey(done: (survey: Survey) => void): void {
-    const { member, members, world } = this.#parts;
+    this.#ask(this.directory === undefined ? [] : this.#parts.members.list(), done);
+  }
+
+  /**
+   * Asks the connected members for their state, and adds this member's own. A member of 0.4.0 tells of a shortage only in
+   * its reports of pressure, so these count too.
+   */
+  surveyAll(done: (survey: Survey) => void): void {
+    const { member, members } = this.#parts;
+    this.#ask(members.list(), (survey) => {
+      const all = new Map([[member.memberId, surveyedOf(reportJson(this.describe()), member)]]);
+      for (const id of this.#connected) all.set(id, withPressure(survey.get(id), this.resources?.reportedBy(id)));
+      done(all);
+    });
+  }
+
+  /** A member that is not connected is silent. */
+  #ask(asked: readonly Member[], done: (survey: Survey) => void): void {
+    const { member, world } = this.#parts;
     const { peers } = world;
     const ask: typeof peers.ask = (id, request, answered) =>
       peers.activeSinceMs(id) === undefined ? answered(undefined) : peers.ask(id, request, answered);
-    const asked = this.directory === undefined ? [] : members.list();
     askPeers({ peers: { ask }, own: member, timeoutMs: surveyTimeoutMs }, asked, done);
-  }
-
-  /** Like `survey`, but only of the connected members, and with this member's own report. */
-  surveyAll(done: (survey: Survey) => void): void {
-    const { member } = this.#parts;
-    this.survey((survey) => {
-      const all = new Map(this.#connected.map((id) => [id, survey.get(id) ?? unreported]));
-      done(all.set(member.memberId, surveyedOf(reportJson(this.describe()), member)));
-    });
   }
 
   get #connected(): MemberId[] {

@@ -11,6 +11,7 @@ import { type HistoryMark, type HistoryVerdict, historyVerdicts } from '../damag
 import type { StoredIdentity } from '../damage/identity-file.js';
 import { countOf, type RepairStatus, repairOf } from '../damage/status.js';
 import { askEach, getRequest, type PeerAnswer, type Peers } from '../ports/peers.js';
+import { isFull, type SpaceStatus } from '../resources/pressure.js';
 
 export const repairPath = '/quorate/repair';
 /** Has a `HistoryMark` in JSON. The report then says whether the member has that history. */
@@ -111,8 +112,11 @@ export function canCommit(survey: Survey, id: MemberId, leader: MemberId): boole
 }
 
 const silent: Surveyed = { state: { kind: 'silent' } };
-/** All that is known of a member that has no report. */
-export const unreported: Surveyed = { state: { kind: 'etcd' }, isHealthy: true };
+
+export function withPressure(surveyed: Surveyed = silent, status: SpaceStatus = 'ok'): Surveyed {
+  if (!isFull({ status })) return surveyed;
+  return { ...surveyed, isFull: true, ...(status === 'waiting' && { isHealthy: false }) };
+}
 
 export interface SurveyParts {
   readonly peers: Pick<Peers, 'ask'>;
@@ -135,7 +139,7 @@ export function askPeer(parts: SurveyParts, id: MemberId, done: (found: Surveyed
       const members = membersOfJson(jsonOf(listed));
       // Another cluster may have taken over the address.
       const isOurs = [id, own.memberId].every((wanted) => members?.some((member) => member.id === wanted));
-      done(isOurs ? { ...unreported, members } : silent);
+      done(isOurs ? { state: { kind: 'etcd' }, members, isHealthy: true } : silent);
     });
   });
 }

@@ -8,7 +8,7 @@
  */
 
 import type { ServerCounters } from '../../base/counters.js';
-import { idToHex } from '../../base/ids.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
 import { type MemoryPlan, memoryPlanOf } from '../config/memory-plan.js';
 import type { Mode } from '../ports/mode.js';
 import {
@@ -101,6 +101,11 @@ export class ResourceMonitor {
   /** Whether the next writes may raise NOSPACE, if the quorum needs this member. */
   get isFull(): boolean {
     return this.#levels.memory === 'full' || isFull({ status: this.#status });
+  }
+
+  /** What another voter has reported lately. */
+  reportedBy(id: MemberId): SpaceStatus | undefined {
+    return this.#reports.survey('ok', 0).find((voter) => voter.id === id)?.status;
   }
 
   /** Whether the other voters that are connected, and do not wait for space, form a quorum. */

@@ -8,7 +8,7 @@ import { constants, gzipSync } from 'node:zlib';
 import { build } from 'vite';
 import { root } from './run.js';
 
-/** What every visit loads. The console and the decoder of Kubernetes objects are loaded when they are needed. */
+/** What every visit loads. The console, the translations and the decoder of Kubernetes objects are loaded when they are needed. */
 const bytesMax = 120 * 1024;
 const [sources, built] = [join(root, 'ui'), join(root, 'dist', 'ui')];
 const files = (folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name));

@@ -15,7 +15,7 @@ import { pages } from './pages';
 import { linkTo, route } from './route';
 import { mustLogIn, wantsLogin } from './session';
 import { Sidebar } from './sidebar';
-import { t } from './texts';
+import { loadTranslations, t } from './texts';
 import { IfAvailable } from './unavailable';
 
 function App() {
@@ -73,7 +73,7 @@ function Notice({ isLive }: { isLive: boolean }) {
 addEventListener('keydown', onKeyDown);
 keepFocus();
 escapeRenderedText();
-render(<App />, document.body);
+void loadTranslations().then(() => render(<App />, document.body));
 void startPolling();
 
 /** Escapes control characters in rendered text, except for line breaks and tabs, which are harmless in HTML. */

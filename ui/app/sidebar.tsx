@@ -7,7 +7,7 @@ import { Logo } from './logo';
 import { pages } from './pages';
 import { linkTo, route } from './route';
 import { askForLogin, changeTheme, logOut, token } from './session';
-import { language, t } from './texts';
+import { language, loadTranslations, t } from './texts';
 
 export function Sidebar() {
   const { user = '', login } = cluster.value?.access ?? {};
@@ -60,6 +60,7 @@ export function Sidebar() {
             lang={language.value === 'zh' ? 'en' : 'zh'}
             onClick={() => {
               language.value = language.value === 'zh' ? 'en' : 'zh';
+              void loadTranslations();
             }}
           >
             {language.value === 'zh' ? 'English' : '中文'}

@@ -1,16 +1,23 @@
 /** Translates texts and fills in their placeholders. */
 import { signal } from '@preact/signals';
 import { filled } from '../../src/diagnosis/advice';
-import { chinese } from './chinese';
+import type { chinese } from './chinese';
 
 /** The display language. `session.ts` initializes it and persists the user's choice. */
 export const language = signal('en');
 
 export type Text = keyof typeof chinese;
 
+const translations = signal<typeof chinese | undefined>(undefined);
+
+/** Most visits need no translations, so they are not part of the first load. Until they arrive, texts are in English. */
+export async function loadTranslations(): Promise<void> {
+  if (language.value === 'zh') translations.value = (await import('./chinese').catch(() => undefined))?.chinese;
+}
+
 export function t(text: Text, values: Readonly<Record<string, string | number>> = {}): string {
-  const shown: string = language.value === 'zh' ? chinese[text] : inNumber(text, values.n);
-  return filled(shown, values);
+  const translated = language.value === 'zh' ? translations.value?.[text] : undefined;
+  return filled(translated ?? inNumber(text, values.n), values);
 }
 
 /** Uses the singular if `n` is 1: "1 key", "2 keys". */

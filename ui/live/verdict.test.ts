@@ -11,7 +11,7 @@ import {
   type View,
 } from '../../src/http/ui-api/views';
 import { leaderAmong } from '../api/membership';
-import { language } from '../app/texts';
+import { language, loadTranslations } from '../app/texts';
 import type { Verdict } from './findings/presentation';
 import { newestSecond, record, secondsShown } from './time-series';
 import { verdictOf } from './verdict';
@@ -250,8 +250,9 @@ test('the certificate of a member that has become silent is remembered', () => {
   equal(assess([up(1), up(2), silent(6)]).title, 'A certificate of m6 expired 10 min ago.');
 });
 
-test("the verdict is in the reader's language", (t) => {
+test("the verdict is in the reader's language", async (t) => {
   language.value = 'zh';
+  await loadTranslations();
   t.after(() => {
     language.value = 'en';
   });

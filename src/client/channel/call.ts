@@ -26,6 +26,8 @@ export interface CallSettings {
   readonly isBackground?: boolean;
   /** Marks a call made by the restore check. Unlike other calls, it is not held back during the check. */
   readonly isCheck?: boolean;
+  /** Its failure is expected, so it is neither retried nor reported. */
+  readonly isProbe?: boolean;
 }
 
 export abstract class Call implements ClientEvents {

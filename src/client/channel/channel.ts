@@ -83,13 +83,15 @@ export class Channel implements Caller, Disposable {
       this.#syncTimer = setInterval(() => this.#syncQuietly(), Math.min(syncIntervalMs, timerMsMax)).unref();
   }
 
-  #findEndpoints({ endpoints, order, srv, srvName = '', dns }: ClientChannelOptions): void {
+  #findEndpoints({ endpoints, prefer = [], order, srv, srvName = '', dns }: ClientChannelOptions): void {
+    const ordered = (list: readonly Endpoint[]) => (order === 'given' ? list : shuffled(list));
+    if (prefer.length > 0) this.#links.prefer(ordered(this.#endpointsOf(prefer)));
     if (srv !== undefined) {
       this.#links.source = new SrvSource({ domain: srv, suffix: srvName, dns }, (urls) => this.useEndpoints(urls));
       if (endpoints === undefined || endpoints.length === 0) return;
     }
     this.#given = this.#endpointsOf(endpoints ?? channelDefaults.endpoints);
-    this.#links.replace(order === 'given' ? this.#given : shuffled(this.#given));
+    this.#links.replace(ordered(this.#given));
   }
 
   /** The URLs of the endpoints that are used. */

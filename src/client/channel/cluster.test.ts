@@ -1,5 +1,5 @@
 // Proves: in a cluster, writes go to the leader, also after it has changed, and all members are found through one or DNS.
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { Resolver } from 'node:dns/promises';
 import { after, before, describe, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
@@ -67,6 +67,25 @@ describe('a cluster of three members', () => {
     deepEqual(channel.endpoints.toSorted(), [relay.url, ...members.map(({ clientUrl }) => clientUrl)].toSorted());
     relay.close();
     equal((await channel.call(kvService.range, { key })).count, 1);
+  });
+
+  test('a client stays with its preferred endpoint, falls back from it, and returns', async () => {
+    const [near, ...others] = members.map(({ clientUrl }) => clientUrl);
+    const relay = await Relay.to(near ?? '');
+    using channel = new Channel({ ...longTimeouts, endpoints: others, prefer: relay.url });
+    const answering = async () => (await channel.call(kvService.range, { key })).header?.memberId;
+    const id = (await channel.call(maintenanceService.status, {}, { endpoint: near })).header?.memberId;
+    const untilNear = async () => {
+      while ((await answering()) !== id) await new Promise(setImmediate);
+    };
+    await untilNear();
+    await channel.sync();
+    equal(channel.endpoints[0], relay.url);
+    relay.shut();
+    notEqual(await answering(), id);
+    relay.open();
+    await untilNear();
+    relay.close();
   });
 
   test('a domain names the members', async () => {

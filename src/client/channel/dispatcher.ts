@@ -9,7 +9,7 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
-import { authService, maintenanceService, type StatusResponse } from '../../gen/api.js';
+import { authService, clusterService, maintenanceService, type StatusResponse } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import { clientClosed, EtcdError, unreachable } from '../errors.js';
@@ -25,6 +25,7 @@ import type { Links } from './links.js';
 import { Login } from './login.js';
 import { traitsOf } from './method-traits.js';
 import type { Monitor } from './monitor.js';
+import { PreferredSearch } from './preferred-search.js';
 import type { RequestCall } from './request-call.js';
 import type { RetryDecision } from './retry-policy.js';
 import { StallDetector } from './stall-detector.js';
@@ -32,6 +33,8 @@ import { UnaryCall, type WithHeader } from './unary-call.js';
 
 /** The restore check blocks other calls, so it has a short timeout and is retried later. */
 const checkTerms = { timeoutMs: 3_000, isBackground: true, isCheck: true } as const;
+
+const probeTerms = { timeoutMs: 3_000, isBackground: true, isProbe: true } as const;
 
 /** A call fails once its token has been rejected this many times. With backoff, that takes about 15 seconds. */
 const loginsMax = 20;
@@ -68,6 +71,7 @@ export class Dispatcher {
   });
   readonly #calls = new Set<Call>();
   readonly #leaderSearch: LeaderSearch;
+  readonly #preferredSearch: PreferredSearch;
   readonly #stallDetector: StallDetector;
   #waiting: Call[] = [];
   readonly #login: Login;
@@ -85,6 +89,9 @@ export class Dispatcher {
     this.#resume = resume;
     this.#stallDetector = new StallDetector(links);
     this.#leaderSearch = new LeaderSearch(links, (link) => this.#askStatus(link));
+    this.#preferredSearch = new PreferredSearch(links, (link) =>
+      this.#callOwn(clusterService.memberList, { linearizable: true }, { ...probeTerms, link }),
+    );
     this.#login = new Login(credentials, monitor, {
       authenticate: async (name, password, timeoutMs) =>
         (await this.#callOwn(authService.authenticate, { name, password }, { timeoutMs })).token,
@@ -126,6 +133,7 @@ export class Dispatcher {
 
   /** Handles a failed attempt. The call fails with `error` unless it is retried. */
   failed(call: Call, repeat: RetryDecision, error: EtcdError): void {
+    if (call.terms.isProbe === true) return call.fail(error);
     // The server may detect the expired deadline before the client does.
     const isLate = error.code === grpcCode.deadlineExceeded || error.is('contextDeadlineExceeded');
     if (isLate) this.credentials.timedOut(call.token, this.nowMs());
@@ -179,6 +187,7 @@ export class Dispatcher {
       return false;
     }
     if (traits.isWrite) this.#leaderSearch.beginIfNeeded();
+    if (wanted === undefined) this.#preferredSearch.beginIfNeeded();
     const link = wanted ?? this.#links.choose(traits.isWrite);
     if (link === undefined || !link.isOpen) {
       if (call.waitingSinceMs === 0) call.waitingSinceMs = this.nowMs();

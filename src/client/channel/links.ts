@@ -3,6 +3,8 @@
  *
  * A client sticks to one endpoint, called its home, for as long as that endpoint works. Writes go to the leader once it
  * is known. A member that cannot serve is avoided for a while, unless no other is available.
+ *
+ * Preferred endpoints are tried before all others. `PreferredSearch` brings the client back to one of them.
  */
 import type { Endpoint } from './endpoint.js';
 import { type Connect, Link, type LinkEvents } from './link.js';
@@ -12,6 +14,7 @@ export class Links {
   #links: readonly Link[] = [];
   /** Links to endpoints outside the configured list, by URL. */
   readonly #others = new Map<string, Link>();
+  #preferred: readonly Endpoint[] = [];
   #home = 0;
   leader: Link | undefined;
   readonly #connect: Connect;
@@ -28,6 +31,25 @@ export class Links {
     return this.#links;
   }
 
+  /** Adds endpoints that come first, and that `replace` keeps. */
+  prefer(endpoints: readonly Endpoint[]): void {
+    this.#preferred = endpoints;
+    this.replace([]);
+  }
+
+  get preferred(): readonly Link[] {
+    return this.#links.slice(0, this.#preferred.length);
+  }
+
+  /** Whether the client has fallen back from its preferred endpoints. */
+  get isAway(): boolean {
+    return this.#preferred.length > 0 && this.#home >= this.#preferred.length;
+  }
+
+  returnTo(link: Link): void {
+    if (this.isAway) this.#home = this.#links.indexOf(link);
+  }
+
   /**
    * Replaces the endpoints, keeping connections to those that remain. If the home endpoint is removed, the first one
    * takes its place.
@@ -35,7 +57,8 @@ export class Links {
   replace(endpoints: readonly Endpoint[]): void {
     const before = new Map(this.#links.map((link) => [link.endpoint.url, link]));
     const home = this.#links[this.#home];
-    this.#links = endpoints.map(
+    const others = endpoints.filter(({ url }) => !this.#preferred.some((each) => each.url === url));
+    this.#links = [...this.#preferred, ...others].map(
       (endpoint) => before.get(endpoint.url) ?? new Link(endpoint, this.#connect, this.#events),
     );
     for (const link of before.values()) if (!this.#links.includes(link)) link.leave();
@@ -81,7 +104,13 @@ export class Links {
 
   /** All links in the order in which they are tried. */
   fromHome(): readonly Link[] {
-    return [...this.#links.slice(this.#home), ...this.#links.slice(0, this.#home)];
+    const { length } = this.#preferred;
+    const from = (links: readonly Link[], at: number) => [...links.slice(at), ...links.slice(0, at)];
+    const [preferred, others] = [this.preferred, this.#links.slice(length)];
+    // A preferred endpoint that has failed is tried last, until it is known to have caught up.
+    return this.#home >= length
+      ? [...from(others, this.#home - length), ...preferred]
+      : [...from(preferred, this.#home), ...others];
   }
 
   /** Dials the next endpoint on behalf of waiting calls, unless another dial has only just started. */
@@ -90,7 +119,8 @@ export class Links {
     this.fromHome()
       .find((link) => link.canDial(nowMs))
       ?.dial(nowMs);
-    if (this.#links.every(({ connection }) => connection === undefined)) this.source?.look(nowMs);
+    const discovered = this.#links.slice(this.#preferred.length);
+    if (discovered.every(({ connection }) => connection === undefined)) this.source?.look(nowMs);
   }
 
   /** Why none of `links` has a connection. */

@@ -32,6 +32,11 @@ export interface ChannelOptions {
    * members may advertise URLs that are reachable only from the cluster's own network.
    */
   readonly syncIntervalMs?: number | undefined;
+  /**
+   * Endpoints to use whenever one of them can serve, such as nearby read replicas. The client falls back to the other
+   * endpoints, and returns once a preferred one has caught up. Open streams stay where they are. Default: none.
+   */
+  readonly prefer?: string | readonly string[] | undefined;
   /** The order in which endpoints are tried. Default: `random`, which spreads clients across the members. */
   readonly order?: 'random' | 'given' | undefined;
   /**

@@ -1,6 +1,6 @@
 # docs/how-to/helm.md in Quorate's repository explains these values.
 
-# The number of members: 1, 3 or 5. Change it with `helm upgrade` to scale.
+# The number of voters: 1, 3 or 5. Change it with `helm upgrade` to scale.
 replicaCount: 3
 
 # Names the StatefulSet and the Service. By default the release's name, with "-quorate" unless it contains that.
@@ -48,6 +48,20 @@ persistence:
 
 # A member that finds its volume empty replaces itself. Scaling up needs this too.
 replaceLostMembers: true
+
+# Members without a vote, in a StatefulSet and behind a Service that have the full name with "-replica".
+readReplicas:
+  # Raises --max-learners on the voters, which restarts them. Leave it on once there has been a replica.
+  enabled: false
+  # From 0 to 5.
+  count: 1
+  # Where the replicas run. The voters' values of these names do not apply to them.
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  topologySpreadConstraints: []
+  # By default those of the voters.
+  resources: {}
 
 compaction:
   # "periodic" keeps the history of a duration, "revision" a number of revisions, and "none" everything.

@@ -32,6 +32,7 @@ async function render(values) {
 const withAuth = { enabled: true, rootPasswordSecret: { name: 'root' } };
 const everything = {
   replicaCount: 5,
+  readReplicas: { enabled: true, count: 2 },
   advertiseFullNames: true,
   compaction: { mode: 'revision', retention: 1_000_000 },
   quotaBackendBytes: 8_589_934_592,
@@ -56,6 +57,24 @@ test('helm lint finds nothing', async (t) => {
   const values = join(tempDir(t), 'values.json');
   writeFileSync(values, JSON.stringify(everything));
   for (const flags of [[], [`--values=${values}`]]) await outputOf(['helm', 'lint', '--strict', chart, ...flags]);
+});
+
+test('replicas share the secrets of the voters, but not their labels, placement or backups', async () => {
+  const labels = { selectorLabels: { team: 'a' }, podLabels: { team: 'a', zone: 'b' }, nodeSelector: { site: 'main' } };
+  const { stdout, stderr } = await template({ ...everything, ...labels });
+  const objects = parseAllDocuments(stdout).map((document) => document.toJS());
+  const [voters, replicas] = objects
+    .filter((object) => object?.kind === 'StatefulSet')
+    .map(({ spec }) => spec.template);
+  ok(replicas, stderr);
+  deepEqual(replicas.metadata.labels, { app: 'db-quorate-replica', zone: 'b' });
+  equal(replicas.spec.nodeSelector, undefined);
+  deepEqual(replicas.spec.volumes, voters.spec.volumes.slice(0, 2));
+  /** @param {{ spec: { containers: [{ env: { name: string, value?: string }[] }] } }} pod */
+  const settingsOf = ({ spec }) =>
+    spec.containers[0].env.filter(({ name }) => !/BACKUP|ADVERTISE|INITIAL_CLUSTER|VOTERS/.test(name));
+  deepEqual(settingsOf(replicas), settingsOf(voters));
+  equal(/BACKUP|lifecycle/.test(JSON.stringify(replicas)), false);
 });
 
 test('the server knows each variable, and numbers keep their digits', async () => {

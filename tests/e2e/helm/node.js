@@ -63,16 +63,17 @@ export class Node {
   }
 
   /** Waits until the StatefulSet has as many pods as it should, all current and ready. Throws if a pod has failed. */
-  async settled() {
+  async settled(name = this.#service) {
     await waitFor('the StatefulSet', async () => {
       await sleep(200);
       const faults = [...this.pods.values()].flatMap((pod) => pod.faults);
       if (faults.length > 0) throw new Error(faults.join('\n'));
-      const path = `/apis/apps/v1/namespaces/${this.#namespace}/statefulsets/${this.#service}`;
+      const path = `/apis/apps/v1/namespaces/${this.#namespace}/statefulsets/${name}`;
       const { metadata, spec, status } = await this.#plane.call('GET', path);
-      const ready = this.members.filter((pod) => pod.isReady && !pod.isDeleted);
-      const counts = [status.replicas, status.updatedReplicas, status.readyReplicas, this.members.length, ready.length];
-      return status.observedGeneration === metadata.generation && counts.every((count) => count === spec.replicas);
+      const pods = this.members.filter((pod) => pod.name.replace(/-\d+$/, '') === name);
+      const ready = pods.filter((pod) => pod.isReady && !pod.isDeleted);
+      const counts = [status.replicas, status.updatedReplicas, status.readyReplicas, pods.length, ready.length];
+      return status.observedGeneration === metadata.generation && counts.every((count = 0) => count === spec.replicas);
     });
   }
 

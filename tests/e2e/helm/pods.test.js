@@ -167,6 +167,46 @@ test('a rollout stops no member that the quorum needs', async (t) => {
   await checkWrites();
 });
 
+test('read replicas join, stay learners, hold up no rollout, and leave', async (t) => {
+  const { helm, kubectl } = await plane.createNamespace('reads');
+  const node = new Node(t, plane, { namespace: 'reads', service: 'quorate' });
+  const upgrade = async (/** @type {string} */ values) => {
+    await helm('upgrade', '--install', 'quorate', chart, '--reuse-values', `--set=${values}`);
+    await node.settled();
+  };
+  await upgrade('replicaCount=1');
+  const etcd = clientOf(t);
+  const checkMembers = async (/** @type {number} */ voters, /** @type {number} */ replicas) => {
+    await node.settled('quorate-replica');
+    const names = (/** @type {string} */ name, /** @type {number} */ length) =>
+      Array.from({ length }, (_, i) => `${name}-${i}`);
+    const expected = [...names('learner quorate-replica', replicas), ...names('quorate', voters)];
+    deepEqual(Object.keys(await idsOf(etcd)).sort(), expected);
+  };
+  await upgrade('readReplicas.enabled=true,readReplicas.count=2');
+  await checkMembers(1, 2);
+  await rejects(upgrade('readReplicas.enabled=false'), /set readReplicas.count=0 instead/);
+
+  const down = node.member('quorate-replica-1');
+  down.isHalted = true;
+  await down.process?.stop('SIGKILL');
+  await waitFor('the pod to fail', () => !down.isReady);
+  await upgrade('replicaCount=3');
+  down.isHalted = false;
+  await checkMembers(3, 2);
+  const budget = JSON.parse(await kubectl('get', 'poddisruptionbudget/quorate', '--output=json'));
+  const guarded = node.members.filter(
+    ({ object }) => object.metadata.labels.app === budget.spec.selector.matchLabels.app,
+  );
+  equal(guarded.length, 3);
+
+  await upgrade('readReplicas.count=0');
+  await checkMembers(3, 0);
+  // The volume still has the data of the member that was removed.
+  await upgrade('readReplicas.count=1');
+  await checkMembers(3, 1);
+});
+
 test('a release with TLS, users and backups', async (t) => {
   const { helm, kubectl, putSecret } = await plane.createNamespace('shop');
   const node = new Node(t, plane, { namespace: 'shop', service: 'db-quorate' });

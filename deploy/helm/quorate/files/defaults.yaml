@@ -23,6 +23,14 @@ persistence:
   claimName: data
   path: ""
 replaceLostMembers: true
+readReplicas:
+  enabled: false
+  count: 1
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  topologySpreadConstraints: []
+  resources: {}
 compaction:
   mode: periodic
   retention: 1h

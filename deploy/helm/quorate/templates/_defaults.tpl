@@ -7,6 +7,7 @@ Gives missing maps and lists their defaults. Helm deletes a key whose entries ar
 {{- /* For these, null means "leave it out". */ -}}
 {{- $defaults = omit $defaults "resources" "podSecurityContext" "securityContext" "startupProbe" "livenessProbe" "readinessProbe" -}}
 {{- include "quorate.fill" (list .Values $defaults) -}}
+{{- include "quorate.deriveReplicas" . -}}
 {{- end }}
 
 {{- define "quorate.fill" -}}

@@ -5,8 +5,14 @@
 {{- $peerScheme := include "quorate.peerScheme" . -}}
 - name: NAME
   valueFrom: { fieldRef: { fieldPath: metadata.name } }
+{{- if .voters }}
+- name: VOTERS
+  valueFrom: { configMapKeyRef: { name: {{ .voters | quote }}, key: initial-cluster } }
+- { name: ETCD_INITIAL_CLUSTER, value: "$(VOTERS),$(NAME)={{ $peerScheme }}://$(NAME).{{ include "quorate.peerDomain" . }}:2380" }
+{{- else }}
 - name: ETCD_INITIAL_CLUSTER
   valueFrom: { configMapKeyRef: { name: {{ include "quorate.name" . | quote }}, key: initial-cluster } }
+{{- end }}
 - { name: ETCD_LISTEN_CLIENT_URLS, value: "{{ $scheme }}://0.0.0.0:2379" }
 - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "{{ $scheme }}://$(NAME).{{ include "quorate.clientDomain" . }}:2379" }
 - { name: ETCD_LISTEN_PEER_URLS, value: "{{ $peerScheme }}://0.0.0.0:2380" }
@@ -32,6 +38,10 @@ QUORATE_REJOIN_AFTER_REMOVAL: "true"
 {{- if .Values.auth.enabled }}
 QUORATE_REPLACE_PASSWORD_FILE: /auth/password
 {{- end }}
+{{- end }}
+{{- if .Values.readReplicas.enabled }}
+{{- /* Five replicas and a new voter, whatever the count, so that scaling restarts no pod. */}}
+ETCD_MAX_LEARNERS: "6"
 {{- end }}
 {{- with .Values.compaction }}
 {{- if ne .mode "none" }}

@@ -38,7 +38,7 @@
 
 {{/* The common name in the certificate that cert-manager issues to the members. */}}
 {{- define "quorate.commonName" -}}
-{{ include "quorate.name" . }}-member
+{{ .voters | default (include "quorate.name" .) }}-member
 {{- end }}
 
 {{/* A StatefulSet's selector cannot change, so this must stay as it is. */}}
@@ -102,7 +102,7 @@ port: metrics
 interval: {{ .Values.monitoring.interval }}
 relabelings:
   - targetLabel: job
-    replacement: quorate/{{ .Release.Namespace }}/{{ include "quorate.name" . }}
+    replacement: quorate/{{ .Release.Namespace }}/{{ .voters | default (include "quorate.name" .) }}
   - targetLabel: instance
     sourceLabels: [__meta_kubernetes_pod_name]
 {{- end }}

@@ -60,6 +60,18 @@ spec:
     {{- range $i := until 5 }}
     - {{ $name }}-{{ $i }}.{{ $members }}
     {{- end }}
+    {{- range .replicaSets }}
+    {{- $name := include "quorate.name" . }}
+    {{- $members := include "quorate.members" . }}
+    - {{ $name }}
+    - {{ $name }}.{{ .Release.Namespace }}
+    - {{ $name }}.{{ .Release.Namespace }}.svc
+    - {{ $name }}.{{ $domain }}
+    - "*.{{ $members }}.{{ $domain }}"
+    {{- range $i := until 5 }}
+    - {{ $name }}-{{ $i }}.{{ $members }}
+    {{- end }}
+    {{- end }}
     {{- range .Values.tls.certManager.dnsNames }}
     - {{ . | quote }}
     {{- end }}

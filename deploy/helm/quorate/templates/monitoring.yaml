@@ -1,6 +1,8 @@
 {{- include "quorate.defaults" . -}}
 {{- $labels := merge (include "quorate.labels" . | fromYaml) .Values.monitoring.labels | toYaml }}
+{{- range prepend .replicaSets . }}
 {{- if .Values.monitoring.podMonitor.enabled }}
+---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -27,6 +29,7 @@ spec:
       app.kubernetes.io/component: members
   endpoints:
     - {{ include "quorate.scrape" . | indent 6 | trim }}
+{{- end }}
 {{- end }}
 {{- if .Values.monitoring.prometheusRule.enabled }}
 ---

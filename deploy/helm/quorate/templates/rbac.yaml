@@ -20,7 +20,7 @@ metadata:
 rules:
   - apiGroups: [apps]
     resources: [statefulsets/scale]
-    resourceNames: [{{ include "quorate.name" . | quote }}]
+    resourceNames: [{{ include "quorate.name" . | quote }}{{ range .replicaSets }}, {{ include "quorate.name" . | quote }}{{ end }}]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

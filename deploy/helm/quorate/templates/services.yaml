@@ -1,5 +1,7 @@
 {{- include "quorate.defaults" . -}}
+{{- range prepend .replicaSets . }}
 {{- if not .Values.service.existing }}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -31,4 +33,5 @@ spec:
     - { name: client, port: 2379 }
     - { name: peer, port: 2380 }
     - { name: metrics, port: 2381 }
+{{- end }}
 {{- end }}

@@ -1,5 +1,8 @@
 {{- include "quorate.defaults" . -}}
 {{- include "quorate.check" . -}}
+{{- include "quorate.checkReplicas" . -}}
+{{- range prepend .replicaSets . }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -52,6 +55,9 @@ spec:
             {{- if .Values.takeover.enabled }}
             - --require-data
             {{- end }}
+            {{- if .voters }}
+            - --replica
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ . | quote }}
             {{- end }}
@@ -71,6 +77,7 @@ spec:
             {{- toYaml . | nindent 12 }}
           {{- end }}
           {{- end }}
+          {{- if not .voters }}
           lifecycle:
             # A pod that stops because there are fewer replicas leaves the cluster first. Any other pod stays a member,
             # and waits while the quorum needs it.
@@ -85,6 +92,7 @@ spec:
                   - --timeout={{ sub (int .Values.terminationGracePeriodSeconds) 15 }}s
                   {{- /* Only the first pod, because the number of replicas must not change this template. */}}
                   {{- include "quorate.clientArgs" (dict "Values" .Values "Release" .Release "podCount" 1) | nindent 18 }}
+          {{- end }}
           {{- with .Values.resources }}
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}
@@ -107,3 +115,4 @@ spec:
         {{- end }}
         resources:
           requests: { storage: {{ .Values.persistence.size }} }
+{{- end }}

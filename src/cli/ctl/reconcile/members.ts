@@ -24,7 +24,7 @@ export async function reconcileMembers(session: Session): Promise<void> {
   const replicas = await replicasOf(statefulSet);
   if (replicas === undefined) throw new Failure(`there is no StatefulSet ${statefulSet}`, exitCode.error);
   // Scaling to zero shuts the cluster down without changing its membership.
-  if (replicas === 0) return;
+  if (replicas === 0 && !session.isOn('read-replicas')) return;
   const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= replicas;
   if (session.isOn('if-leaving') && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
   await retryUntilDone(session, async (etcd) => {

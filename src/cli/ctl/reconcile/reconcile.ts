@@ -18,10 +18,11 @@ const membersCommand: Command = {
   long: `Removes the members left over after a Kubernetes StatefulSet is scaled down.
 
 It runs in a pod of the same namespace, whose service account can read the StatefulSet's scale.
-Other members are left alone. With zero replicas, no member is removed.`,
+Other members are left alone. If the StatefulSet has no pods, no member is removed, except with --read-replicas.`,
   isOwn: true,
   flags: [
     on('if-leaving', 'Remove members only if a scale-down removes this pod; otherwise wait until it can stop safely'),
+    on('read-replicas', 'The StatefulSet runs read replicas, so scaling it to zero removes them all'),
     ...shared,
   ],
   run: inSession(async (session) => (await import('./members.js')).reconcileMembers(session)),

@@ -19,6 +19,7 @@ const member = `${instance} of ${job}`;
 const alarmMember = `member {{ $labels.server_id }} of ${job}`;
 const count = '{{ $value | humanize }}';
 const percent = '{{ $value | humanizePercentage }}';
+const replicas = 'on (job, instance) quorate_is_replica == 1';
 const duration = '{{ $value | humanizeDuration }}';
 
 /** @param {keyof typeof wording} kind */
@@ -50,9 +51,13 @@ groups:
       - alert: EtcdQuorumLost
         expr: |
           avg by (job, namespace) (
-            up{job=~".*(etcd|quorate).*"}
-            or (up and on (job, instance) max_over_time(etcd_server_has_leader[1d]))
+            (
+              up{job=~".*(etcd|quorate).*"}
+              or (up and on (job, instance) max_over_time(etcd_server_has_leader[1d]))
+            )
+            unless on (job, instance) last_over_time(etcd_server_is_learner[1d]) == 1
           ) <= 0.5
+          unless on (job, namespace) etcd_server_is_leader == 1
         for: 1m
         labels:
           severity: critical
@@ -74,7 +79,7 @@ groups:
           summary: "Prometheus no longer finds any member of ${job}."
 
       - alert: EtcdNoLeader
-        expr: etcd_server_has_leader == 0
+        expr: etcd_server_has_leader == 0 unless ${replicas}
         for: 30s
         labels:
           severity: critical
@@ -82,7 +87,11 @@ groups:
           summary: "${title('noLeader', { names: member })}"
 
       - alert: EtcdLeaderChangesOften
-        expr: max by (job, namespace) (increase(etcd_server_leader_changes_seen_total[${limits.recentSeconds}s])) > ${limits.leaderChanges}
+        expr: |
+          max by (job, namespace) (
+            increase(etcd_server_leader_changes_seen_total[${limits.recentSeconds}s])
+            unless on (job, instance) last_over_time(quorate_is_replica[${limits.recentSeconds}s]) == 1
+          ) > ${limits.leaderChanges}
         for: 1m
         labels:
           severity: warning
@@ -106,7 +115,10 @@ groups:
           summary: "${title('slowDisk')} A WAL sync takes ${duration}."
 
       - alert: EtcdPeerSlow
-        expr: histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket[5m])) > ${limits.peerRoundTripMs / 1000}
+        expr: |
+          histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket[5m])) > ${limits.peerRoundTripMs / 1000}
+          unless ${replicas}
+          unless on (job, To) label_replace(etcd_server_id and ${replicas}, "To", "$1", "server_id", "(.*)")
         for: 10m
         labels:
           severity: warning
@@ -158,6 +170,25 @@ groups:
           severity: warning
         annotations:
           summary: "${instance} refused ${count} connections because it ran out of file descriptors."
+
+      - alert: QuorateReplicaCutOff
+        expr: etcd_server_has_leader == 0 and ${replicas}
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The replica ${member} has no leader."
+
+      # Members are scraped at different moments, so a replica is compared with the cluster of two minutes ago.
+      - alert: QuorateReplicaBehind
+        expr: |
+          max by (job, namespace) (etcd_server_proposals_committed_total offset 2m)
+          - on (job, namespace) group_right () (etcd_server_proposals_applied_total and ${replicas}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The replica ${member} lacks ${count} entries that are more than two minutes old."
 
       - alert: QuorateLoopDelayed
         expr: histogram_quantile(0.99, rate(quorate_loop_delay_seconds_bucket[5m])) > ${limits.loopDelayMs / 1000}

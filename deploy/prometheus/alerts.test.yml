@@ -625,3 +625,55 @@ tests:
           - exp_labels: { severity: warning, job: sick }
             exp_annotations:
               summary: "sick: No backup has been verified for 2 verification intervals."
+
+  - name: replicas that are down, cut off, flapping or far away raise no alert about the voters
+    interval: 1m
+    input_series:
+      - { series: 'up{job="etcd", instance="well"}', values: "1x20" }
+      - { series: 'up{job="etcd", instance="down"}', values: "1 0x19" }
+      - { series: 'etcd_server_is_learner{job="etcd", instance="down"}', values: "1 stale" }
+      - { series: 'up{job="old", instance="leader"}', values: "1x20" }
+      - { series: 'etcd_server_is_leader{job="old", instance="leader"}', values: "1x20" }
+      - { series: 'up{job="old", instance="forgotten"}', values: "0x20" }
+      - { series: 'etcd_server_has_leader{job="old", instance="leader"}', values: "1x20" }
+      - { series: 'etcd_server_has_leader{job="old", instance="forgotten"}', values: "1 stale" }
+      - { series: 'quorate_is_replica{job="etcd", instance="sick"}', values: "1x20" }
+      - { series: 'etcd_server_id{job="etcd", instance="sick", server_id="a1"}', values: "1x20" }
+      - { series: 'etcd_server_has_leader{job="etcd", instance="sick"}', values: "0x20" }
+      - { series: 'etcd_server_leader_changes_seen_total{job="etcd", instance="sick"}', values: "1+1x20" }
+      - {
+          series: 'etcd_network_peer_round_trip_time_seconds_bucket{job="etcd", instance="well", To="a1", le="0.2"}',
+          values: "0x20",
+        }
+      - {
+          series: 'etcd_network_peer_round_trip_time_seconds_bucket{job="etcd", instance="well", To="a1", le="+Inf"}',
+          values: "0+9x20",
+        }
+    alert_rule_test:
+      - { alertname: EtcdQuorumLost, eval_time: 18m }
+      - { alertname: EtcdNoLeader, eval_time: 18m }
+      - { alertname: EtcdLeaderChangesOften, eval_time: 18m }
+      - { alertname: EtcdPeerSlow, eval_time: 18m }
+      - alertname: QuorateReplicaCutOff
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "The replica sick of etcd has no leader."
+
+  - name: QuorateReplicaBehind
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_proposals_committed_total{job="etcd", instance="voter"}', values: "100+100x20" }
+      - { series: 'etcd_server_proposals_applied_total{job="etcd", instance="sick"}', values: "300x20" }
+      - { series: 'etcd_server_proposals_applied_total{job="etcd", instance="well"}', values: "0+100x20" }
+      - { series: 'quorate_is_replica{job="etcd", instance="sick"}', values: "1x20" }
+      - { series: 'quorate_is_replica{job="etcd", instance="well"}', values: "1x20" }
+    alert_rule_test:
+      - { alertname: QuorateReplicaBehind, eval_time: 9m }
+      - alertname: QuorateReplicaBehind
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "The replica sick of etcd lacks 600 entries that are more than two minutes old."

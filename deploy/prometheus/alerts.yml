@@ -21,9 +21,13 @@ groups:
       - alert: EtcdQuorumLost
         expr: |
           avg by (job, namespace) (
-            up{job=~".*(etcd|quorate).*"}
-            or (up and on (job, instance) max_over_time(etcd_server_has_leader[1d]))
+            (
+              up{job=~".*(etcd|quorate).*"}
+              or (up and on (job, instance) max_over_time(etcd_server_has_leader[1d]))
+            )
+            unless on (job, instance) last_over_time(etcd_server_is_learner[1d]) == 1
           ) <= 0.5
+          unless on (job, namespace) etcd_server_is_leader == 1
         for: 1m
         labels:
           severity: critical
@@ -45,7 +49,7 @@ groups:
           summary: "Prometheus no longer finds any member of {{ $labels.job }}."
 
       - alert: EtcdNoLeader
-        expr: etcd_server_has_leader == 0
+        expr: etcd_server_has_leader == 0 unless on (job, instance) quorate_is_replica == 1
         for: 30s
         labels:
           severity: critical
@@ -53,7 +57,11 @@ groups:
           summary: "No leader is known to {{ $labels.instance }} of {{ $labels.job }}."
 
       - alert: EtcdLeaderChangesOften
-        expr: max by (job, namespace) (increase(etcd_server_leader_changes_seen_total[600s])) > 3
+        expr: |
+          max by (job, namespace) (
+            increase(etcd_server_leader_changes_seen_total[600s])
+            unless on (job, instance) last_over_time(quorate_is_replica[600s]) == 1
+          ) > 3
         for: 1m
         labels:
           severity: warning
@@ -77,7 +85,10 @@ groups:
           summary: "The disk of {{ $labels.instance }} is slow. A WAL sync takes {{ $value | humanizeDuration }}."
 
       - alert: EtcdPeerSlow
-        expr: histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket[5m])) > 0.1
+        expr: |
+          histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket[5m])) > 0.1
+          unless on (job, instance) quorate_is_replica == 1
+          unless on (job, To) label_replace(etcd_server_id and on (job, instance) quorate_is_replica == 1, "To", "$1", "server_id", "(.*)")
         for: 10m
         labels:
           severity: warning
@@ -129,6 +140,25 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} refused {{ $value | humanize }} connections because it ran out of file descriptors."
+
+      - alert: QuorateReplicaCutOff
+        expr: etcd_server_has_leader == 0 and on (job, instance) quorate_is_replica == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The replica {{ $labels.instance }} of {{ $labels.job }} has no leader."
+
+      # Members are scraped at different moments, so a replica is compared with the cluster of two minutes ago.
+      - alert: QuorateReplicaBehind
+        expr: |
+          max by (job, namespace) (etcd_server_proposals_committed_total offset 2m)
+          - on (job, namespace) group_right () (etcd_server_proposals_applied_total and on (job, instance) quorate_is_replica == 1) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The replica {{ $labels.instance }} of {{ $labels.job }} lacks {{ $value | humanize }} entries that are more than two minutes old."
 
       - alert: QuorateLoopDelayed
         expr: histogram_quantile(0.99, rate(quorate_loop_delay_seconds_bucket[5m])) > 0.1

@@ -23,6 +23,7 @@ export class ServerCounters {
   isLeader = 0;
   isLearner = 0;
   isReplica = 0;
+  learnersMax = 0;
   leaderChangesSeen = 0;
   heartbeatSendFailures = 0;
   learnerPromoteSuccesses = 0;

@@ -47,7 +47,7 @@ export type Verdict =
   /** The answers prove nothing yet. `silent` are the peers whose answer could decide. */
   | { readonly kind: 'wait'; readonly silent: readonly Member[] };
 
-export const hasRun = ({ clientUrls }: Pick<Member, 'clientUrls'>): boolean => clientUrls.length > 0;
+export const hasRun = ({ clientUrls }: Member): boolean => clientUrls.length > 0;
 
 export const sharesUrl = (a: Member, b: Member): boolean => a.peerUrls.some((url) => b.peerUrls.includes(url));
 

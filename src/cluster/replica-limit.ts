@@ -4,7 +4,6 @@
  * Each member checks `--max-learners` when it applies an addition, so members with different limits can end up with
  * different memberships. Every member needs the number of replicas plus one, which leaves room to replace a voter.
  */
-import { hasRun } from './first-start.js';
 import type { Member } from './member.js';
 
 /** The number of replicas that is tested and documented. */
@@ -22,11 +21,11 @@ export function replicaLimitFault(members: readonly MemberLimit[]): string | und
     return `the cluster has ${learners} learners, and at most ${replicasMax} replicas are supported`;
   const needed = learners + 2;
   const faults = members.flatMap((member) => {
-    const { name, peerUrls, learnersMax } = member;
+    const { name, peerUrls, clientUrls, learnersMax } = member;
     const shown = name || peerUrls.join(', ');
     if (learnersMax !== undefined) return learnersMax < needed ? `${shown} has ${learnersMax}` : [];
     // A member that has never run refuses to start above its limit.
-    return hasRun(member) ? `${shown} could not be asked` : [];
+    return clientUrls.length > 0 ? `${shown} could not be asked` : [];
   });
   return faults.length === 0
     ? undefined

@@ -139,6 +139,11 @@ export const advice = {
     text: 'It has stopped at revision {own}, and raises CORRUPT, so the cluster rejects writes. The others are at revision {others}. Each side may have acknowledged writes that the other lacks.',
     steps: [{ text: 'Keep the files of all members, and choose which history to keep: see docs/how-to/recovery.md.' }],
   },
+  learnerDiverged: {
+    title: 'The history of {name} conflicts with that of another member.',
+    text: 'It has stopped at revision {own}. The others are at revision {others}, and may have lost acknowledged writes that it still has.',
+    steps: [{ text: 'Keep the files of all members, and choose which history to keep: see docs/how-to/recovery.md.' }],
+  },
   repairWaiting: { ...repairing, text: 'It is waiting for another member to provide a copy.' },
   repairReceiving: { ...repairing, text: 'It has received {receivedBytes} of about {totalBytes} from another member.' },
   repairLoading: { ...repairing, text: 'It is loading the copy that it received from another member.' },
@@ -257,6 +262,11 @@ export const advice = {
     title: 'A two-member cluster stops if either member fails.',
     text: 'A three-member cluster tolerates one failure.',
     steps: [{ command: 'quoratectl member add NAME --peer-urls=URL --learner' }],
+  },
+  learnerLimit: {
+    title: 'The replicas leave no room for another learner on {name}.',
+    text: 'A lost voter cannot be replaced by way of a learner.',
+    steps: [{ text: 'Restart one member at a time with --max-learners={n} or more.' }],
   },
   mixedVersions: {
     title: 'The members run different versions: {versions}.',

@@ -32,22 +32,23 @@ export function dataFindings({ members, data, alarms }: ClusterState): Finding[]
 export function integrityFindings({ members, alarms }: ClusterState): Finding[] {
   // The alarm of a conflict does not say who is wrong.
   const hasConflict = members.some(({ repair }) => repair?.conflict);
+  const hasAlarm = alarms.some(({ alarm }) => alarm === 'CORRUPT');
   const corrupt = alarms
     .filter(({ alarm }) => alarm === 'CORRUPT' && !hasConflict)
     .map(({ member: id }): Finding => {
       return { kind: 'corrupt', level: 'broken', id, member: members.find((member) => member.id === id) };
     });
-  return [...corrupt, ...members.flatMap((member) => damageFindings(member, members))];
+  return [...corrupt, ...members.flatMap((member) => damageFindings(member, members, hasAlarm))];
 }
 
-function damageFindings(member: MemberState, members: Members): Finding[] {
+function damageFindings(member: MemberState, members: Members, hasAlarm: boolean): Finding[] {
   const { name, answers, repair, behindEntries = 0, vitals: { damagedFiles = 0 } = {} } = member;
   if (repair === undefined) return damagedFiles > 0 ? [risky('damaged', { name, n: damagedFiles })] : [];
   if (repair.conflict !== undefined) {
     const others = revisionOf(members.filter((other) => other !== member));
-    return [
-      broken('diverged', { name, alarm: 'CORRUPT', own: String(repair.conflict.revision), others: String(others) }),
-    ];
+    // A replica raises no alarm.
+    const kind = member.isLearner && !hasAlarm ? 'learnerDiverged' : 'diverged';
+    return [broken(kind, { name, alarm: 'CORRUPT', own: String(repair.conflict.revision), others: String(others) })];
   }
   const { phase, detail, receivedBytes, shortage } = repair;
   const totalBytes = Math.max(receivedBytes, ...members.map(({ database }) => database?.inUseBytes ?? 0));

@@ -31,7 +31,7 @@ const freeing = [
 ] as const;
 const catchingUp = [
   { text: 'Check its disk, network and log.' },
-  { text: 'Do not stop another member until it has caught up.' },
+  { needs: 'isVoter', text: 'Do not stop another member until it has caught up.' },
 ] as const;
 
 export const detailedAdvice = {

@@ -34,6 +34,13 @@ const disk = (diskAvailableBytes: number, diskSizeBytes: number) => ({ diskAvail
 
 test('members that tell nothing are well', () => equal(kinds([]), ''));
 
+test('a replica may be far away, is no third member, and must leave room for a learner', () => {
+  const replica = { isLearner: true, followerAnswerMs: 400, vitals: { isReplica: 1, learnersMax: 2 } };
+  equal(kinds([{}, {}, replica]), 'twoMembers');
+  equal(kinds([{ vitals: { learnersMax: 1 } }, {}, replica]), 'twoMembers,learnerLimit');
+  equal(kinds([{ vitals: { learnersMax: 1 } }, {}, { ...replica, vitals: {} }]), 'slowFollower');
+});
+
 const limits: readonly (readonly [kind: string, fine: number, bad: number, (value: number) => string])[] = [
   ['lagging', 5000, 5001, (behindEntries) => kinds([{ behindEntries }])],
   ['nearlyFull', 8e8 - 1, 8e8, (bytes) => kinds([{ database: database(bytes, 5e8) }])],

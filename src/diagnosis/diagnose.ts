@@ -11,6 +11,7 @@ import { clustersOf, majorityOf } from './groups.js';
 import {
   absence,
   leaderFindings,
+  learnerLimitFindings,
   peeringFindings,
   quorumAmong,
   quorumFindings,
@@ -46,6 +47,7 @@ export function diagnose(cluster: ClusterState): readonly Finding[] {
     ...own.members.flatMap(resourceFindings),
     ...speedFindings(own),
     ...backupFindings(own),
+    ...learnerLimitFindings(own.members),
     ...versionFindings(own),
   ];
 }

@@ -3,6 +3,7 @@ import { shellCommand } from '../base/shell-word.js';
 import { broken, type Details, type Finding, risky } from './finding.js';
 import { type ClusterState, type MemberState, type Members, namesOf, quorumOf } from './state.js';
 import { thresholds } from './thresholds.js';
+import { isReplica } from './vitals.js';
 
 type Quorum = Details['noQuorum'];
 
@@ -37,9 +38,16 @@ export function quorumFindings(quorum: Quorum, members: Members): Finding[] {
   const { up, voters, needed } = quorum;
   if (up < needed) return [{ kind: 'noQuorum', level: 'broken', ...quorum }];
   // A conflict blocks writes already.
-  if (members.some(({ repair }) => repair?.conflict)) return [];
+  if (members.some(({ repair, isLearner }) => repair?.conflict && !isLearner)) return [];
   if (up === needed && up < voters) return [{ kind: 'noSpare', level: 'risky', ...quorum }];
-  return voters === 2 && members.length === 2 ? [risky('twoMembers')] : [];
+  return voters === 2 && members.filter((member) => !isReplica(member)).length === 2 ? [risky('twoMembers')] : [];
+}
+
+/** A voter is replaced by way of a learner, so every member must allow one more than there are replicas. */
+export function learnerLimitFindings(members: Members): Finding[] {
+  const replicas = members.filter(isReplica).length;
+  const low = members.filter(({ vitals }) => replicas > 0 && (vitals?.learnersMax ?? Infinity) <= replicas);
+  return low.length === 0 ? [] : [risky('learnerLimit', { name: namesOf(low), n: replicas + 1 })];
 }
 
 export function absence(member: MemberState, hasQuorum: boolean): Finding[] {

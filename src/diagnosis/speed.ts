@@ -2,6 +2,7 @@
 import { broken, type Finding, risky } from './finding.js';
 import type { ClusterState, MemberState } from './state.js';
 import { thresholds } from './thresholds.js';
+import { isReplica } from './vitals.js';
 
 export function speedFindings({ members, failedWrites = 0 }: ClusterState): Finding[] {
   const findings = members.flatMap(memberFindings);
@@ -25,7 +26,8 @@ function memberFindings(member: MemberState): Finding[] {
   const findings: Finding[] = [];
   if (isLagging(member)) findings.push({ kind: 'lagging', level: 'risky', member });
   if (answerMs > thresholds.answerMs) findings.push({ kind: 'slowAnswer', level: 'risky', member });
-  if (followerAnswerMs > thresholds.followerAnswerMs)
+  // No write waits for a replica, which may be far away.
+  if (followerAnswerMs > thresholds.followerAnswerMs && !isReplica(member))
     findings.push(risky('slowFollower', { name, n: followerAnswerMs }));
   // Without a leader, writes wait whatever the disk does.
   if ((member.stuckWrites ?? 0) > 0 && member.hasLeader !== false)

@@ -34,6 +34,8 @@ export const vitalMetrics = {
   autoCompaction: 'quorate_auto_compaction_enabled',
   repairing: 'quorate_repair_in_progress',
   isCopy: 'quorate_data_unconfirmed',
+  isReplica: 'quorate_is_replica',
+  learnersMax: 'quorate_max_learners',
   diskWaitSeconds: 'quorate_disk_wait_seconds',
   damagedFiles: 'quorate_scrub_damaged_files_total',
   backupEnabled: 'quorate_backup_enabled',
@@ -106,6 +108,10 @@ export function samplesIn(page: string): SamplesOf {
       Number(value),
     ]);
 }
+
+/** Only a running replica says what it is. One that has stopped looks like any other learner. */
+export const isReplica = (member: { readonly vitals?: Vitals | undefined } | null): boolean =>
+  member?.vitals?.isReplica === 1;
 
 /** What counts against the quota. A member that does not say counts its whole file, as etcd does. */
 export const quotaUsedBytesOf = (member: {

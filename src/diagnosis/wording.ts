@@ -60,11 +60,14 @@ export function reachabilityCommand(member: Pick<MemberState, 'peerUrls'> | unde
 }
 
 function aboutMember(member: MemberState): Values {
-  const { id, name, fullName = name, endpoint, peerUrls, fault = '' } = member;
+  const { id, name, fullName = name, endpoint, peerUrls, isLearner, fault = '' } = member;
   return {
     ...{ name, endpoint, fault },
     remove: shellCommand('quoratectl member remove', id),
-    add: shellCommand('quoratectl member add', fullName, { 'peer-urls': peerUrls.join() }),
+    add: shellCommand('quoratectl member add', fullName, {
+      'peer-urls': peerUrls.join(),
+      ...(isLearner && { learner: true }),
+    }),
     read: shellCommand('quoratectl get KEY --consistency=s', { endpoints: endpoint }),
     reach: reachabilityCommand(member),
   };
@@ -123,7 +126,11 @@ function valuesOf(found: Detailed): Values {
       return { name: member.name, sizeBytes, quotaBytes, revision: String(revision), ...left };
     }
     case 'lagging':
-      return { name: found.member.name, n: String(found.member.behindEntries) };
+      return {
+        name: found.member.name,
+        n: String(found.member.behindEntries),
+        isVoter: Number(!found.member.isLearner),
+      };
     case 'slowAnswer':
       return { name: found.member.name, n: found.member.answerMs ?? 0 };
     case 'slowDisk':

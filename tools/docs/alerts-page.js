@@ -43,7 +43,7 @@ const runbooks = {
   EtcdMemberDown: { finding: { kind: 'silent', level, member: { ...member, fault: 'refused' }, hasQuorum: true } },
   EtcdQuorumLost: {
     finding: { kind: 'noQuorum', level, up: 1, voters: 3, needed: 2 },
-    note: 'The percentage includes learners, although they do not count towards the quorum, so it can mislead in a cluster that has learners. The alert also fires if the cluster is healthy but Prometheus cannot reach it.',
+    note: 'The percentage leaves out learners and replicas that Prometheus has scraped within the last day. The alert also fires if the cluster is healthy but Prometheus can reach neither its leader nor most of its voters.',
   },
   EtcdClusterMissing: {
     note: 'In Kubernetes, look for pods that are pending or deleted. If you removed the cluster on purpose, the alert resolves after an hour.',
@@ -75,6 +75,12 @@ const runbooks = {
   QuorateConnectionsRefused: {
     finding: risky('descriptorsHigh'),
     note: 'The member keeps working, because it reserves file descriptors for its own files and its peer connections.',
+  },
+  QuorateReplicaCutOff: {
+    note: "The [replica](../how-to/sites.md) answers only serializable reads, from data that grows stale. Unless the voters have alerts too, they are unaffected: check the network between the replica and the voters' peer URLs.",
+  },
+  QuorateReplicaBehind: {
+    note: "The [replica](../how-to/sites.md) serves stale serializable reads, and its other requests time out. The voters are unaffected. Check the replica's disk, CPU and log, and the bandwidth of its link.",
   },
   QuorateLoopDelayed: {
     note: 'Check CPU use and garbage collection in Grafana. A common cause is a client that reads a huge range without paging. A [profile](../how-to/monitoring.md#profiling) shows where the time goes.',

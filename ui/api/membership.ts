@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import { shortNames } from '../../src/base/short-names';
 import { visibleText } from '../../src/base/visible-text';
-import { quotaUsedBytesOf } from '../../src/diagnosis/vitals';
+import { isReplica, quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import type { Member, View } from '../../src/http/ui-api/views';
 
 export { quorumOf } from '../../src/diagnosis/state';
@@ -32,6 +32,9 @@ export function shortenNames(members: readonly Named[]): void {
 
 export const votersAmong = (members: readonly Member[]): readonly Member[] =>
   members.filter(({ isLearner }) => !isLearner);
+/** The role of a member that does not lead. */
+export const followingRoleOf = ({ isLearner, view }: Member) =>
+  isReplica(view) ? 'replica' : isLearner ? 'learner' : 'follower';
 export const viewsOf = (members: readonly Member[]): readonly View[] =>
   members.flatMap(({ view }) => (view === null ? [] : [view]));
 const quotaShareOf = (view: View): number => (view.quotaBytes ? quotaUsedBytesOf(view) / view.quotaBytes : 0);

@@ -178,6 +178,7 @@ export const chinese = {
   'not responding': '无应答',
   leader: '领导者',
   learner: '学习者',
+  replica: '只读副本',
   follower: '跟随者',
   Members: '成员',
   'Promote {name} to a voting member?': '让 {name} 参与投票？',
@@ -394,6 +395,7 @@ export const chinese = {
   'Find the member with the correct data': '找出数据正确的成员',
   'Compare the hashes of all members:': '查看哪些成员不同：',
   isolated: '被隔离',
+  '{name} cannot reach any voter.': '{name} 无法连接任何投票成员。',
   '{name} cannot reach any other member.': '{name} 无法连接任何其他成员。',
   'It cannot accept writes. If the other members can reach each other, they continue without it.':
     '它不接受写入。如果其他成员能互相连接，它们会继续工作。',
@@ -577,6 +579,12 @@ export const chinese = {
   'The history of {name} conflicts with that of another member.': '{name} 的历史与其他成员冲突。',
   'It has stopped at revision {own}, and raises CORRUPT, so the cluster rejects writes. The others are at revision {others}. Each side may have acknowledged writes that the other lacks.':
     '它已停在修订版本 {own} 并触发 CORRUPT，因此集群拒绝写入。其他成员位于修订版本 {others}。双方都可能有对方缺少的已确认写入。',
+  'It has stopped at revision {own}. The others are at revision {others}, and may have lost acknowledged writes that it still has.':
+    '它已停在修订版本 {own}。其他成员位于修订版本 {others}，可能丢失了它仍保存的已确认写入。',
+  'The replicas leave no room for another learner on {name}.': '只读副本已占满 {name} 上的学习者名额。',
+  'A lost voter cannot be replaced by way of a learner.': '无法通过学习者替换丢失的投票成员。',
+  'Restart one member at a time with --max-learners={n} or more.':
+    '请逐个重启成员，并将 --max-learners 设为 {n} 或更大。',
   'Keep the files of all members, and choose which history to keep: see docs/how-to/recovery.md.':
     '请保留所有成员的文件，并选择要保留的历史：参见 docs/how-to/recovery.md。',
   'conflicting histories': '历史冲突',

@@ -10,7 +10,7 @@
 
 import { isLagging } from '../../src/diagnosis/speed';
 import type { Cluster, Follower, Member } from '../../src/http/ui-api/views';
-import { nameOf, quorumOf, votersAmong } from '../api/membership';
+import { followingRoleOf, nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
 import { duration, ms, whole, withMs } from '../components/format';
 import { progressOf } from './state';
@@ -73,7 +73,7 @@ export function timelineOf({ members }: Cluster, leader: Member | undefined): Ti
 }
 
 function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): Lane {
-  const { id, name, isLearner, state, view } = member;
+  const { id, name, state, view } = member;
   const shared = {
     id,
     name: name ? nameOf(member) : id.slice(0, 8),
@@ -99,7 +99,7 @@ function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): 
   const isSlow = isLagging(progressOf(id, leader));
   return {
     ...shared,
-    role: isLearner ? t('learner') : t('follower'),
+    role: t(followingRoleOf(member)),
     as: isSlow ? 'slow' : 'follower',
     readout: [
       positionText(progress, leader),

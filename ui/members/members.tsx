@@ -7,7 +7,7 @@ import { canManage } from '../api/access';
 import { fetchJson } from '../api/api';
 import { cluster, leader } from '../api/cluster';
 import { decimalOf } from '../api/ids';
-import { fullNameOf, nameOf, quorumOf, votersAmong } from '../api/membership';
+import { followingRoleOf, fullNameOf, nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { type Confirmation, showConfirmation } from '../components/confirmation';
@@ -56,11 +56,9 @@ function partOf(bytes: number | undefined, allBytes = 0): string {
 }
 
 function roleOf(member: Member): string {
-  const { id, isLearner } = member;
   if ((member.repair ?? member.view?.repair) !== undefined) return t('repairing');
   if (isSilent(member)) return t('not responding');
-  if (id === leader.value?.id) return t('leader');
-  return isLearner ? t('learner') : t('follower');
+  return t(member.id === leader.value?.id ? 'leader' : followingRoleOf(member));
 }
 
 export function Members() {
@@ -139,7 +137,8 @@ function actionsFor(member: Member): readonly Confirmation[] {
   // Only the leader can transfer leadership.
   const isFromLeader = leader.value !== undefined && leader.value.id === cluster.value?.seenFrom;
   const found: Confirmation[] = [];
-  if (isLearner)
+  // A learner that has stopped may be a replica.
+  if (followingRoleOf(member) === 'learner' && (member.name === '' || !isSilent(member)))
     found.push({
       title: t('Promote {name} to a voting member?', { name }),
       consequence: t('It will count toward the quorum. Promotion is rejected until the learner has caught up.'),

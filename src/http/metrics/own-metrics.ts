@@ -57,6 +57,7 @@ const serverRows: Rows<ServerCounters> = [
     '1 while this member has a database from a peer that no hash comparison has confirmed yet, otherwise 0.',
   ],
   ['quorate_is_replica', 'gauge', 'isReplica', '1 if this member is a read replica, otherwise 0.'],
+  ['quorate_max_learners', 'gauge', 'learnersMax', 'The value of --max-learners.'],
   ['quorate_disk_wait_seconds', 'gauge', 'diskWaitSeconds', 'Age of the oldest unfinished write to the WAL.'],
   ['quorate_turns_total', 'counter', 'turns', 'Iterations of the event loop in which the member had something to do.'],
   [

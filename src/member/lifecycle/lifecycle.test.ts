@@ -90,6 +90,21 @@ test('data is set aside only if the flags allow it, and only before the process 
   equal(started({ conflict }, { replaces: 'lostOrRemoved' }).after(removed), 'stopping');
 });
 
+test('a member that may replace itself asks for its promotion, unless it is a replica', () => {
+  for (const readReplica of [false, true]) {
+    const facts = {
+      nowMs: 0,
+      electionMs: 1000,
+      isEnabled: true,
+      knowsPeers: true,
+      replaces: 'lost',
+      readReplica,
+    } as const;
+    const [, ...effects] = transition({ state: 'starting' }, { kind: 'published' }, facts);
+    equal(effects.map((effect) => effect.do).join(), readReplica ? 'serve' : 'serve,promote');
+  }
+});
+
 test('a member that is being replaced starts again, unless it is asked to stop', () => {
   const removed = { kind: 'end', ending: { why: 'removed' } } as const;
   for (const [last, state] of [

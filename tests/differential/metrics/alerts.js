@@ -29,6 +29,9 @@ const constant = new Set([
   'process_max_fds',
   'etcd_server_quota_backend_bytes',
   'quorate_quota_unlimited',
+  'quorate_is_replica',
+  'etcd_server_is_learner',
+  'etcd_server_id',
   'quorate_heap_limit_bytes',
   'quorate_state_memory_budget_bytes',
   'etcd_debugging_mvcc_slow_watcher_total',
@@ -43,7 +46,7 @@ const constant = new Set([
   'quorate_backup_enabled',
   'quorate_backup_verify_interval_seconds',
 ]);
-/** Only `promtool` tests these. They need a member near its end, a small disk, service discovery, or much time. */
+/** Only `promtool` tests these. They need a member near its end, a small disk, service discovery, a replica, or much time. */
 const uncaused = [
   'QuorateHeapAlmostFull',
   'QuorateDataOutgrowsMemory',
@@ -54,6 +57,8 @@ const uncaused = [
   'QuorateDamageFound',
   'QuorateHashMismatch',
   'QuorateScrubOverdue',
+  'QuorateReplicaCutOff',
+  'QuorateReplicaBehind',
 ];
 
 const work = tempDir(processScope);

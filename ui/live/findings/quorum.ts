@@ -13,13 +13,14 @@ import { asVerdict, type Facts, type FindingPresenter, isSilent, listed, noteOf,
  */
 function cutOff({ members, seenFrom }: Cluster): Verdict | undefined {
   const own = members.find(({ id }) => id === seenFrom);
-  const others = members.filter((each) => each !== own);
-  if (own === undefined || others.length < 2 || !others.every(isSilent)) return undefined;
+  // The replicas of one site still reach each other when the site is cut off.
+  const others = own?.isLearner ? votersAmong(members) : members.filter((each) => each !== own);
+  if (own === undefined || members.length < 3 || !others.every(isSilent)) return undefined;
   const name = nameOf(own);
   return {
     severity: 'bad',
     short: t('isolated'),
-    title: t('{name} cannot reach any other member.', { name }),
+    title: t(own.isLearner ? '{name} cannot reach any voter.' : '{name} cannot reach any other member.', { name }),
     text: t('It cannot accept writes. If the other members can reach each other, they continue without it.'),
     keyMetric: membersUp(members),
     remedy: {

@@ -22,6 +22,7 @@ import { memberId } from '../ids.js';
 import { messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
+import { checkedLearnersMax } from './replica-check.js';
 
 /** Formats an ID padded to 16 characters, as etcdctl does. */
 const shownId = (id = 0n): string => idToHex(id).padStart(16);
@@ -48,13 +49,20 @@ function newName({ args }: Session): string {
 const addCommand: Command = {
   use: 'add <memberName> [options]',
   short: 'Adds a member into the cluster',
-  flags: [peerUrls('new'), on('learner', 'indicates if the new member is raft learner')],
+  flags: [
+    peerUrls('new'),
+    on('learner', 'indicates if the new member is raft learner'),
+    on('replica', 'adds a learner that will run as a read replica, after checking --max-learners on every member'),
+  ],
   run: inSession(async (session) => {
     const name = newName(session);
     const urls = givenUrls(session);
-    const request = { peerURLs: urls, isLearner: session.isOn('learner') };
+    const isReplica = session.isOn('replica');
+    const limit = isReplica && (await checkedLearnersMax(session));
+    const request = { peerURLs: urls, isLearner: isReplica || session.isOn('learner') };
     const response = await session.call(clusterService.memberAdd, request);
     const { header, member, members } = response;
+    const ofReplica = isReplica ? `ETCD_MAX_LEARNERS="${limit}"\nQUORATE_REPLICA="true"\n` : '';
     const as = member?.isLearner ? 'as learner ' : '';
     const named = members.map((each) => (each.ID === member?.ID ? { ...each, name } : each));
     const cluster = named.flatMap((each) => each.peerURLs.map((url) => `${each.name}=${url}`)).join(',');
@@ -65,7 +73,7 @@ ETCD_NAME=${quote(name)}
 ETCD_INITIAL_CLUSTER=${quote(cluster)}
 ETCD_INITIAL_ADVERTISE_PEER_URLS=${quote(urls.join(','))}
 ETCD_INITIAL_CLUSTER_STATE="existing"
-`,
+${ofReplica}`,
       ...memberFormats(clusterService.memberAdd.response, response, session.isHex),
     });
   }),

@@ -18,6 +18,17 @@ test('a move from etcd is open while the data have an older version than all ser
   equal(all({ storageVersion: '3.6.0', version: '3.6.9' }), '');
 });
 
+test('a learner is added again as a learner, and nobody waits for it', () => {
+  const [voters, learner] = [
+    [member(1), member(2), member(3)],
+    { ...member(4, { raftAppliedIndex: 0 }), isLearner: true },
+  ];
+  const ahead = voters.map((each) => member(Number(each.id), { raftIndex: 9000, raftAppliedIndex: 9000 }));
+  deepEqual(findingsIn(...ahead, learner)[0]?.remedy, ['Check its disk, network and log.']);
+  const [differs] = diagnose({ members: [...voters, learner], data: { groups: [voters, [learner]], unknown: [] } });
+  match(differs?.remedy.join('\n') ?? '', /member add m4 --peer-urls=\S+ --learner$/m);
+});
+
 test('a member without a client URL', () => {
   match(texts(member(1), member(2), { ...gone(3), endpoint: '' }).join(), /No response from m3: /);
 });

@@ -7,6 +7,7 @@ import { visibleText } from '../../../base/visible-text.js';
 import { keptVersion } from '../../../cluster/version.js';
 import { diagnose as applyRules } from '../../../diagnosis/diagnose.js';
 import type { ClusterState, MemberState } from '../../../diagnosis/state.js';
+import { isReplica } from '../../../diagnosis/vitals.js';
 import { AlarmType } from '../../../gen/api.js';
 import type { Addressing } from '../context/addressing.js';
 import { stuckWritesOf, syncMsOf } from './counter-sample.js';
@@ -62,7 +63,8 @@ export function stateOf(examined: ClusterObservations): ClusterState {
       groups: data.groups.map((group) => group.map(idOf)),
       unknown: data.unknown.map(({ member, fault }) => ({ member: idOf(member), fault })),
     },
-    leaderChanges: Math.max(0, ...growthOf('leaderChanges')),
+    // A replica counts a change whenever its link returns.
+    leaderChanges: Math.max(0, ...growthOf('leaderChanges').filter((_, i) => !isReplica(members[i] ?? null))),
     failedWrites: growthOf('failedWrites').reduce((sum, count) => sum + count, 0),
     downgradeTo: downgrade?.targetVersion,
     keptVersion: keptVersionOf(own),

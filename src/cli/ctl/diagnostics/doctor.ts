@@ -7,6 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { withoutCredentials } from '../../../base/redact.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
+import { isReplica } from '../../../diagnosis/vitals.js';
 import type { Command } from '../../command-tree.js';
 import { text } from '../../flags.js';
 import { BackupApi, problemLines } from '../backup/backup-reports.js';
@@ -18,7 +19,7 @@ import { fetchPage } from '../metrics.js';
 import { inSession, type Session } from '../session.js';
 import { ViewApi } from '../view-api.js';
 import { compareData } from './data-comparison.js';
-import { type ClusterObservations, diagnose, stateOf } from './diagnosis.js';
+import { type ClusterObservations, diagnose, entriesBehind, stateOf } from './diagnosis.js';
 import { clientCertificateExpirations } from './expirations.js';
 import { backupLine, type Finding } from './finding-text.js';
 import { fetchMemberInfo, findMembers, type MemberInfo } from './member-info.js';
@@ -59,6 +60,7 @@ It exits with 1 if something is broken.`,
       session.print(remedy.map((line) => `    ${line}\n`));
     }
     if (findings.length === 0) session.print(colored('green', `All is well with ${nameOf(members.length)}.\n`));
+    session.print(replicaLine(members));
     session.print(releaseLine(members));
     const backups = backupAgesOf(stateOf(examined));
     if (backups !== undefined) session.print(`${backupLine(backups)}\n`);
@@ -68,6 +70,11 @@ It exits with 1 if something is broken.`,
     if (findings.some(({ level }) => level === 'broken')) throw new Failure('', exitCode.error);
   }),
 };
+
+function replicaLine(members: readonly MemberInfo[]): string {
+  const lags = members.filter(isReplica).map((each) => `${each.name} (lag ${entriesBehind(each, members)} entries)`);
+  return lags.length === 0 ? '' : `Replicas: ${visibleText(lags.join(', '))}.\n`;
+}
 
 function releaseLine(members: readonly MemberInfo[]): string {
   const releaseOf = ({ release = 'unknown' }: MemberInfo) => release;

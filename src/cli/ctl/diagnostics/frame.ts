@@ -13,7 +13,7 @@ import { alignLeft, alignRight, elided, leading, widthOf } from '../../../base/t
 import { visibleText } from '../../../base/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
 import type { ClusterUsage } from '../../../diagnosis/usage.js';
-import { quotaUsedBytesOf } from '../../../diagnosis/vitals.js';
+import { isReplica, quotaUsedBytesOf } from '../../../diagnosis/vitals.js';
 import { type Color, colored } from '../color.js';
 import type { Addressing } from '../context/addressing.js';
 import { syncMsOf } from './counter-sample.js';
@@ -155,9 +155,10 @@ function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined)
   const usedBytes = quotaUsedBytesOf({ sizeBytes: status.dbSize, vitals: member.vitals });
   // Check the term, because a partitioned leader may not know that it was replaced.
   const isLeader = status.leader === id && status.raftTerm === termOf(now);
+  const role = isReplica(member) ? 'replica' : status.isLearner ? 'learner' : 'follower';
   const text = row([
     name,
-    isLeader ? 'leader' : status.isLearner ? 'learner' : 'follower',
+    isLeader ? 'leader' : role,
     count(entriesBehind(member, now.members)),
     count(applied),
     milliseconds(tookMs),

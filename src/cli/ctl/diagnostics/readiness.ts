@@ -1,10 +1,11 @@
 /** Checks each member's `/readyz`, which catches problems that its status and metrics do not show. */
 import { withoutCredentials } from '../../../base/redact.js';
 import { visibleText } from '../../../base/visible-text.js';
+import { isReplica } from '../../../diagnosis/vitals.js';
 import type { Finding } from './finding-text.js';
 import type { MemberInfo } from './member-info.js';
 
-type Asked = Pick<MemberInfo, 'name' | 'endpoint' | 'isLearner' | 'repair'>;
+type Asked = Pick<MemberInfo, 'name' | 'endpoint' | 'isLearner' | 'repair' | 'vitals'>;
 
 /** Reports the members that are not ready. Members without `/readyz`, such as etcd 3.4, are skipped. */
 export async function readinessFindings(
@@ -13,7 +14,7 @@ export async function readinessFindings(
 ): Promise<Finding[]> {
   const reasonAt = async (endpoint: string) =>
     /^\[-\]\w+ failed: (.{1,300})/m.exec(await readyzAt(endpoint).catch(() => ''))?.[1];
-  const expected = members.filter(({ isLearner, repair }) => !isLearner && repair === undefined);
+  const expected = members.filter((member) => (!member.isLearner || isReplica(member)) && member.repair === undefined);
   const findings = expected.map(async ({ name, endpoint }): Promise<Finding[]> => {
     // Check twice, because an election can cause a single failure.
     const reason = (await reasonAt(endpoint)) && (await reasonAt(endpoint));

@@ -79,7 +79,12 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   }
   for (const { name, id } of members.filter(({ isLearner }) => isLearner)) {
     const text = `${name} is a learner. It can migrate in place, but no other learner can be added unless --max-learners allows it.`;
-    findings.push(note(text, `To promote it: ${shellCommand('quoratectl member promote', idToHex(id))}`));
+    findings.push(
+      note(
+        text,
+        `To promote it, unless it is a read replica: ${shellCommand('quoratectl member promote', idToHex(id))}`,
+      ),
+    );
   }
   if (flags?.forceNewCluster === true && members.length > 1)
     findings.push(note('--force-new-cluster is set, so the member would drop all others from its cluster.'));

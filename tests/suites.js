@@ -190,6 +190,19 @@ export const suites = [
     proves: 'a member that has lost its disk replaces itself or is refused, and new clusters start in any order',
   },
   {
+    name: 'replicas',
+    args: nodeTest('tests/e2e/replicas/operations.test.js'),
+    needs: [],
+    proves:
+      'read replicas are added, replaced, repaired and promoted as the manual says, and clients fall back from them',
+  },
+  {
+    name: 'replicas-history',
+    args: nodeTest('tests/e2e/replicas/history.test.js'),
+    needs: ['go'],
+    proves: 'clients of read replicas see one history under faults, also beside voters of etcd and of 0.4.0',
+  },
+  {
     name: 'scrub',
     args: nodeTest('tests/chaos/scrub.test.js'),
     needs: ['go'],

@@ -46,7 +46,7 @@ export const rules = [
     'consensus',
     'src/raft/',
     `raft* transcripts codec simulator* peers bad-peers members mixed failures robustness matrix soak stalled-disk preferred-leader
-     catch-up repair replacement departures upgrade etcd-e2e etcd-common`,
+     catch-up repair replacement replicas* departures upgrade etcd-e2e etcd-common`,
   ),
   rule(
     'the key-value store',
@@ -67,7 +67,7 @@ export const rules = [
   rule(
     'membership',
     'src/cluster/ src/cli/discovery/',
-    `members discovery replacement mixed moving* migrate-check in-place snapshot runbooks repair upgrade etcd-e2e
+    `members discovery replacement replicas* mixed moving* migrate-check in-place snapshot runbooks repair upgrade etcd-e2e
      etcd-common helm*`,
   ),
   rule('the v2 API', 'src/v2/ src/cli/ctl-v2/', 'v2 ctl-v2 proxy discovery formats upgrade in-place backup-restore'),
@@ -99,7 +99,7 @@ export const rules = [
   rule(
     'the client',
     'src/client/ src/*.ts',
-    `client-* recipes* services ctl operators grpc-proxy certificates-in-programs network backup-restore ${packed}`,
+    `client-* recipes* replicas services ctl operators grpc-proxy certificates-in-programs network backup-restore ${packed}`,
   ),
   rule('the recipes', 'src/recipes/', `recipes* services operators client-faults ${packed}`),
   rule(
@@ -115,7 +115,7 @@ export const rules = [
   rule(
     'quoratectl',
     'src/cli/ctl/',
-    `ctl* screens operators usage diagnosis etcd-e2e etcd-common documents runbooks replacement moving* migrate-check
+    `ctl* screens operators usage diagnosis etcd-e2e etcd-common documents runbooks replacement replicas moving* migrate-check
      snapshot guards certificates-in-programs upgrade backup-* kubernetes-objects platform wine ${deployed}`,
   ),
   rule(

@@ -136,10 +136,11 @@ async function identify() {
 const orders = {
   pids(list) {
     pids = list;
-    // A member that joins later has no proxy, but it dials those of the others.
-    for (const from of list.keys()) {
+    // A member that joins later may have no proxy, or have a proxy before it has a process.
+    const all = [...(list.length > places.length ? list : places).keys()];
+    for (const from of all) {
       ways[from] ??= [];
-      for (const to of list.keys()) ways[from][to] ??= { open: true, delayMs: 0 };
+      for (const to of all) ways[from][to] ??= { open: true, delayMs: 0 };
     }
   },
   blackhole({ from, to }) {

@@ -28,6 +28,7 @@ import { Node } from './node.js';
 
 const plane = await ControlPlane.start({ after }, ['garbagecollector']);
 const detach = 'Detach etcd from the old release';
+const back = 'Return to the old chart';
 
 /**
  * @param {TestContext} t
@@ -147,7 +148,8 @@ for (const { replicas, tag, ttlSeconds } of [
     await guide.follow('Move', 0);
     await guide.follow('Move', 1);
     // The release is gone, so this must not replace its saved values.
-    await guide.follow(detach, 0);
+    await rejects(guide.follow(detach, 0), /no successful revision/);
+    await rejects(guide.follow(back), /Not all pods have gone back/);
     await runs('quorate', 'move');
     await isUnchanged();
     const env = node
@@ -165,7 +167,10 @@ for (const { replicas, tag, ttlSeconds } of [
     equal((await admin.maintenance.status()).version.slice(0, 3), tag.slice(0, 3));
 
     await forgetPassword(guide);
-    for (const index of [0, 1]) await guide.follow('Return to the old chart', index);
+    await guide.shell(`sed -i.right 's/${tag}/3.4.37/' old-values.yaml`);
+    await rejects(guide.follow(back), /would start registry.example.com\/etcd:3.4.37, but etcd runs/);
+    await guide.shell('helm status $NEW && mv old-values.yaml.right old-values.yaml');
+    await guide.follow(back);
     equal(await storedPassword(guide), rootPassword);
     ok(node.members.every(({ object }) => object.spec.initContainers === undefined));
     await runs('etcd', 'old chart');
@@ -353,6 +358,7 @@ function writeParent({ dir }, chart, name, values) {
 async function startParent(t, namespace) {
   const values = oldValues({ replicas: 1, tag: '3.5.21', hasTls: false });
   const { guide, runs } = await startOld(t, namespace, { hasUsers: true, ttlSeconds: 60 }, (guide) => {
+    guide.subchart = 'etcd';
     writeParent(guide, oldChart, 'etcd', JSON.stringify(values));
     return guide.shell('helm install $OLD $PARENT_CHART');
   });
@@ -361,7 +367,8 @@ async function startParent(t, namespace) {
   await guide.follow(detach, 0);
   const returns = async () => {
     writeParent(guide, oldChart, 'etcd', JSON.stringify({ ...values, auth: { ...values.auth, rbac: {} } }));
-    await guide.follow('Return to a subchart');
+    await rejects(guide.shell(`SUB=\n${guide.blockOf(back, 0)}`), /would replace etcd-root-password/);
+    await guide.follow(back);
     equal(await storedPassword(guide), rootPassword);
     await runs('etcd', 'old subchart');
   };
@@ -377,17 +384,15 @@ test('a subchart moves out of its parent and back', async (t) => {
   mkdirSync(join(refused, '..'), { recursive: true });
   writeFileSync(refused, JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'no-ports' } }));
   await rejects(guide.follow('Detach a subchart'), /no-ports/);
-  for (const heading of ['Move', detach]) {
-    const script = `set -o pipefail; export HELM_COLOR=always\n${guide.blockOf(heading, 0)}`;
-    await rejects(guide.shell(script), /^The last upgrade of etcd has not succeeded/m);
-  }
+  await rejects(guide.follow('Move'), /Its last upgrade has not succeeded/);
+  await guide.follow(detach, 0);
   rmSync(refused);
   await guide.follow('Detach a subchart');
   await guide.follow(detach, 0);
   equal(savedValues(), saved, 'a second attempt keeps the values that have etcd');
   await guide.follow('Move');
   await runs('quorate', 'move');
-  await guide.follow('Return to the old chart', 0);
+  await guide.follow('Go back');
   await returns();
 });
 
@@ -396,10 +401,11 @@ test('the chart replaces a subchart', async (t) => {
   writeParent(guide, newChart, 'quorate', readFileSync(join(guide.dir, 'values.yaml'), 'utf8'));
   await guide.follow('Replace a subchart', 0);
   await runs('quorate', 'move');
-  const misnamed = guide.blockOf('Replace a subchart', 1).replace('--set $SUB', '--set other');
-  await rejects(guide.shell(misnamed), /^The pods do not convert their data back/m);
-  await rejects(guide.follow('Return to a subchart'), /^Quorate's StatefulSet is still there/m);
-  await guide.follow('Replace a subchart', 1);
+  writeParent(guide, oldChart, 'etcd', JSON.stringify(oldValues({ replicas: 1, tag: '3.5.21', hasTls: false })));
+  await rejects(guide.follow(back), /Not all pods have gone back/);
+  writeParent(guide, newChart, 'quorate', readFileSync(join(guide.dir, 'values.yaml'), 'utf8'));
+  await guide.shell('helm upgrade $OLD $PARENT_CHART --set etcd.takeover.revert=true');
+  await guide.shell('kubectl rollout status statefulset/$NAME');
   await returns();
 });
 

@@ -59,6 +59,8 @@ export function oldCertificates(scope, namespace) {
 }
 
 export class Guide {
+  /** The name of etcd in the values of the chart in `parent/`, if it is a subchart of that. */
+  subchart = '';
   #blocks = shellBlocksOf('takeover.md');
   #env;
   #namespace;
@@ -103,7 +105,8 @@ export class Guide {
   /** @param {string} script */
   shell(script) {
     const prepare = this.#blocks.get('Prepare')?.[0]?.replace('=shop', `=${this.#namespace}`);
-    const all = `{ ${prepare} } > /dev/null\nCHART=${shellWord(newChart)}\n${script}`;
+    const parent = this.subchart && `SUB=${this.subchart} OLD_CHART=$PARENT_CHART`;
+    const all = `{ ${prepare} } > /dev/null\nCHART=${shellWord(newChart)} ${parent}\n${script}`;
     return outputOf(['bash', '-c', all], { cwd: this.dir, env: this.#env, timeoutMs: 1_800_000 });
   }
 

@@ -1,4 +1,6 @@
 /** The implementation of `quoratectl migrate check`, loaded on demand. */
+import { readFileSync } from 'node:fs';
+import { faultText } from '../../../../base/fault.js';
 import { idToHex } from '../../../../base/ids.js';
 import { fieldOf, parseJson } from '../../../../base/json.js';
 import { withoutCredentials } from '../../../../base/redact.js';
@@ -14,6 +16,7 @@ import { readInput } from '../../stdin.js';
 import { type Cluster, clusterFindings, type Examination, type Finding, unchecked, v2Findings } from './findings.js';
 import type { MemberFlags } from './member-flags.js';
 import { examineCluster } from './running-cluster.js';
+import type { TakeoverStep } from './statefulset/step.js';
 import { type Step, stepsFor } from './steps.js';
 
 interface Report {
@@ -49,20 +52,40 @@ export async function checkStatefulSet(session: Session): Promise<void> {
   const [name, ...flags] = session.args;
   if (name === undefined || name.startsWith('-') || (flags.length > 0 && !session.line.argv.includes('--')))
     throw badArguments("migrate statefulset takes the name of a StatefulSet, and etcd's flags after --");
-  const etcdVersion = etcdVersionOf(session);
+  const step = takeoverStepOf(session, flags);
   const text = process.stdin.isTTY ? undefined : savedText(await readInput());
   const items = fieldOf(parseJson(text?.ok ? text.value : ''), 'items');
   if (!Array.isArray(items)) throw invalidInput('standard input must be the output of kubectl get -o json: see --help');
-  const { findings, valuesFile } = (await etcdFiles()).planTakeover(items, {
-    name,
-    flags,
-    image: session.text('image'),
-    etcdVersion,
-  });
+  const { findings, valuesFile } = (await etcdFiles()).runStep(items, name, step);
   const report = reportOf(undefined, findings);
-  session.output.err(textOf(report));
+  if (step.kind === 'plan' || findings.length > 0) session.output.err(textOf(report));
   if (report.verdict !== 'ready') throw new Failure('', exitCode.error);
   session.print(valuesFile);
+}
+
+function takeoverStepOf(session: Session, flags: readonly string[]): TakeoverStep {
+  const [flag, ...others] = ['old-values', 'detached', 'return-to', 'image', 'etcd-version'].filter((each) =>
+    each === 'detached' ? session.isOn(each) : session.isGiven(each),
+  );
+  if (flag === undefined || flag === 'image' || flag === 'etcd-version')
+    return { kind: 'plan', flags, image: session.text('image'), etcdVersion: etcdVersionOf(session) };
+  if (others.length > 0 || flags.length > 0)
+    throw badArguments(`--${flag} cannot be combined with ${others.length > 0 ? `--${others[0]}` : "etcd's flags"}`);
+  if (flag === 'detached') return { kind: 'detached' };
+  const value = session.text(flag);
+  if (value === '') throw badArguments(`empty string is passed to --${flag} option`);
+  return flag === 'old-values'
+    ? { kind: 'oldValues', release: value }
+    : { kind: 'return', manifest: textOfFile(value) };
+}
+
+function textOfFile(path: string): string {
+  try {
+    const text = savedText(readFileSync(path));
+    return text.ok ? text.value : '';
+  } catch (cause) {
+    throw invalidInput(`cannot read --return-to: ${faultText(cause)}`);
+  }
 }
 
 /** The value of `--etcd-version` without its patch level, or an empty string. */

@@ -149,7 +149,9 @@ interface Kinds {
   PodDisruptionBudget: { readonly spec: { readonly selector?: Selector } };
   PersistentVolumeClaim: Pick<Claim, 'spec'>;
   ConfigMap: { readonly data?: Labels };
-  Secret: { readonly data?: Labels };
+  Secret: { readonly data?: Labels; readonly stringData?: Labels };
+  Deployment: { readonly spec: { readonly template: { readonly spec: PodSpec } } };
+  DaemonSet: Kinds['Deployment'];
   ServiceAccount: unknown;
   CronJob: unknown;
   Role: unknown;
@@ -185,6 +187,10 @@ export class Objects {
 
 /** An object as kubectl takes it, such as `service/etcd`. */
 export const referenceTo = ({ kind, metadata }: KubernetesObject): string => `${kind.toLowerCase()}/${metadata.name}`;
+
+export const isReady = ({ metadata, status }: ObjectOf<'Pod'>): boolean =>
+  !metadata.deletionTimestamp &&
+  status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true;
 
 export function selects({ matchLabels = {}, matchExpressions = [] }: Selector, labels: Labels): boolean {
   return (

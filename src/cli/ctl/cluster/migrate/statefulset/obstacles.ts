@@ -1,6 +1,6 @@
 /** What keeps the chart from taking over a StatefulSet, apart from etcd's own settings. */
 import { type Finding, note, obstacle } from '../findings.js';
-import { type PodSpec, referenceTo } from './objects.js';
+import { isReady, type PodSpec, referenceTo } from './objects.js';
 import type { Workload } from './workload.js';
 
 export function* workloadFindings(workload: Workload): Generator<Finding> {
@@ -43,8 +43,7 @@ function* podFindings({ objects, set, podNames, pod: template, etcd }: Workload)
   for (const name of podNames) {
     const pod = objects.find('Pod', name);
     if (pod !== undefined) specs.push(pod.spec);
-    const isReady = pod?.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
-    if (!isReady || pod?.metadata.deletionTimestamp) yield obstacle(`The pod ${name} is not ready.`);
+    if (pod === undefined || !isReady(pod)) yield obstacle(`The pod ${name} is not ready.`);
     // All other checks read the template.
     if (pod !== undefined && pod.metadata.labels?.['controller-revision-hash'] !== set.status?.updateRevision)
       yield obstacle(`The pod ${name} runs an earlier version of the StatefulSet.`, 'Complete the rollout first.');

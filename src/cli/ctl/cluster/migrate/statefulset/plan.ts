@@ -4,10 +4,9 @@
  * Only the StatefulSet is replaced. The new one has the same name, selector and claims, so it adopts the running pods
  * and restarts them one at a time. Services, Secrets and all other objects stay as they are.
  */
-import { createRequire } from 'node:module';
-import type * as Yaml from 'yaml';
 import { type Finding, obstacle } from '../findings.js';
 import { examineFlags } from '../member-flags.js';
+import { printYaml } from './manifest.js';
 import { MemberValues } from './member-values.js';
 import { type KubernetesObject, Objects, referenceTo } from './objects.js';
 import { workloadFindings } from './obstacles.js';
@@ -22,7 +21,7 @@ export interface Plan {
   readonly valuesFile: string;
 }
 
-const refused = (...findings: Finding[]): Plan => ({ findings, valuesFile: '' });
+export const refused = (...findings: Finding[]): Plan => ({ findings, valuesFile: '' });
 
 export interface Request {
   readonly name: string;
@@ -94,16 +93,12 @@ function imageValues(image: string) {
 }
 
 function fileOf({ name, kept }: Workload, { takeover, ...values }: { readonly takeover: object }): string {
-  const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
-  // Helm reads YAML 1.1, where `yes` and `no` are booleans unless they are quoted.
-  const print = (value: unknown) =>
-    yaml.stringify(value, { version: '1.1', aliasDuplicateObjects: false, lineWidth: 0 });
   return [
     `# Values with which Quorate's chart takes over the StatefulSet ${name}. These objects must outlive the old release:\n`,
     ...kept.map((object) => `# keep ${referenceTo(object)}\n`),
-    print(Object.fromEntries(Object.entries(values).filter(([, value]) => !isEmpty(value)))),
+    printYaml(Object.fromEntries(Object.entries(values).filter(([, value]) => !isEmpty(value)))),
     '# The old pods, for the way back.\n',
-    print(JSON.parse(JSON.stringify({ takeover }, (_, value) => value ?? undefined))),
+    printYaml(JSON.parse(JSON.stringify({ takeover }, (_, value) => value ?? undefined))),
   ].join('');
 }
 

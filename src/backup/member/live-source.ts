@@ -1,6 +1,7 @@
 /** Serves the uploader thread's calls from the running member. This is the only backup work on the main thread. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import type { Member } from '../../cluster/member.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { backupStatusPath } from '../../http/backup-status.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
@@ -105,8 +106,10 @@ export class LiveSource implements MemberSource {
     const { members, peers } = this.#parts;
     const askedMs = performance.now();
     const connected = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined);
-    this.#clocks.keepOnly(members.list().map(({ id }) => idToHex(id)));
-    const askedIds = connected.map(({ id }) => idToHex(id));
+    // Only voters' clocks count, because the replicas of another site could outnumber them.
+    const votersIn = (list: readonly Member[]) => list.flatMap(({ id, isLearner }) => (isLearner ? [] : idToHex(id)));
+    this.#clocks.keepOnly(votersIn(members.list()));
+    const askedIds = votersIn(connected);
     return connected.map(({ id }) => this.#ask(id, askedIds, askedMs, heard));
   }
 
@@ -115,7 +118,7 @@ export class LiveSource implements MemberSource {
     return new Promise((resolve) =>
       this.#parts.peers.ask(id, getRequest(backupStatusPath, peerTimeoutMs), (answer) => {
         const { nowMs, wantedIndex, snapshotRequests } = basicsIn(answer);
-        if (answer !== undefined && answer.status < 500) {
+        if (answer !== undefined && answer.status < 500 && askedIds.includes(idToHex(id))) {
           this.#clocks.heard(idToHex(id), askedMs, performance.now(), nowMs);
           // A response without a timestamp cannot reveal whether this machine was suspended since the last comparison.
           if (nowMs !== undefined || !this.#clocks.knowsAny(askedIds)) {

@@ -1,0 +1,25 @@
+// Proves: the clocks of learners cannot outvote those of the voters.
+import { equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8 } from '../../base/bytes.js';
+import { Counters } from '../../base/counters.js';
+import type { Peers } from '../../member/ports/peers.js';
+import type { BackedUpMember } from './backed-up-member.js';
+import { LiveSource } from './live-source.js';
+
+test('only the clocks of voters decide whether the own one is trusted', async (t) => {
+  t.mock.method(performance, 'now', () => 0);
+  t.mock.method(Date, 'now', () => 1_800_000_000_000);
+  for (const isLearner of [true, false]) {
+    const list = [1n, 2n, 3n, 4n, 5n].map((id) => ({ id, isLearner: isLearner && id > 2n }));
+    const peers: Pick<Peers, 'ask' | 'activeSinceMs'> = {
+      activeSinceMs: (id) => (id === 1n ? undefined : 0),
+      ask: (id, _request, answered) =>
+        answered({ status: 200, body: utf8(JSON.stringify({ nowMs: Date.now() + (id > 2n ? 3_600_000 : 0) })) }),
+    };
+    const parts = { member: { memberId: 1n }, members: { list: () => list }, peers, counters: new Counters() };
+    const source = new LiveSource(parts as unknown as BackedUpMember, () => {});
+    await source.survey();
+    equal(source.clock.isTrusted, isLearner);
+  }
+});

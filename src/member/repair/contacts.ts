@@ -25,7 +25,11 @@ export class Contacts {
   survey(mark: HistoryMark, done: (survey: Survey) => void): void {
     const { connection, own, electionMs } = this;
     askPeers({ peers: connection, own, timeoutMs: Math.max(electionMs, 1000), mark }, this.members, (survey) => {
-      this.#contact(newestMembers(survey, own.memberId, mark) ?? this.members);
+      const { state, members = this.members } = newestAnswer(survey, own.memberId, mark) ?? {};
+      // etcd does not say how old its list is. A learner that the list lacks may have the only other copy of the data.
+      const isKept = ({ id, isLearner }: Member) =>
+        state?.kind === 'etcd' && isLearner && !members.some((listed) => listed.id === id);
+      this.#contact([...members, ...this.members.filter(isKept)]);
       done(survey);
     });
   }
@@ -43,11 +47,11 @@ export class Contacts {
   }
 }
 
-/** The list of the peer that has applied most. A list without this member, or without another one, is of no use. */
-function newestMembers(survey: Survey, own: MemberId, { index }: HistoryMark): readonly Member[] | undefined {
+/** The answer of the peer that has applied most. A list without this member, or without another one, is of no use. */
+function newestAnswer(survey: Survey, own: MemberId, { index }: HistoryMark): Surveyed | undefined {
   const appliedOf = ({ state }: Surveyed) => (state.kind === 'intact' ? state.applied : index);
   return [...survey.values()]
     .filter((answer) => appliedOf(answer) >= index)
     .sort((a, b) => appliedOf(b) - appliedOf(a))
-    .find(({ members = [] }) => members.length > 1 && members.some(({ id }) => id === own))?.members;
+    .find(({ members = [] }) => members.length > 1 && members.some(({ id }) => id === own));
 }

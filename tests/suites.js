@@ -754,6 +754,12 @@ export const suites = [
     proves: 'what a real kube-apiserver stores is shown as kubectl shows it, and Secrets only on demand',
   },
   {
+    name: 'dashboard-replicas',
+    args: nodeTest('tests/browser/replicas.test.js'),
+    needs: ['chromium'],
+    proves: 'the dashboard names a read replica, and does not offer to promote it',
+  },
+  {
     name: 'dashboard-layout',
     args: nodeTest('tests/browser/hard-data.test.js'),
     needs: ['chromium'],

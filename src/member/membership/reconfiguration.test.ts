@@ -8,7 +8,9 @@ import type { MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
 import { type Member, memberJson } from '../../cluster/member.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
+import { messageType } from '../../wire/raftpb/types.js';
 import type { PeerAnswer } from '../ports/peers.js';
+import { repairPath } from '../repair/survey.js';
 import { progressJson } from './learner-progress.js';
 
 const id = (n: number) => BigInt(n) as MemberId;
@@ -151,7 +153,8 @@ test('a follower decides by itself if the leader does not know the token', () =>
   const { reconfiguration, member, members } = few.member(2).parts;
   const outcomes = [1, member.committed].map((match) => {
     const metrics = answerOf(200, jsonText({ followers: [{ id: '4', match }] }));
-    few.answer = (_, { method }, answered) => answered(method === 'POST' ? answerOf(500, '') : metrics);
+    few.answer = (_, { method, path }, answered) =>
+      answered(path === repairPath ? undefined : method === 'POST' ? answerOf(500, '') : metrics);
     const told = toldOf((waiter) => reconfiguration.promote(id(4), 'forgotten', waiter));
     few.until(() => told.length > 0, 'an answer');
     return [told[0], members.member(id(4))?.isLearner];
@@ -179,6 +182,7 @@ for (const [isAnnounced, expected] of [
     const paths: string[] = [];
     few.answer = ({ parts }, { method, path }, answered) => {
       if (method === 'POST') return answered(answerOf(500, ''));
+      if (path === repairPath) return answered(undefined);
       paths.push(path);
       answered(answerOf(200, progressJson(parts.member)));
     };
@@ -264,6 +268,7 @@ test('a removal is checked again after its survey, because another one may have 
   const surveys: (() => void)[] = [];
   repair.surveyAll = (done) => surveys.push(() => surveyAll(done));
   const told = [remove(leader, 2), remove(leader, 1)];
+  few.pass(300);
   for (const survey of surveys) {
     survey();
     few.pass(300);
@@ -279,10 +284,25 @@ test('a forwarded promotion that is lost with its leader does not stay pending',
   few.settle();
   few.join(id(4));
   few.pass(1000);
-  few.lose = ({ from }) => from === leader.id;
+  few.lose = ({ type }) => type === messageType.app;
   toldOf((waiter) => leader.parts.reconfiguration.promoteForPeer(id(4), undefined, waiter));
   few.pass(6000);
   equal(leader.replica.pendingProposals, 1);
   few.pass(1200);
   equal(leader.replica.pendingProposals, 0);
+});
+
+test('a member that has missed a change checks the next one against the present list', () => {
+  const few = new MemoryCluster(3);
+  const leader = ledBy(few, 1);
+  connect(few);
+  few.member(3).isStalled = true;
+  add(leader, { id: id(4), peerUrls: [url(4)] });
+  few.pass(500);
+  const told = remove(few.member(3), 2);
+  few.pass(500);
+  few.member(3).isStalled = false;
+  few.member(3).activeSince.delete(id(1));
+  few.settle();
+  deepEqual([told, leader.parts.members.list().length], [['unhealthy'], 4]);
 });

@@ -214,17 +214,33 @@ export class Reconfiguration {
     this.#forwarded = this.#forwarded.filter((other) => other !== forwarded);
   }
 
-  /** `refusal` makes etcd's checks. They are repeated after the survey, which may take seconds in which members leave. */
+  /**
+   * `refusal` makes etcd's checks. A refusal comes as early as possible, because it needs no quorum. But a change is
+   * proposed only if it passes once more after a read index, because this member's list of members may have been stale,
+   * and because a survey may take seconds.
+   */
   #proposeIfHealthy(change: Omit<ConfChange, 'id'>, refusal: () => ErrorName | undefined, waiter: ChangeWaiter): void {
-    const { members } = this.#parts;
-    const conclude = (error: ErrorName | undefined) =>
-      error === undefined ? this.#propose(change, waiter) : waiter.failed(error);
-    const error = refusal();
-    const changesVoters = change.type === confChangeType.addNode || members.member(change.nodeId)?.isLearner === false;
-    if (error !== undefined || !this.#strict || !changesVoters) return conclude(error);
-    this.#parts.survey((survey) => {
-      if (waiter.gone?.() !== true) conclude(refusal() ?? this.#refusalOfUnfit(change, survey));
-    });
+    const { member, members } = this.#parts;
+    const changesVoters = () =>
+      change.type === confChangeType.addNode || members.member(change.nodeId)?.isLearner === false;
+    const passes = (survey?: Survey): boolean => {
+      const error = refusal() ?? (survey && this.#refusalOfUnfit(change, survey));
+      if (error !== undefined) waiter.failed(error);
+      return error === undefined;
+    };
+    const confirm = (survey?: Survey) => {
+      const confirmed = () => {
+        if (waiter.gone?.() === true) return;
+        // The learner that is to be removed has been promoted.
+        if (survey === undefined && changesVoters()) this.#proposeIfHealthy(change, refusal, waiter);
+        else if (passes(survey)) this.#propose(change, waiter);
+      };
+      member.readIndex({ confirmed, failed: (error) => waiter.failed(error) });
+    };
+    if (!passes()) return;
+    if (!this.#strict) this.#propose(change, waiter);
+    else if (changesVoters()) this.#parts.survey((survey) => passes(survey) && confirm(survey));
+    else confirm();
   }
 
   #refusalOfUnfit({ type, nodeId }: Omit<ConfChange, 'id'>, survey: Survey): ErrorName | undefined {

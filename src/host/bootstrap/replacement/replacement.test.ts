@@ -27,6 +27,10 @@ class Cluster implements AdminClient {
   after: () => Promise<void> = async () => {};
   #lastId = 10n;
 
+  get running(): PeerState {
+    return { kind: 'running', cluster: { id: clusterId, members: this.members }, isCurrent: false };
+  }
+
   async list() {
     await this.after();
     return this.members;
@@ -99,9 +103,24 @@ test('a replica adds itself only once every member has room for it and one more 
   deepEqual([answers.length, cluster.members.length], [0, 4]);
 });
 
+test('a lost learner is removed only once enough voters run to add it again', async () => {
+  const cluster = Object.assign(new Cluster(), { readReplica: true, learnersMax: 2 });
+  const replica = { ...memberOf('r', 4), isLearner: true };
+  cluster.members = [...cluster.members, replica];
+  const { running } = cluster;
+  cluster.states = { a: running, b: running };
+  let calls = 0;
+  cluster.after = async () => {
+    if (++calls === 5) cluster.states = { a: running, b: running, c: running };
+    if (calls <= 5) ok(cluster.members.includes(replica));
+  };
+  ok((await cluster.run(replica)) > 10n);
+});
+
 test('the answer to any call may be lost', async () => {
   for (let lost = 1; lost <= callsOfOneRun; lost++) {
     const cluster = new Cluster();
+    cluster.states = { b: cluster.running, c: cluster.running };
     let calls = 0;
     cluster.after = async () => {
       if (++calls === lost) throw EtcdError.of('timeout');
@@ -114,6 +133,7 @@ test('the answer to any call may be lost', async () => {
 test('the process may end after any call before its promotion', async () => {
   for (let last = 1; last < callsOfOneRun; last++) {
     const cluster = new Cluster();
+    cluster.states = { b: cluster.running, c: cluster.running };
     let calls = 0;
     await new Promise<void>((killed) => {
       cluster.after = () => (++calls === last ? new Promise(() => killed()) : Promise.resolve());
@@ -126,6 +146,7 @@ test('the process may end after any call before its promotion', async () => {
 test('a learner is used again only if the empty log is its own', async () => {
   for (const hasLog of [true, false]) {
     const cluster = new Cluster();
+    cluster.states = { b: cluster.running, c: cluster.running };
     await cluster.remove(own.id);
     const learner = await cluster.addLearner(own.peerUrls);
     equal((await cluster.run(own, hasLog ? learner : undefined)) === learner, hasLog);

@@ -21,6 +21,7 @@ import { EtcdError } from '../../../client/errors.js';
 import { entryOf, hasRun, lostMajority, type PeerState, sharesUrl } from '../../../cluster/first-start.js';
 import type { RunningCluster } from '../../../cluster/joining.js';
 import type { Member } from '../../../cluster/member.js';
+import { quorumOf } from '../../../cluster/readiness.js';
 import { replicaLimitFault } from '../../../cluster/replica-limit.js';
 import { type AdminClient, asAuthError, NotAuthorized } from './admin-client.js';
 
@@ -104,6 +105,15 @@ async function checkOthersCanAdd({ learnersMaxOf, stateOf }: JoinRequest, others
   }
 }
 
+/** Removing a learner needs only a quorum, but adding one needs as many running voters as adding a voter does. */
+async function checkEnoughVotersRun({ stateOf }: JoinRequest, others: readonly Member[]): Promise<void> {
+  const voters = others.filter(({ isLearner }) => !isLearner);
+  const states = await Promise.all(voters.map(stateOf));
+  const away = voters.filter((_, i) => typeof states[i] === 'string' || states[i]?.kind !== 'running');
+  if (voters.length > 1 && voters.length - away.length < quorumOf(voters.length + 1))
+    throw new Error(`the cluster adds no member while ${away.map(describe).join(' or ')} is away`);
+}
+
 const describe = ({ id, name, peerUrls }: Member): string => `member ${idToHex(id)} (${name}, ${peerUrls.join(', ')})`;
 
 export class Replacement {
@@ -167,6 +177,7 @@ export class Replacement {
     const others = cluster.members.filter((member) => member !== old);
     checkCanAdd(request, others);
     await checkOthersCanAdd(request, others);
+    if (old.isLearner) await checkEnoughVotersRun(request, others);
     this.#hasRemoved = true;
     await changes.remove(old.id);
     log.info('removed the member that has lost its data', { 'removed-member-id': idToHex(old.id) });

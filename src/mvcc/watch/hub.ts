@@ -198,6 +198,11 @@ export class WatchHub implements ChangeListener {
     return watcher.state === 'synced' && this.#history.revision >= watcher.startRevision;
   }
 
+  /** The revision up to which a synced watcher has been sent everything, even while later events are being sent. */
+  sentUpTo(watcher: Watcher): number | undefined {
+    return watcher.state === 'synced' && this.#sentRevision >= watcher.next - 1 ? this.#sentRevision : undefined;
+  }
+
   /**
    * True when the stream has watchers and all of them are current. A watcher whose history was compacted does not count
    * here. In etcd, such a watcher stops the stream's progress notifications for good.
@@ -241,11 +246,12 @@ export class WatchHub implements ChangeListener {
   }
 
   committed(main: number): void {
+    if (this.#suspended !== undefined) this.#leaveBehind(main);
+    else if (this.#news.count > 0) {
+      this.#sender.sendNews(this.#news, main);
+      this.#news.clear();
+    }
     this.#sentRevision = main;
-    if (this.#suspended !== undefined) return this.#leaveBehind(main);
-    if (this.#news.count === 0) return;
-    this.#sender.sendNews(this.#news, main);
-    this.#news.clear();
   }
 
   #leaveBehind(main: number): void {

@@ -81,8 +81,13 @@ export class ClientWatches implements WatcherStream, WatchClient {
   }
 
   interrupt(reason: string): void {
+    const watchers = [...this.#watchers.values()];
     this.close();
-    if (!this.#call.ended) this.#call.fail(grpcCode.unavailable, reason);
+    if (this.#call.ended) return;
+    // The last revision that a quiet watcher's client has heard of may have been compacted.
+    for (const watcher of watchers)
+      if (watcher.next - 1 <= (this.#joined.header?.revision ?? 0)) this.reached(watcher, watcher.next - 1);
+    this.#call.fail(grpcCode.unavailable, reason);
   }
 
   /** Assigns a watch ID. Returns undefined if the requested ID is in use. */

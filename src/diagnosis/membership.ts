@@ -39,6 +39,8 @@ export function quorumFindings(quorum: Quorum, members: Members): Finding[] {
   if (up < needed) return [{ kind: 'noQuorum', level: 'broken', ...quorum }];
   // A conflict blocks writes already.
   if (members.some(({ repair, isLearner }) => repair?.conflict && !isLearner)) return [];
+  // So does a stalled disk that the quorum needs.
+  if (up === needed && members.some(({ stuckWrites = 0, isLearner }) => stuckWrites > 0 && !isLearner)) return [];
   if (up === needed && up < voters) return [{ kind: 'noSpare', level: 'risky', ...quorum }];
   return voters === 2 && members.filter((member) => !isReplica(member)).length === 2 ? [risky('twoMembers')] : [];
 }

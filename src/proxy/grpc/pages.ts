@@ -9,7 +9,7 @@ import { errorResponse, type Handler, type HttpResponse, textType } from '../../
 import type { Family } from '../../http/metrics/metrics-text.js';
 import { scrapeHandler } from '../../http/metrics/scrape.js';
 import { bodilessRoutes, onlyGet, type Routes } from '../../http/router.js';
-import { type Members, memberChecks, memberMetrics, memberVersion } from './member-pages.js';
+import { type Members, memberChecks, memberMetrics, memberVersion, readinessFault } from './member-pages.js';
 
 export interface PagesParts {
   readonly cluster: Etcd;
@@ -24,7 +24,10 @@ const watchMs = 3_000;
 const passed: HttpResponse = { status: 200, headers: { 'Content-Type': textType }, body: 'ok\n' };
 
 export function pageRoutes({ cluster, proxy, members, families }: PagesParts): Routes {
-  const ofCluster = (query: string) => readFault(cluster, new URLSearchParams(query).get('serializable') === 'true');
+  const ofCluster = async (query: string) => {
+    const isSerializable = new URLSearchParams(query).get('serializable') === 'true';
+    return (await readFault(cluster, isSerializable)) ?? (isSerializable ? undefined : readinessFault(members));
+  };
   const checks = memberChecks(members, async () => {
     const fault = await readFault(cluster);
     return fault === undefined ? passed : errorResponse(503, `[-]linearizable_read failed: ${fault}`);

@@ -75,3 +75,14 @@ test('a size must be a number of holders', () => {
       message: `semaphore 'odd': the size must be a whole number of at least 1, not ${size}`,
     });
 });
+
+test("a waiter behind a key that is not the semaphore's is woken by a release", async () => {
+  const printers = semaphore(etcd, 'printers', 2);
+  const holders = [await printers.acquire(), await printers.acquire()];
+  await etcd.put('printers/last', '');
+  const waiting = printers.acquire({ timeoutMs: 60_000 });
+  await untilThere(etcd, 'printers/', 4);
+  for (const holder of holders) await holder.release();
+  await (await waiting).release();
+  equal(await etcd.count({ prefix: 'printers/' }), 1);
+});

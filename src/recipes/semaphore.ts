@@ -50,6 +50,8 @@ export function semaphore(etcd: Namespace, name: string, size: number): Semaphor
   };
 }
 
+const endsWithUuid = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
 interface Waiting {
   readonly name: string;
   readonly size: number;
@@ -72,8 +74,10 @@ async function untilIn(etcd: Namespace, waiting: Waiting, signal: AbortSignal): 
     const { ahead, predecessor, isLast, revision } = await positionOf(etcd, waiting, signal);
     if (ahead < size) return isLast ? undefined : tellNext(etcd, entry, signal);
     const next = { revision: revision + 1, signal };
-    if (ahead === size) await untilChanged(etcd, all, { ...next, only: 'delete' });
-    else await untilChanged(etcd, predecessor?.keyBytes ?? all, next);
+    // Nobody rewrites a key that is not a semaphore's.
+    if (ahead > size && predecessor !== undefined && endsWithUuid.test(predecessor.key))
+      await untilChanged(etcd, predecessor.keyBytes, next);
+    else await untilChanged(etcd, all, { ...next, only: 'delete' });
   }
 }
 

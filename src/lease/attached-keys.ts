@@ -78,9 +78,13 @@ export class AttachedKeys {
   }
 
   /** Returns copies of the lease's keys, in byte order, so that all members delete them in the same order. */
-  keysOf(lease: number): Bytes[] {
+  keysOf(lease: number, max = Number.POSITIVE_INFINITY): Bytes[] {
     const keys: Bytes[] = [];
-    for (let entry = this.#first[lease] ?? none; entry !== none; entry = this.#next[entry] as number) {
+    for (
+      let entry = this.#first[lease] ?? none;
+      entry !== none && keys.length < max;
+      entry = this.#next[entry] as number
+    ) {
       const offset = this.#offset[entry] as number;
       keys.push(this.#arena.slice(offset, offset + (this.#length[entry] as number)));
     }

@@ -15,7 +15,7 @@ import { check } from '../base/check.js';
 import { mixHash } from '../base/hash.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { SlotTable } from '../base/slot-table.js';
-import { Budget, finish, type Work } from '../base/work.js';
+import { type Budget, type Work } from '../base/work.js';
 import { buckets } from '../mvcc/buckets.js';
 import type { LeaseAttachments } from '../mvcc/lease-attachments.js';
 import type { ValueStore } from '../mvcc/value-store.js';
@@ -170,11 +170,10 @@ export class LeaseStore implements LeaseAttachments {
     return this.#remainingSeconds[slot] as number;
   }
 
-  /** Returns the attached keys, or none if there are more than `max`. */
-  fewKeysOf(slot: LeaseSlot, max: number): Bytes[] {
-    const keys: Bytes[] = [];
-    if (this.#keys.countOf(slot) <= max) finish(this.#keys.eachOf(slot, (key) => keys.push(key.slice()), new Budget()));
-    return keys;
+  /** Returns the attached keys. If there are more than `max`, it returns only `sample` of them. */
+  fewKeysOf(slot: LeaseSlot, max: number, sample: number): { readonly keys: Bytes[]; readonly isAll: boolean } {
+    const isAll = this.#keys.countOf(slot) <= max;
+    return { keys: this.#keys.keysOf(slot, isAll ? max : sample), isAll };
   }
 
   /** Returns the attached keys, encoded as fields of the time-to-live response. */

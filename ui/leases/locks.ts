@@ -1,9 +1,10 @@
 /**
  * The holders and waiters of locks, elections and queues. Also the instances of services.
  */
+import { permitValue } from '../../src/base/lock-keys';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import { type Holder, holdersIn, instanceOf, type ServiceInstance } from '../../src/diagnosis/holders';
-import { type LeasedPair, type Standing, standingsOf } from '../../src/diagnosis/locks';
+import { type LeasedPair, lockKeyOf, type Standing, standingsOf } from '../../src/diagnosis/locks';
 import type { LeaseClient, Locks, MemberReports } from '../../src/http/ui-api/views';
 import { encodingOf } from '../../src/kubernetes/encoding';
 import { isRoot } from '../api/access';
@@ -69,7 +70,9 @@ export async function readCoordination(): Promise<Coordination> {
     return { name, holders, waiting: [], more: workers.count - workers.pairs.length, items: Number(count) };
   });
   const lists = [...lockLists, ...queueLists].filter(({ holders, waiting }) => holders.length + waiting.length > 0);
-  return { lists, services: await inParallel(services, readService), clients: await clientsOf(lists), isAll };
+  const isAnyUnread = lockLists.some((list) => list.more > 0 && !lists.includes(list));
+  const [shownServices, clients] = [await inParallel(services, readService), await clientsOf(lists)];
+  return { lists, services: shownServices, clients, isAll: isAll && !isAnyUnread };
 }
 
 async function clientsOf(lists: readonly WaitList[]): Promise<ReadonlyMap<string, Holder>> {
@@ -93,8 +96,12 @@ async function readLock(name: string): Promise<WaitList> {
   const pairs = new Map<string, LeasedPair>();
   let [standings, unread, from]: [Standing<LeasedPair>[], number, number] = [[], 0, 0];
   for (const limit of pageSizes) {
-    const page = await oldestIn(`${name}/`, from, limit);
-    for (const pair of page.pairs) pairs.set(toBase64(pair.key), pair);
+    // Any data may lie under the name, so after the first page only the lock's own values are fetched.
+    const isFirst = from === 0;
+    const page = await oldestIn(`${name}/`, from, limit, !isFirst);
+    const fresh = page.pairs.filter(({ key }) => !pairs.has(toBase64(key)));
+    const own = isFirst ? [] : fresh.filter((pair) => mayBeOf(name, pair)).slice(0, contendersMax);
+    for (const pair of [...fresh, ...(await inParallel(own, withValue))]) pairs.set(toBase64(pair.key), pair);
     standings = standingsOf(bytesOf(name), [...pairs.values()]);
     unread = page.pairs.length < limit ? 0 : Math.max(0, page.count - pairs.size);
     from = page.pairs.at(-1)?.createRevision ?? 0;
@@ -111,6 +118,16 @@ async function readLock(name: string): Promise<WaitList> {
   };
 }
 
+function mayBeOf(name: string, { key, lease }: LeasedPair): boolean {
+  const nameIf = (value: string) => textOf(lockKeyOf(key, lease, () => bytesOf(value))?.name ?? key);
+  return nameIf('') === name || nameIf(permitValue.holds) === name;
+}
+
+async function withValue(pair: LeasedPair): Promise<LeasedPair> {
+  const { kvs } = await fetchJson<{ kvs?: { value?: string }[] }>('v3/kv/range', { key: toBase64(pair.key) });
+  return { ...pair, value: fromBase64(kvs?.[0]?.value ?? '') };
+}
+
 function contenderOf({ pair, kind = 'lock', state }: Partial<Standing<LeasedPair>> & { pair: LeasedPair }): Contender {
   const lease = hexOf(String(pair.lease));
   // Never show a Kubernetes object as a name, because it may be a Secret.
@@ -119,8 +136,8 @@ function contenderOf({ pair, kind = 'lock', state }: Partial<Standing<LeasedPair
   return { lease, who, since: pair.createRevision, key: pair.key, isUnknown: state === 'unknown' };
 }
 
-async function oldestIn(folder: string, fromRevision: number, limit: number) {
-  const order = { sort_target: 'CREATE', sort_order: 'ASCEND' };
+async function oldestIn(folder: string, fromRevision: number, limit: number, keysOnly = false) {
+  const order = { sort_target: 'CREATE', sort_order: 'ASCEND', keys_only: keysOnly };
   const { kvs = [], count = '0' } = await rangeOf(folder, { ...order, min_create_revision: fromRevision, limit });
   const pairs = kvs.map(({ key, value = '', lease = '0', create_revision }) => ({
     key: fromBase64(key),

@@ -18,8 +18,8 @@ import { pageKeyBytesMax } from './key-tree.js';
 import { covers, type KeyView, type KeyViewParts } from './key-view.js';
 import type { Locks } from './views.js';
 
-/** Leases with more keys are skipped. They hold expiring data, such as Kubernetes events. */
-const keysMax = 500;
+/** A lease with more keys mostly holds expiring data, such as Kubernetes events, so only a sample of them is examined. */
+const [keysMax, sampleKeys] = [500, 16];
 const workerKey = /^(.+)\/worker\/(.+)$/s;
 
 export const locksView: KeyView = (parts, { limit }, answer) =>
@@ -30,7 +30,7 @@ export const locksView: KeyView = (parts, { limit }, answer) =>
 
 function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budget: Budget): Work<Locks> {
   const [locks, queues, services] = [new Set<string>(), new Set<string>(), new Set<string>()];
-  let nameBytes = 0;
+  let [nameBytes, isPartial] = [0, false];
   const isFull = () => locks.size + queues.size + services.size >= limit || nameBytes >= pageKeyBytesMax;
   const add = (names: Set<string>, name: string) => {
     const start = utf8(`${name}/`);
@@ -42,7 +42,8 @@ function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budg
   const exists = (key: string) => store.index.find(utf8(key), new KeyState());
   for (let slot = 0; slot < leases.slotsEnd && !isFull(); slot++) {
     const id = leases.idOf(slot);
-    const keys = id === noLease ? [] : leases.fewKeysOf(slot, keysMax);
+    const { keys, isAll } = id === noLease ? { keys: [], isAll: true } : leases.fewKeysOf(slot, keysMax, sampleKeys);
+    const bytesBefore = nameBytes;
     for (const bytes of keys) {
       const key = text(bytes);
       const [, queue, item] = workerKey.exec(key) ?? [];
@@ -54,10 +55,12 @@ function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budg
         if (service !== undefined) add(services, service);
       }
     }
+    if (!isAll && nameBytes > bytesBefore) isPartial = true;
     budget.left -= (1 + keys.length) * cost.change;
     if (budget.left <= 0) yield;
   }
-  return { locks: [...locks].sort(), queues: [...queues].sort(), services: [...services].sort(), isAll: !isFull() };
+  const isAll = !isFull() && !isPartial;
+  return { locks: [...locks].sort(), queues: [...queues].sort(), services: [...services].sort(), isAll };
 }
 
 /** Values are read only for keys that have an address in them. */

@@ -368,6 +368,14 @@ test('the history of a key has all its puts and deletions that are kept, in page
   });
 });
 
+test('a lease with very many locks is not passed over in silence', () => {
+  const { servers, get } = served(1);
+  servers.request(1, Lease.method.leaseGrant, { ID: 1n, TTL: 9000n });
+  for (let i = 0; i <= 500; i++) servers.request(1, KV.method.put, { key: utf8(`shards/${i}/1`), lease: 1n });
+  const { locks, isAll } = get(1, '/quorate/locks').json();
+  deepEqual([locks.length, isAll], [16, false]);
+});
+
 test('locks, queues and services are found among many leases, by those who may read them', () => {
   const { servers, get } = served(1);
   const put = (key: string, lease = 0n) => servers.request(1, KV.method.put, { key: utf8(key), lease });

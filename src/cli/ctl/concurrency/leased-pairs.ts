@@ -8,8 +8,6 @@ import { argumentBytes } from '../argument-bytes.js';
 import { badArguments, withNote } from '../failure.js';
 import type { Session } from '../session.js';
 
-/** Leases with more keys are skipped. They hold expiring data, such as Kubernetes events. */
-const keysMax = 500;
 const callsAtOnce = 64;
 
 export function prefixOf({ args }: Session, command: string): Bytes {
@@ -21,7 +19,7 @@ export function prefixOf({ args }: Session, command: string): Bytes {
 export async function* candidatePairs(
   session: Session,
   prefix: Bytes,
-  isCandidate: (key: Bytes, lease: bigint) => boolean,
+  isCandidate: (key: Bytes, lease: bigint, keysOfLease: number) => boolean,
 ): AsyncGenerator<KeyValue> {
   if (prefix.length > 0) {
     const options = { timeoutMs: session.durationMs('command-timeout') };
@@ -32,7 +30,7 @@ export async function* candidatePairs(
     const { leases } = await session.call(leaseService.leaseLeases, {});
     const keys = await inBatches(leases, async ({ ID }) => {
       const attached = (await session.call(leaseService.leaseTimeToLive, { ID, keys: true })).keys;
-      return attached.length > keysMax ? [] : attached.filter((key) => isCandidate(key, ID));
+      return attached.filter((key) => isCandidate(key, ID, attached.length));
     });
     yield* (await inBatches(keys.flat(), async (key) => (await session.call(kvService.range, { key })).kvs)).flat();
   } catch (cause) {

@@ -1,5 +1,5 @@
 // Proves: `locks` lists as holders exactly the clients that hold a lock, and `mv` warns before it moves their keys.
-import { deepEqual, doesNotMatch, match } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { Random } from '../../../base/random.js';
 import { connect } from '../../../client/connect.js';
@@ -103,4 +103,22 @@ test('du splits only keys without slashes at colons', async () => {
       .sort();
   deepEqual(await rows('svc/'), ['svc/10.0.0.1:443', 'svc/10.0.0.1:80']);
   deepEqual(await rows('sv'), ['sv:', 'svc/']);
+});
+
+test('all locks of one lease are listed, and the data under a name is not downloaded', async () => {
+  const lease = await etcd.lease(600);
+  const id = lease.id.toString(16);
+  await Promise.all(Array.from({ length: 501 }, (_, i) => etcd.put(`shards/${i}/${id}`, '', { lease })));
+  for (let i = 0; i < 20; i++) await etcd.put(`shards/big/items/${i}`, 'v'.repeat(1 << 20));
+  await etcd.put(`shards/big/${id}`, '', { lease });
+  const sentBytes = async () =>
+    Number(
+      /^etcd_network_client_grpc_sent_bytes_total (\S+)/m.exec(
+        await (await fetch(`${member.clientUrl}/metrics`)).text(),
+      )?.[1],
+    );
+  const before = await sentBytes();
+  const { locks } = JSON.parse((await ctl('locks', '-w', 'json')).out);
+  equal(locks.filter(({ name }: { name: string }) => name.startsWith('shards/')).length, 502);
+  ok((await sentBytes()) - before < 1 << 20);
 });

@@ -1,6 +1,6 @@
 /** `quoratectl locks`: who holds each lock, and who waits. */
-import { type Bytes, compareBytes, concatBytes, utf8 } from '../../../base/bytes.js';
-import { permitValue } from '../../../base/lock-keys.js';
+import { type Bytes, compareBytes, concatBytes, text, utf8 } from '../../../base/bytes.js';
+import { permitIn, permitValue, rivalsOfWriter } from '../../../base/lock-keys.js';
 import { rangeEndOfPrefix } from '../../../base/range-ends.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
@@ -65,9 +65,9 @@ The user and the address are those of the client that last renewed the lease. On
   }),
 };
 
-function notesOn({ name, kind, state, behind }: Contender): string[] {
+function notesOn({ name, kind, state, behind, pair }: Contender): string[] {
   if (behind === undefined)
-    return state === 'unknown' && kind === 'permit'
+    return state === 'unknown' && kind === 'permit' && !permitIn(text(pair.value))?.size
       ? [`${name}: the size of this semaphore is unknown, because its clients run 0.4.0 or older.`]
       : [];
   const key = visibleText(behind);
@@ -96,26 +96,31 @@ async function contendersOf(session: Session): Promise<readonly Contender[]> {
   return standings.flat().filter(({ pair }) => keyChars(pair.key).startsWith(keyChars(prefix)));
 }
 
-/**
- * A contender can wait for keys that were not `found`, so it is called a holder only once every older key under the name
- * has been read. The first read is small, because those keys may have large values.
- */
+/** Any data may lie under a lock's name, so only this many further names are read, and this many values. */
+const [otherKeysMax, otherRivalsMax] = [4096, 16];
+
+/** A contender can wait for keys that were not `found`, so it is called a holder only if every older key was seen. */
 async function readStandings(session: Session, name: Bytes, found: readonly KeyValue[]): Promise<Standing<KeyValue>[]> {
   const key = concatBytes([name, utf8('/')]);
-  const order = { sortTarget: RangeRequestSortTarget.CREATE, sortOrder: RangeRequestSortOrder.ASCEND };
   try {
-    for (let limit = 16; ; limit *= 4) {
-      const { kvs, more } = await session.call(kvService.range, {
-        key,
-        rangeEnd: rangeEndOfPrefix(key),
-        limit,
-        ...order,
-      });
-      const byKey = new Map([...found, ...kvs].map((pair) => [keyChars(pair.key), pair]));
-      const standings = standingsOf(name, [...byKey.values()]);
-      const readUpTo = more ? (kvs.at(-1)?.createRevision ?? 0) : Infinity;
-      if (standings.every(({ state, pair }) => state !== 'holds' || pair.createRevision <= readUpTo)) return standings;
-    }
+    const { kvs, more } = await session.call(kvService.range, {
+      ...{ key, rangeEnd: rangeEndOfPrefix(key), keysOnly: true, limit: found.length + otherKeysMax },
+      ...{ sortTarget: RangeRequestSortTarget.CREATE, sortOrder: RangeRequestSortOrder.ASCEND },
+    });
+    const known = new Set(found.map((pair) => keyChars(pair.key)));
+    const others = kvs.filter((pair) => !known.has(keyChars(pair.key)));
+    // The lease and the value of a possible rival matter, and etcd 3.7 leaves both out of a list of keys.
+    const mayBeRival = rivalsOfWriter(keyChars(name));
+    const rivals = others.filter((pair) => mayBeRival(keyChars(pair.key)));
+    const readWhole = async (pair: KeyValue) => (await session.call(kvService.range, { key: pair.key })).kvs;
+    const whole = (await inBatches(rivals.slice(0, otherRivalsMax), readWhole)).flat();
+    const unseen = rivals[otherRivalsMax] ?? (more ? kvs.at(-1) : undefined);
+    const byKey = new Map([...others, ...whole, ...found].map((pair) => [keyChars(pair.key), pair]));
+    const isUnsure = ({ state, pair }: Standing<KeyValue>) =>
+      state === 'holds' && pair.createRevision > (unseen?.createRevision ?? Infinity);
+    return standingsOf(name, [...byKey.values()])
+      .filter(({ pair }) => known.has(keyChars(pair.key)))
+      .map((each) => (isUnsure(each) ? { ...each, state: 'unknown' } : each));
   } catch (cause) {
     if (!(cause instanceof EtcdError && cause.is('permissionDenied'))) throw cause;
     session.output.err(`Warning: you may not read all of ${visibleText(key)}, so its holders are unknown.\n`);

@@ -8,6 +8,11 @@ import { printListing } from '../listing.js';
 import { inSession } from '../session.js';
 import { candidatePairs, prefixOf } from './leased-pairs.js';
 
+/** A lease with more keys mostly holds expiring data, such as Kubernetes events. Only its keys with an address are read. */
+const keysMax = 500;
+const mayBeInstance = (key: Uint8Array, _lease: bigint, keysOfLease: number): boolean =>
+  keysOfLease > keysMax ? /\/.*:\d+$/s.test(text(key)) : key.includes(0x2f);
+
 export const servicesCommand: Command = {
   use: 'services [prefix]',
   short: 'Lists registered services and their instances',
@@ -17,7 +22,7 @@ export const servicesCommand: Command = {
   flags: [],
   run: inSession(async (session) => {
     const instances = [];
-    for await (const pair of candidatePairs(session, prefixOf(session, 'services'), (key) => key.includes(0x2f))) {
+    for await (const pair of candidatePairs(session, prefixOf(session, 'services'), mayBeInstance)) {
       const instance = instanceOf(text(pair.key), text(pair.value));
       if (instance !== undefined)
         instances.push({ ...instance, lease: pair.lease === 0n ? undefined : hex16(pair.lease) });

@@ -22,12 +22,10 @@ export const defragCommand: Command = {
       const beganMs = performance.now();
       const took = () => `etcd member[${endpoint}]. took ${printDuration(performance.now() - beganMs)}`;
       try {
-        // An advertised URL such as localhost may lead elsewhere from this machine.
+        // An advertised name may lead elsewhere from this machine.
         if (clusterId !== undefined && (await clusterIdAt(session, endpoint)) !== clusterId)
           throw new Failure('a member of another cluster answers at this URL', exitCode.error);
-        // Single members with default settings all have the same ID, so only the user's endpoint is sure to be right.
-        const isAlone = clusterId !== undefined && endpoints.length === 1;
-        await session.call(maintenanceService.defragment, {}, isAlone ? {} : { endpoint });
+        await session.call(maintenanceService.defragment, {}, { endpoint });
         session.print(`Finished defragmenting ${took()}\n`);
       } catch (cause) {
         session.output.err(`Failed to defragment ${took()}. (${errorText(cause)})\n`);

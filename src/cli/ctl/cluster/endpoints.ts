@@ -1,5 +1,5 @@
 /** Selects the endpoints for commands that query each member individually. */
-import { clusterService } from '../../../gen/api.js';
+import { clusterService, maintenanceService } from '../../../gen/api.js';
 import type { CommandFlag } from '../../command-tree.js';
 import { on } from '../../flags.js';
 import { endpointsOf, usesDiscovery } from '../connect.js';
@@ -20,10 +20,31 @@ export async function chosenEndpoints(session: Session): Promise<readonly string
     if (found.length === 0) throw new Failure('discovery found no endpoint that may be used', exitCode.error);
     return found;
   }
-  try {
-    const { members } = await session.call(clusterService.memberList, { linearizable: true });
-    return members.flatMap(({ clientURLs }) => clientURLs);
-  } catch (cause) {
+  const { header, members } = await session.call(clusterService.memberList, { linearizable: true }).catch((cause) => {
     throw new Failure(`failed to fetch endpoints from etcd cluster member list: ${errorText(cause)}`, exitCode.error);
-  }
+  });
+  const given = await endpointsOf(session);
+  const checked = async (url: string): Promise<string> => {
+    if (!isLocal(url) || given.some((each) => hostOf(each) === hostOf(url))) return url;
+    const calls = await session.memberCalls();
+    const status = await calls
+      .call(maintenanceService.status, {}, { endpoint: url, timeoutMs: checkMs })
+      .catch(() => {});
+    if (status === undefined) return url;
+    if (status.header?.clusterId !== header?.clusterId)
+      throw new Failure(
+        `${url} is advertised, but a member of another cluster answers at this URL. Use --endpoints instead of --cluster`,
+        exitCode.error,
+      );
+    // Single members with default settings all have the same IDs, so only the user's endpoint is sure to be right.
+    return members.length === 1 && given.length === 1 ? (given[0] ?? url) : url;
+  };
+  return Promise.all(members.flatMap(({ clientURLs }) => clientURLs).map(checked));
 }
+
+const checkMs = 2000;
+
+export const hostOf = (endpoint: string) => endpoint.replace(/^\w+:\/\/|\/$/g, '').replace(/^localhost:/, '127.0.0.1:');
+
+/** Such a URL leads to whatever listens on this machine, which may not be the member that advertises it. */
+const isLocal = (url: string): boolean => /^(127\.[\d.]+|0\.0\.0\.0|\[::1?\]):\d+$/.test(hostOf(url));

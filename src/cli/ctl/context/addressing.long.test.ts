@@ -181,6 +181,8 @@ test('an advertised URL that leads to another cluster is neither examined nor de
   doesNotMatch((await shell(`quoratectl --endpoints=${url} doctor`)).said, /All is well|another cluster/);
   match((await shell(`quoratectl --endpoints=${url} defrag --cluster`)).said, /another cluster answers at this URL/);
 
+  match((await shell(`quoratectl --endpoints=${url} endpoint health --cluster`)).said, /another cluster answers/);
+
   // A longer list at the advertised URL does not make top change clusters.
   const ofProd = connect(prod.clientUrl);
   t.after(() => ofProd.close());

@@ -83,12 +83,12 @@ test('a member with other data is found, and the others are believed', async () 
   );
 });
 
-test('all endpoints are asked, because a member that was restored on its own knows no others', async () => {
+test('all endpoints are asked, and one that leads to a cluster of its own is named', async () => {
   const alone = await startMember({ name: 'x' });
-  const { code, out } = await doctor([alone.clientUrl, ...['x', 'y', 'z'].map(clientUrl)].join(','));
+  const { code, out, err } = await doctor([alone.clientUrl, ...['x', 'y', 'z'].map(clientUrl)].join(','));
   await alone.close();
-  equal(code, 1);
-  match(out, /Data on z differs .* while x, y kept/);
+  deepEqual([code, out], [1, '']);
+  match(err, new RegExp(`the endpoints lead to different clusters: .*${alone.clientUrl} to [0-9a-f]+`));
 });
 
 async function startProxy(): Promise<string> {

@@ -22,7 +22,7 @@ import { compareData } from './data-comparison.js';
 import { type ClusterObservations, diagnose, entriesBehind, stateOf } from './diagnosis.js';
 import { clientCertificateExpirations } from './expirations.js';
 import { backupLine, type Finding } from './finding-text.js';
-import { fetchMemberInfo, findMembers, type MemberInfo } from './member-info.js';
+import { fetchMemberInfo, findMembers, type MemberInfo, withoutForeign } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
 import { readinessFindings } from './readiness.js';
 import { SupportBundle } from './support-bundle.js';
@@ -112,7 +112,7 @@ async function saveBundle(session: Session, members: readonly MemberInfo[] | und
 
 /** Describes the busiest clients. Only members with a leader are queried, because logging in needs one. */
 async function busyClients(session: Session, { members }: ClusterObservations): Promise<string[]> {
-  const endpoints = members.filter(({ status }) => status?.leader).map(({ endpoint }) => endpoint);
+  const endpoints = withoutForeign(members).flatMap(({ status, endpoint }) => (status?.leader ? endpoint : []));
   if (endpoints.length === 0) return [];
   const usage = await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session));
   return heavyClientLines(usage, addressingOf(session)('quoratectl top'));

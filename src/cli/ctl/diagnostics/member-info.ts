@@ -24,6 +24,7 @@ import {
 import { clusterAt } from '../../../net/running-cluster.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { listBehindProxy } from '../../../proxy/grpc/member-list.js';
+import { hostOf } from '../cluster/endpoints.js';
 import { endpointsOf, securityOf } from '../connect.js';
 import { errorText, exitCode, Failure, isUnanswered } from '../failure.js';
 import { statusMethod } from '../member-status.js';
@@ -198,8 +199,6 @@ async function findMember(session: Session, member: Member, isAlone: boolean, ti
   return asked.find((each) => each.status !== undefined && !isStranger(each)) ?? advertised;
 }
 
-const hostOf = (endpoint: string) => endpoint.replace(/^\w+:\/\/|\/$/g, '').replace(/^localhost:/, '127.0.0.1:');
-
 async function askMember(session: Session, member: Member, timeoutMs: number): Promise<MemberInfo> {
   const { ID, name, isLearner, clientURLs, peerURLs } = member;
   const [endpoint = ''] = clientURLs;
@@ -257,6 +256,10 @@ export function withoutForeign(members: readonly MemberInfo[]): readonly MemberI
   const foreign = clustersOf(members).slice(1).flat();
   return members.filter((member) => !foreign.includes(member));
 }
+
+/** The endpoints at which members of this cluster have answered. */
+export const answeringEndpoints = (members: readonly MemberInfo[]): readonly string[] =>
+  withoutForeign(members).flatMap(({ status, endpoint }) => (status === undefined ? [] : endpoint));
 
 /** Extracts the active alarms from the members' statuses. Unlike the alarm RPC, this works without a leader. */
 export function alarmsIn(members: readonly MemberInfo[]): readonly AlarmMember[] {

@@ -15,7 +15,7 @@ import { errorText } from '../failure.js';
 import { requestAt } from '../metrics.js';
 import type { Session } from '../session.js';
 import { ViewApi } from '../view-api.js';
-import type { MemberInfo } from './member-info.js';
+import { answeringEndpoints, type MemberInfo } from './member-info.js';
 import { tarOf } from './tar.js';
 
 const harmlessDetails = ['req_size', 'revision', 'response_count', 'response_revision', 'number_of_response'];
@@ -94,8 +94,7 @@ export class SupportBundle {
   }
 
   async #addReports<T>(members: readonly MemberInfo[], route: string, name: string, safe: (item: T) => object) {
-    const endpoints = members.filter(({ status }) => status !== undefined).map(({ endpoint }) => endpoint);
-    const api = new ViewApi(this.#session, name, endpoints);
+    const api = new ViewApi(this.#session, name, answeringEndpoints(members));
     try {
       const reports: MemberReports<T> = Object(await api.ask('GET', `/quorate/${route}`, this.#timeoutMs));
       for (const member of members) {

@@ -13,7 +13,7 @@ import { inSession, type Session } from '../session.js';
 import { ViewApi } from '../view-api.js';
 import { clientCertificateExpirations } from './expirations.js';
 import { colorize, renderFrame, type Sample } from './frame.js';
-import { fetchMemberInfo, findMembers, refreshMembers } from './member-info.js';
+import { answeringEndpoints, fetchMemberInfo, findMembers, type MemberInfo, refreshMembers } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
 import { readUsage } from './usage-text.js';
 
@@ -51,7 +51,7 @@ class View {
   #members: readonly Member[];
   readonly #collector: MetricsCollector;
   #ownCertificates: Sample['ownCertificates'];
-  readonly #api: ViewApi;
+  #api: ViewApi | undefined;
   #usage: Sample['usage'];
   #usageDueMs = 0;
   readonly #heardMs = new Map<bigint, number>();
@@ -61,20 +61,16 @@ class View {
   constructor(session: Session, members: readonly Member[]) {
     this.#session = session;
     this.#members = members;
-    this.#api = new ViewApi(
-      session,
-      'usage statistics',
-      members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1)),
-    );
     this.#collector = new MetricsCollector(session, intervalMs);
   }
 
   async poll(): Promise<void> {
     const asked = this.#members;
     void this.#follow();
-    const usage = this.#readUsage();
     const isRepeated = this.samples.length > 0;
-    const members = await this.#collector.all(await fetchMemberInfo(this.#session, asked, intervalMs, { isRepeated }));
+    const found = await fetchMemberInfo(this.#session, asked, intervalMs, { isRepeated });
+    const usage = this.#readUsage(found);
+    const members = await this.#collector.all(found);
     this.#ownCertificates ??= await clientCertificateExpirations(this.#session);
     await Promise.race([usage, setTimeout(intervalMs / 2, undefined, { ref: false })]);
     const atMs = performance.now();
@@ -91,9 +87,11 @@ class View {
   }
 
   /** Refreshes the usage statistics. It backs off after an error, because each denied request triggers a costly login. */
-  async #readUsage(): Promise<void> {
+  async #readUsage(members: readonly MemberInfo[]): Promise<void> {
     if (performance.now() < this.#usageDueMs) return;
     this.#usageDueMs = Infinity;
+    if (this.#api === undefined || typeof this.#usage === 'string')
+      this.#api = new ViewApi(this.#session, 'usage statistics', answeringEndpoints(members));
     this.#usage = await readUsage(this.#api, 2 * intervalMs);
     this.#usageDueMs = typeof this.#usage === 'string' ? performance.now() + 10 * intervalMs : 0;
   }

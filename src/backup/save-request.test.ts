@@ -19,5 +19,12 @@ for (const canDelete of [true, false]) {
       deepEqual([await requests.take('chain'), await requests.take('chain')], [true, false]);
     }
     equal(store.files.size, canDelete ? 0 : 5);
+    const listings = t.mock.method(store, 'list');
+    for (let i = 0; i < 100; i++) equal(await requests.take('chain'), false);
+    equal(listings.mock.callCount(), 0);
+    store.files.clear();
+    for (let i = 0; i < 150; i++) await requests.take('chain');
+    await requestSave(store, 'chain');
+    ok(await requests.take('chain'), 'a name that has become free again is answered');
   });
 }

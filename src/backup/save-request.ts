@@ -15,6 +15,9 @@ import { type ObjectStore, wholeOf } from './store/object-store.js';
 /** How often an uploader looks for a request, while its backup is at least this old. */
 export const saveRequestPollMs = 2000;
 
+/** Requests that stay are listed once in this many polls, because a lifecycle rule may free their names. */
+const pollsPerListing = 150;
+
 async function requestsIn(store: ObjectStore, chain: string): Promise<string[]> {
   const paths: string[] = [];
   for await (const { name } of store.list(`${chain}/`)) paths.push(`${chain}/${name}`);
@@ -24,12 +27,17 @@ async function requestsIn(store: ObjectStore, chain: string): Promise<string[]> 
 export const isSaveRequest = (chain: string, path: string): boolean =>
   path.replace(/-\d+$/, '') === saveRequestPath(chain);
 
+/** The path of the request that follows those in `taken`. */
+function nextPath(chain: string, taken: ReadonlySet<string>): string {
+  let path = saveRequestPath(chain);
+  for (let number = 2; taken.has(path); number++) path = `${saveRequestPath(chain)}-${number}`;
+  return path;
+}
+
 /** Returns the path of the request, or undefined if the location is not writable. */
 export async function requestSave(store: ObjectStore, chain: string): Promise<string | undefined> {
   try {
-    const taken = new Set(await requestsIn(store, chain));
-    let path = saveRequestPath(chain);
-    for (let number = 2; taken.has(path); number++) path = `${saveRequestPath(chain)}-${number}`;
+    const path = nextPath(chain, new Set(await requestsIn(store, chain)));
     await store.put(path, [Uint8Array.of(0x0a)], 1);
     return path;
   } catch {
@@ -42,6 +50,7 @@ export class SaveRequests {
   readonly #store: ObjectStore;
   /** Requests that were answered, but could not be removed. */
   #answered = new Set<string>();
+  #polls = 0;
 
   constructor(store: ObjectStore) {
     this.#store = store;
@@ -52,8 +61,8 @@ export class SaveRequests {
     const store = this.#store;
     try {
       // A read costs less than a listing.
-      if (this.#answered.size === 0)
-        await wholeOf(store.get(saveRequestPath(chain))).catch(
+      if (this.#answered.size === 0 || ++this.#polls % pollsPerListing > 0)
+        await wholeOf(store.get(nextPath(chain, this.#answered))).catch(
           (cause: unknown) => cause instanceof Unreadable || Promise.reject(cause),
         );
       const paths = await requestsIn(store, chain);

@@ -161,6 +161,9 @@ export const forkText = 'another copy of this cluster has written a different hi
 /** The phrase in a new chain's `reason` that says that the previous chain has a history that this member does not share. */
 export const strangerText = 'it belongs to another cluster with the same id, or predates a loss of data in this one';
 
+/** The phrase in a new chain's `reason` that says that the end of the previous chain may be a copy's. */
+export const unprovenText = 'no running member has saved its newest entries, and the log is too short to check them';
+
 /** The phrase in the `reason` of every chain that a member has begun while it ran with this flag. */
 export const forcedText = 'the member was started with --force-new-cluster';
 

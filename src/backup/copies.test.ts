@@ -114,6 +114,30 @@ test('a member that meets a fork while it stops leaves word of it', async () => 
   await rejects(latest(), /choose one with --chain/);
 });
 
+for (const size of [1, 3])
+  for (const writer of ['a copy', 'nobody else'])
+    test(`a cluster of ${size} whose log has moved past its chain, to which ${writer} has written`, async () => {
+      const { world, original, clone, chains, isBackedUp } = await stage(size);
+      const [first] = await chains();
+      for (const machine of original.machines) machine.freeze(6000, false);
+      if (writer === 'a copy') clone.start();
+      await world.run(5000);
+      clone.process = undefined;
+      world.storeMode = 'down';
+      original.isIdle = false;
+      await world.run(40_000);
+      for (const machine of original.machines) machine.trimmedIndex = machine.applied;
+      await world.run(5000);
+      original.isIdle = true;
+      world.storeMode = 'healthy';
+      await world.run(90_000);
+      deepEqual(
+        (await chains()).map(({ info }) => info?.follows),
+        ['', writer === 'a copy' ? '' : first?.name],
+      );
+      ok(await isBackedUp(original));
+    });
+
 test('--force-new-cluster begins one chain, and leaves the original alone', async () => {
   const { world, original, live, copy, clone, chains, isBackedUp, restart } = await stage();
   for (const isForced of [true, true, true, false, true]) {

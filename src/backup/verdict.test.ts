@@ -1,11 +1,13 @@
-// Proves: no member reports a time for the last good backup that it, or a peer, knows a restore cannot reach.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+// Proves: the time of the last good backup goes back on all members when a chain breaks, and advances again with the next.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { Damage } from './errors.js';
 import type { Cluster } from './fixtures/simulation/cluster.js';
+import { restoreModel } from './fixtures/simulation/model.js';
 import { stage } from './fixtures/simulation/stage.js';
-import { idleReport, type PeerStatus, type UploaderSettings } from './member/source.js';
+import { idleReport } from './member/source.js';
 import { Repository } from './repository.js';
-import { Status } from './uploader/status.js';
+import { choosePoint } from './restore/restore-point.js';
 
 const timesOf = ({ machines }: Cluster) => machines.map(({ process }) => process?.report.savedMs ?? 0);
 const isCurrent = (cluster: Cluster) => timesOf(cluster).every((timeMs) => timeMs > cluster.world.nowMs - 10_000);
@@ -77,19 +79,19 @@ test('a member that finds damage begins the next chain itself', async () => {
   ok(isCurrent(original) && (await isBackedUp(original)));
 });
 
-test('no member continues a chain that another has found damaged, even after restarts', async (t) => {
+test('each uploader finds damage again that no new chain records, even after restarts', async (t) => {
   const { world, original, restart } = await damagedSnapshot(() => refuse(t, 'putInfo'));
-  await world.run(3000);
   original.isIdle = false;
-  const files = world.store.files.size;
   for (const machine of original.machines) {
-    for (let i = 0; i < 100; i++) {
+    await world.run(30_000);
+    const files = world.store.files.size;
+    for (let i = 0; i < 50; i++) {
       await world.run(200);
       deepEqual(timesOf(original), [0, 0, 0]);
     }
+    equal(world.store.files.size, files);
     await restart(machine);
   }
-  equal(world.store.files.size, files);
 });
 
 for (const size of [1, 3])
@@ -150,21 +152,97 @@ test('a restarted member reports how far its chain reaches, although it cannot u
   deepEqual([live.process?.report.chain, live.process?.report.savedIndex], [chain, savedIndex]);
 });
 
-test('the newest verdict counts, the worse of two, and that of an uploader of 0.4.0', () => {
-  const status = new Status({ place: '', chain: 'a', savedMs: 0 } as UploaderSettings);
-  const timeAfter = (peer: Partial<PeerStatus>) => {
-    status.share([{ ...idleReport, chain: 'a', ...peer } as PeerStatus]);
-    return status.report.savedMs;
-  };
-  const old = { isActive: true, isWorking: true };
-  equal(timeAfter({ version: 5, savedMs: 50 }), 50);
-  equal(timeAfter({ version: 4, savedMs: 60 }), 50);
-  equal(timeAfter({ version: 6, savedMs: 40 }), 40);
-  equal(timeAfter({ version: 6, savedMs: 30 }), 30);
-  equal(timeAfter({ version: 6, savedMs: 70 }), 30);
-  equal(timeAfter({ savedMs: 80 }), 30);
-  equal(timeAfter({ ...old, savedMs: 80 }), 80);
-  status.markBroken({ chain: 'a', reason: 'damaged' }, 20);
-  equal(timeAfter({ ...old, savedMs: 90 }), 20);
-  equal(timeAfter({ version: 99, savedMs: 90 }), 20);
+test('a member that was cut off when it found damage begins the next chain, although another uploads', async (t) => {
+  const { world, original, live, chains, isBackedUp } = await stage(3, 200_000);
+  const [first] = await chains();
+  let release: (() => void) | undefined;
+  // Only the first download is bad, so no other member can find the damage.
+  t.mock.method(Repository.prototype, 'readChanges').mock.mockImplementationOnce(({ path }) => {
+    return new Promise((_, reject) => {
+      release = () => reject(new Damage(path, 'is damaged'));
+    });
+  });
+  original.commit(true);
+  for (let i = 0; i < 300 && release === undefined; i++) await world.run(1000);
+  live.isCutOff = true;
+  await world.run(20_000);
+  world.settleAfterEvent();
+  release?.();
+  await world.run(2000);
+  match(live.process?.report.error ?? '', /is broken/);
+  const snapshots = t.mock.method(Repository.prototype, 'putSnapshot', () => Promise.reject(new Error('refused')));
+  live.isCutOff = false;
+  await world.run(12_000);
+  deepEqual(timesOf(original), [0, 0, 0]);
+  snapshots.mock.restore();
+  await world.run(120_000);
+  deepEqual(
+    (await chains()).map(({ info }) => info?.follows),
+    ['', first?.name],
+  );
+  deepEqual(
+    original.machines.map(({ process }) => process?.report.error),
+    ['', '', ''],
+  );
+  ok(isCurrent(original) && (await isBackedUp(original)));
+});
+
+test('a member that returns does not revive a time that was taken back', async (t) => {
+  const { world, original } = await stage(3);
+  const [absent, ...others] = original.machines.toReversed();
+  ok(absent);
+  absent.freeze(70_000, false);
+  for (const machine of others) machine.process = undefined;
+  for (const machine of others) machine.start();
+  await world.run(20_000);
+  refuse(t, 'putSnapshot');
+  world.store.files.clear();
+  await world.run(120_000);
+  deepEqual(timesOf(original), [0, 0, 0]);
+});
+
+test('the time outlives a rolling restart while nobody can upload', async (t) => {
+  const { world, original, restart } = await stage(3);
+  const beforeMs = Math.min(...timesOf(original));
+  refuse(t, 'putChanges');
+  original.isIdle = false;
+  await world.run(10_000);
+  for (const machine of original.machines) await restart(machine);
+  for (const timeMs of timesOf(original)) ok(beforeMs <= timeMs && timeMs <= beforeMs + 6000);
+});
+
+test('a takeover advances the time at once, however long the interval is', async () => {
+  const { world, original, live } = await stage(3, 0, 40_000);
+  live.process = undefined;
+  const stoppedMs = world.nowMs;
+  await world.run(8000);
+  ok(
+    timesOf(original)
+      .slice(1)
+      .every((timeMs) => timeMs > stoppedMs),
+  );
+});
+
+test('a member continues its chain when a mount returns', async () => {
+  const { world, original, latest, chains } = await stage();
+  const { files } = world.store;
+  const mounted = new Map(files);
+  files.clear();
+  await world.run(600_000);
+  files.clear();
+  for (const [path, content] of mounted) files.set(path, content);
+  await world.run(40_000);
+  equal((await chains()).length, 1);
+  ok(isCurrent(original));
+  equal((await latest()).hash, original.at(original.lastIndex).hash);
+});
+
+test('a restore by revision avoids the file for which a chain was left', async () => {
+  const { world, original, chains } = await damagedSnapshot();
+  await world.run(15_000);
+  const repository = new Repository(world.store, undefined);
+  const { revision, hash } = original.at(original.lastIndex);
+  const point = await choosePoint(repository, await chains(), { target: { kind: 'revision', revision } });
+  equal(point.chain.name, (await chains()).at(-1)?.name);
+  equal((await restoreModel(repository, point)).hash, hash);
 });

@@ -4,7 +4,7 @@ import { idToHex, type MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
 import type { PeerAnswer } from '../../member/ports/peers.js';
 import { clusterOf, isTime } from '../format/names.js';
-import type { BrokenChain, PeerStatus, SharedSettings } from './source.js';
+import type { PeerStatus, SharedSettings } from './source.js';
 
 const fieldsOf = (answer: PeerAnswer | undefined): Readonly<Record<string, unknown>> =>
   answer?.status === 200 ? Object(parseJson(text(answer.body))) : {};
@@ -39,16 +39,9 @@ export function statusIn(id: MemberId, answer: PeerAnswer | undefined): PeerStat
     verifiedMs,
     suspectIndex,
     timedIndex: countOr(fields.timedIndex, savedIndex),
-    version: countOr(fields.version, 0),
-    broken: brokenChainIn(fields.broken),
     timedMs: countOr(fields.timedMs, savedMs),
     settings: isSettings(settings) ? settings : undefined,
   };
-}
-
-function brokenChainIn(value: unknown): BrokenChain | undefined {
-  const { chain, reason }: Partial<BrokenChain> = Object(value);
-  return typeof chain === 'string' && typeof reason === 'string' ? { chain, reason } : undefined;
 }
 
 const flags: Readonly<Record<keyof SharedSettings, string>> = {

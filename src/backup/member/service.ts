@@ -54,7 +54,7 @@ export function prepareBackups(options: MemberBackup): CreateBackups {
   return (parts, turn) => new BackupService(settingsOf(options, access, parts), parts, turn);
 }
 
-type Settings = Omit<WorkerSettings, 'chain' | 'savedMs'>;
+type Settings = Omit<WorkerSettings, 'chain' | 'savedMs' | 'savedIndex'>;
 
 function settingsOf(backup: MemberBackup, access: Access, { options, store }: BackedUpMember): Settings {
   const { heartbeatMs, electionMs, learnersMax, leaseCheckpointPersist } = options;
@@ -123,6 +123,7 @@ export class BackupService {
     this.#report = {
       ...idleReport,
       chain: this.#counters.chain,
+      savedIndex: this.#counters.savedIndex,
       savedMs: Math.round(this.#counters.lastSuccessSeconds * 1000),
     };
     this.#turn = turn;
@@ -161,12 +162,11 @@ export class BackupService {
   }
 
   #peerStatus() {
-    const { chain, savedIndex, savedMs, version, broken, verifiedMs, timedIndex, timedMs, isActive } = this.#report;
-    const progress = { chain, savedIndex, savedMs, version, verifiedMs, timedIndex, timedMs, isActive };
+    const { chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive } = this.#report;
+    const progress = { chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive };
     const recordsTimes = this.#source.timeline.isRecording(readClocks());
     return {
       ...progress,
-      broken: broken === undefined ? null : { ...broken },
       isWorking: this.#isWorking,
       recordsTimes,
       suspectIndex: this.#counters.suspectIndex,
@@ -185,10 +185,10 @@ export class BackupService {
 
   #startWorker(): void {
     if (this.#isStopping) return;
-    const { chain, savedMs } = this.#report;
+    const { chain, savedMs, savedIndex } = this.#report;
     const worker = new Worker(workerUrl(), {
       execArgv: [],
-      workerData: { ...this.#settings, chain, savedMs } satisfies WorkerSettings,
+      workerData: { ...this.#settings, chain, savedMs, savedIndex } satisfies WorkerSettings,
       resourceLimits: { maxYoungGenerationSizeMb: 16, maxOldGenerationSizeMb: 512 },
     });
     worker.on('message', (message: FromWorker) => this.#received(worker, message));

@@ -28,8 +28,9 @@ export interface UploaderSettings {
    * empty.
    */
   readonly chain: string;
-  /** The time of the last good backup, if the process knows it in the same way. Otherwise 0. */
+  /** How far the backup reaches, if the process knows it in the same way. Otherwise 0. */
   readonly savedMs: number;
+  readonly savedIndex: number;
 }
 
 /** The settings passed to the uploader thread. */
@@ -65,26 +66,13 @@ export interface Position extends Mark {
   readonly confirmedMs: number;
 }
 
-/** A chain whose newest state cannot be restored, or that has forked. No member continues it. */
-export interface BrokenChain {
-  readonly chain: string;
-  readonly reason: string;
-}
-
-/** What a member last found in the location. All members report the newest verdict, whether it is better or worse. */
-export interface Verdict {
-  /** One more than that of the verdict that it replaced. It is 0 at the start, and for releases up to 0.4.0. */
-  readonly version: number;
-  /** A restore can reach every write up to this time. */
-  readonly savedMs: number;
-  readonly broken: BrokenChain | undefined;
-}
-
 /** The backup progress that members exchange. A time of 0 means never. */
-export interface Progress extends Verdict {
+export interface Progress {
   /** The chain that this member writes, or last knew to be the cluster's. Empty if there is none. */
   readonly chain: string;
   readonly savedIndex: number;
+  /** A restore can reach every write up to this time. */
+  readonly savedMs: number;
   readonly verifiedMs: number;
   /** Where the stored coverage ends. */
   readonly timedIndex: number;
@@ -113,8 +101,6 @@ export const idleReport: Report = {
   chain: '',
   savedIndex: 0,
   savedMs: 0,
-  version: 0,
-  broken: undefined,
   verifiedMs: 0,
   timedIndex: 0,
   timedMs: 0,

@@ -3,7 +3,15 @@
  * requested restore point: a cluster whose backup has ended may be idle, or cut off from the location.
  */
 import { quote } from '../../base/go-text.js';
-import { type Chain, forcedText, forkText, historiesOf, newestRevisionOf, strangerText } from '../chain.js';
+import {
+  type Chain,
+  forcedText,
+  forkText,
+  historiesOf,
+  newestRevisionOf,
+  strangerText,
+  unprovenText,
+} from '../chain.js';
 import { skewMs } from '../coverage.js';
 import { beganMsOf, clusterOf } from '../format/names.js';
 import { bumpStep } from './revision-bump.js';
@@ -56,7 +64,7 @@ export function eligibleHistories(all: readonly Chain[], { chain: part, cluster 
 
 /** Whether a history began beside that of another cluster with the same ID. */
 const beganApart = ([first]: History): boolean =>
-  [forkText, forcedText, strangerText].some((text) => first?.info?.reason.includes(text));
+  [forkText, forcedText, strangerText, unprovenText].some((text) => first?.info?.reason.includes(text));
 
 const idOf = ([first]: History) => clusterOf(first?.name ?? '');
 

@@ -127,11 +127,15 @@ async function replayedIfPossible(
   for (const chain of earlier.toReversed()) {
     const other = await pointAt(repository, chain, target);
     const isUsable = hasKey(repository, chain) && other !== undefined && other.files.changes.length > 0;
-    if (isUsable && withVerdict(other, history) === other) return other;
+    if (isUsable && withVerdict(other, history) === other && !isNearDamage(other, history)) return other;
   }
   const warning = `this is the snapshot of ${timeText(files.snapshot.timeMs)}: its keys are exact, but users, leases and v2 keys may have changed after revision ${target.revision}`;
   return earlier.length > 0 ? { ...point, warning } : point;
 }
+
+/** Whether a later chain was begun because of a snapshot of the point's chain, or one of its change files. */
+const isNearDamage = ({ chain, files }: RestorePoint, history: History): boolean =>
+  history.some(({ info }) => [...chain.snapshots, ...files.changes].some(({ path }) => info?.reason.includes(path)));
 
 /** Adds a warning if the chain's successor records that it failed verification, or that it has forked. */
 function withVerdict(point: RestorePoint, all: readonly Chain[]): RestorePoint {

@@ -50,7 +50,7 @@ export class ChangeWriter {
     this.#skipped = new Map(parts.settings.skipped.map((mark) => [Number.parseInt(mark, 10), mark]));
   }
 
-  /** Whether this writer has recently stored or checked the file. */
+  /** Whether this writer has recently sent or checked the file. */
   knows(file: ChangeSpan): boolean {
     return this.#others.knows(file);
   }
@@ -127,9 +127,10 @@ export class ChangeWriter {
       anchor,
       sequence: added.size === 0 ? 0 : Math.max(head.sequence, this.#others.sequence) + 1,
     };
+    // An upload that fails may still arrive.
+    this.#others.wrote(span);
     await repository.putChanges(this.chain, span, { settings: settings.apply, entries, marks }, coverage);
     this.head = span;
-    this.#others.wrote(span);
     this.#coverage = coverage;
     return true;
   }

@@ -6,6 +6,7 @@ import { type Chain, hasForked, readChain } from '../chain.js';
 import { BackupError, Fork } from '../errors.js';
 import type { Mark } from '../format/names.js';
 import { timesOf } from '../inventory.js';
+import type { NamedChain } from '../repository.js';
 import { forkRefusal } from '../restore/file-set.js';
 import type { AgreedFiles, ForkDamage } from '../restore/forks.js';
 import type {
@@ -58,7 +59,7 @@ export class Operations {
         await linkChains(parts.repository, operation.abandoned, operation.current);
         return { kind: 'linked' };
       case 'search': {
-        const found = await findChain(parts, operation.known, operation.broken);
+        const found = await findChain(parts, { ...operation, writer: this.#writer });
         return 'writer' in found
           ? this.#opened(found)
           : { kind: 'noChain', why: found, end: found.end, keyId: await keyIdBefore(parts, found) };
@@ -104,7 +105,12 @@ export class Operations {
     const chains = others.filter(({ isWorking }) => isWorking).map(({ chain }) => chain);
     for (const chain of chains)
       if (chain === ownChain || this.#visible.has(chain) || (await repository.hasInfo(chain))) this.#visible.add(chain);
-    return { kind: 'surveyed', survey, visible: chains.filter((chain) => this.#visible.has(chain)) };
+    const visible = chains.filter((chain) => this.#visible.has(chain));
+    const rivals: NamedChain[] = [];
+    if (ownChain === this.#writer?.chain)
+      for (const name of visible) if (name !== ownChain) rivals.push({ name, info: await repository.info(name) });
+    const isSuperseded = rivals.some(({ info }) => info?.follows === ownChain) || hasForked(ownChain, rivals);
+    return { kind: 'surveyed', survey, visible, isSuperseded };
   }
 
   #opened({ writer, end }: Continuation): UploadResult {

@@ -3,18 +3,27 @@
  *
  * The cluster ID does not prove which cluster a chain belongs to. It is derived from the peer URLs, so a cluster that
  * was set up again has the same one, and so do a copy and the survivor of `--force-new-cluster`. A chain is ours if its
- * newest file matches our log. If the log cannot tell, it is ours if a running member has written it. Only then is it
+ * newest file matches our log. If the log cannot tell, it is ours if a running member has written that file. Only then is it
  * continued, or named as the predecessor that retention may delete.
  *
  * A chain that has forked is nobody's, and neither is a chain from before `--force-new-cluster`, because the cluster
  * that it belongs to may still run.
  */
-import { type Chain, forcedText, forkText, hasForked, historiesOf, readChain, strangerText } from '../chain.js';
+import {
+  type Chain,
+  forcedText,
+  forkText,
+  hasForked,
+  historiesOf,
+  readChain,
+  strangerText,
+  unprovenText,
+} from '../chain.js';
 import { BackupError } from '../errors.js';
 import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
-import type { BrokenChain, Position } from '../member/source.js';
+import type { Position } from '../member/source.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
-import type { NoChain, Restorable } from '../uploader/protocol.js';
+import type { BrokenChain, KnownChain, NoChain, Restorable } from '../uploader/protocol.js';
 import { ChangeWriter } from './change-writer.js';
 import { descentOf } from './descent.js';
 import { anchorAfter } from './log-reader.js';
@@ -28,11 +37,22 @@ export interface Continuation extends Restorable {
 
 type Found = Continuation | (NoChain & Restorable);
 
+/** What the running members know of the location. */
+interface Knowledge {
+  /** The chains that this cluster's members have written, starting with this member's. */
+  readonly known: readonly KnownChain[];
+  readonly broken: BrokenChain | undefined;
+  /** This member's last writer. */
+  readonly writer: ChangeWriter | undefined;
+}
+
 /** The last chain of a history. */
 interface Candidate {
   readonly name: string;
   /** A running member has written one of the history's chains. */
   readonly isKnown: boolean;
+  /** The last entry that a running member has saved in the history. */
+  readonly savedIndex: number;
   readonly isClosed: boolean;
 }
 
@@ -46,35 +66,32 @@ interface Verdict {
 const confirmMs = 5000;
 const readBytes = 4 << 20;
 
-/**
- * Finds a chain to continue. `known` lists the chains that this cluster's members have written, starting with this
- * member's.
- */
-export async function findChain(
-  parts: UploadParts,
-  known: readonly string[],
-  broken: BrokenChain | undefined,
-): Promise<Found> {
+/** Finds a chain to continue. */
+export async function findChain(parts: UploadParts, knowledge: Knowledge): Promise<Found> {
+  const { known, broken } = knowledge;
   const chains = await chainsOfCluster(parts);
   const candidates = historiesOf(chains).flatMap((history) => {
-    const isKnown = history.some(({ name }) => known.includes(name));
+    const saved = known
+      .filter(({ chain }) => history.some(({ name }) => name === chain))
+      .map((each) => each.savedIndex);
+    const [isKnown, savedIndex] = [saved.length > 0, Math.max(0, ...saved)];
     const isClosed = ({ name }: NamedChain) =>
       hasForked(name, chains) || (name === broken?.chain && broken.reason === forkText);
-    return history.slice(-1).map((last) => ({ name: last.name, isKnown, isClosed: isClosed(last) }));
+    return history.slice(-1).map((last) => ({ name: last.name, isKnown, savedIndex, isClosed: isClosed(last) }));
   });
   const isPreferred = ({ isKnown, isClosed }: Candidate) => isKnown && !isClosed;
   const preferred = candidates.filter(isPreferred);
   const others = candidates.filter((each) => !isPreferred(each)).sort((a, b) => (a.name < b.name ? -1 : 1));
   const verdicts: Verdict[] = [];
   for (const group of [preferred, others]) {
-    for (const candidate of group.toReversed()) verdicts.push(await judge(parts, candidate, broken));
+    for (const candidate of group.toReversed()) verdicts.push(await judge(parts, candidate, knowledge));
     // After a fork, one chain may end in the common past, and the other in this member's own.
     const [best] = verdicts.filter(({ shared }) => shared >= 0).sort((a, b) => b.shared - a.shared);
     if (best !== undefined) return best.found;
   }
   const refusal = verdicts.find(({ isKnown }) => isKnown);
   if (refusal !== undefined) return refusal.found;
-  const [own = ''] = known;
+  const own = known[0]?.chain ?? '';
   const none = { previous: own, isOurs: false, lacksLog: false, end: undefined };
   return own === '' ? (verdicts[0]?.found ?? { ...none, reason: '' }) : { ...none, reason: 'its files are gone' };
 }
@@ -91,8 +108,8 @@ export async function chainsOfCluster(
   return chains;
 }
 
-async function judge(parts: UploadParts, candidate: Candidate, broken: BrokenChain | undefined): Promise<Verdict> {
-  const { name, isKnown, isClosed } = candidate;
+async function judge(parts: UploadParts, candidate: Candidate, { broken, writer: last }: Knowledge): Promise<Verdict> {
+  const { name, isKnown, savedIndex, isClosed } = candidate;
   const chain = await readChain(parts.repository, name);
   const [head, end] = [chain.head, chain.tail?.end];
   const shared = head?.anchor.index ?? 0;
@@ -114,6 +131,8 @@ async function judge(parts: UploadParts, candidate: Candidate, broken: BrokenCha
       true,
     );
   if (isClosed) return verdict(forkText, 'ancestor');
+  const isSaved = head.index <= savedIndex || (last?.chain === name && last.knows(head));
+  if (descent instanceof LogGap && !isSaved) return verdict(unprovenText, 'stranger', true);
   if (parts.settings.isForced && !isKnown && chain.info?.reason.includes(forcedText) !== true)
     return verdict('it predates --force-new-cluster, and its cluster may still run', 'ancestor');
   if (name === broken?.chain) return verdict(broken.reason, 'ours');
@@ -203,7 +222,7 @@ export async function linkChains(repository: Repository, abandoned: string, curr
   if (before === undefined || info?.format !== backupFormat || !['', before.follows].includes(info.follows)) return;
   // Links must not lead across a fork, or retention would delete the backup of the other side.
   const isApart = [before, info].some(({ reason }) => reason.includes(forkText) || reason.includes(forcedText));
-  if (isApart && before.reason !== info.reason) return;
+  if ((isApart && before.reason !== info.reason) || info.reason.startsWith(`${abandoned}: ${unprovenText}`)) return;
   if ((await lineageOf(repository, abandoned)).some(({ name }) => name === current)) return;
   const reason = info.reason || `${abandoned}: another member began a chain at the same time`;
   await repository.putInfo(current, { ...info, follows: abandoned, reason });

@@ -42,16 +42,22 @@ export class Peers {
     }
   }
 
-  /** Members that are uploading or are about to, unless they are known to use another location. */
+  /**
+   * Members that are uploading or are about to, unless they are known to use another location. One that uploads to a
+   * chain which this member has found broken does not count, so this member begins the next chain in spite of it.
+   */
   get working(): PeerStatus[] {
-    return this.all.filter(({ id, isWorking }) => isWorking && this.#mayShare(id));
+    const broken = this.#status.broken?.chain;
+    return this.all.filter(
+      ({ id, chain, isWorking, isActive }) => isWorking && this.#mayShare(id) && !(isActive && chain === broken),
+    );
   }
 
   isShared({ id, chain }: PeerStatus): boolean {
     return chain !== '' && this.#misses.get(id) === 0;
   }
 
-  /** Members whose verdict is about this member's backup. One that has just started cannot tell, unless a peer works. */
+  /** Members that report on this member's backup. One that has just started cannot tell, unless a peer works. */
   get sharing(): PeerStatus[] {
     const own = this.#status.report.chain;
     return this.all.filter(

@@ -4,7 +4,7 @@ import type { Fields } from '../../base/logger.js';
 import type { Chain } from '../chain.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { Mark } from '../format/names.js';
-import type { BrokenChain, MaintenanceInputs, Progress, Report, Survey } from '../member/source.js';
+import type { MaintenanceInputs, Progress, Report, Survey } from '../member/source.js';
 import type { VerifyResult } from '../upload/verification.js';
 import type { RetentionPeriod } from './retention-plan.js';
 
@@ -18,6 +18,15 @@ export interface NoChain {
   readonly lacksLog: boolean;
 }
 
+/** A chain whose newest state cannot be restored, or that has forked. */
+export interface BrokenChain {
+  readonly chain: string;
+  readonly reason: string;
+}
+
+/** A chain that a running member has written, and up to which entry. */
+export type KnownChain = Pick<Progress, 'chain' | 'savedIndex'>;
+
 export interface Restorable {
   /** The newest state of this cluster that the chain's files lead to. Undefined if there is none, or it is not known. */
   readonly end: Mark | undefined;
@@ -29,14 +38,22 @@ export type LiveState = Mark & { readonly fingerprint: Fingerprint };
 export type UploadOperation =
   | { readonly kind: 'survey'; readonly chain: string }
   | { readonly kind: 'link'; readonly abandoned: string; readonly current: string }
-  | { readonly kind: 'search'; readonly known: readonly string[]; readonly broken: BrokenChain | undefined }
+  | { readonly kind: 'search'; readonly known: readonly KnownChain[]; readonly broken: BrokenChain | undefined }
   | { readonly kind: 'begin'; readonly why: NoChain }
   /** With `evenIfIdle`, a file is written even if it only records that time has passed. */
   | { readonly kind: 'save'; readonly evenIfIdle: boolean };
 
 export type UploadResult =
-  /** `visible` lists the other uploaders' chains that exist in this member's location. */
-  | { readonly kind: 'surveyed'; readonly survey: Survey; readonly visible: readonly string[] }
+  /**
+   * `visible` lists the other uploaders' chains that exist in this member's location. With `isSuperseded`, the
+   * `chain.json` of one of them says that it has taken the place of this member's.
+   */
+  | {
+      readonly kind: 'surveyed';
+      readonly survey: Survey;
+      readonly visible: readonly string[];
+      readonly isSuperseded: boolean;
+    }
   | { readonly kind: 'linked' }
   /** Nothing was saved, because a copy of this cluster has written to the chain. */
   | { readonly kind: 'forked' }

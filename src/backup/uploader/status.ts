@@ -3,15 +3,8 @@
  * minute.
  */
 import type { Fields } from '../../base/logger.js';
-import {
-  type BrokenChain,
-  idleReport,
-  type PeerStatus,
-  type Report,
-  type UploaderSettings,
-  type Verdict,
-} from '../member/source.js';
-import type { Action } from './protocol.js';
+import { idleReport, type Report, type UploaderSettings } from '../member/source.js';
+import type { Action, BrokenChain } from './protocol.js';
 
 export type Task = 'changes' | 'snapshot' | 'verification' | 'retention';
 
@@ -19,13 +12,15 @@ const repeatMs = 60_000;
 
 export class Status {
   report: Report;
+  /** The last chain that this member found broken. The others learn of it from the chain that takes its place. */
+  broken: BrokenChain | undefined;
   readonly #place: string;
   readonly #failing = new Map<Task, { readonly error: string; readonly loggedMs: number }>();
   #actions: Action[] = [];
   #sent: Report | undefined;
 
-  constructor({ place, chain, savedMs }: UploaderSettings) {
-    this.report = { ...idleReport, chain, savedMs };
+  constructor({ place, chain, savedMs, savedIndex }: UploaderSettings) {
+    this.report = { ...idleReport, chain, savedMs, savedIndex };
     this.#place = place;
   }
 
@@ -44,41 +39,20 @@ export class Status {
     this.emit({ kind: 'log', level, message, fields });
   }
 
-  update(changes: Partial<Omit<Report, keyof Verdict>>): void {
+  update(changes: Partial<Report>): void {
     const [oldest] = this.#failing.values();
     const error = (this.#failing.get('changes') ?? this.#failing.get('snapshot') ?? oldest)?.error ?? '';
     this.report = { ...this.report, ...changes, error };
   }
 
-  /** Records that the backup is good up to this time. */
-  confirm(savedMs: number): void {
-    this.#judge(savedMs, this.report.broken);
-  }
-
   /** Records that the backup is good up to this time at most. */
   limit(restorableMs: number): void {
-    if (restorableMs < this.report.savedMs) this.#judge(restorableMs, this.report.broken);
+    if (restorableMs < this.report.savedMs) this.update({ savedMs: restorableMs });
   }
 
   markBroken(broken: BrokenChain, restorableMs: number): void {
-    this.#judge(Math.min(this.report.savedMs, restorableMs), broken);
-  }
-
-  /** Takes the newest verdict of these members. Of two that were made at once, the worse one counts. */
-  share(peers: readonly PeerStatus[]): void {
-    for (const { chain, version, savedMs, broken, isActive, isWorking } of peers) {
-      const own = this.report;
-      // This peer has yet to learn that its chain is broken.
-      if (chain === own.broken?.chain && chain !== broken?.chain) continue;
-      if (version === 0) {
-        if (isActive && isWorking && savedMs > 0 && savedMs !== own.savedMs) this.confirm(savedMs);
-      } else if (version > own.version || (version === own.version && savedMs < own.savedMs))
-        this.report = { ...own, version, savedMs, broken: broken ?? own.broken };
-    }
-  }
-
-  #judge(savedMs: number, broken: BrokenChain | undefined): void {
-    this.report = { ...this.report, version: this.report.version + 1, savedMs, broken };
+    this.broken = broken;
+    this.limit(restorableMs);
   }
 
   failed(task: Task, error: string, monotonicMs: number): void {

@@ -8,13 +8,24 @@
  * Members only ask each other, and write nothing to the cluster. Two of them may be active at once, for example across
  * a partition. That is harmless: both write the same committed entries, into files that are never changed. A copy of
  * the cluster writes different entries. Whoever meets such a fork leaves the chain, and begins another at once.
+ *
+ * Only the uploader advances the time of the last good backup, and only for a chain that it has inspected itself. The
+ * others repeat what it says. Members tell each other nothing about damage: the next chain records it.
  */
 import { check } from '../../base/check.js';
 import { forkText } from '../chain.js';
-import type { BrokenChain, ClockReading, PeerStatus, UploaderSettings } from '../member/source.js';
+import type { ClockReading, PeerStatus, UploaderSettings } from '../member/source.js';
 import { type Ending, Maintenance, type Session } from './maintenance.js';
 import { Peers } from './peers.js';
-import type { Action, NoChain, Restorable, UploaderEvent, UploadOperation, UploadResult } from './protocol.js';
+import type {
+  Action,
+  BrokenChain,
+  NoChain,
+  Restorable,
+  UploaderEvent,
+  UploadOperation,
+  UploadResult,
+} from './protocol.js';
 import { Status } from './status.js';
 
 type Role =
@@ -35,6 +46,8 @@ interface Active {
   readonly session: Session;
   changedMs: number;
   writtenMs: number;
+  /** Whether this session has advanced the time of the last good backup. */
+  hasConfirmed: boolean;
   /** Takes effect when no upload is in flight. */
   ending: Ending | undefined;
 }
@@ -104,7 +117,7 @@ export class Uploader {
   }
 
   #faultOf(chain: string): BrokenChain | undefined {
-    const { broken } = this.#status.report;
+    const { broken } = this.#status;
     return broken?.chain === chain ? broken : undefined;
   }
 
@@ -146,7 +159,7 @@ export class Uploader {
     check(round.kind === 'running', 'a round is running when it is ended');
     this.#round = { kind: round.isLast ? 'over' : 'paused' };
     const { intervalMs } = this.#settings.schedule;
-    const isSteady = this.#session?.hasSnapshot === true && this.#status.report.savedMs > 0;
+    const isSteady = this.#role.kind === 'active' && this.#role.hasConfirmed && !this.#isEnding(this.#role);
     const pauseMs = isSteady
       ? intervalMs
       : Math.min(intervalMs, 1000) * Math.max(1, Math.min(this.#attempts.failures, backoffMax));
@@ -159,7 +172,7 @@ export class Uploader {
     switch (result.kind) {
       case 'surveyed':
         this.#peers.update(result.survey, result.visible, now.monotonicMs);
-        this.#share();
+        if (role.kind === 'active' && result.isSuperseded) return this.#standDown(now);
         if (role.kind === 'active') return this.#yieldOrSettle(role, now);
         return role.kind === 'claiming' ? this.#beginIfAlone(role.why, now) : this.#standBy(now);
       case 'linked':
@@ -185,20 +198,30 @@ export class Uploader {
     }
   }
 
-  #share(): void {
-    const { sharing } = this.#peers;
-    const beforeMs = this.#status.report.savedMs;
-    this.#status.share(sharing);
-    // Only an active uploader's progress shows that the store works.
-    const hasAdvanced = this.#status.report.savedMs > beforeMs && sharing.some(({ isActive }) => isActive);
-    if (!hasAdvanced || this.#role.kind !== 'standby') return;
-    this.#status.handedOver();
-    this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
+  /**
+   * Repeats the uploader's time, whether it is later or earlier. While nobody uploads, the time can only go back, to the
+   * earliest that a member reports.
+   */
+  #repeat(uploader: PeerStatus | undefined): void {
+    const { report } = this.#status;
+    if (uploader?.isActive !== true || !this.#peers.isShared(uploader)) {
+      const times = [...this.#peers.sharing, ...(report.chain === '' ? [] : [report])].map(({ savedMs }) => savedMs);
+      if (times.length > 0) this.#status.update({ savedMs: Math.min(...times) });
+      return;
+    }
+    this.#maintenance.soundChain = '';
+    if (uploader.savedMs > report.savedMs) {
+      this.#status.handedOver();
+      this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
+    }
+    this.#status.update({ savedMs: uploader.savedMs });
   }
 
   /** Takes the time back if a search has found less than was saved. No inspection runs while uploads fail. */
   #compareEnd({ end }: Restorable): void {
-    if (end === undefined || end.index < this.#status.report.savedIndex) this.#status.limit(end?.timeMs ?? 0);
+    if (end !== undefined && end.index >= this.#status.report.savedIndex) return;
+    this.#maintenance.soundChain = '';
+    this.#status.limit(end?.timeMs ?? 0);
   }
 
   /** Runs retention after repeated write failures on a readable store, because it may be full. */
@@ -213,19 +236,21 @@ export class Uploader {
     const peers = this.#peers;
     const { working } = peers;
     const uploader = working.find(({ isActive }) => isActive) ?? working[0];
+    this.#repeat(uploader);
     const isVacant = working.every((peer) => peers.needsRelief(peer));
     const waited = isVacant ? this.#attempts.vacantPolls : -1;
     this.#attempts.vacantPolls = waited + 1;
     if (uploader !== undefined && (waited < peers.rank + reliefPolls || this.#isFinishing))
       return this.#follow(uploader, now);
     if (waited < peers.rank && !this.#isFinishing) return this.#endRound(now);
+    this.#search();
+  }
+
+  #search(): void {
+    const { report, broken } = this.#status;
     this.#role = { kind: 'searching' };
     this.#claim();
-    this.#start({
-      kind: 'search',
-      known: [this.#status.report, ...peers.all].map(({ chain }) => chain),
-      broken: this.#status.report.broken,
-    });
+    this.#start({ kind: 'search', known: [report, ...this.#peers.all], broken });
   }
 
   #follow(uploader: PeerStatus, now: ClockReading): void {
@@ -275,15 +300,18 @@ export class Uploader {
     this.#start({ kind: 'begin', why });
   }
 
-  /** Even a member that is stopping leaves a fork, because only the new chain shows readers that there is one. */
   #leave({ chain, reason }: BrokenChain, now: ClockReading): void {
-    const isOurs = reason !== forkText;
-    const error = `chain ${chain} is broken: ${reason}`;
-    if (isOurs && this.#isFinishing) return this.#fail(error, now);
-    if (isOurs) this.#status.failed('changes', error, now.monotonicMs);
-    const why = { previous: chain, isOurs, reason, lacksLog: false };
-    this.#role = { kind: 'beginning', why };
     this.#status.update({ isActive: false });
+    if (reason !== forkText) {
+      const error = `chain ${chain} is broken: ${reason}`;
+      if (this.#isFinishing) return this.#fail(error, now);
+      this.#status.failed('changes', error, now.monotonicMs);
+      // The location may now hold another chain of this cluster, as when a mount has returned.
+      return this.#search();
+    }
+    // Even a member that is stopping leaves a fork, because only the new chain shows readers that there is one.
+    const why = { previous: chain, isOurs: false, reason, lacksLog: false };
+    this.#role = { kind: 'beginning', why };
     this.#claim(beginningMs);
     this.#start({ kind: 'begin', why });
   }
@@ -300,7 +328,14 @@ export class Uploader {
         });
     } else this.#status.update({ savedIndex: index });
     const session = { chain, savedIndex: index, hasSnapshot: end !== undefined, isSettled: false, nextRoundMs: 0 };
-    this.#role = { kind: 'active', session, changedMs: now.monotonicMs, writtenMs: -Infinity, ending: undefined };
+    this.#role = {
+      kind: 'active',
+      session,
+      changedMs: now.monotonicMs,
+      writtenMs: -Infinity,
+      hasConfirmed: false,
+      ending: undefined,
+    };
     this.#status.update({ chain });
     this.#save(this.#role, now);
   }
@@ -330,7 +365,10 @@ export class Uploader {
     status.succeeded('changes');
     status.update({ isActive: true, savedIndex, timedIndex, timedMs });
     const isRestorable = this.#maintenance.soundChain === session.chain && session.hasSnapshot && !this.#isEnding(role);
-    if (isRestorable && completeMs > 0) status.confirm(completeMs);
+    if (isRestorable && completeMs > 0) {
+      role.hasConfirmed = true;
+      status.update({ savedMs: completeMs });
+    }
     this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
     this.#claim();
     if (saved.hasMore) this.#save(role, now);
@@ -348,6 +386,7 @@ export class Uploader {
     }
     this.#status.log('info', 'another member is now the backup uploader', { 'remote-member-id': uploader.id });
     this.#attempts.vacantPolls = 0;
+    this.#repeat(uploader);
     this.#follow(uploader, now);
   }
 

@@ -148,7 +148,7 @@ for (const { replicas, tag, ttlSeconds } of [
     await guide.follow('Move', 0);
     await guide.follow('Move', 1);
     // The release is gone, so this must not replace its saved values.
-    await rejects(guide.follow(detach, 0), /no successful revision/);
+    await rejects(guide.follow(detach, 0), /no record of the release/);
     await rejects(guide.follow(back), /Not all pods have gone back/);
     await runs('quorate', 'move');
     await isUnchanged();
@@ -168,7 +168,7 @@ for (const { replicas, tag, ttlSeconds } of [
 
     await forgetPassword(guide);
     await guide.shell(`sed -i.right 's/${tag}/3.4.37/' old-values.yaml`);
-    await rejects(guide.follow(back), /would start registry.example.com\/etcd:3.4.37, but etcd runs/);
+    await rejects(guide.follow(back), /would change \S+image from \S+ to "registry.example.com\/etcd:3.4.37"/);
     await guide.shell('helm status $NEW && mv old-values.yaml.right old-values.yaml');
     await guide.follow(back);
     equal(await storedPassword(guide), rootPassword);
@@ -385,10 +385,10 @@ test('a subchart moves out of its parent and back', async (t) => {
   writeFileSync(refused, JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'no-ports' } }));
   await rejects(guide.follow('Detach a subchart'), /no-ports/);
   await rejects(guide.follow('Move'), /Its last upgrade has not succeeded/);
-  await guide.follow(detach, 0);
+  await rejects(guide.follow(detach, 0), /newest revision of the release etcd is failed/);
   rmSync(refused);
   await guide.follow('Detach a subchart');
-  await guide.follow(detach, 0);
+  await rejects(guide.follow(detach, 0), /If you have detached it already/);
   equal(savedValues(), saved, 'a second attempt keeps the values that have etcd');
   await guide.follow('Move');
   await runs('quorate', 'move');

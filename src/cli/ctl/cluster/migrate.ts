@@ -4,7 +4,7 @@ import { visibleText } from '../../../base/visible-text.js';
 import { finalizeAction, shortVersion } from '../../../cluster/version.js';
 import { type DowngradeRequestDowngradeAction, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
-import { on, text } from '../../flags.js';
+import { text, texts } from '../../flags.js';
 import { addressingOf } from '../context/addressing.js';
 import { fetchMemberInfo, findMembers } from '../diagnostics/member-info.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
@@ -80,14 +80,22 @@ It changes nothing, and reads the objects of the namespace from standard input:
     quoratectl migrate statefulset etcd > values.yaml
 
 If a script or a configuration file sets up etcd, give the first pod's settings as flags after --.
-The flags --old-values, --detached and --return-to serve later steps. See docs/how-to/takeover.md.`,
+The flags --old-values, --move-to and --return-to serve later steps. See docs/how-to/takeover.md.`,
   isOwn: true,
   flags: [
     text('image', "Quorate's image, with or without a tag, for the values"),
     text('etcd-version', "The version of etcd that the pods run, such as 3.5 (default: from their image's tag)"),
-    text('old-values', 'Print the values with which this Helm release ran the StatefulSet instead'),
-    on('detached', 'Only check that no Helm release has the StatefulSet any more'),
-    text('return-to', 'Only check that the old chart, as rendered in this file, can take the pods back'),
+    text('old-values', 'Print the values with which this Helm release runs the StatefulSet instead'),
+    text(
+      'move-to',
+      'Only check that no other Helm release has the StatefulSet, and that this name is free for the new one',
+    ),
+    text(
+      'return-to',
+      "Check that the old chart, as rendered in this file, can take the pods back, and print the release of Quorate's chart",
+    ),
+    text('old-statefulset', 'For --return-to, the file with the StatefulSet as it was before the move'),
+    texts('accept', 'For --return-to, the fields that the old chart may change'),
   ],
   run: inSession(async (session) => (await import('./migrate/check.js')).checkStatefulSet(session)),
 };

@@ -64,27 +64,30 @@ export async function checkStatefulSet(session: Session): Promise<void> {
 }
 
 function takeoverStepOf(session: Session, flags: readonly string[]): TakeoverStep {
-  const [flag, ...others] = ['old-values', 'detached', 'return-to', 'image', 'etcd-version'].filter((each) =>
-    each === 'detached' ? session.isOn(each) : session.isGiven(each),
+  const [flag, ...others] = ['old-values', 'move-to', 'return-to', 'image', 'etcd-version'].filter((each) =>
+    session.isGiven(each),
   );
+  for (const each of ['old-statefulset', 'accept'])
+    if (session.isGiven(each) && !session.isGiven('return-to')) throw badArguments(`--${each} needs --return-to`);
   if (flag === undefined || flag === 'image' || flag === 'etcd-version')
     return { kind: 'plan', flags, image: session.text('image'), etcdVersion: etcdVersionOf(session) };
   if (others.length > 0 || flags.length > 0)
     throw badArguments(`--${flag} cannot be combined with ${others.length > 0 ? `--${others[0]}` : "etcd's flags"}`);
-  if (flag === 'detached') return { kind: 'detached' };
   const value = session.text(flag);
   if (value === '') throw badArguments(`empty string is passed to --${flag} option`);
-  return flag === 'old-values'
-    ? { kind: 'oldValues', release: value }
-    : { kind: 'return', manifest: textOfFile(value) };
+  if (flag === 'old-values') return { kind: 'oldValues', release: value };
+  if (flag === 'move-to') return { kind: 'detached', newRelease: value };
+  if (!session.isGiven('old-statefulset')) throw badArguments('--return-to needs --old-statefulset');
+  const [manifest, saved] = [textOfFile(session, flag), textOfFile(session, 'old-statefulset')];
+  return { kind: 'return', manifest, saved, accepted: session.text('accept').split(',').filter((path) => path !== '') };
 }
 
-function textOfFile(path: string): string {
+function textOfFile(session: Session, flag: string): string {
   try {
-    const text = savedText(readFileSync(path));
+    const text = savedText(readFileSync(session.text(flag)));
     return text.ok ? text.value : '';
   } catch (cause) {
-    throw invalidInput(`cannot read --return-to: ${faultText(cause)}`);
+    throw invalidInput(`cannot read --${flag}: ${faultText(cause)}`);
   }
 }
 

@@ -42,21 +42,57 @@ function hasOldSet({ manifest = '' }: Revision, name: string): boolean {
   return set !== undefined && !isOfChart(set);
 }
 
-/** The values of the last successful revision that had the StatefulSet. Detaching it does not change the result. */
+function hasNewSet({ manifest = '' }: Revision, name: string): boolean {
+  const set = objectsIn(manifest).find('StatefulSet', name);
+  return set !== undefined && isOfChart(set);
+}
+
+function releasesIn({ items }: Objects): Set<string> {
+  const labels = items.map((item) => item?.metadata?.labels);
+  return new Set(labels.flatMap((each) => (each?.owner === 'helm' && each.name) || []));
+}
+
+/**
+ * The values of the newest revision, if that is deployed. Otherwise Helm's records do not tell what runs: an upgrade that
+ * timed out is `failed` even if it was completed, and one that never ran is `superseded` after a failed rollback.
+ */
 export function oldValues(objects: Objects, name: string, release: string): Plan {
-  const revision = revisionsOf(objects, release).find(
-    (each) => ['deployed', 'superseded'].includes(each.info.status) && hasOldSet(each, name),
-  );
-  if (revision !== undefined) return { findings: [], valuesFile: printYaml(revision.config ?? {}) };
+  const [newest] = revisionsOf(objects, release);
+  if (newest === undefined) return refused(obstacle(`The input has no record of the release ${release}.`));
+  if (newest.info.status !== 'deployed')
+    return refused(
+      obstacle(
+        `The newest revision of the release ${release} is ${newest.info.status}, so its values may not be those that run.`,
+        'Upgrade the release with the values that it should have, until that succeeds.',
+        'If it was detaching etcd that failed, keep the values that you have saved, and repeat only that upgrade.',
+      ),
+    );
+  if (hasOldSet(newest, name)) return { findings: [], valuesFile: printYaml(newest.config ?? {}) };
   return refused(
-    obstacle(`The input has no successful revision of the release ${release} with the StatefulSet ${name}.`),
+    obstacle(
+      `The release ${release} does not have the StatefulSet ${name}.`,
+      'If you have detached it already, keep the values that you saved before.',
+    ),
   );
+}
+
+/** The releases in which Quorate's chart has the StatefulSet. */
+export const newReleases = (objects: Objects, name: string): string[] =>
+  [...releasesIn(objects)].filter((release) => {
+    const [newest] = revisionsOf(objects, release);
+    return newest !== undefined && newest.info.status !== 'uninstalled' && hasNewSet(newest, name);
+  });
+
+/** Refuses a name for the new release that an unrelated one has, because the move would replace that. */
+export function* nameFindings(objects: Objects, name: string, release: string): Generator<Finding> {
+  const [newest] = revisionsOf(objects, release);
+  if (newest !== undefined && newest.info.status !== 'uninstalled' && !hasNewSet(newest, name))
+    yield obstacle(`There is another release named ${release}.`, 'Choose another name for the new release.');
 }
 
 /** Refuses while the next upgrade or uninstall of some release would change the StatefulSet. */
 export function* detachFindings(objects: Objects, name: string): Generator<Finding> {
-  const labels = objects.items.map((item) => item?.metadata?.labels);
-  const releases = new Set(labels.flatMap((each) => (each?.owner === 'helm' && each.name) || []));
+  const releases = releasesIn(objects);
   for (const release of releases) {
     const revisions = revisionsOf(objects, release);
     if (revisions[0]?.info.status === 'uninstalled') continue;

@@ -5,13 +5,29 @@ import { type KubernetesObject, Objects } from './objects.js';
 
 const yaml = () => createRequire(import.meta.url)('yaml') as typeof Yaml;
 
-export const printYaml = (value: unknown): string =>
-  yaml().stringify(value, { version: '1.1', aliasDuplicateObjects: false, lineWidth: 0 });
+/** Helm's parser takes more words for numbers than the standard does, so all strings but plain words are written as in JSON. */
+export function printYaml(value: unknown): string {
+  const document = new (yaml().Document)(value, { version: '1.1', aliasDuplicateObjects: false });
+  yaml().visit(document, {
+    Scalar(_, scalar) {
+      if (typeof scalar.value === 'string' && !/^[a-z/][\w/.:@=,-]*$/i.test(scalar.value)) scalar.type = 'QUOTE_DOUBLE';
+    },
+  });
+  return document
+    .toString({ lineWidth: 0, doubleQuotedAsJSON: true })
+    .replace(notLiteral, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+/** JSON leaves these as they are, but YAML refuses them or takes them for line breaks. */
+const notLiteral = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
+
+const withoutDates = (tags: Yaml.Tags) =>
+  tags.filter((tag) => typeof tag === 'string' || !tag.tag.endsWith(':timestamp'));
 
 /** The objects of a rendered chart. Helm accepts some YAML that is not valid, such as repeated keys, so errors are ignored. */
 export function objectsIn(manifest: string): Objects {
   const items = yaml()
-    .parseAllDocuments(manifest, { uniqueKeys: false, merge: true, logLevel: 'silent' })
+    .parseAllDocuments(manifest, { version: '1.1', customTags: withoutDates, uniqueKeys: false, logLevel: 'silent' })
     .map((document) => document.toJS({ maxAliasCount: -1 }))
     .flatMap((object) => (object?.kind === 'List' ? object.items : object));
   return new Objects(items.filter((item) => item?.metadata));

@@ -92,6 +92,11 @@ export interface Metadata extends Named {
   readonly ownerReferences?: readonly (Named & { readonly kind: string })[];
 }
 
+export interface PodTemplate {
+  readonly metadata?: Pick<Metadata, 'labels' | 'annotations'>;
+  readonly spec: PodSpec;
+}
+
 export interface KubernetesObject {
   readonly kind: string;
   readonly metadata: Metadata;
@@ -115,7 +120,7 @@ interface Kinds {
       readonly ordinals?: { readonly start?: number };
       readonly serviceName?: string;
       readonly selector: Selector;
-      readonly template: { readonly metadata?: Pick<Metadata, 'labels' | 'annotations'>; readonly spec: PodSpec };
+      readonly template: PodTemplate;
       readonly volumeClaimTemplates?: readonly Claim[];
       readonly persistentVolumeClaimRetentionPolicy?: Labels;
     };
@@ -150,7 +155,8 @@ interface Kinds {
   PersistentVolumeClaim: Pick<Claim, 'spec'>;
   ConfigMap: { readonly data?: Labels };
   Secret: { readonly data?: Labels; readonly stringData?: Labels };
-  Deployment: { readonly spec: { readonly template: { readonly spec: PodSpec } } };
+  Deployment: { readonly spec: { readonly template: PodTemplate } };
+  ControllerRevision: { readonly data: Kinds['Deployment'] };
   DaemonSet: Kinds['Deployment'];
   ServiceAccount: unknown;
   CronJob: unknown;

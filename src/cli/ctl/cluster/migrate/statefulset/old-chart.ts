@@ -1,75 +1,174 @@
 /**
- * Decides whether the old chart may take the pods back. It compares what that chart renders with what runs, so it does not
- * matter how a difference came about: by `kubectl`, by `--reuse-values`, or by another version of the chart.
+ * Decides whether the old chart may take the pods back. It compares all of what that chart renders for the StatefulSet with
+ * what ran, so it does not matter how a difference came about: by `kubectl`, by `--reuse-values`, or by another version of
+ * the chart.
  */
+import { shellWord } from '../../../../../base/shell-word.js';
 import { type Finding, obstacle } from '../findings.js';
-import { isReady, type ObjectOf, type Objects, type PodSpec, referenceTo } from './objects.js';
+import { type Difference, differences } from './differences.js';
+import {
+  type Container,
+  isReady,
+  type ObjectOf,
+  type Objects,
+  type PodSpec,
+  type PodTemplate,
+  referenceTo,
+  selects,
+} from './objects.js';
 import { etcdContainerOf } from './workload.js';
 
-export function* returnFindings(live: Objects, rendered: Objects, name: string): Generator<Finding> {
+export interface Return {
+  readonly live: Objects;
+  readonly rendered: Objects;
+  /** Has the StatefulSet as it was before the move. */
+  readonly saved: Objects;
+  /** The fields that may differ, with everything in them. */
+  readonly accepted: readonly string[];
+}
+
+type StatefulSet = ObjectOf<'StatefulSet'>;
+
+export function* returnFindings({ live, rendered, saved, accepted }: Return, name: string): Generator<Finding> {
   const next = rendered.find('StatefulSet', name);
-  if (next === undefined)
+  if (next?.spec?.template?.spec?.containers === undefined)
     return yield obstacle(`The old chart renders no StatefulSet ${name}.`, 'Check the chart and its values.');
+  const old = saved.find('StatefulSet', name);
+  if (old?.spec?.template?.spec === undefined)
+    return yield obstacle(`The file of --old-statefulset has no StatefulSet ${name}.`);
   const pods = live.all('Pod').filter(({ metadata }) => metadata.name.replace(/-\d+$/, '-') === `${name}-`);
   // The StatefulSet is gone if an earlier attempt has failed.
-  const spec = live.find('StatefulSet', name)?.spec.template.spec ?? pods[0]?.spec;
-  if (spec === undefined) return yield obstacle(`The input has neither the StatefulSet ${name} nor its pods.`);
-  if ([spec, ...pods.map((pod) => pod.spec)].some(runsQuorate))
+  const set = live.find('StatefulSet', name);
+  if (set === undefined && pods.length === 0)
+    return yield obstacle(`The input has neither the StatefulSet ${name} nor its pods.`);
+  if ([set?.spec.template.spec, ...pods.map((pod) => pod.spec)].some(runsQuorate))
     return yield obstacle(
       'Not all pods have gone back to etcd, which cannot read the data of Quorate.',
       'Go back first.',
     );
+  const unready = [...unreadyFindings(set ?? old, pods)];
+  if (unready.length > 0) return yield* unready;
+  const templates = runningTemplates(live, pods, old);
+  if (templates === undefined) return yield obstacle('The input lacks the ControllerRevision of a pod.');
+
+  yield* adoptionFindings(next, pods);
+  for (const { spec } of templates) yield* dataFindings(live, rendered, spec);
+  const specOf = ({ spec }: StatefulSet, template: PodTemplate) => ({
+    ...spec,
+    replicas: undefined,
+    template: comparable(template),
+  });
+  const found = [
+    ...templates.flatMap((each) => differences(specOf(old, each), specOf(next, next.spec.template), 'spec')),
+    ...applicationDifferences(live, rendered, next),
+  ];
+  const isAccepted = (path: string) =>
+    accepted.some((each) => path === each || path.startsWith(`${each}.`) || path.startsWith(`${each}[`));
+  yield* found.filter(({ path }) => !isAccepted(path)).map(differenceFinding);
+}
+
+const runsQuorate = (spec: PodSpec | undefined): boolean =>
+  spec?.containers.some(({ command }) => command?.[0] === 'quorate') === true;
+
+function* unreadyFindings({ metadata, spec }: StatefulSet, pods: readonly ObjectOf<'Pod'>[]): Generator<Finding> {
+  for (let i = 0; i < (spec.replicas ?? 1); i++)
+    if (!pods.some((pod) => pod.metadata.name === `${metadata.name}-${i}`))
+      yield obstacle(`The pod ${metadata.name}-${i} is missing.`, 'Find out why, and wait until it is ready.');
   for (const pod of pods) if (!isReady(pod)) yield obstacle(`The pod ${pod.metadata.name} is not ready.`);
-  const { replicas = 1, template } = next.spec;
-  if (replicas !== pods.length)
-    yield obstacle(`The old chart would run ${replicas} pods, but there are ${pods.length}.`, correctValues);
-  yield* imageFindings('etcd', etcdContainerOf(spec)?.image, etcdContainerOf(template.spec)?.image);
-  yield* secretFindings(live, rendered, spec);
-  yield* applicationFindings(live, rendered, next);
 }
 
-const correctValues = 'Set that in the values of the old chart.';
-
-const runsQuorate = ({ containers }: PodSpec): boolean => containers.some(({ command }) => command?.[0] === 'quorate');
-
-function* imageFindings(what: string, now = '', next = ''): Generator<Finding> {
-  // A digest names the image, whatever comes before it.
-  if (now.replace(/.*@/, '@') !== next.replace(/.*@/, '@'))
-    yield obstacle(`The old chart would start ${next}, but ${what} runs ${now}.`, correctValues);
-}
-
-/** Some charts make up passwords or certificates at each installation, and the Secret may have the only copy. */
-function* secretFindings(live: Objects, rendered: Objects, spec: PodSpec): Generator<Finding> {
-  // Bitnami's chart looks this key up in the cluster, so it always renders differently. A new one only ends logins.
-  const tokens = etcdContainerOf(spec)?.env?.find(({ name }) => name === 'ETCD_AUTH_TOKEN')?.value ?? '';
-  const tokenKey = /priv-key=[^,]*\/([^,/]+)/.exec(tokens)?.[1];
-  for (const name of new Set(secretsOf(spec))) {
-    const now = live.dataOf('Secret', name);
-    const next = { ...rendered.dataOf('Secret', name), ...rendered.find('Secret', name)?.stringData };
-    for (const [key, value] of Object.entries(next))
-      if (key !== tokenKey && (now === undefined || (now[key] ?? value) !== value))
-        yield obstacle(
-          `The old chart would replace ${key} in the Secret ${name}.`,
-          'Give the chart the current value. If etcd is a subchart, that belongs under its name.',
-        );
+/**
+ * The templates that the pods were made from, without what Quorate's chart has added. They may be newer than the saved one,
+ * and Kubernetes keeps them when the StatefulSet is deleted without its pods.
+ */
+function runningTemplates(
+  live: Objects,
+  pods: readonly ObjectOf<'Pod'>[],
+  old: StatefulSet,
+): PodTemplate[] | undefined {
+  const templates: PodTemplate[] = [];
+  for (const revision of new Set(pods.map(({ metadata }) => metadata.labels?.['controller-revision-hash']))) {
+    const template = live.find('ControllerRevision', revision)?.data.spec.template;
+    if (template === undefined) return undefined;
+    const initContainers = template.spec.initContainers?.filter(({ command }) => command?.[0] !== 'quorateutl') ?? [];
+    const imagePullSecrets = old.spec.template.spec.imagePullSecrets ?? [];
+    templates.push({ ...template, spec: { ...template.spec, initContainers, imagePullSecrets } });
   }
+  return templates;
 }
 
-function secretsOf({ containers, volumes = [] }: PodSpec): string[] {
-  return [
-    ...containers.flatMap(({ env = [] }) => env.map(({ valueFrom }) => valueFrom?.secretKeyRef?.name)),
-    ...containers.flatMap(({ envFrom = [] }) => envFrom.map(({ secretRef }) => secretRef?.name)),
-    ...volumes.map(({ secret }) => secret?.secretName),
-    ...volumes.flatMap(({ projected }) => projected?.sources?.map(({ secret }) => secret?.name)),
-  ].filter((name) => name !== undefined);
+/** These differences cannot be accepted, because they would leave members behind. */
+function* adoptionFindings({ spec }: StatefulSet, pods: readonly ObjectOf<'Pod'>[]): Generator<Finding> {
+  const { replicas = 1, selector = {} } = spec;
+  if (replicas !== pods.length)
+    yield obstacle(
+      `The old chart would run ${replicas} pods, but there are ${pods.length}.`,
+      'Set that in the values of the old chart.',
+    );
+  if (!pods.every(({ metadata }) => selects(selector, metadata.labels ?? {})))
+    yield obstacle(
+      'The selector of the old chart does not select the running pods.',
+      'Use the version of the chart that was installed.',
+    );
+}
+
+/** Leaves out what differs between two runs of the same chart with the same values. */
+function comparable({ metadata, spec }: PodTemplate) {
+  const annotations = Object.entries(metadata?.annotations ?? {}).filter(
+    ([key]) => !key.startsWith('checksum/') && key !== 'kubectl.kubernetes.io/restartedAt',
+  );
+  // Bitnami's chart sets this by whether Helm installs or upgrades. A member that has data ignores it.
+  const withoutState = (container: Container) => ({
+    ...container,
+    env: container.env?.filter(({ name }) => name !== 'ETCD_INITIAL_CLUSTER_STATE'),
+  });
+  return {
+    metadata: { ...metadata, annotations: Object.fromEntries(annotations) },
+    spec: { ...spec, containers: spec.containers.map(withoutState) },
+  };
 }
 
 /** The values of a parent chart may be outdated too. */
-function* applicationFindings(live: Objects, rendered: Objects, etcd: ObjectOf<'StatefulSet'>): Generator<Finding> {
+function* applicationDifferences(live: Objects, rendered: Objects, etcd: StatefulSet): Generator<Difference> {
   for (const kind of ['Deployment', 'DaemonSet', 'StatefulSet'] as const)
-    for (const next of rendered.all(kind).filter((each) => each !== etcd))
-      for (const { name, image } of live.find(kind, next.metadata.name)?.spec.template.spec.containers ?? []) {
-        const container = next.spec.template.spec.containers.find((each) => each.name === name);
-        if (container !== undefined) yield* imageFindings(referenceTo(next), image, container.image);
-      }
+    for (const next of rendered.all(kind).filter((each) => each !== etcd)) {
+      const now = live.find(kind, next.metadata.name)?.spec.template;
+      if (now !== undefined) yield* differences(comparable(now), comparable(next.spec.template), referenceTo(next));
+    }
+}
+
+function differenceFinding({ path, now, next }: Difference): Finding {
+  const print = (value: unknown) => JSON.stringify(value) ?? 'unset';
+  return obstacle(
+    `The old chart would change ${path} from ${print(now)} to ${print(next)}.`,
+    `Correct its values or its version, or add ${shellWord(`--accept=${path}`)}`,
+  );
+}
+
+/** Some charts make up passwords or certificates at each installation, and the Secret may have the only copy. */
+function* dataFindings(live: Objects, rendered: Objects, spec: PodSpec): Generator<Finding> {
+  // Bitnami's chart looks this key up in the cluster, so it always renders differently. A new one only ends logins.
+  const tokens = etcdContainerOf(spec)?.env?.find(({ name }) => name === 'ETCD_AUTH_TOKEN')?.value ?? '';
+  const tokenKey = /priv-key=[^,]*\/([^,/]+)/.exec(tokens)?.[1];
+  for (const kind of ['Secret', 'ConfigMap'] as const)
+    for (const name of new Set(sourcesOf(spec, kind))) {
+      const now = live.dataOf(kind, name);
+      const plain = kind === 'Secret' ? rendered.find(kind, name)?.stringData : {};
+      for (const [key, value] of Object.entries({ ...rendered.dataOf(kind, name), ...plain }))
+        if (key !== tokenKey && (now === undefined || (now[key] ?? value) !== value))
+          yield obstacle(
+            `The old chart would replace ${key} in the ${kind} ${name}.`,
+            'Give the chart the current value. If etcd is a subchart, that belongs under its name.',
+          );
+    }
+}
+
+function sourcesOf({ containers, volumes = [] }: PodSpec, kind: 'Secret' | 'ConfigMap'): string[] {
+  const field = kind === 'Secret' ? 'secret' : 'configMap';
+  return [
+    ...containers.flatMap(({ env = [] }) => env.map(({ valueFrom }) => valueFrom?.[`${field}KeyRef`]?.name)),
+    ...containers.flatMap(({ envFrom = [] }) => envFrom.map((source) => source[`${field}Ref`]?.name)),
+    ...volumes.map(({ secret, configMap }) => (kind === 'Secret' ? secret?.secretName : configMap?.name)),
+    ...volumes.flatMap(({ projected }) => projected?.sources?.map((source) => source[field]?.name)),
+  ].filter((name) => name !== undefined);
 }

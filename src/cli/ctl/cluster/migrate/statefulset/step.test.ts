@@ -3,6 +3,7 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { stringify } from 'yaml';
+import { printYaml } from './manifest.js';
 import type { KubernetesObject } from './objects.js';
 import { runStep, type TakeoverStep } from './step.js';
 
@@ -18,15 +19,17 @@ function podSpec(image: string, command = ['etcd']) {
   return { containers: [{ name: 'etcd', image, command, env }] };
 }
 
-const set = (spec = podSpec('etcd:3.6'), replicas = 2, metadata = {}) => ({
+const set = (spec: object = podSpec('etcd:3.6'), replicas = 2, metadata = {}) => ({
   kind: 'StatefulSet',
   metadata: { name: 'db', ...metadata },
   spec: { replicas, template: { spec } },
 });
 
+const ofChart = (name = 'db') => set(undefined, 2, { name, labels: { 'quorate-chart': 'quorate' } });
+
 const pod = (name: string, spec = podSpec('etcd:3.6'), status = 'True') => ({
   kind: 'Pod',
-  metadata: { name },
+  metadata: { name, labels: { 'controller-revision-hash': 'db-a' } },
   spec,
   status: { conditions: [{ type: 'Ready', status }] },
 });
@@ -49,7 +52,7 @@ const history = (statuses: string, kind = 'Secret', object: object = set()) =>
   });
 
 const installed = set(undefined, 2, { annotations: { 'meta.helm.sh/release-name': 'old' } });
-const detached = (...items: object[]) => verdict(items, { kind: 'detached' });
+const detached = (...items: object[]) => verdict(items, { kind: 'detached', newRelease: 'new' });
 
 test('a release has the StatefulSet until an upgrade without it has succeeded', () => {
   for (const kind of ['Secret', 'ConfigMap']) {
@@ -64,7 +67,7 @@ test('a release has the StatefulSet until an upgrade without it has succeeded', 
     for (const statuses of ['superseded+ deployed', 'superseded+ failed+ deployed failed', 'uninstalled+'])
       equal(detached(installed, ...history(statuses, kind)), '', statuses);
   }
-  const ours = set(undefined, 2, { labels: { 'quorate-chart': 'quorate' } });
+  const ours = ofChart();
   equal(detached(ours, ...history('deployed+', 'Secret', ours)), '');
   equal(detached(set(), ...history('deployed+', 'Secret', set(undefined, 2, { name: 'db2' }))), '');
   equal(detached(pod('db-0')), '');
@@ -76,20 +79,41 @@ test('missing or unreadable input never counts as detached', () => {
   match(detached(installed, { ...history('deployed')[0], data: { release: 'x' } }), /record-1 cannot be read/);
 });
 
-test('the old values are those that last ran the StatefulSet', () => {
+test('the new release may not take the name of an unrelated one', () => {
+  const moving = (records: object[]) => verdict([pod('db-0'), ...records], { kind: 'detached', newRelease: 'old' });
+  match(moving(history('deployed')), /another release named old/);
+  for (const records of [history('uninstalled'), history('failed+', 'Secret', ofChart())]) equal(moving(records), '');
+});
+
+test('the old values are those of the newest revision, and only if that is deployed', () => {
   const values = (statuses: string, release = 'old') =>
     verdict(history(statuses).reverse(), { kind: 'oldValues', release });
   equal(values('superseded+ deployed+'), 'revision: 2\n');
-  equal(values('deployed+ failed+'), 'revision: 1\n');
-  equal(values('superseded+ superseded+ failed deployed'), 'revision: 2\n');
-  match(values('deployed'), /no successful revision/);
-  match(values('deployed+', 'other'), /no successful revision/);
+  equal(values('superseded+ failed+ deployed+'), 'revision: 3\n');
+  // An upgrade that timed out, a failed rollback, and an interrupted upgrade.
+  for (const statuses of ['deployed+ failed+', 'deployed+ superseded+ failed+', 'deployed+ pending-upgrade+'])
+    match(values(statuses), /^The newest revision of the release old is (failed|pending)/, statuses);
+  match(values('superseded+ failed+ deployed'), /does not have the StatefulSet db/);
+  match(values('deployed+', 'other'), /no record of the release other/);
+});
+
+test('strings that Helm would misread are quoted', () => {
+  const strings = ['0o14', '0X1F', '\ta\n', 'y', '1_0', 'a\u0085b', 'plain/word:1'];
+  equal(printYaml(strings), '- "0o14"\n- "0X1F"\n- "\\ta\\n"\n- "y"\n- "1_0"\n- "a\\u0085b"\n- plain/word:1\n');
 });
 
 const pods = [pod('db-0'), pod('db-1'), pod('db-1-0'), pod('db-takeover-12345')];
-const running = [set(), ...pods, secret('now')];
-const returning = (rendered: readonly object[], live: readonly object[] = running) =>
-  verdict(live, { kind: 'return', manifest: manifestOf(rendered) });
+const revision = (spec: object = podSpec('etcd:3.6')) => ({
+  kind: 'ControllerRevision',
+  metadata: { name: 'db-a' },
+  data: { spec: { template: { $patch: 'replace', spec } } },
+});
+const runningAs = (spec?: object) => [set(), ...pods, revision(spec), secret('now')];
+const running = runningAs();
+const returning = (rendered: readonly object[], live: readonly object[] = running, accepted: string[] = []) =>
+  verdict(live, { kind: 'return', manifest: manifestOf(rendered), saved: manifestOf([set()]), accepted });
+const withEtcd = (fields: object) => ({ containers: [{ ...podSpec('etcd:3.6').containers[0], ...fields }] });
+const withSpec = (fields: object) => ({ ...set(), spec: { ...set().spec, ...fields } });
 
 test('the old chart may return if it changes nothing, also after a failed attempt', () => {
   const plain = { ...secret(''), data: undefined, stringData: { root: 'now' } };
@@ -97,35 +121,86 @@ test('the old chart may return if it changes nothing, also after a failed attemp
     [[set()], [set(), secret('now')], [set(), plain]].map((rendered) => returning(rendered)),
     ['', '', ''],
   );
-  equal(returning([set()], pods), '');
-  equal(returning([set(podSpec('etcd:latest@sha256:1'))], [set(podSpec('docker.io/etcd@sha256:1')), ...pods]), '');
+  equal(returning([set()], [...pods, revision()]), '');
+  equal(returning([set(podSpec('etcd:3.6@sha256:1'))], runningAs(podSpec('docker.io/etcd@sha256:1'))), '');
 });
 
-test('the old chart may not change an image, the size or a password', () => {
-  match(returning([]), /renders no StatefulSet db/);
-  match(returning([set(podSpec('etcd:3.5'))]), /would start etcd:3.5, but etcd runs etcd:3.6/);
-  match(returning([set(podSpec('etcd:3.5'))], pods), /would start etcd:3.5/);
-  match(returning([set(podSpec('etcd:latest'))], [set(podSpec('etcd@sha256:1')), ...pods]), /would start etcd:latest/);
-  match(returning([set(undefined, 3)]), /would run 3 pods, but there are 2/);
-  match(returning([set(), secret('random')]), /would replace root in the Secret db/);
-  match(returning([set(), secret('now')], pods), /would replace root/);
+test("defaults, checksums and the init container of Quorate's chart are no differences", () => {
+  const stored = {
+    ...withEtcd({
+      imagePullPolicy: 'IfNotPresent',
+      env: [{ name: 'ETCD_INITIAL_CLUSTER_STATE', value: 'existing' }, { name: 'EMPTY' }],
+      resources: { limits: { cpu: '500m', memory: '1Gi' } },
+    }),
+    initContainers: [{ name: 'revert', command: ['quorateutl', 'revert'] }],
+    volumes: [{ name: 'key', secret: { secretName: 'key', defaultMode: 256 } }],
+    ...{ dnsPolicy: 'ClusterFirst', securityContext: {}, serviceAccount: 'db', serviceAccountName: 'db' },
+  };
+  const spec = {
+    ...withEtcd({
+      env: [
+        { name: 'ETCD_INITIAL_CLUSTER_STATE', value: 'new' },
+        { name: 'EMPTY', value: '' },
+      ],
+      resources: { limits: { cpu: 0.5, memory: '1024Mi' }, requests: {} },
+    }),
+    volumes: [{ name: 'key', secret: { secretName: 'key', defaultMode: 'OCTAL' } }],
+    ...{ affinity: { podAffinity: null }, hostNetwork: false, serviceAccountName: 'db' },
+  };
+  const rendered = withSpec({ template: { metadata: { annotations: { 'checksum/token': '1' } }, spec } });
+  const manifest = manifestOf([rendered]).replace('OCTAL', '0400');
+  equal(verdict(runningAs(stored), { kind: 'return', manifest, saved: manifestOf([set()]), accepted: [] }), '');
+});
+
+test('any other difference is named, and can be accepted', () => {
+  const etcd = 'spec.template.spec.containers[etcd]';
+  const env = [...(podSpec('').containers[0]?.env ?? []), { name: 'ETCD_CLIENT_CERT_AUTH', value: 'true' }];
   const app = (image: string) => ({ ...set(podSpec(image)), kind: 'Deployment' });
-  match(
-    returning([set(), app('app:2')], [...running, app('app:1')]),
-    /would start app:2, but deployment\/db runs app:1/,
-  );
+  const cases: [string, object[], object[]?][] = [
+    [`${etcd}.image`, [set(podSpec('etcd:3.5'))]],
+    [`${etcd}.image`, [set()], [...pods, revision(podSpec('etcd@sha256:1'))]],
+    [`${etcd}.resources.limits.memory`, [set(withEtcd({ resources: { limits: { memory: '192Mi' } } }))]],
+    [`${etcd}.env[ETCD_CLIENT_CERT_AUTH]`, [set()], runningAs(withEtcd({ env }))],
+    [`${etcd}.env.order`, [set(withEtcd({ env: [...env].reverse() }))], runningAs(withEtcd({ env }))],
+    [`${etcd}.securityContext.runAsUser`, [set(withEtcd({ securityContext: { runAsUser: 0 } }))]],
+    [`${etcd}.futureField`, [set(withEtcd({ futureField: false }))]],
+    ['spec.serviceName', [withSpec({ serviceName: 'other' })]],
+    ['spec.volumeClaimTemplates', [withSpec({ volumeClaimTemplates: [{ metadata: { name: 'other' } }] })]],
+    ['deployment/db.spec.containers[etcd].image', [set(), app('app:2')], [...running, app('app:1')]],
+  ];
+  for (const [path, rendered, live] of cases) {
+    equal(/^The old chart would change (\S+) from/.exec(returning(rendered, live))?.[1], path);
+    equal(returning(rendered, live, [path]), '', path);
+    equal(returning(rendered, live, ['spec', 'deployment/db']), '', path);
+    match(returning(rendered, live, [path.slice(0, -1)]), /would change/, path);
+  }
 });
 
-test('the old chart may not change a mounted Secret either, except for the key that signs tokens', () => {
+test('the old chart may never change the size or a password, or miss the pods', () => {
+  const insisting = (rendered: object[], live = running) => returning(rendered, live, ['spec']);
+  match(insisting([]), /renders no StatefulSet db/);
+  match(insisting([set(undefined, 3)]), /would run 3 pods, but there are 2/);
+  match(
+    insisting([withSpec({ selector: { matchLabels: { component: 'etcd' } } })]),
+    /does not select the running pods/,
+  );
+  match(insisting([set(), secret('random')]), /would replace root in the Secret db/);
+  match(insisting([set(), secret('now')], [...pods, revision()]), /would replace root/);
+});
+
+test('the old chart may not change mounted data either, except for the key that signs tokens', () => {
   for (const volume of [{ secret: { secretName: 'db' } }, { projected: { sources: [{ secret: { name: 'db' } }] } }]) {
     const after = (keyFile: string) => {
       const env = [{ name: 'ETCD_AUTH_TOKEN', value: `jwt,priv-key=/keys/${keyFile},ttl=1h` }];
-      const spec = { containers: [{ name: 'etcd', image: 'etcd:3.6', env }], volumes: [volume] };
-      return returning([set(), secret('random')], [{ ...set(), spec: { template: { spec } } }, ...pods, secret('now')]);
+      const spec = { ...withEtcd({ env }), volumes: [volume] };
+      return returning([set(spec), secret('random')], runningAs(spec));
     };
     match(after('jwt.pem'), /would replace root/);
     equal(after('root'), '');
   }
+  const spec = { ...podSpec('etcd:3.6'), volumes: [{ configMap: { name: 'db' } }] };
+  const config = (text: string) => ({ kind: 'ConfigMap', metadata: { name: 'db' }, data: { file: text } });
+  match(returning([set(spec), config('b')], [...runningAs(spec), config('a')]), /replace file in the ConfigMap db/);
 });
 
 test('the old chart may not return before every pod runs etcd again', () => {
@@ -133,5 +208,21 @@ test('the old chart may not return before every pod runs etcd again', () => {
   match(returning([set()], [set(ours), ...pods]), /Go back first/);
   match(returning([set()], [set(), pod('db-0', ours), pod('db-1')]), /Go back first/);
   match(returning([set()], [set(), pod('db-0', undefined, 'False'), pod('db-1')]), /db-0 is not ready/);
+  for (const live of [[set(), pod('db-0')], [pod('db-0')]])
+    match(returning([set()], live), /^The pod db-1 is missing.\n.*$/);
   match(returning([set()], []), /neither the StatefulSet db nor its pods/);
+  match(returning([set()], pods), /lacks the ControllerRevision/);
+  match(
+    verdict(running, { kind: 'return', manifest: manifestOf([set()]), saved: '', accepted: [] }),
+    /--old-statefulset/,
+  );
+});
+
+test("a return names only a release in which Quorate's chart has this StatefulSet", () => {
+  const release = (statuses: string, object: object) =>
+    returning([set()], [...running, ...history(statuses, 'Secret', object)]);
+  equal(release('deployed+', ofChart()), 'old\n');
+  equal(release('deployed+', ofChart('other')), '');
+  equal(release('uninstalled+', ofChart()), '');
+  equal(release('deployed+', set()), '');
 });

@@ -1,6 +1,6 @@
 /** The steps of a takeover that `quoratectl migrate statefulset` takes part in. Each reads objects, and changes nothing. */
 import { type Finding, obstacle } from '../findings.js';
-import { detachFindings, oldValues } from './helm-releases.js';
+import { detachFindings, nameFindings, newReleases, oldValues } from './helm-releases.js';
 import { objectsIn } from './manifest.js';
 import { type KubernetesObject, Objects } from './objects.js';
 import { returnFindings } from './old-chart.js';
@@ -9,8 +9,13 @@ import { type Plan, planTakeover, type Request, refused } from './plan.js';
 export type TakeoverStep =
   | ({ readonly kind: 'plan' } & Omit<Request, 'name'>)
   | { readonly kind: 'oldValues'; readonly release: string }
-  | { readonly kind: 'detached' }
-  | { readonly kind: 'return'; readonly manifest: string };
+  | { readonly kind: 'detached'; readonly newRelease: string }
+  | {
+      readonly kind: 'return';
+      readonly manifest: string;
+      readonly saved: string;
+      readonly accepted: readonly string[];
+    };
 
 const checked = (findings: Iterable<Finding>): Plan => ({ findings: [...findings], valuesFile: '' });
 
@@ -19,11 +24,20 @@ export function runStep(items: readonly KubernetesObject[], name: string, step: 
   const objects = new Objects(items);
   try {
     if (step.kind === 'oldValues') return oldValues(objects, name, step.release);
-    if (step.kind === 'return') return checked(returnFindings(objects, objectsIn(step.manifest), name));
+    if (step.kind === 'return') {
+      const input = {
+        live: objects,
+        rendered: objectsIn(step.manifest),
+        saved: objectsIn(step.saved),
+        accepted: step.accepted,
+      };
+      const releases = newReleases(objects, name).map((release) => `${release}\n`);
+      return { findings: [...returnFindings(input, name)], valuesFile: releases.join('') };
+    }
     // kubectl prints an empty list if it fails, or if the namespace is wrong.
     if (objects.find('StatefulSet', name) === undefined && objects.find('Pod', `${name}-0`) === undefined)
       return refused(obstacle(`The input has neither the StatefulSet ${name} nor its pods.`));
-    return checked(detachFindings(objects, name));
+    return checked([...detachFindings(objects, name), ...nameFindings(objects, name, step.newRelease)]);
   } catch (cause) {
     if (cause instanceof SyntaxError) return refused(obstacle(`${cause.message}.`));
     throw cause;

@@ -79,12 +79,13 @@ describe('a cluster of three members', () => {
       while ((await answering()) !== id) await new Promise(setImmediate);
     };
     await untilNear();
-    await channel.sync();
-    equal(channel.endpoints[0], relay.url);
     relay.shut();
     notEqual(await answering(), id);
     relay.open();
     await untilNear();
+    // This comes last, because it adds the member behind the relay to the endpoints.
+    await channel.sync();
+    equal(channel.endpoints[0], relay.url);
     relay.close();
   });
 

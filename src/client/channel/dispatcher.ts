@@ -151,10 +151,10 @@ export class Dispatcher {
       case 'never':
         return false;
       case 'later':
-        link?.shun(error.text, this.nowMs());
+        link?.shun(error.text, this.nowMs(), terms.needsLeader);
         return true;
       case 'elsewhere':
-        link?.shun(error.text, this.nowMs());
+        link?.shun(error.text, this.nowMs(), terms.needsLeader);
         return terms.link === undefined && call.attempts < this.#links.all.length;
       case 'loggedIn':
         if (terms.token !== undefined) return false;
@@ -178,7 +178,7 @@ export class Dispatcher {
 
   /** Returns false if the call has to wait. */
   #begin(call: Call): boolean {
-    const { traits, link: wanted } = call.terms;
+    const { traits, needsLeader, link: wanted } = call.terms;
     const token = this.#tokenFor(call);
     if (token === undefined) {
       // Wait for the login. If the login fails, this call fails too.
@@ -188,7 +188,8 @@ export class Dispatcher {
     }
     if (traits.isWrite) this.#leaderSearch.beginIfNeeded();
     if (wanted === undefined) this.#preferredSearch.beginIfNeeded();
-    const link = wanted ?? this.#links.choose(traits.isWrite);
+    const nearby = needsLeader || call.isStream ? undefined : this.#links.nearby;
+    const link = wanted ?? nearby ?? this.#links.choose(traits.isWrite);
     if (link === undefined || !link.isOpen) {
       if (call.waitingSinceMs === 0) call.waitingSinceMs = this.nowMs();
       return false;

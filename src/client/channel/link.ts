@@ -36,6 +36,8 @@ export class Link {
   memberId: bigint | undefined;
   /** True while the member is avoided because it could not serve a call. */
   isShunned = false;
+  /** True while it is avoided even for calls that need no leader. */
+  isUnfit = false;
   #shunnedUntilMs = 0;
   /** When the member was last heard from, if it is considered unresponsive. */
   #silentSinceMs: number | undefined;
@@ -125,7 +127,9 @@ export class Link {
     this.events.disconnected(this, reason);
   }
 
-  shun(fault: string, nowMs: number): void {
+  /** `neededLeader`: the call that has failed needed a leader, so others may still succeed. */
+  shun(fault: string, nowMs: number, neededLeader = false): void {
+    this.isUnfit ||= !neededLeader;
     this.fault = fault;
     this.isShunned = true;
     this.#shunnedUntilMs = nowMs + shunnedMs;
@@ -159,7 +163,7 @@ export class Link {
 
   tick(nowMs: number): void {
     if (!this.isShunned || nowMs < this.#shunnedUntilMs || this.heardMs === this.#silentSinceMs) return;
-    this.isShunned = false;
+    this.isShunned = this.isUnfit = false;
     this.#silentSinceMs = undefined;
   }
 

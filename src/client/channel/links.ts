@@ -46,6 +46,13 @@ export class Links {
     return this.#preferred.length > 0 && this.#home >= this.#preferred.length;
   }
 
+  /** A preferred endpoint for a call that needs no leader. One that has lost its leader will do, if no other serves. */
+  get nearby(): Link | undefined {
+    if (this.#preferred.length === 0) return undefined;
+    const open = this.fromHome().filter((link) => link.isOpen && !link.isUnfit && this.preferred.includes(link));
+    return open.find(isUsable) ?? open[0];
+  }
+
   returnTo(link: Link): void {
     if (this.isAway) this.#home = this.#links.indexOf(link);
   }
@@ -92,13 +99,16 @@ export class Links {
   }
 
   #move(): Link | undefined {
-    const next = this.fromHome().find(isUsable);
+    const nowMs = performance.now();
+    const mayServeSoon = (link: Link) => !link.isShunned && link.isPromising(nowMs);
+    // The search for the leader leaves connections open, which must not win over a preferred endpoint that has none yet.
+    const awaitsPreferred = !this.isAway && this.preferred.some(mayServeSoon);
+    const next = this.fromHome().find((link) => isUsable(link) && (!awaitsPreferred || this.preferred.includes(link)));
     if (next !== undefined) {
       this.#home = this.#links.indexOf(next);
       return next;
     }
-    const nowMs = performance.now();
-    if (this.#links.some((link) => !link.isShunned && link.isPromising(nowMs))) return undefined;
+    if (this.#links.some(mayServeSoon)) return undefined;
     return this.fromHome().find(({ isOpen }) => isOpen);
   }
 

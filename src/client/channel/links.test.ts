@@ -1,0 +1,45 @@
+// Proves: a client leaves its preferred endpoints only if none of them can serve, and never for a call that needs no
+// leader while one of them still answers.
+import { equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ClientConnection } from '../../wire/grpc/client.js';
+import type { Endpoint } from './endpoint.js';
+import type { Link } from './link.js';
+import { Links } from './links.js';
+
+const connection = { http2: { open: true, heardMs: 0, suspect() {} } } as unknown as ClientConnection;
+
+function linksOf() {
+  const links = new Links(() => new Promise(() => {}), {
+    dialing() {},
+    connected() {},
+    failed() {},
+    disconnected() {},
+  });
+  const endpointsOf = (...urls: string[]) => urls.map((url) => ({ url }) as Endpoint);
+  links.prefer(endpointsOf('first', 'second'));
+  links.replace(endpointsOf('voter'));
+  const [first, second, voter] = links.all as [Link, Link, Link];
+  first.connection = voter.connection = connection;
+  return { links, first, second, voter };
+}
+
+test('an open connection to a voter does not win over a preferred endpoint that has not been tried', () => {
+  const { links, first, second, voter } = linksOf();
+  first.shun('stopping', performance.now());
+  equal(links.choose(false), undefined);
+  second.connection = connection;
+  equal(links.choose(false), second);
+  second.shun('stopping', performance.now());
+  equal(links.choose(false), voter);
+});
+
+test('a preferred endpoint without a leader keeps the calls that need none, until it falls silent', () => {
+  const { links, first, second, voter } = linksOf();
+  first.shun('no leader', performance.now(), true);
+  second.shun('stopping', performance.now());
+  equal(links.choose(false), voter);
+  equal(links.nearby, first);
+  first.silent(performance.now());
+  equal(links.nearby, undefined);
+});

@@ -22,7 +22,7 @@ export interface AdminClient extends Disposable {
   /** A linearizable list, so it also proves that the cluster has a quorum. */
   list(): Promise<readonly Member[]>;
   remove(id: MemberId): Promise<void>;
-  addLearner(peerUrls: readonly string[]): Promise<MemberId>;
+  add(peerUrls: readonly string[], isLearner: boolean): Promise<MemberId>;
   promote(id: MemberId): Promise<void>;
 }
 
@@ -106,8 +106,8 @@ function adminClientAt(channel: Channel, endpoint: string): AdminClient {
     async remove(id) {
       await channel.call(clusterService.memberRemove, { ID: id }, { endpoint });
     },
-    async addLearner(peerURLs) {
-      const { member } = await channel.call(clusterService.memberAdd, { peerURLs, isLearner: true }, { endpoint });
+    async add(peerURLs, isLearner) {
+      const { member } = await channel.call(clusterService.memberAdd, { peerURLs, isLearner }, { endpoint });
       return member?.ID as MemberId;
     },
     async promote(id) {

@@ -39,9 +39,9 @@ class Cluster implements AdminClient {
     this.members = this.members.filter((member) => member.id !== id);
     await this.after();
   }
-  async addLearner(peerUrls: readonly string[]) {
+  async add(peerUrls: readonly string[], isLearner = true) {
     const id = ++this.#lastId as MemberId;
-    this.members = [...this.members, { id, peerUrls, isLearner: true, name: '', clientUrls: [] }];
+    this.members = [...this.members, { id, peerUrls, isLearner, name: '', clientUrls: [] }];
     await this.after();
     return id;
   }
@@ -148,7 +148,7 @@ test('a learner is used again only if the empty log is its own', async () => {
     const cluster = new Cluster();
     cluster.states = { b: cluster.running, c: cluster.running };
     await cluster.remove(own.id);
-    const learner = await cluster.addLearner(own.peerUrls);
+    const learner = await cluster.add(own.peerUrls);
     equal((await cluster.run(own, hasLog ? learner : undefined)) === learner, hasLog);
   }
 });
@@ -160,7 +160,7 @@ test('a member that returns at another URL is found by its name', async () => {
 
 test('nothing is removed or added while another learner has the only place', async () => {
   const cluster = new Cluster();
-  const other = await cluster.addLearner(['http://d:2380']);
+  const other = await cluster.add(['http://d:2380']);
   let calls = 0;
   cluster.after = async () => {
     ok(cluster.members.filter(({ isLearner }) => isLearner).length <= 1);
@@ -172,10 +172,11 @@ test('nothing is removed or added while another learner has the only place', asy
 });
 
 for (const limit of [1, undefined])
-  test(`nothing is removed beside a learner while the limit of the others is ${limit}`, async () => {
+  test(`of four voters, none is removed beside a learner while the limit of the others is ${limit}`, async () => {
     const cluster = new Cluster();
+    cluster.members.push(memberOf('e', 5));
     cluster.learnersMax = 2;
-    await cluster.addLearner(['http://d:2380']);
+    await cluster.add(['http://d:2380']);
     cluster.states = { b: { kind: 'running', cluster: { id: clusterId, members: [own] }, isCurrent: false } };
     let asked = 0;
     cluster.learnersMaxOfOthers = () => {
@@ -186,10 +187,22 @@ for (const limit of [1, undefined])
     ok(asked >= 5 && !cluster.members.includes(own));
   });
 
+test('beside a learner and members that report no limit, one of three voters returns as a voter', async () => {
+  const cluster = Object.assign(new Cluster(), { learnersMax: 2, learnersMaxOfOthers: () => undefined });
+  await cluster.add(['http://d:2380']);
+  cluster.states = { b: cluster.running, c: cluster.running };
+  let learnersMost = 0;
+  cluster.after = async () => {
+    learnersMost = Math.max(learnersMost, cluster.members.filter(({ isLearner }) => isLearner).length);
+  };
+  const id = await cluster.run();
+  deepEqual([learnersMost, cluster.members.map((member) => member.id)], [1, [2n, 3n, 11n, id]]);
+});
+
 test('voters that do not run keep nobody from being replaced beside a learner', async () => {
   const cluster = new Cluster();
   cluster.learnersMax = 2;
-  await cluster.addLearner(['http://d:2380']);
+  await cluster.add(['http://d:2380']);
   let asked = 0;
   cluster.learnersMaxOfOthers = () => (++asked < 10 ? undefined : 2);
   await cluster.run();

@@ -9,7 +9,7 @@
  * be interrupted by a crash or a lost response. The old member is removed only if the list has room for the learner.
  *
  * Invariant: no step reduces fault tolerance further than the lost disk already has. The old member could not vote any
- * more, a learner does not count for the quorum, and the new member gets its vote only when it runs.
+ * more, a learner does not count for the quorum, and the new member raises the quorum only when it runs.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isBug } from '../../../base/check.js';
@@ -62,6 +62,8 @@ export interface JoinResult {
   readonly own: Member;
 }
 
+type Role = 'learner' | 'voter';
+
 /** A permanent failure, which is not retried. */
 class Refused extends Error {}
 
@@ -78,7 +80,7 @@ function checkCanAdd({ own, learnersMax }: JoinRequest, others: readonly Member[
 }
 
 const makingRoom = (learners: readonly Member[]): string =>
-  `set --max-learners=${learners.length + 1} on all members, or promote or remove ${learners.map(describe).join(' or ')} unless it is a replica`;
+  `set --max-learners to ${learners.length + 1} or more on all members, or promote or remove ${learners.map(describe).join(' or ')} unless it is a replica`;
 
 /** A new replica stays a learner, so it must leave room for one more, with which a voter can be replaced. */
 async function checkReplicaFits(request: JoinRequest, members: readonly Member[]): Promise<void> {
@@ -90,19 +92,30 @@ async function checkReplicaFits(request: JoinRequest, members: readonly Member[]
   if (fault !== undefined) throw new Error(fault);
 }
 
-/** Each member checks its own limit when it applies the addition, so this member's limit proves nothing about the others. */
-async function checkOthersCanAdd({ learnersMaxOf, stateOf }: JoinRequest, others: readonly Member[]): Promise<void> {
+/**
+ * Each member checks its own limit when it applies the addition of a learner, so this member's limit proves nothing about
+ * the others. If one of them does not say, this member joins as a voter, provided that the quorum does not grow by that.
+ */
+async function checkedRole(request: JoinRequest, others: readonly Member[]): Promise<Role> {
   const learners = others.filter(({ isLearner }) => isLearner);
-  if (learners.length === 0) return;
-  for (const other of others) {
-    const limit = await learnersMaxOf(other);
-    if (limit !== undefined && limit > learners.length) continue;
+  if (learners.length === 0) return 'learner';
+  const limitOf = async (other: Member): Promise<number | undefined> => {
+    const [limit, state] = await Promise.all([request.learnersMaxOf(other), request.stateOf(other)]);
     // A member that is down, or has lost its data too, must not keep the cluster from getting this one back.
-    const state = limit === undefined ? await stateOf(other) : undefined;
-    if (state !== undefined && (typeof state === 'string' || state.kind !== 'running')) continue;
-    const why = limit === undefined ? 'does not report its --max-learners' : `has --max-learners=${limit}`;
-    throw new Error(`${describe(other)} ${why}: ${makingRoom(learners)}`);
-  }
+    return limit ?? (typeof state !== 'string' && state.kind === 'running' ? undefined : Number.POSITIVE_INFINITY);
+  };
+  const limits = await Promise.all(others.map(limitOf));
+  const low = others.find((_, i) => (limits[i] ?? Number.POSITIVE_INFINITY) <= learners.length);
+  if (low !== undefined)
+    throw new Error(`${describe(low)} has --max-learners=${limits[others.indexOf(low)]}: ${makingRoom(learners)}`);
+  const unknown = others[limits.indexOf(undefined)];
+  if (unknown === undefined) return 'learner';
+  const voters = others.length - learners.length;
+  if (request.readReplica !== true && quorumOf(voters + 1) === quorumOf(voters)) return 'voter';
+  throw new Error(
+    `${describe(unknown)} does not report its --max-learners: check that every member allows ${learners.length + 1} ` +
+      'learners or more, then replace this member by hand, as in docs/how-to/members.md',
+  );
 }
 
 /** Removing a learner needs only a quorum, but adding one needs as many running voters as adding a voter does. */
@@ -119,7 +132,8 @@ const describe = ({ id, name, peerUrls }: Member): string => `member ${idToHex(i
 export class Replacement {
   readonly #parts: ReplacementParts;
   #added: MemberId | undefined;
-  #hasRemoved = false;
+  /** Set once the old member is being removed. */
+  #role: Role | undefined;
   #failure = { error: '', attempts: 0 };
 
   constructor(parts: ReplacementParts) {
@@ -155,11 +169,11 @@ export class Replacement {
     if (old === undefined) {
       // Raft allows one membership change at a time, so a doomed request could block another learner's promotion.
       checkCanAdd(request, cluster.members);
-      // Otherwise the other members' limits were checked before the removal.
-      if (!this.#hasRemoved)
-        await (request.readReplica === true ? checkReplicaFits : checkOthersCanAdd)(request, cluster.members);
-      this.#added = await changes.addLearner(own.peerUrls);
-      log.info('added this member to its cluster as a learner', { 'local-member-id': idToHex(this.#added) });
+      // After a removal, the other members' limits have been checked already.
+      if (this.#role === undefined && request.readReplica === true) await checkReplicaFits(request, cluster.members);
+      const role = this.#role ?? (await checkedRole(request, cluster.members));
+      this.#added = await changes.add(own.peerUrls, role === 'learner');
+      log.info(`added this member to its cluster as a ${role}`, { 'local-member-id': idToHex(this.#added) });
       return undefined;
     }
     if (request.readReplica === true && !old.isLearner)
@@ -176,9 +190,9 @@ export class Replacement {
       throw new Refused(`${shown} is still running, so this server duplicates its name or URL; nothing was changed`);
     const others = cluster.members.filter((member) => member !== old);
     checkCanAdd(request, others);
-    await checkOthersCanAdd(request, others);
+    const role = await checkedRole(request, others);
     if (old.isLearner) await checkEnoughVotersRun(request, others);
-    this.#hasRemoved = true;
+    this.#role = role;
     await changes.remove(old.id);
     log.info('removed the member that has lost its data', { 'removed-member-id': idToHex(old.id) });
     this.#parts.counters.replacements++;

@@ -9,8 +9,8 @@ import type { MembershipStore } from '../cluster/store.js';
 import type { MemberOptions } from './config/options.js';
 import type { LeaderTransfer } from './leadership/leader-transfer.js';
 import {
+  afterAttempt,
   afterElection,
-  afterFailure,
   type Candidate,
   decideHandOver,
   newPreference,
@@ -48,7 +48,7 @@ export class PreferredLeader {
   }
 
   leaderChanged(id: MemberId): void {
-    const leader = { id, sinceMs: this.#parts.member.nowMs(), isPreferred: this.#isPreferred(id) };
+    const leader = { id, sinceMs: this.#parts.member.nowMs(), priority: this.#priorityOf(id) };
     this.#preference = afterElection(this.#preference, leader);
   }
 
@@ -60,7 +60,10 @@ export class PreferredLeader {
     const present = { nowMs: member.nowMs(), committed: member.committed };
     const voters = members
       .list()
-      .filter(({ id, isLearner }) => !isLearner && this.#isPreferred(id) && peers.activeSinceMs(id) !== undefined);
+      .filter(
+        ({ id, isLearner }) =>
+          !isLearner && this.#priorityOf(id) > this.#options.leaderPriority && peers.activeSinceMs(id) !== undefined,
+      );
     this.#isAsking = true;
     askPeers({ peers, own: member, timeoutMs: this.#options.electionMs }, voters, (survey) => {
       this.#isAsking = false;
@@ -70,9 +73,9 @@ export class PreferredLeader {
     });
   }
 
-  #isPreferred(id: MemberId): boolean {
+  #priorityOf(id: MemberId): number {
     const { member, peers } = this.#parts;
-    return id !== member.memberId && peers.priorityOf(id) > this.#options.leaderPriority;
+    return id === member.memberId ? this.#options.leaderPriority : peers.priorityOf(id);
   }
 
   #candidateOf(id: MemberId, survey: Survey): Candidate {
@@ -114,7 +117,7 @@ export class PreferredLeader {
     log.info('a voter of higher priority has stayed healthy; transferring leadership', fieldsOf(to));
     this.transfers++;
     const failed = () => {
-      this.#preference = afterFailure(this.#preference, to);
+      this.#preference = afterAttempt(this.#preference, to);
     };
     transfer.move(to, nowMs + this.#options.electionMs, { gone: () => false, moved() {}, failed });
   }

@@ -45,7 +45,7 @@ describe('a preferred leader', { concurrency: true }, () => {
       await Promise.all([etcd.put(`k/${puts++}`, 'v'), sleep(100)]);
       return (await cluster.leader()) === large;
     };
-    // Each election that etcd has lost makes the wait longer.
+    // Each election that etcd has won makes the wait longer.
     await waitFor('etcd to lead', write, 20 * firstWaitMs);
     equal(await large.connect().count({ prefix: 'k/' }), puts);
     equal(transfersOf(cluster), 1);

@@ -4,7 +4,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
-import { afterElection, afterFailure, decideHandOver, newPreference, waitMsOf } from './preference.js';
+import { afterAttempt, afterElection, decideHandOver, newPreference, waitMsOf } from './preference.js';
 
 const [own, preferred, best] = [1n, 2n, 3n] as [MemberId, MemberId, MemberId];
 const [second, minute, hour] = [1000, 60_000, 3_600_000];
@@ -13,13 +13,13 @@ const healthy = (id: MemberId) => ({ id, priority: Number(id), isHealthy: true, 
 
 /** The seconds of the transfers. A preferred voter that leads loses the leadership at its next fault. */
 function transfersOf(untilMs: number, isHealthy: (nowMs: number, ledMs: number) => boolean): number[] {
-  let preference = newPreference(30 * second);
+  let preference = afterElection(newPreference(30 * second), { id: own, sinceMs: 0, priority: 0 });
   const transfers: number[] = [];
   for (let nowMs = 0; nowMs < untilMs; nowMs += second) {
     const { leader } = preference;
     if (leader.id === preferred) {
       if (!isHealthy(nowMs, nowMs - leader.sinceMs))
-        preference = afterElection(preference, { id: own, sinceMs: nowMs, isPreferred: false });
+        preference = afterElection(preference, { id: own, sinceMs: nowMs, priority: 0 });
       continue;
     }
     const candidates = [{ ...healthy(preferred), isHealthy: isHealthy(nowMs, 0) }];
@@ -27,7 +27,7 @@ function transfersOf(untilMs: number, isHealthy: (nowMs: number, ledMs: number) 
     preference = decision.preference;
     if (decision.to === undefined) continue;
     transfers.push(nowMs / second);
-    preference = afterElection(preference, { id: preferred, sinceMs: nowMs, isPreferred: true });
+    preference = afterElection(preference, { id: preferred, sinceMs: nowMs, priority: 1 });
   }
   return transfers;
 }
@@ -57,11 +57,11 @@ test('random faults cause at most six transfers in a day, each after a healthy h
 
 test('the wait ends at a day, and a voter that has led for a day starts afresh', () => {
   let preference = newPreference(30 * second);
-  for (let failures = 0; failures < 1000; failures++) preference = afterFailure(preference, preferred);
+  for (let attempts = 0; attempts < 1000; attempts++) preference = afterAttempt(preference, preferred);
   equal(waitMsOf(preference, preferred), 24 * hour);
-  preference = afterElection(preference, { id: preferred, sinceMs: 0, isPreferred: true });
-  preference = afterElection(preference, { id: own, sinceMs: 24 * hour, isPreferred: false });
-  equal(waitMsOf(preference, preferred), 2 * minute);
+  preference = afterElection(preference, { id: preferred, sinceMs: 0, priority: 1 });
+  preference = afterElection(preference, { id: own, sinceMs: 24 * hour, priority: 0 });
+  equal(waitMsOf(preference, preferred), 30 * second);
 });
 
 test("the highest priority that is ready wins, but not before the operator's choice has stood for an hour", () => {
@@ -71,4 +71,12 @@ test("the highest priority that is ready wins, but not before the operator's cho
     decideHandOver(preference, { nowMs, candidates: seen, chosenMs: 0 }).to;
   deepEqual([toAt(hour - 1), toAt(hour)], [undefined, best]);
   equal(toAt(hour, [healthy(preferred), { ...healthy(best), reachesLearners: false }]), preferred);
+});
+
+test('changes of leader among voters of equal priority make no wait longer', () => {
+  let preference = newPreference(30 * second);
+  for (const id of [preferred, best, preferred, best, preferred])
+    preference = afterElection(preference, { id, sinceMs: 0, priority: 1 });
+  preference = afterElection(preference, { id: own, sinceMs: 0, priority: 0 });
+  deepEqual([waitMsOf(preference, preferred), waitMsOf(preference, best)], [30 * second, 30 * second]);
 });

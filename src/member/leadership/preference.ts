@@ -2,8 +2,8 @@
  * Decides when a leader hands over to a voter with a higher `--leader-priority`.
  *
  * Each new leader restarts the time to live of all leases, so a transfer has to be rare. The voter must have been healthy
- * without a break for a whole waiting time, and that time is multiplied by four whenever the voter loses the leadership
- * or fails to take it. A fault that repeats therefore soon falls into every waiting time, and a fault that only a leader
+ * without a break for a whole waiting time, and that time is multiplied by four with each transfer to it, and with each
+ * attempt that fails. A fault that repeats therefore soon falls into every waiting time, and a fault that only a leader
  * has costs one more transfer each time that the pause has grown fourfold.
  *
  * Every member keeps this record, because any of them may lead next. It is not stored.
@@ -18,9 +18,10 @@ const choiceWaits = 120;
 
 export interface Preference {
   readonly firstWaitMs: number;
-  /** The last leader that was known. `isPreferred`: its priority was above this member's. */
-  readonly leader: { readonly id: MemberId; readonly sinceMs: number; readonly isPreferred: boolean };
-  readonly failures: ReadonlyMap<MemberId, number>;
+  /** The last leader that was known. */
+  readonly leader: { readonly id: MemberId; readonly sinceMs: number; readonly priority: number };
+  /** How often each voter has followed a leader of lower priority, or has failed to. */
+  readonly attempts: ReadonlyMap<MemberId, number>;
   /** Only a leader knows this, and only for its own term. */
   readonly healthySinceMs: ReadonlyMap<MemberId, number>;
 }
@@ -42,27 +43,27 @@ export interface Observation {
 }
 
 export function newPreference(firstWaitMs: number): Preference {
-  const leader = { id: noMember, sinceMs: 0, isPreferred: false };
-  return { firstWaitMs, leader, failures: new Map(), healthySinceMs: new Map() };
+  const leader = { id: noMember, sinceMs: 0, priority: Number.POSITIVE_INFINITY };
+  return { firstWaitMs, leader, attempts: new Map(), healthySinceMs: new Map() };
 }
 
 /** For how long a voter must be healthy before it gets the leadership. */
-export const waitMsOf = ({ firstWaitMs, failures }: Preference, id: MemberId): number =>
-  firstWaitMs * Math.min(growth ** (failures.get(id) ?? 0), longestWaits);
+export const waitMsOf = ({ firstWaitMs, attempts }: Preference, id: MemberId): number =>
+  firstWaitMs * Math.min(growth ** (attempts.get(id) ?? 0), longestWaits);
 
-export function afterFailure(before: Preference, id: MemberId): Preference {
-  const failures = new Map(before.failures).set(id, (before.failures.get(id) ?? 0) + 1);
-  return { ...before, failures, healthySinceMs: new Map([...before.healthySinceMs].filter(([each]) => each !== id)) };
+export function afterAttempt(before: Preference, id: MemberId): Preference {
+  const attempts = new Map(before.attempts).set(id, (before.attempts.get(id) ?? 0) + 1);
+  return { ...before, attempts, healthySinceMs: new Map([...before.healthySinceMs].filter(([each]) => each !== id)) };
 }
 
 export function afterElection(before: Preference, leader: Preference['leader']): Preference {
   const last = before.leader;
   const cleared = { ...before, healthySinceMs: new Map() };
   if (leader.id === last.id) return cleared;
-  if (!last.isPreferred) return { ...cleared, leader };
-  const failures = new Map(before.failures);
-  if (leader.sinceMs - last.sinceMs >= longestWaits * before.firstWaitMs) failures.delete(last.id);
-  return afterFailure({ ...cleared, leader, failures }, last.id);
+  const attempts = new Map(before.attempts);
+  if (leader.sinceMs - last.sinceMs >= longestWaits * before.firstWaitMs) attempts.delete(last.id);
+  const after = { ...cleared, leader, attempts };
+  return leader.priority > last.priority ? afterAttempt(after, leader.id) : after;
 }
 
 /** Returns the voter to which the leadership goes now, if there is one. */

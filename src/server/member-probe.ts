@@ -7,8 +7,10 @@
  */
 import { utf8 } from '../base/bytes.js';
 import { idToHex, noMember } from '../base/ids.js';
+import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { HealthProbe } from '../http/health-probe.js';
 import type { Assembled } from '../member/assembly.js';
+import type { HashCheck } from '../member/hashes/hash-check.js';
 import { leasesPath } from '../member/leases/peer-lessor.js';
 import { getRequest } from '../member/ports/peers.js';
 import { errors } from '../wire/errors.js';
@@ -24,6 +26,7 @@ type Done = (error: string | undefined) => void;
 
 export class MemberProbe implements HealthProbe {
   readonly #parts: ProbedParts;
+  readonly #hashCheck: Pick<HashCheck, 'isCorrupt'> | undefined;
   /** Reads that have not been answered, oldest first, with the times at which they fail. */
   readonly #waiting = new Map<Done, number>();
   /** Those of them that wait only for a commit, which may be that of this member's publication. */
@@ -32,12 +35,14 @@ export class MemberProbe implements HealthProbe {
   #uncommitted = { index: 0, sinceMs: 0 };
   #reachedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: ProbedParts) {
+  constructor(parts: ProbedParts, hashCheck?: Pick<HashCheck, 'isCorrupt'>) {
+    this.#hashCheck = hashCheck;
     this.#parts = parts;
   }
 
   alarms(): readonly number[] {
-    return this.#parts.alarms.list(0).map(({ alarm }) => alarm);
+    const alarms = this.#parts.alarms.list(0).map(({ alarm }) => alarm);
+    return this.#hashCheck?.isCorrupt === true ? [...alarms, AlarmType.CORRUPT] : alarms;
   }
 
   hasLeader(): boolean {

@@ -101,7 +101,7 @@ export class Server {
     const gateway = options.endpoints.gateway ? this.gateway.serve : undefined;
     const recorder = new Recorder(assembled, () => world.wallMs());
     this.recorder = recorder;
-    const probe = new MemberProbe(assembled);
+    const probe = new MemberProbe(assembled, this.services.hashCheck);
     this.http = endpointsOf(assembled, parts.around, options.endpoints, {
       services: this.services,
       recorder,

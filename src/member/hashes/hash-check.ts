@@ -68,6 +68,8 @@ export class HashCheck {
   /** The last comparison, for the dashboard: the hash of each member that gave one, by its id in hex. */
   result: { readonly revision: number; readonly hashes: Readonly<Record<string, number>> } | undefined;
   #refreshAtMs = 0;
+  /** This learner differs from a majority, and cannot repair itself. It raises no alarm, so its probes must say so. */
+  isCorrupt = false;
   readonly #checkRequests = new Map<MemberId, { readonly times: number; readonly sinceMs: number }>();
   readonly #parts: HashCheckParts;
   readonly #intervalMs: number;
@@ -256,6 +258,7 @@ export class HashCheck {
   }
 
   #matched(): void {
+    this.isCorrupt = false;
     this.#parts.store.counters.lastHashMatchSeconds = Math.floor(this.#parts.wallMs() / 1000);
   }
 
@@ -278,8 +281,9 @@ export class HashCheck {
     const error = `its hash at revision ${revision} differs from that of a majority`;
     const differs = verdict.differing.includes(member.memberId);
     if (differs && repair.isPossible) repair.hashDiffers(error);
-    else if (mayAccuse && differs) this.#raise(member.memberId);
-    else if (mayAccuse) for (const id of verdict.differing) this.#tell(id);
+    else if (!mayAccuse) this.isCorrupt = differs;
+    else if (differs) this.#raise(member.memberId);
+    else for (const id of verdict.differing) this.#tell(id);
   }
 
   /** A member that does not answer may have stopped to repair itself. If not, the next comparison finds it again. */

@@ -261,7 +261,11 @@ export class Repair {
   /** A leader of etcd forgets what a follower has acknowledged only when its term ends. */
   #askToHandOver(directory: RepairDirectory): void {
     const { member, members, world, log } = this.#parts;
-    const others = (directory.identity?.members ?? members.list()).filter(
+    const known = directory.identity?.members ?? members.list();
+    // Our own leaders send them again, unless this member cannot store them. That must not cost the voters their leader.
+    const isVoter = known.some(({ id, isLearner }) => id === member.memberId && !isLearner);
+    if (!isVoter && world.peers.supports(member.leader, 'lease-batches')) return;
+    const others = known.filter(
       ({ id, isLearner }) => !isLearner && id !== member.leader && world.peers.activeSinceMs(id) !== undefined,
     );
     const successor = others[this.#transfers++ % others.length];

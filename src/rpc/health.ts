@@ -1,4 +1,4 @@
-/** `grpc.health.v1.Health`: whether the server as a whole is serving. It has no status for single services. */
+/** `grpc.health.v1.Health`: whether the server as a whole is serving. It has no status for etcd's services. */
 
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../base/bytes.js';
@@ -17,6 +17,12 @@ import { decodeFailure } from '../wire/proto/failure.js';
 import { refuseMalformed } from './answers.js';
 import type { DefragListener } from './maintenance.js';
 
+/**
+ * A name for `Check` that asks whether the member could serve a linearizable read and commit a write. A read of their own
+ * would not tell proxies, because a member answers one even while no quorum can sync its log.
+ */
+export const quorumService = 'quorate.quorum';
+
 function encode(status: Status): Bytes {
   return toBinary(HealthCheckResponseSchema, create(HealthCheckResponseSchema, { status }));
 }
@@ -28,6 +34,8 @@ function serviceOf(bytes: Bytes, start: number, end: number): string | undefined
 }
 
 export class Health implements DefragListener {
+  /** The check behind `quorumService`. It is set once the member's probe exists. */
+  checkQuorum: ((done: (error: string | undefined) => void) => void) | undefined;
   readonly #log: Logger;
   readonly #stopsOnDefrag: boolean;
   readonly #watchers = new Set<Call>();
@@ -103,6 +111,10 @@ export class Health implements DefragListener {
         const service = serviceOf(bytes, start, end);
         if (service === '') call.reply(this.#encodedStatus());
         else if (service === undefined) refuseMalformed(call, decodeFailure.malformed);
+        else if (service === quorumService && this.checkQuorum !== undefined)
+          this.checkQuorum((error) => {
+            if (!call.ended) call.reply(encode(error === undefined ? Status.SERVING : Status.NOT_SERVING));
+          });
         else call.fail(errors.unknownHealthService.code, errors.unknownHealthService.text);
       },
     };

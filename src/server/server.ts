@@ -102,6 +102,7 @@ export class Server {
     const recorder = new Recorder(assembled, () => world.wallMs());
     this.recorder = recorder;
     const probe = new MemberProbe(assembled, this.services.hashCheck);
+    this.services.health.checkQuorum = (done) => probe.read('linearizable', done);
     this.http = endpointsOf(assembled, parts.around, options.endpoints, {
       services: this.services,
       recorder,

@@ -4,8 +4,7 @@
  * With `--listen-client-http-urls`, members serve no HTTP at the addresses that the proxy knows. The proxy then gets
  * the version and readiness over gRPC.
  */
-import { faultText } from '../../base/fault.js';
-import { fieldOf, jsonText } from '../../base/json.js';
+import { jsonText } from '../../base/json.js';
 import type { Caller } from '../../client/caller.js';
 import { maintenanceService } from '../../gen/api.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, textType } from '../../http/message.js';
@@ -75,40 +74,15 @@ export function memberChecks(members: Members, otherwise: () => Promise<HttpResp
   });
 }
 
-/**
- * Why no member can serve a linearizable read. A read of its own would not tell the proxy, because Quorate answers one
- * even while no quorum can sync its log. Undefined if a member can, or if the members do not say.
- */
-export async function readinessFault(members: Members): Promise<string | undefined> {
-  const answer = await bestAnswer(members, '/readyz/linearizable_read');
-  return answer?.status === 503 ? `GET ERROR:${answer.body.trim()}` : undefined;
-}
-
-/** Whether a request failed after its connection was made: it was reset, or the answer was not HTTP. */
-const isBroken = (failure: unknown): boolean =>
-  /^(ECONNRESET|EPIPE|HPE_)/.test(String(fieldOf(fieldOf(failure, 'cause'), 'code')));
-
-type Answer = Pick<HttpReply, 'status' | 'body'>;
-
-/**
- * Queries all members in parallel. Returns the first successful response, or any response if none succeeds. A check may
- * wait for longer than the proxy does, so silence counts as a failure, unless the members serve no HTTP here.
- */
-async function bestAnswer({ endpoints, dialing }: Members, target: string): Promise<Answer | undefined> {
-  let failure: Answer | undefined;
-  let [isSilent, servesHttp] = [false, true];
+/** Queries all members in parallel. Returns the first successful response, or any response if none succeeds. */
+async function bestAnswer({ endpoints, dialing }: Members, target: string): Promise<HttpReply | undefined> {
+  let failure: HttpReply | undefined;
   const ask = async (url: string) => {
-    const answer = await get(url, target, { ...direct, timeoutMs: pageMs, dialing }).catch((cause: unknown) => {
-      if (faultText(cause).includes('deadline exceeded')) isSilent = true;
-      else if (isBroken(cause)) servesHttp = false;
-      throw cause;
-    });
+    const answer = await get(url, target, { ...direct, timeoutMs: pageMs, dialing });
     if (answer.status === 200) return answer;
-    // A gRPC-only port responds to all other requests with 415, or breaks the connection.
-    if (answer.status === 415) servesHttp = false;
-    else failure = answer;
+    // A gRPC-only port responds to all other requests with 415.
+    if (answer.status !== 415) failure = answer;
     throw new Error(`status ${answer.status}`);
   };
-  const silence = { status: 503, body: 'no member answered in time\n' };
-  return Promise.any(endpoints().map(ask)).catch(() => failure ?? (isSilent && servesHttp ? silence : undefined));
+  return Promise.any(endpoints().map(ask)).catch(() => failure);
 }

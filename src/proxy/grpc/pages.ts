@@ -2,14 +2,19 @@
  * What the proxy serves over HTTP: the version, the metrics and the health of the cluster, and its own metrics and health
  * below `/proxy/`.
  */
+
 import { jsonText } from '../../base/json.js';
+import type { Method } from '../../base/message-table.js';
+import type { Caller } from '../../client/caller.js';
 import { EtcdError } from '../../client/errors.js';
 import type { Etcd } from '../../client/etcd.js';
 import { errorResponse, type Handler, type HttpResponse, textType } from '../../http/message.js';
 import type { Family } from '../../http/metrics/metrics-text.js';
 import { scrapeHandler } from '../../http/metrics/scrape.js';
 import { bodilessRoutes, onlyGet, type Routes } from '../../http/router.js';
-import { type Members, memberChecks, memberMetrics, memberVersion, readinessFault } from './member-pages.js';
+import { quorumService } from '../../rpc/health.js';
+import { grpcCode } from '../../wire/grpc/service.js';
+import { type Members, memberChecks, memberMetrics, memberVersion } from './member-pages.js';
 
 export interface PagesParts {
   readonly cluster: Etcd;
@@ -24,12 +29,11 @@ const watchMs = 3_000;
 const passed: HttpResponse = { status: 200, headers: { 'Content-Type': textType }, body: 'ok\n' };
 
 export function pageRoutes({ cluster, proxy, members, families }: PagesParts): Routes {
-  const ofCluster = async (query: string) => {
-    const isSerializable = new URLSearchParams(query).get('serializable') === 'true';
-    return (await readFault(cluster, isSerializable)) ?? (isSerializable ? undefined : readinessFault(members));
-  };
+  const servingFault = async () => (await readFault(cluster)) ?? (await quorumFault(members.caller));
+  const ofCluster = (query: string) =>
+    new URLSearchParams(query).get('serializable') === 'true' ? readFault(cluster, true) : servingFault();
   const checks = memberChecks(members, async () => {
-    const fault = await readFault(cluster);
+    const fault = await servingFault();
     return fault === undefined ? passed : errorResponse(503, `[-]linearizable_read failed: ${fault}`);
   });
   const ofProxy = async () =>
@@ -67,6 +71,22 @@ async function readFault(etcd: Etcd, serializable = false): Promise<string | und
     const isRefusal = cause instanceof EtcdError && cause.is('permissionDenied', 'userEmpty');
     return isRefusal ? undefined : `GET ERROR:${cause instanceof EtcdError ? cause.text : String(cause)}`;
   }
+}
+
+const checkMethod: Method<{ readonly service: string }, { readonly status: number }> = {
+  path: '/grpc.health.v1.Health/Check',
+  request: { name: 'grpc.health.v1.HealthCheckRequest', fields: () => [['service', 1, 'string', 'plain']] },
+  response: { name: 'grpc.health.v1.HealthCheckResponse', fields: () => [['status', 1, 'int', 'plain']] },
+};
+const serving = 1;
+
+/** Asks the member whether its quorum commits. etcd does not know the question, but there the read has failed already. */
+export async function quorumFault(caller: Caller): Promise<string | undefined> {
+  const isServing = await caller.call(checkMethod, { service: quorumService }, { timeoutMs: readMs }).then(
+    ({ status }) => status === serving,
+    (cause: unknown) => !(cause instanceof EtcdError && cause.code === grpcCode.deadlineExceeded),
+  );
+  return isServing ? undefined : 'GET ERROR:no quorum commits writes';
 }
 
 async function watchFault(etcd: Etcd): Promise<string | undefined> {

@@ -126,29 +126,22 @@ test('a snapshot ends the logins of those whose password it changes, and no othe
   equal(watches[1]?.answers.at(-1)?.events.length, 1);
 });
 
-test('a watch that must log in again is first told the revision after which to resume', () => {
-  const servers = new MemoryServers(1);
-  servers.enableAuth('ada');
-  const [root = '', ada = ''] = ['root', 'ada'].map((name) => servers.login(1, name));
-  servers.request(1, userGrantRole, { user: 'ada', role: 'root' }, root);
-  const watched = { requestUnion: { case: 'createRequest' as const, value: { key: utf8('k') } } };
-  const watch = servers.call(1, Watch.method.watch, watched, ada);
-  for (let i = 0; i < 3; i++) servers.request(1, KV.method.put, { key: utf8('other') }, root);
-  servers.request(1, userChangePassword, { name: 'ada', password: 'new' }, root);
-  servers.request(1, KV.method.put, { key: utf8('k') }, root);
-  servers.settle();
-  const told = watch.answers.map(({ header, events }) => [Number(header?.revision), events.length]);
-  deepEqual(
-    [told, watch.status?.text],
-    [
-      [
-        [1, 0],
-        [4, 0],
-      ],
-      'authentication has changed; open the watch again',
-    ],
-  );
-});
+for (const keys of [1, 600])
+  test(`a watch that must log in again at ${keys} events is first told the revision after which to resume`, () => {
+    const servers = new MemoryServers(1);
+    servers.enableAuth('ada');
+    const [root = '', ada = ''] = ['root', 'ada'].map((name) => servers.login(1, name));
+    servers.request(1, userGrantRole, { user: 'ada', role: 'root' }, root);
+    for (let i = 0; i < keys; i++) servers.request(1, KV.method.put, { key: utf8(`k${i}`) }, root);
+    const range = { key: utf8('k'), rangeEnd: utf8('l') };
+    const watch = servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value: range } }, ada);
+    for (let i = 0; i < 3; i++) servers.request(1, KV.method.put, { key: utf8('other') }, root);
+    servers.request(1, userChangePassword, { name: 'ada', password: 'new' }, root);
+    servers.request(1, KV.method.deleteRange, range, root);
+    servers.settle();
+    const told = watch.answers.map(({ header, events }) => `${Number(header?.revision) - keys}: ${events.length}`);
+    deepEqual([told, watch.status?.text], [['1: 0', '4: 0'], 'authentication has changed; open the watch again']);
+  });
 
 /** Checks passwords when the test says so. */
 class SlowPasswords implements Passwords {

@@ -132,8 +132,8 @@ export class EventSender {
       this.#sentBytes += bytesPerWatcher + (isReady ? 0 : batch.end - batch.start);
       this.eventsSent += batch.encoded;
       watcher.quiet = false;
-      if (live === 0) watcher.next = batch.revision + 1;
       watcher.stream.sink.events(watcher, batch);
+      if (live === 0) watcher.next = batch.revision + 1;
       if (live === 0 || batch.isRetainable) this.unread.sent(watcher.stream, batch);
     }
     return true;

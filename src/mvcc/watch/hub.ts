@@ -198,9 +198,10 @@ export class WatchHub implements ChangeListener {
     return watcher.state === 'synced' && this.#history.revision >= watcher.startRevision;
   }
 
-  /** The revision up to which a synced watcher has been sent everything, even while later events are being sent. */
-  sentUpTo(watcher: Watcher): number | undefined {
-    return watcher.state === 'synced' && this.#sentRevision >= watcher.next - 1 ? this.#sentRevision : undefined;
+  /** The revision up to which a watcher has been sent everything, even while later events are being sent. */
+  sentUpTo({ state, next }: Watcher): number | undefined {
+    if (state === 'compacted' || next - 1 > this.#sentRevision) return undefined;
+    return state === 'synced' ? this.#sentRevision : next - 1;
   }
 
   /**

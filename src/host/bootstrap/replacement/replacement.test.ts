@@ -117,6 +117,16 @@ test('a lost learner is removed only once enough voters run to add it again', as
   ok((await cluster.run(replica)) > 10n);
 });
 
+test('a lost learner does not wait for a voter that has lost its data too', async () => {
+  const cluster = new Cluster();
+  const learner = { ...memberOf('d', 4), isLearner: true };
+  cluster.members = [...cluster.members, learner];
+  cluster.states = { a: cluster.running, b: cluster.running, c: { kind: 'empty', founds: undefined } };
+  let calls = 0;
+  cluster.after = () => (++calls > 20 ? Promise.reject(EtcdError.of('permissionDenied')) : Promise.resolve());
+  ok((await cluster.run(learner)) > 10n);
+});
+
 test('the answer to any call may be lost', async () => {
   for (let lost = 1; lost <= callsOfOneRun; lost++) {
     const cluster = new Cluster();

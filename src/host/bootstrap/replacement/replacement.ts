@@ -118,11 +118,14 @@ async function checkedRole(request: JoinRequest, others: readonly Member[]): Pro
   );
 }
 
-/** Removing a learner needs only a quorum, but adding one needs as many running voters as adding a voter does. */
+/**
+ * Removing a learner needs only a quorum, but adding one needs as many running voters as adding a voter does. A voter that
+ * has lost its data too is not waited for, because it may need this learner's place to return.
+ */
 async function checkEnoughVotersRun({ stateOf }: JoinRequest, others: readonly Member[]): Promise<void> {
   const voters = others.filter(({ isLearner }) => !isLearner);
   const states = await Promise.all(voters.map(stateOf));
-  const away = voters.filter((_, i) => typeof states[i] === 'string' || states[i]?.kind !== 'running');
+  const away = voters.filter((_, i) => typeof states[i] === 'string');
   if (voters.length > 1 && voters.length - away.length < quorumOf(voters.length + 1))
     throw new Error(`the cluster adds no member while ${away.map(describe).join(' or ')} is away`);
 }

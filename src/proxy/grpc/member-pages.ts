@@ -58,12 +58,13 @@ async function versionByStatus(caller: Caller): Promise<HttpResponse> {
 
 /**
  * Serves `/readyz` or one of its checks, which passes if it passes on any member. Falls back to `otherwise` if no
- * member responds.
+ * member responds, apart from one under repair.
  */
 export function memberChecks(members: Members, otherwise: () => Promise<HttpResponse>): Handler {
   const check = async (target: string): Promise<HttpResponse> => {
     const answer = await bestAnswer(members, target);
-    if (answer === undefined) return otherwise();
+    // A member under repair answers HTTP even at a port where the healthy ones serve only gRPC.
+    if (answer === undefined || (answer.status === 503 && answer.body.includes('[-]repair '))) return otherwise();
     const headers = { 'Content-Type': textType, 'X-Content-Type-Options': 'nosniff' };
     return { status: answer.status, headers, body: answer.body };
   };

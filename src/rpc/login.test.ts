@@ -143,6 +143,20 @@ for (const keys of [1, 600])
     deepEqual([told, watch.status?.text], [['1: 0', '4: 0'], 'authentication has changed; open the watch again']);
   });
 
+test('a watch is not told the revision of its last event again', () => {
+  const servers = new MemoryServers(1);
+  servers.enableAuth('ada');
+  const [root = '', ada = ''] = ['root', 'ada'].map((name) => servers.login(1, name));
+  servers.request(1, userGrantRole, { user: 'ada', role: 'root' }, root);
+  const key = utf8('k');
+  const watch = servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value: { key } } }, ada);
+  servers.request(1, KV.method.put, { key }, root);
+  servers.request(1, userChangePassword, { name: 'ada', password: 'new' }, root);
+  servers.request(1, KV.method.put, { key }, root);
+  servers.settle();
+  deepEqual([watch.answers.map(({ events }) => events.length), watch.status?.code], [[0, 1], 14]);
+});
+
 /** Checks passwords when the test says so. */
 class SlowPasswords implements Passwords {
   readonly hash = plainPasswords.hash;

@@ -99,7 +99,7 @@ class ClientWatch implements WatchSink {
   #interrupt(): void {
     if (this.call.ended) return;
     for (const watcher of this.stream.watchers.values()) {
-      const revision = this.hub.sentUpTo(watcher);
+      const revision = this.hub.newProgressOf(watcher);
       if (revision !== undefined) this.answers.control(this.call, revision, watcher.id, {});
     }
     this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');

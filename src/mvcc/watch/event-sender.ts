@@ -133,6 +133,7 @@ export class EventSender {
       this.eventsSent += batch.encoded;
       watcher.quiet = false;
       watcher.stream.sink.events(watcher, batch);
+      watcher.toldRevision = batch.revision;
       if (live === 0) watcher.next = batch.revision + 1;
       if (live === 0 || batch.isRetainable) this.unread.sent(watcher.stream, batch);
     }

@@ -167,6 +167,7 @@ export class WatchHub implements ChangeListener {
       this.#lagging.add(watcher);
       this.#queue(watcher);
     }
+    watcher.toldRevision = (startRevision || revision + 1) - 1;
     return { ok: true, watcher };
   }
 
@@ -198,10 +199,13 @@ export class WatchHub implements ChangeListener {
     return watcher.state === 'synced' && this.#history.revision >= watcher.startRevision;
   }
 
-  /** The revision up to which a watcher has been sent everything, even while later events are being sent. */
-  sentUpTo({ state, next }: Watcher): number | undefined {
-    if (state === 'compacted' || next - 1 > this.#sentRevision) return undefined;
-    return state === 'synced' ? this.#sentRevision : next - 1;
+  /**
+   * The revision up to which a watcher has been sent everything, even while later events are being sent. Undefined if its
+   * client has heard of that revision: Go clients such as 3.5.7 would get the revision's events again after a second mention.
+   */
+  newProgressOf({ state, next, toldRevision }: Watcher): number | undefined {
+    const revision = state === 'synced' ? this.#sentRevision : next - 1;
+    return state === 'compacted' || revision <= toldRevision ? undefined : revision;
   }
 
   /**

@@ -36,6 +36,8 @@ export class Watcher {
    * always the next revision.
    */
   next: number;
+  /** The revision of the last response with events, or the one before the watcher's first. */
+  toldRevision = 0;
   /** It must not read below this: the compacted revision when it began, or a later one whose view it has lost. */
   oldest = -1;
   /** True from its creation at a past revision until it has caught up. */

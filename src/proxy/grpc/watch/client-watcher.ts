@@ -57,6 +57,9 @@ export class ClientWatcher implements EventFilter {
   /** True until it has been sent the events that its feed had when it began. */
   #isResuming = true;
 
+  /** The last revision of which the client may have been sent events. */
+  #toldRevision: number;
+
   constructor(stream: WatcherStream, question: WatchSpec) {
     this.#stream = stream;
     this.id = question.id;
@@ -67,6 +70,7 @@ export class ClientWatcher implements EventFilter {
     this.progressNotify = question.progressNotify;
     this.#bytesMax = question.bytesMax;
     this.next = question.from;
+    this.#toldRevision = question.from - 1;
   }
 
   /** Advances to `revision`. The caller knows that no earlier events are due. */
@@ -80,7 +84,10 @@ export class ClientWatcher implements EventFilter {
   }
 
   #send(batch: EventBatch): void {
-    for (const response of batch.responsesFor(this, this.next, this.#bytesMax)) this.#stream.send(response);
+    for (const response of batch.responsesFor(this, this.next, this.#bytesMax)) {
+      this.#stream.send(response);
+      this.#toldRevision = batch.last;
+    }
     this.next = batch.last + 1;
   }
 
@@ -114,7 +121,10 @@ export class ClientWatcher implements EventFilter {
     const last = batches[first + count - 1];
     if (count === 0 || last === undefined) return 0;
     const head = encode(WatchAnswer, { header: last.header, watchId: this.id });
-    if (parts.length > 0) this.#stream.sendParts([head, ...parts]);
+    if (parts.length > 0) {
+      this.#stream.sendParts([head, ...parts]);
+      this.#toldRevision = last.last;
+    }
     this.next = last.last + 1;
     return count;
   }
@@ -126,6 +136,12 @@ export class ClientWatcher implements EventFilter {
 
   progress(revision: number): void {
     if (this.progressNotify && this.isCurrentAt(revision)) this.#stream.reached(this, revision);
+  }
+
+  /** Says how far the watcher has come, if that is news. Older Go clients would get a revision that is no news again. */
+  tellPosition(currentRevision: number): void {
+    const revision = this.next - 1;
+    if (revision > this.#toldRevision && revision <= currentRevision) this.#stream.reached(this, revision);
   }
 
   interrupt(reason: string): void {

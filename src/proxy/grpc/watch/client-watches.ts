@@ -85,8 +85,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
     this.close();
     if (this.#call.ended) return;
     // The last revision that a quiet watcher's client has heard of may have been compacted.
-    for (const watcher of watchers)
-      if (watcher.next - 1 <= (this.#joined.header?.revision ?? 0)) this.reached(watcher, watcher.next - 1);
+    for (const watcher of watchers) watcher.tellPosition(this.#joined.header?.revision ?? 0);
     this.#call.fail(grpcCode.unavailable, reason);
   }
 

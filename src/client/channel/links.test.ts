@@ -39,7 +39,8 @@ test('a preferred endpoint without a leader keeps the calls that need none, unti
   first.shun('no leader', performance.now(), true);
   second.shun('stopping', performance.now());
   equal(links.choose(false), voter);
-  equal(links.nearby, first);
+  equal(links.nearby(''), first);
+  equal(links.nearby('a token that it has never accepted'), undefined);
   first.silent(performance.now());
-  equal(links.nearby, undefined);
+  equal(links.nearby(''), undefined);
 });

@@ -47,9 +47,11 @@ export class Links {
   }
 
   /** A preferred endpoint for a call that needs no leader. One that has lost its leader will do, if no other serves. */
-  get nearby(): Link | undefined {
+  nearby(token: string): Link | undefined {
     if (this.#preferred.length === 0) return undefined;
-    const open = this.fromHome().filter((link) => link.isOpen && !link.isUnfit && this.preferred.includes(link));
+    const open = this.fromHome().filter(
+      (link) => link.isOpen && !link.isUnfit && link.knownToken === token && this.preferred.includes(link),
+    );
     return open.find(isUsable) ?? open[0];
   }
 

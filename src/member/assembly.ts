@@ -277,7 +277,14 @@ function backgroundTasksOf(
     { guard, member, world, log, members, counters: counters.server, survey: (done) => core.repair.surveyAll(done) },
     options.strictReconfigCheck,
   );
-  const transfer = new LeaderTransfer({ member, members, peers: world.peers, log, heartbeatMs: options.heartbeatMs });
+  const transfer = new LeaderTransfer({
+    member,
+    members,
+    alarms,
+    peers: world.peers,
+    log,
+    heartbeatMs: options.heartbeatMs,
+  });
   const background = new BackgroundTasks(options, {
     member,
     world,

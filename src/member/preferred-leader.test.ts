@@ -56,6 +56,7 @@ const unfit: Record<string, (preferred: TestMember, few: MemoryCluster) => void>
   'falls behind': (preferred) => Object.assign(preferred, { diskMs: 1500 }),
   'is full': (preferred) => Object.defineProperty(preferred.parts.resources, 'isFull', { value: true }),
   'does not reach the third voter': (preferred, few) => preferred.activeSince.delete(few.member(2).id),
+  'may have wrong data': (_, few) => Object.defineProperty(few.member(1).parts.alarms, 'corrupt', { value: true }),
   'does not answer': (preferred) => preferred.crash(),
 };
 for (const [name, spoil] of Object.entries(unfit))

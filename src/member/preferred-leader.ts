@@ -2,6 +2,7 @@
  * Observes the voters whose `--leader-priority` is above that of this member while it leads, and carries out what
  * `leadership/preference.ts` decides. While there is no such voter, it asks nobody.
  */
+import type { AlarmStore } from '../apply/alarm-store.js';
 import { printDuration } from '../base/go-text.js';
 import { idToHex, type MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
@@ -26,6 +27,8 @@ export interface PreferredLeaderParts {
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'activeSinceMs' | 'priorityOf' | 'ask'>;
   readonly transfer: Pick<LeaderTransfer, 'move'>;
+  /** A leader's data goes to every member that needs a snapshot, so no priority counts while any may be wrong. */
+  readonly alarms: Pick<AlarmStore, 'corrupt'>;
   readonly log: Logger;
 }
 
@@ -79,10 +82,10 @@ export class PreferredLeader {
   }
 
   #candidateOf(id: MemberId, survey: Survey): Candidate {
-    const { member, members, peers } = this.#parts;
+    const { member, members, peers, alarms } = this.#parts;
     const match = member.node.raft.tracker.get(id)?.match ?? 0;
     const { state, isFull, hasLatentDamage, connected } = survey.get(id) ?? {};
-    const canLead = canCommit(survey, id, member.memberId) && isFull !== true && hasLatentDamage !== true;
+    const canLead = canCommit(survey, id, member.memberId) && !(isFull || hasLatentDamage || alarms.corrupt);
     const keepsUp = Math.min(match, state?.kind === 'intact' ? state.applied : match) >= this.#previous.committed;
     const hasStayed = (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) <= this.#previous.nowMs;
     // As their leader, it would cut off the members that it does not reach.

@@ -280,14 +280,19 @@ export class Server {
     };
   }
 
-  /** The methods that clients can call. The map changes when a learner becomes a voter. */
+  /** The methods that clients can call. The map changes when a learner becomes a voter, or a replica's data is wrong. */
   #offered(): ReadonlyMap<string, Method> {
     const { methods } = this.services;
-    const ofLearner = this.assembled.options.readReplica ? methods : learnerServices(methods);
-    const offered = new Map<string, Method>();
-    this.assembled.events.whenRole((isLearner) => {
-      for (const [path, method] of isLearner ? ofLearner : methods) offered.set(path, method);
-    });
+    const ofLearner = learnerServices(methods);
+    const offered = new Map(methods);
+    const { events, options } = this.assembled;
+    const { hashCheck } = this.services;
+    const offer = (isLearner: boolean) => {
+      const isLimited = isLearner && (!options.readReplica || hashCheck.isCorrupt);
+      for (const [path, method] of isLimited ? ofLearner : methods) offered.set(path, method);
+    };
+    events.whenRole(offer);
+    hashCheck.onCorruptChanged = () => offer(events.isLearner);
     return offered;
   }
 }

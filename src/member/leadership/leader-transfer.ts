@@ -2,6 +2,7 @@
  * Transfers leadership, because a client requests it or because this leader is stopping. Raft does not report a failed
  * transfer, so each waiter waits until the new leader is known or its time is over.
  */
+import type { AlarmStore } from '../../apply/alarm-store.js';
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
@@ -32,6 +33,7 @@ export interface TransferParts {
   readonly member: Replica;
   readonly members: MembershipStore;
   readonly peers: Peers;
+  readonly alarms: Pick<AlarmStore, 'corrupt'>;
   readonly log: Logger;
   readonly heartbeatMs: number;
 }
@@ -144,12 +146,12 @@ export class LeaderTransfer {
    * equals, as in etcd, the one that has been connected longest.
    */
   #successorAmong(ids: ReadonlySet<MemberId>): MemberId | undefined {
-    const { member, peers, heartbeatMs } = this.#parts;
+    const { member, peers, alarms, heartbeatMs } = this.#parts;
     const connected = member.node.status().progress.flatMap(({ id, match, next }) => {
       const sinceMs = peers.activeSinceMs(id);
       const keepsUp =
         match >= member.committed || (next > member.committed && member.appendTimes.latestMs(id) <= heartbeatMs);
-      const priority = keepsUp ? peers.priorityOf(id) : -Number.MAX_VALUE;
+      const priority = keepsUp && !alarms.corrupt ? peers.priorityOf(id) : -Number.MAX_VALUE;
       return sinceMs === undefined || !ids.has(id) ? [] : [{ id, priority, match, sinceMs }];
     });
     return connected.sort((a, b) => b.priority - a.priority || b.match - a.match || a.sinceMs - b.sinceMs)[0]?.id;

@@ -157,6 +157,28 @@ test('a watch is not told the revision of its last event again', () => {
   deepEqual([watch.answers.map(({ events }) => events.length), watch.status?.code], [[0, 1], 14]);
 });
 
+for (const [startRevision, told] of [
+  [0n, ['3: 0', '3: 0']],
+  [2n, ['3: 0', '3: 1', '3: 0']],
+] as const)
+  test(`a watch from revision ${startRevision} is told a revision that it knows only from a header`, () => {
+    const servers = new MemoryServers(1);
+    servers.enableAuth('ada');
+    const [root = '', ada = ''] = ['root', 'ada'].map((name) => servers.login(1, name));
+    servers.request(1, userGrantRole, { user: 'ada', role: 'root' }, root);
+    for (const name of ['k', 'other']) servers.request(1, KV.method.put, { key: utf8(name) }, root);
+    const value = { key: utf8('k'), startRevision };
+    const watch = servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value } }, ada);
+    servers.settle();
+    servers.request(1, userChangePassword, { name: 'ada', password: 'new' }, root);
+    servers.request(1, KV.method.put, { key: value.key }, root);
+    servers.settle();
+    deepEqual(
+      watch.answers.map(({ header, events }) => `${header?.revision}: ${events.length}`),
+      told,
+    );
+  });
+
 /** Checks passwords when the test says so. */
 class SlowPasswords implements Passwords {
   readonly hash = plainPasswords.hash;

@@ -7,10 +7,8 @@
  */
 import { utf8 } from '../base/bytes.js';
 import { idToHex, noMember } from '../base/ids.js';
-import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { HealthProbe } from '../http/health-probe.js';
 import type { Assembled } from '../member/assembly.js';
-import type { HashCheck } from '../member/hashes/hash-check.js';
 import { leasesPath } from '../member/leases/peer-lessor.js';
 import { getRequest } from '../member/ports/peers.js';
 import { errors } from '../wire/errors.js';
@@ -26,7 +24,6 @@ type Done = (error: string | undefined) => void;
 
 export class MemberProbe implements HealthProbe {
   readonly #parts: ProbedParts;
-  readonly #hashCheck: Pick<HashCheck, 'isCorrupt'> | undefined;
   /** Reads that have not been answered, oldest first, with the times at which they fail. */
   readonly #waiting = new Map<Done, number>();
   /** Those of them that wait only for a commit, which may be that of this member's publication. */
@@ -35,14 +32,12 @@ export class MemberProbe implements HealthProbe {
   #uncommitted = { index: 0, sinceMs: 0 };
   #reachedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: ProbedParts, hashCheck?: Pick<HashCheck, 'isCorrupt'>) {
-    this.#hashCheck = hashCheck;
+  constructor(parts: ProbedParts) {
     this.#parts = parts;
   }
 
   alarms(): readonly number[] {
-    const alarms = this.#parts.alarms.list(0).map(({ alarm }) => alarm);
-    return this.#hashCheck?.isCorrupt === true ? [...alarms, AlarmType.CORRUPT] : alarms;
+    return this.#parts.alarms.list(0).map(({ alarm }) => alarm);
   }
 
   hasLeader(): boolean {

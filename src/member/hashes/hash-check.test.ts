@@ -163,17 +163,6 @@ test('a learner repairs itself, and accuses nobody', () => {
   }
 });
 
-test('a learner that differs and cannot repair itself counts as corrupt, until its hash matches again', () => {
-  const { others, own, state, check, pass } = clusterOf(8, 8);
-  own.isLearner = true;
-  state.canRepair = false;
-  pass(70);
-  equal(check.isCorrupt, true);
-  for (const other of others) other.hash = 7;
-  pass(70);
-  equal(check.isCorrupt, false);
-});
-
 test('a voter that is away may still decide a split', () => {
   const { others, pass } = clusterOf(8, 8);
   others[1].isConnected = false;

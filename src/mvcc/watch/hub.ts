@@ -167,7 +167,6 @@ export class WatchHub implements ChangeListener {
       this.#lagging.add(watcher);
       this.#queue(watcher);
     }
-    watcher.toldRevision = (startRevision || revision + 1) - 1;
     return { ok: true, watcher };
   }
 
@@ -200,12 +199,12 @@ export class WatchHub implements ChangeListener {
   }
 
   /**
-   * The revision up to which a watcher has been sent everything, even while later events are being sent. Undefined if its
-   * client has heard of that revision: Go clients such as 3.5.7 would get the revision's events again after a second mention.
+   * The revision up to which a watcher has been sent everything, even while later events are being sent. Undefined if that
+   * is the revision of its last event, or lies before its start, because Go clients such as 3.5.7 would resume at it.
    */
-  newProgressOf({ state, next, toldRevision }: Watcher): number | undefined {
+  newProgressOf({ state, next, startRevision, toldRevision }: Watcher): number | undefined {
     const revision = state === 'synced' ? this.#sentRevision : next - 1;
-    return state === 'compacted' || revision <= toldRevision ? undefined : revision;
+    return state === 'compacted' || revision < startRevision || revision <= toldRevision ? undefined : revision;
   }
 
   /**

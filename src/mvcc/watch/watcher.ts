@@ -36,7 +36,7 @@ export class Watcher {
    * always the next revision.
    */
   next: number;
-  /** The revision of the last response with events, or the one before the watcher's first. */
+  /** The revision of the last event that it was sent, or 0 if a later one was filtered out. */
   toldRevision = 0;
   /** It must not read below this: the compacted revision when it began, or a later one whose view it has lost. */
   oldest = -1;

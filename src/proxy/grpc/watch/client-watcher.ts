@@ -60,7 +60,8 @@ export class ClientWatcher implements EventFilter {
   /** The last revision of which the client may have been sent events. */
   #toldRevision: number;
 
-  constructor(stream: WatcherStream, question: WatchSpec) {
+  /** `isFromNow`: the client named no start, so it does not know `question.from`. */
+  constructor(stream: WatcherStream, question: WatchSpec, isFromNow = false) {
     this.#stream = stream;
     this.id = question.id;
     this.span = question.span;
@@ -70,7 +71,7 @@ export class ClientWatcher implements EventFilter {
     this.progressNotify = question.progressNotify;
     this.#bytesMax = question.bytesMax;
     this.next = question.from;
-    this.#toldRevision = question.from - 1;
+    this.#toldRevision = isFromNow ? 0 : question.from - 1;
   }
 
   /** Advances to `revision`. The caller knows that no earlier events are due. */

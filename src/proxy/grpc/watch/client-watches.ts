@@ -67,7 +67,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
     const id = this.#idFor(question.id);
     if (id === undefined) return this.#refuse(errors.watchIdDuplicate.text, header);
     const from = question.from || (header?.revision ?? 0) + 1;
-    const watcher = new ClientWatcher(this, { ...question, id, from });
+    const watcher = new ClientWatcher(this, { ...question, id, from }, question.from === 0);
     this.#watchers.set(id, watcher);
     this.#control({ header, watchId: id, created: true });
     this.#joined.add(watcher);

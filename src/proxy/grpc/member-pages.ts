@@ -63,8 +63,7 @@ async function versionByStatus(caller: Caller): Promise<HttpResponse> {
 export function memberChecks(members: Members, otherwise: () => Promise<HttpResponse>): Handler {
   const check = async (target: string): Promise<HttpResponse> => {
     const answer = await bestAnswer(members, target);
-    // A member under repair answers HTTP even at a port where the healthy ones serve only gRPC.
-    if (answer === undefined || (answer.status === 503 && answer.body.includes('[-]repair '))) return otherwise();
+    if (answer === undefined) return otherwise();
     const headers = { 'Content-Type': textType, 'X-Content-Type-Options': 'nosniff' };
     return { status: answer.status, headers, body: answer.body };
   };
@@ -82,7 +81,8 @@ async function bestAnswer({ endpoints, dialing }: Members, target: string): Prom
     const answer = await get(url, target, { ...direct, timeoutMs: pageMs, dialing });
     if (answer.status === 200) return answer;
     // A gRPC-only port responds to all other requests with 415.
-    if (answer.status !== 415) failure = answer;
+    // A member under repair answers HTTP even there, and knows nothing about the others.
+    if (answer.status !== 415 && !answer.body.startsWith('[-]repair ')) failure = answer;
     throw new Error(`status ${answer.status}`);
   };
   return Promise.any(endpoints().map(ask)).catch(() => failure);

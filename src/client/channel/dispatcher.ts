@@ -125,7 +125,7 @@ export class Dispatcher {
   /** Called with each response. */
   answered(call: Call, request: Bytes, response: WithHeader): void {
     this.monitor.lastError = undefined;
-    if (call.link !== undefined && call.terms.traits.needsToken) call.link.knownToken = call.token;
+    if (call.terms.link === undefined) this.#links.answered(call.link);
     if (response.header === undefined) return;
     // An endpoint that the user has named for one call may belong to another cluster.
     if (call.terms.link === undefined) this.history?.see(call, call.terms.traits.path, request, response);
@@ -189,7 +189,7 @@ export class Dispatcher {
     }
     if (traits.isWrite) this.#leaderSearch.beginIfNeeded();
     if (wanted === undefined) this.#preferredSearch.beginIfNeeded();
-    const nearby = needsLeader || call.isStream ? undefined : this.#links.nearby(token);
+    const nearby = needsLeader || call.isStream ? undefined : this.#links.nearby;
     const link = wanted ?? nearby ?? this.#links.choose(traits.isWrite);
     if (link === undefined || !link.isOpen) {
       if (call.waitingSinceMs === 0) call.waitingSinceMs = this.nowMs();

@@ -38,8 +38,6 @@ export class Link {
   isShunned = false;
   /** True while it is avoided even for calls that need no leader. */
   isUnfit = false;
-  /** The token of the last call that it has answered. A member that is cut off does not learn of later logins. */
-  knownToken = '';
   #shunnedUntilMs = 0;
   /** When the member was last heard from, if it is considered unresponsive. */
   #silentSinceMs: number | undefined;

@@ -34,13 +34,18 @@ test('an open connection to a voter does not win over a preferred endpoint that 
   equal(links.choose(false), voter);
 });
 
-test('a preferred endpoint without a leader keeps the calls that need none, until it falls silent', () => {
+test('a preferred endpoint without a leader keeps the calls that need none, until another answers or it falls silent', () => {
   const { links, first, second, voter } = linksOf();
   first.shun('no leader', performance.now(), true);
   second.shun('stopping', performance.now());
   equal(links.choose(false), voter);
-  equal(links.nearby(''), first);
-  equal(links.nearby('a token that it has never accepted'), undefined);
+  equal(links.nearby, first);
+  links.answered(first);
+  equal(links.nearby, first);
+  links.answered(voter);
+  equal(links.nearby, undefined);
+  links.returnTo(first);
+  equal(links.nearby, first);
   first.silent(performance.now());
-  equal(links.nearby(''), undefined);
+  equal(links.nearby, undefined);
 });

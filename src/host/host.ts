@@ -17,7 +17,7 @@ import { diskStorage } from '../disk/disk-storage.js';
 import { finishQuarantine, quarantineMember } from '../disk/quarantine-member.js';
 import { repairDirectory } from '../disk/repair-directory.js';
 import { type Identity, memoryStorage, type Storage } from '../disk/storage.js';
-import { requestTimeoutMsOf } from '../member/config/options.js';
+import { replicaFaults, requestTimeoutMsOf } from '../member/config/options.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import { isFromBackup } from '../member/log/recovered-log.js';
 import type { Server } from '../server/server.js';
@@ -33,6 +33,7 @@ import { type Host, SupervisedHost } from './supervised-host.js';
 
 /** Resolves when a server runs, or when the member has halted on damaged files. Rejects if it cannot start. */
 export async function startHost(options: HostOptions, log: Logger): Promise<Host> {
+  for (const fault of replicaFaults(options.member)) throw new Error(fault);
   const { member, urls, disk, forceNewCluster = false } = options;
   const counters = new Counters();
   const createBackups = await loadBackups(options);

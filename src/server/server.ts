@@ -101,7 +101,7 @@ export class Server {
     const gateway = options.endpoints.gateway ? this.gateway.serve : undefined;
     const recorder = new Recorder(assembled, () => world.wallMs());
     this.recorder = recorder;
-    const probe = new MemberProbe(assembled, this.services.hashCheck);
+    const probe = new MemberProbe(assembled);
     this.services.health.checkQuorum = (done) => probe.read('linearizable', done);
     this.http = endpointsOf(assembled, parts.around, options.endpoints, {
       services: this.services,
@@ -280,19 +280,14 @@ export class Server {
     };
   }
 
-  /** The methods that clients can call. The map changes when a learner becomes a voter, or a replica's data is wrong. */
+  /** The methods that clients can call. The map changes when a learner becomes a voter. */
   #offered(): ReadonlyMap<string, Method> {
     const { methods } = this.services;
-    const ofLearner = learnerServices(methods);
-    const offered = new Map(methods);
-    const { events, options } = this.assembled;
-    const { hashCheck } = this.services;
-    const offer = (isLearner: boolean) => {
-      const isLimited = isLearner && (!options.readReplica || hashCheck.isCorrupt);
-      for (const [path, method] of isLimited ? ofLearner : methods) offered.set(path, method);
-    };
-    events.whenRole(offer);
-    hashCheck.onCorruptChanged = () => offer(events.isLearner);
+    const ofLearner = this.assembled.options.readReplica ? methods : learnerServices(methods);
+    const offered = new Map<string, Method>();
+    this.assembled.events.whenRole((isLearner) => {
+      for (const [path, method] of isLearner ? ofLearner : methods) offered.set(path, method);
+    });
     return offered;
   }
 }

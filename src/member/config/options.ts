@@ -137,3 +137,11 @@ export const memberDefaults = {
 
 /** A disk has stalled when a write has taken this many election timeouts. */
 export const stallElections = 2;
+
+/** A replica raises no alarm, so only a repair keeps clients and backups from data that it has found to be wrong. */
+export function* replicaFaults(
+  options: Pick<MemberOptions, 'readReplica' | 'autoRepair'>,
+): Generator<string, undefined> {
+  if (options.readReplica && !options.autoRepair)
+    yield '--replica cannot be used with --auto-repair=false, because a replica with wrong data would go on serving it';
+}

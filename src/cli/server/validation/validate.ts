@@ -7,6 +7,7 @@
 import { printDuration, quote } from '../../../base/go-text.js';
 import { parseIp } from '../../../base/ip.js';
 import { parseMemberUrl, splitHostPort } from '../../../base/urls.js';
+import { replicaFaults } from '../../../member/config/options.js';
 import { featureEnabled } from '../feature-gates.js';
 import { replacementFaults } from '../options/replacement.js';
 import type { Config } from '../options.js';
@@ -41,6 +42,7 @@ export function* validationErrors(config: Config, notes: Note[]): Faults {
   yield* tlsFaults(config);
   yield* backupFlagFaults(config);
   yield* replacementFaults(config);
+  yield* replicaFaults(config);
   if (config.memoryLimitBytes > 0 && config.memoryLimitBytes < 64 << 20)
     yield `--memory-limit-bytes is in bytes, and ${config.memoryLimitBytes} is less than 64 MiB`;
 }

@@ -57,7 +57,7 @@ export class ClientWatcher implements EventFilter {
   /** True until it has been sent the events that its feed had when it began. */
   #isResuming = true;
 
-  /** The last revision of which the client may have been sent events. */
+  /** The revision of its last event, if that ended a batch, or else an earlier one. */
   #toldRevision: number;
 
   /** `isFromNow`: the client named no start, so it does not know `question.from`. */
@@ -85,11 +85,14 @@ export class ClientWatcher implements EventFilter {
   }
 
   #send(batch: EventBatch): void {
-    for (const response of batch.responsesFor(this, this.next, this.#bytesMax)) {
-      this.#stream.send(response);
-      this.#toldRevision = batch.last;
-    }
+    const responses = batch.responsesFor(this, this.next, this.#bytesMax);
+    for (const response of responses) this.#stream.send(response);
+    if (responses.length > 0 && (batch.revisions === 1 || this.#wantsLastOf(batch))) this.#toldRevision = batch.last;
     this.next = batch.last + 1;
+  }
+
+  #wantsLastOf(batch: EventBatch): boolean {
+    return batch.responsesFor(this, batch.last, Number.POSITIVE_INFINITY).length > 0;
   }
 
   /** Sends the events in `batches` that the watcher has not received yet. */
@@ -124,7 +127,7 @@ export class ClientWatcher implements EventFilter {
     const head = encode(WatchAnswer, { header: last.header, watchId: this.id });
     if (parts.length > 0) {
       this.#stream.sendParts([head, ...parts]);
-      this.#toldRevision = last.last;
+      if (this.#wantsLastOf(last)) this.#toldRevision = last.last;
     }
     this.next = last.last + 1;
     return count;

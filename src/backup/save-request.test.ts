@@ -28,3 +28,15 @@ for (const canDelete of [true, false]) {
     ok(await requests.take('chain'), 'a name that has become free again is answered');
   });
 }
+
+test('a request is answered at once after a restore has removed one that the member may not delete', async (t) => {
+  const store = new MemoryStore();
+  t.mock.method(store, 'remove', () => Promise.reject(new Error('denied')));
+  const requests = new SaveRequests(store);
+  for (let restores = 0; restores < 5; restores++) {
+    await requestSave(store, 'chain');
+    equal(await requests.take('chain'), true);
+    store.files.clear();
+    equal(await requests.take('chain'), false);
+  }
+});

@@ -60,11 +60,13 @@ export class SaveRequests {
   async take(chain: string): Promise<boolean> {
     const store = this.#store;
     try {
-      // A read costs less than a listing.
-      if (this.#answered.size === 0 || ++this.#polls % pollsPerListing > 0)
-        await wholeOf(store.get(nextPath(chain, this.#answered))).catch(
-          (cause: unknown) => cause instanceof Unreadable || Promise.reject(cause),
-        );
+      // Reads cost less than a listing. A restore may have removed the first request, whose name is then free again.
+      const hasNext = await this.#exists(nextPath(chain, this.#answered));
+      const isFreed =
+        this.#answered.size > 0 &&
+        !hasNext &&
+        (++this.#polls % pollsPerListing === 0 || !(await this.#exists(saveRequestPath(chain))));
+      if (!hasNext && !isFreed) return false;
       const paths = await requestsIn(store, chain);
       const fresh = paths.filter((path) => !this.#answered.has(path));
       const answered = new Set(paths);
@@ -78,5 +80,12 @@ export class SaveRequests {
     } catch {
       return false;
     }
+  }
+
+  #exists(path: string): Promise<boolean> {
+    return wholeOf(this.#store.get(path)).then(
+      () => true,
+      (cause: unknown) => cause instanceof Unreadable,
+    );
   }
 }

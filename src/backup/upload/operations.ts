@@ -56,7 +56,7 @@ export class Operations {
       case 'survey':
         return this.#survey(operation.chain);
       case 'link':
-        await linkChains(parts.repository, operation.abandoned, operation.current);
+        await linkChains(parts.repository, operation, this.#writer);
         return { kind: 'linked' };
       case 'search': {
         const found = await findChain(parts, { ...operation, writer: this.#writer });

@@ -13,8 +13,8 @@ test('the chain that goes on follows the one that was abandoned', async () => {
   const histories = async () => historiesOf(await readChains(repository)).map((line) => line.map(({ name }) => name));
   const [current, abandoned] = [await putChain(repository, 'S1 2-9'), await putChain(repository, 'S2')];
   deepEqual(await histories(), [[current], [abandoned]]);
-  await linkChains(repository, abandoned, current);
-  await linkChains(repository, current, abandoned);
+  await linkChains(repository, { abandoned, current });
+  await linkChains(repository, { abandoned: current, current: abandoned });
   deepEqual(await histories(), [[abandoned, current]]);
 });
 

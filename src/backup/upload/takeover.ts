@@ -215,14 +215,23 @@ async function keyIdOf(repository: Repository, name: string): Promise<string | u
 
 /**
  * Records that `current` has taken the place of `abandoned`, unless that is known already. Two members may each have begun
- * a chain. Without a link, these would look like the backups of two clusters, and retention would keep both.
+ * a chain. Without a link, these would look like the backups of two clusters, and retention would keep both. `last`
+ * is this member's last writer, which may know a file that the other member could not attribute to this cluster.
  */
-export async function linkChains(repository: Repository, abandoned: string, current: string): Promise<void> {
+export async function linkChains(
+  repository: Repository,
+  { abandoned, current }: { readonly abandoned: string; readonly current: string },
+  last?: ChangeWriter,
+): Promise<void> {
   const [before, info] = [await repository.info(abandoned), await repository.info(current)];
   if (before === undefined || info?.format !== backupFormat || !['', before.follows].includes(info.follows)) return;
   // Links must not lead across a fork, or retention would delete the backup of the other side.
   const isApart = [before, info].some(({ reason }) => reason.includes(forkText) || reason.includes(forcedText));
-  if ((isApart && before.reason !== info.reason) || info.reason.startsWith(`${abandoned}: ${unprovenText}`)) return;
+  if (isApart && before.reason !== info.reason) return;
+  if (info.reason.startsWith(`${abandoned}: ${unprovenText}`)) {
+    const { head } = await readChain(repository, abandoned);
+    if (head === undefined || last?.chain !== abandoned || !last.knows(head)) return;
+  }
   if ((await lineageOf(repository, abandoned)).some(({ name }) => name === current)) return;
   const reason = info.reason || `${abandoned}: another member began a chain at the same time`;
   await repository.putInfo(current, { ...info, follows: abandoned, reason });

@@ -125,7 +125,6 @@ export class Dispatcher {
   /** Called with each response. */
   answered(call: Call, request: Bytes, response: WithHeader): void {
     this.monitor.lastError = undefined;
-    if (call.terms.link === undefined) this.#links.answered(call.link);
     if (response.header === undefined) return;
     // An endpoint that the user has named for one call may belong to another cluster.
     if (call.terms.link === undefined) this.history?.see(call, call.terms.traits.path, request, response);
@@ -152,10 +151,10 @@ export class Dispatcher {
       case 'never':
         return false;
       case 'later':
-        link?.shun(error.text, this.nowMs(), terms.needsLeader);
+        link?.shun(error.text, this.nowMs());
         return true;
       case 'elsewhere':
-        link?.shun(error.text, this.nowMs(), terms.needsLeader);
+        link?.shun(error.text, this.nowMs());
         return terms.link === undefined && call.attempts < this.#links.all.length;
       case 'loggedIn':
         if (terms.token !== undefined) return false;
@@ -179,7 +178,7 @@ export class Dispatcher {
 
   /** Returns false if the call has to wait. */
   #begin(call: Call): boolean {
-    const { traits, needsLeader, link: wanted } = call.terms;
+    const { traits, link: wanted } = call.terms;
     const token = this.#tokenFor(call);
     if (token === undefined) {
       // Wait for the login. If the login fails, this call fails too.
@@ -189,8 +188,7 @@ export class Dispatcher {
     }
     if (traits.isWrite) this.#leaderSearch.beginIfNeeded();
     if (wanted === undefined) this.#preferredSearch.beginIfNeeded();
-    const nearby = needsLeader || call.isStream ? undefined : this.#links.nearby;
-    const link = wanted ?? nearby ?? this.#links.choose(traits.isWrite);
+    const link = wanted ?? this.#links.choose(traits.isWrite);
     if (link === undefined || !link.isOpen) {
       if (call.waitingSinceMs === 0) call.waitingSinceMs = this.nowMs();
       return false;

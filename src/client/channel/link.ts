@@ -36,8 +36,6 @@ export class Link {
   memberId: bigint | undefined;
   /** True while the member is avoided because it could not serve a call. */
   isShunned = false;
-  /** True while it is avoided even for calls that need no leader. */
-  isUnfit = false;
   #shunnedUntilMs = 0;
   /** When the member was last heard from, if it is considered unresponsive. */
   #silentSinceMs: number | undefined;
@@ -127,9 +125,7 @@ export class Link {
     this.events.disconnected(this, reason);
   }
 
-  /** `neededLeader`: the call that has failed needed a leader, so others may still succeed. */
-  shun(fault: string, nowMs: number, neededLeader = false): void {
-    this.isUnfit ||= !neededLeader;
+  shun(fault: string, nowMs: number): void {
     this.fault = fault;
     this.isShunned = true;
     this.#shunnedUntilMs = nowMs + shunnedMs;
@@ -163,7 +159,7 @@ export class Link {
 
   tick(nowMs: number): void {
     if (!this.isShunned || nowMs < this.#shunnedUntilMs || this.heardMs === this.#silentSinceMs) return;
-    this.isShunned = this.isUnfit = false;
+    this.isShunned = false;
     this.#silentSinceMs = undefined;
   }
 

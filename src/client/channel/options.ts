@@ -34,8 +34,7 @@ export interface ChannelOptions {
   readonly syncIntervalMs?: number | undefined;
   /**
    * Endpoints to use whenever one of them can serve, such as nearby read replicas. The client falls back to the other
-   * endpoints, and returns once a preferred one has caught up. Open streams stay where they are. Serializable
-   * reads stay at one that has lost its leader until another endpoint answers. Default: none.
+   * endpoints, and returns once a preferred one has caught up. Open streams stay where they are. Default: none.
    */
   readonly prefer?: string | readonly string[] | undefined;
   /** The order in which endpoints are tried. Default: `random`, which spreads clients across the members. */

@@ -71,7 +71,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     if (code !== grpcCode.ok) {
       const error = this.errorOf(code, text);
       // Avoid this member, so that the next stream goes to one that may have a leader.
-      if (error.is('noLeader')) this.link?.shun(text, this.dispatcher.nowMs(), true);
+      if (error.is('noLeader')) this.link?.shun(text, this.dispatcher.nowMs());
       return this.fail(error);
     }
     this.finish();

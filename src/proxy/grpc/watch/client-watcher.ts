@@ -143,9 +143,9 @@ export class ClientWatcher implements EventFilter {
   }
 
   /** Says how far the watcher has come, if that is news. Older Go clients would get a revision that is no news again. */
-  tellPosition(currentRevision: number): void {
+  tellPosition(): void {
     const revision = this.next - 1;
-    if (revision > this.#toldRevision && revision <= currentRevision) this.#stream.reached(this, revision);
+    if (revision > this.#toldRevision) this.#stream.reached(this, revision);
   }
 
   interrupt(reason: string): void {

@@ -85,7 +85,8 @@ export class ClientWatches implements WatcherStream, WatchClient {
     this.close();
     if (this.#call.ended) return;
     // The last revision that a quiet watcher's client has heard of may have been compacted.
-    for (const watcher of watchers) watcher.tellPosition(this.#joined.header?.revision ?? 0);
+    // After a restore there is no header, and the positions mean nothing.
+    if (this.#joined.header !== undefined) for (const watcher of watchers) watcher.tellPosition();
     this.#call.fail(grpcCode.unavailable, reason);
   }
 

@@ -1,5 +1,4 @@
-// Proves: a client leaves its preferred endpoints only if none of them can serve, and never for a call that needs no
-// leader while one of them still answers.
+// Proves: a client leaves its preferred endpoints only if none of them can serve.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClientConnection } from '../../wire/grpc/client.js';
@@ -32,20 +31,4 @@ test('an open connection to a voter does not win over a preferred endpoint that 
   equal(links.choose(false), second);
   second.shun('stopping', performance.now());
   equal(links.choose(false), voter);
-});
-
-test('a preferred endpoint without a leader keeps the calls that need none, until another answers or it falls silent', () => {
-  const { links, first, second, voter } = linksOf();
-  first.shun('no leader', performance.now(), true);
-  second.shun('stopping', performance.now());
-  equal(links.choose(false), voter);
-  equal(links.nearby, first);
-  links.answered(first);
-  equal(links.nearby, first);
-  links.answered(voter);
-  equal(links.nearby, undefined);
-  links.returnTo(first);
-  equal(links.nearby, first);
-  first.silent(performance.now());
-  equal(links.nearby, undefined);
 });

@@ -16,8 +16,6 @@ export class Links {
   readonly #others = new Map<string, Link>();
   #preferred: readonly Endpoint[] = [];
   #home = 0;
-  /** Whether an endpoint that is not preferred has answered since the client left the preferred ones. */
-  #hasFallenBack = false;
   leader: Link | undefined;
   readonly #connect: Connect;
   readonly #events: LinkEvents;
@@ -48,23 +46,8 @@ export class Links {
     return this.#preferred.length > 0 && this.#home >= this.#preferred.length;
   }
 
-  /**
-   * A preferred endpoint for a call that needs no leader. One that has lost its leader keeps such calls until another
-   * endpoint has answered, because the others may be out of reach for this client too.
-   */
-  get nearby(): Link | undefined {
-    if (this.#preferred.length === 0 || this.#hasFallenBack) return undefined;
-    const open = this.fromHome().filter((link) => link.isOpen && !link.isUnfit && this.preferred.includes(link));
-    return open.find(isUsable) ?? open[0];
-  }
-
-  answered(link: Link | undefined): void {
-    this.#hasFallenBack = this.isAway && (this.#hasFallenBack || !this.preferred.some((each) => each === link));
-  }
-
   returnTo(link: Link): void {
     if (this.isAway) this.#home = this.#links.indexOf(link);
-    this.#hasFallenBack = false;
   }
 
   /**

@@ -168,9 +168,24 @@ test('a stream whose login has ended is told to resume, and a watcher that lost 
       server.guard.revision++;
       server.put('a', 'secret');
       const seen = [client.call.status?.code, client.take().map(({ canceled, events }) => [canceled, events.length])];
-      deepEqual(seen, refusal === 'permissionDenied' ? [undefined, [[true, 0]]] : [grpcCode.unavailable, []], refusal);
+      deepEqual(
+        seen,
+        refusal === 'permissionDenied' ? [undefined, [[true, 0]]] : [grpcCode.unavailable, [[false, 0]]],
+        refusal,
+      );
     }
   }
+});
+
+test('a token from before a change of permissions opens a watch by the present ones', () => {
+  const server = new Server();
+  const { guard } = server;
+  guard.refusals.set('read', 'authOldRevision');
+  guard.present = (caller) => {
+    guard.refusals.clear();
+    return caller;
+  };
+  deepEqual(server.open({ token: 'ada' }).create({ key }).map(brief), ['0@1 created']);
 });
 
 test('history follows the created response, which has the current revision; a compacted revision cancels', () => {

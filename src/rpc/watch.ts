@@ -283,7 +283,9 @@ export class WatchMethod implements Method {
     const { startRevision, rangeEnd } = request;
     if (startRevision < 0) return errors.compacted.text;
     const { guard } = this.#parts.answers;
-    const caller = guard.identify(client.call);
+    const identified = guard.identify(client.call);
+    // Permissions may change between a client's new login and its resumed watch, and Go's client takes a refusal as final.
+    const caller = typeof identified === 'string' ? identified : guard.present(identified);
     const forbidden = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
     if (forbidden !== undefined) return reasonOf(forbidden);
     client.caller = typeof caller === 'string' ? undefined : caller;

@@ -138,10 +138,12 @@ export const memberDefaults = {
 /** A disk has stalled when a write has taken this many election timeouts. */
 export const stallElections = 2;
 
-/** A replica raises no alarm, so only a repair keeps clients and backups from data that it has found to be wrong. */
+/** Nobody else checks a replica, and it raises no alarm. So it must find wrong data and repair it by itself. */
 export function* replicaFaults(
-  options: Pick<MemberOptions, 'readReplica' | 'autoRepair'>,
+  options: Pick<MemberOptions, 'readReplica' | 'autoRepair' | 'hashCheckMs'>,
 ): Generator<string, undefined> {
-  if (options.readReplica && !options.autoRepair)
-    yield '--replica cannot be used with --auto-repair=false, because a replica with wrong data would go on serving it';
+  if (!options.readReplica) return;
+  const why = 'because a replica with wrong data would go on serving it';
+  if (!options.autoRepair) yield `--replica cannot be used with --auto-repair=false, ${why}`;
+  if (options.hashCheckMs <= 0) yield `--replica cannot be used with --hash-check-interval=0, ${why}`;
 }

@@ -63,6 +63,11 @@ const flagCases: readonly (readonly [readonly string[], number, string])[] = [
     1,
     '--replica cannot be used with --auto-repair=false, because a replica with wrong data would go on serving it',
   ],
+  [
+    ['--replica', '--hash-check-interval=0'],
+    1,
+    '--replica cannot be used with --hash-check-interval=0, because a replica with wrong data would go on serving it',
+  ],
   [['--max-learners=x'], 2, 'invalid value "x" for flag -max-learners: parse error'],
   [['--quota-backend-bytes=1.5'], 2, 'invalid value "1.5" for flag -quota-backend-bytes: parse error'],
   [['--initial-cluster-state=bad'], 2, 'invalid value "bad" for flag -initial-cluster-state: invalid value'],

@@ -62,6 +62,7 @@ export class AuthStore {
     this.#tokens = tokens;
     this.restore();
     this.#startRevision = this.revision;
+    this.#loginsEnded.clear();
   }
 
   /** Loads the store from the value store, at the start and after a snapshot has replaced the store. */
@@ -88,6 +89,9 @@ export class AuthStore {
       const now = this.#users.get(text(user.name));
       if (now === undefined || !equalBytes(now.password, user.password)) this.#endLogins(text(user.name));
     }
+    // Nor does it know the earlier passwords of users that are new to it.
+    const known = new Set(before.map(({ name }) => text(name)));
+    for (const name of this.#users.keys()) if (!known.has(name)) this.#loginsEnded.set(name, this.revision);
   }
 
   enable(): Refusal {

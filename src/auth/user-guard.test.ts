@@ -145,6 +145,15 @@ test('a signed token ends with the password, and with a restart after any change
   equal(whoHas(store.revision), 'ada@0');
 });
 
+test('a signed token from before a change has ended for a user that came with a snapshot', () => {
+  const joined = new AuthStore(values, tokens);
+  store.addUser('eve', hash);
+  const issued = store.revision;
+  store.changePassword('eve', hash);
+  joined.restore();
+  deepEqual([joined.isLoggedIn('eve', issued), joined.isLoggedIn('eve', store.revision)], [false, true]);
+});
+
 test('this member acts as root, because Go members demand a user', () => {
   deepEqual([guard.self.username, guard.self.authRevision], [root, store.revision]);
   equal(guard.self, guard.self);

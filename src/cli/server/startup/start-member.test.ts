@@ -9,8 +9,8 @@ test('these flags set the option of the member that has the same name', () => {
   const flags = optionNames.filter((name) => name in memberDefaults).map((name) => anyOption(name).flag);
   const expected = `auto-repair backend-batch-interval backend-batch-limit compact-hash-check-time compaction-batch-limit
     compaction-sleep-interval corrupt-check-time downgrade-check-time election-timeout enable-v2 hash-check-interval
-    heartbeat-interval initial-election-tick-advance max-learners max-request-bytes memory-limit-bytes plain-index
-    pre-vote scrub-interval skip-entries snapshot-catchup-entries snapshot-count strict-reconfig-check
+    heartbeat-interval initial-election-tick-advance leader-priority max-learners max-request-bytes memory-limit-bytes plain-index
+    pre-vote replica scrub-interval skip-entries snapshot-catchup-entries snapshot-count strict-reconfig-check
     warning-apply-duration`;
   deepEqual(flags.sort(), expected.split(/\s+/));
 });

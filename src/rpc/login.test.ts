@@ -143,6 +143,22 @@ for (const keys of [1, 600])
     deepEqual([told, watch.status?.text], [['1: 0', '4: 0'], 'authentication has changed; open the watch again']);
   });
 
+test('a resumed watch whose new login has ended too may try again, but not for ever', () => {
+  const servers = new MemoryServers(1);
+  servers.enableAuth('ada');
+  const [root = '', ada = ''] = ['root', 'ada'].map((name) => servers.login(1, name));
+  servers.request(1, userGrantRole, { user: 'ada', role: 'root' }, root);
+  const value = { key: utf8('k'), startRevision: 2n };
+  const open = () => servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value } }, ada);
+  open();
+  servers.request(1, userChangePassword, { name: 'ada', password: 'new' }, root);
+  servers.request(1, KV.method.put, { key: value.key }, root);
+  equal(open().status?.code, 14);
+  servers.pass(5000);
+  const late = open();
+  deepEqual([late.status, late.answers[0]?.canceled], [undefined, true]);
+});
+
 test('a watch is not told the revision of its last event again', () => {
   const servers = new MemoryServers(1);
   servers.enableAuth('ada');

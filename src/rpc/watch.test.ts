@@ -177,17 +177,6 @@ test('a stream whose login has ended is told to resume, and a watcher that lost 
   }
 });
 
-test('a token from before a change of permissions opens a watch by the present ones', () => {
-  const server = new Server();
-  const { guard } = server;
-  guard.refusals.set('read', 'authOldRevision');
-  guard.present = (caller) => {
-    guard.refusals.clear();
-    return caller;
-  };
-  deepEqual(server.open({ token: 'ada' }).create({ key }).map(brief), ['0@1 created']);
-});
-
 test('history follows the created response, which has the current revision; a compacted revision cancels', () => {
   const server = new Server();
   for (const value of ['1', '2', '3']) server.put('k', value);

@@ -30,8 +30,11 @@ import { invalidWatchId, WatchAnswers } from './watch-answers.js';
 /** etcd adds this to `max-request-bytes` wherever it limits a message. */
 const overheadBytes = 512 * 1024;
 export const progressNotifyMinMs = 100;
+/** For this long after a stream was ended for a new login, a resumed watch whose login has ended again may try again. */
+const resumeMs = 5000;
 const unreadResponsesMax = 100;
 const smallShareBytes = 256 << 10;
+const endedLogins = ['invalidAuthToken', 'authOldRevision'] as const;
 const smallestKey = Uint8Array.of(0);
 
 export interface WatchParts {
@@ -68,6 +71,7 @@ class ClientWatch implements WatchSink {
     readonly answers: WatchAnswers,
     readonly hub: WatchHub,
     readonly guard: Guard,
+    readonly onInterrupt: () => void,
     /** When the next progress notifications are due. */
     public progressDueMs: number,
   ) {
@@ -86,8 +90,10 @@ class ClientWatch implements WatchSink {
   events(watcher: Watcher, batch: EventBatch): void {
     const refusal = this.guard.isOpen ? undefined : this.#refusal(watcher);
     if (refusal === undefined) return this.answers.events(this.call, watcher, batch);
-    if (needsLogin(refusal)) this.#interrupt();
-    else this.answers.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(refusal) });
+    if (needsLogin(refusal)) {
+      this.onInterrupt();
+      this.interrupt();
+    } else this.answers.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(refusal) });
     this.#forbidden.delete(watcher);
     this.hub.cancel(this.stream, watcher.id);
   }
@@ -96,7 +102,7 @@ class ClientWatch implements WatchSink {
    * Clients that lose a stream log in again and resume, whereas a canceled watcher is final. They resume after the last
    * revision that they have heard of, which for a quiet watcher may have been compacted, so they are told a newer one.
    */
-  #interrupt(): void {
+  interrupt(): void {
     if (this.call.ended) return;
     for (const watcher of this.stream.watchers.values()) {
       const revision = this.hub.newProgressOf(watcher);
@@ -143,6 +149,10 @@ export class WatchMethod implements Method {
   readonly #answers: WatchAnswers;
   readonly #clients = new Set<ClientWatch>();
   readonly #request = new WatchRequest();
+  #interruptedMs = Number.NEGATIVE_INFINITY;
+  readonly #interrupted = (): void => {
+    this.#interruptedMs = this.#member.nowMs();
+  };
 
   constructor(parts: WatchParts, options: WatchOptions) {
     this.#member = parts.answers.member;
@@ -160,6 +170,7 @@ export class WatchMethod implements Method {
       this.#answers,
       this.#hub,
       this.#parts.answers.guard,
+      this.#interrupted,
       this.#nextProgressMs(this.#member.nowMs()),
     );
     call.state = client;
@@ -253,6 +264,8 @@ export class WatchMethod implements Method {
     const key = request.keyStart === request.keyEnd ? smallestKey : request.key;
     const { rangeEnd, startRevision } = request;
     const reason = this.#reasonAgainst(client, key, request);
+    const isResuming = startRevision > 0 && this.#member.nowMs() - this.#interruptedMs < resumeMs;
+    if (isResuming && endedLogins.some((error) => reason === reasonOf(error))) return client.interrupt();
     if (reason !== undefined) {
       this.#refuse(client, reason);
       return;
@@ -283,9 +296,7 @@ export class WatchMethod implements Method {
     const { startRevision, rangeEnd } = request;
     if (startRevision < 0) return errors.compacted.text;
     const { guard } = this.#parts.answers;
-    const identified = guard.identify(client.call);
-    // Permissions may change between a client's new login and its resumed watch, and Go's client takes a refusal as final.
-    const caller = typeof identified === 'string' ? identified : guard.present(identified);
+    const caller = guard.identify(client.call);
     const forbidden = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
     if (forbidden !== undefined) return reasonOf(forbidden);
     client.caller = typeof caller === 'string' ? undefined : caller;

@@ -32,3 +32,13 @@ test('an open connection to a voter does not win over a preferred endpoint that 
   second.shun('stopping', performance.now());
   equal(links.choose(false), voter);
 });
+
+test('an open connection to a preferred endpoint that has failed does not win over an untried voter', () => {
+  const { links, first, second, voter } = linksOf();
+  links.replace([voter.endpoint, { url: 'other voter' } as Endpoint]);
+  for (const link of [first, second]) link.shun('no leader', 0);
+  equal(links.choose(false), voter);
+  first.isShunned = false;
+  voter.shun('stopping', performance.now());
+  equal(links.choose(false), undefined);
+});

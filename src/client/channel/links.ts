@@ -94,9 +94,11 @@ export class Links {
   #move(): Link | undefined {
     const nowMs = performance.now();
     const mayServeSoon = (link: Link) => !link.isShunned && link.isPromising(nowMs);
-    // The search for the leader leaves connections open, which must not win over a preferred endpoint that has none yet.
-    const awaitsPreferred = !this.isAway && this.preferred.some(mayServeSoon);
-    const next = this.fromHome().find((link) => isUsable(link) && (!awaitsPreferred || this.preferred.includes(link)));
+    // Searches leave connections open. One of them must not move the client between the preferred endpoints and the
+    // others while an endpoint on its present side has yet to be tried.
+    const side = this.isAway ? this.#links.slice(this.#preferred.length) : this.preferred;
+    const stays = side.some(mayServeSoon);
+    const next = this.fromHome().find((link) => isUsable(link) && (!stays || side.includes(link)));
     if (next !== undefined) {
       this.#home = this.#links.indexOf(next);
       return next;

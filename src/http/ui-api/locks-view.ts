@@ -19,7 +19,8 @@ import { covers, type KeyView, type KeyViewParts } from './key-view.js';
 import type { Locks } from './views.js';
 
 /** A lease with more keys mostly holds expiring data, such as Kubernetes events, so only a sample of them is examined. */
-const [keysMax, sampleKeys] = [500, 16];
+const keysMax = 500;
+const sampleKeys = 16;
 const workerKey = /^(.+)\/worker\/(.+)$/s;
 
 export const locksView: KeyView = (parts, { limit }, answer) =>

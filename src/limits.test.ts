@@ -45,6 +45,7 @@ const limits: Readonly<Record<string, number>> = {
   'queued password checks': constant('src/host/bcrypt-passwords', 'waitingMax'),
   'peer URLs': constant('src/member/proposals/conf-change-proposals', 'memberBytesMax'),
   learners: Number(options.learnersMax.fallback),
+  '[read replicas]': constant('src/cluster/replica-limit', 'replicasMax'),
   '`--election-timeout`': constant('src/cli/server/validation/validate', 'electionTimeoutMsMax'),
   'v2 store size': constant('src/v2/store', 'defaultBytesMax'),
   'v2 key depth': constant('src/v2/node', 'levelsMax'),

@@ -31,7 +31,7 @@ class Cluster extends MemoryServers {
   /** The `small` members have memory for about 100 keys. */
   constructor(small: readonly number[] = [], size = 3) {
     super(size);
-    for (const { activeSince } of this.members) for (const { id } of this.members) activeSince.set(id, 0);
+    for (const own of this.members) for (const { id } of this.members) if (id !== own.id) own.activeSince.set(id, 0);
     for (const number of small) Object.assign(this.member(number).parts.resources.budget, { stateBytes: 400_000 });
     this.answer = ({ id, parts }, request, answered) => {
       const [prefix, handler] = pressureRoute(parts.member.clusterId, parts.resources);

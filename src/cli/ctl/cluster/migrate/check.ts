@@ -79,7 +79,15 @@ function takeoverStepOf(session: Session, flags: readonly string[]): TakeoverSte
   if (flag === 'move-to') return { kind: 'detached', newRelease: value };
   if (!session.isGiven('old-statefulset')) throw badArguments('--return-to needs --old-statefulset');
   const [manifest, saved] = [textOfFile(session, flag), textOfFile(session, 'old-statefulset')];
-  return { kind: 'return', manifest, saved, accepted: session.text('accept').split(',').filter((path) => path !== '') };
+  return {
+    kind: 'return',
+    manifest,
+    saved,
+    accepted: session
+      .text('accept')
+      .split(',')
+      .filter((path) => path !== ''),
+  };
 }
 
 function textOfFile(session: Session, flag: string): string {

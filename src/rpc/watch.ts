@@ -25,16 +25,14 @@ import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
 import type { Int64 } from '../wire/proto/int64.js';
 import type { Attributes, Span } from '../wire/traces/span.js';
 import { type Answers, refuse } from './answers.js';
+import { ResumeWindow } from './resume-window.js';
 import { invalidWatchId, WatchAnswers } from './watch-answers.js';
 
 /** etcd adds this to `max-request-bytes` wherever it limits a message. */
 const overheadBytes = 512 * 1024;
 export const progressNotifyMinMs = 100;
-/** For this long after a stream was ended for a new login, a resumed watch whose login has ended again may try again. */
-const resumeMs = 5000;
 const unreadResponsesMax = 100;
 const smallShareBytes = 256 << 10;
-const endedLogins = ['invalidAuthToken', 'authOldRevision'] as const;
 const smallestKey = Uint8Array.of(0);
 
 export interface WatchParts {
@@ -71,7 +69,7 @@ class ClientWatch implements WatchSink {
     readonly answers: WatchAnswers,
     readonly hub: WatchHub,
     readonly guard: Guard,
-    readonly onInterrupt: () => void,
+    readonly resumeWindow: ResumeWindow,
     /** When the next progress notifications are due. */
     public progressDueMs: number,
   ) {
@@ -91,7 +89,7 @@ class ClientWatch implements WatchSink {
     const refusal = this.guard.isOpen ? undefined : this.#refusal(watcher);
     if (refusal === undefined) return this.answers.events(this.call, watcher, batch);
     if (needsLogin(refusal)) {
-      this.onInterrupt();
+      this.resumeWindow.open();
       this.interrupt();
     } else this.answers.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(refusal) });
     this.#forbidden.delete(watcher);
@@ -149,10 +147,7 @@ export class WatchMethod implements Method {
   readonly #answers: WatchAnswers;
   readonly #clients = new Set<ClientWatch>();
   readonly #request = new WatchRequest();
-  #interruptedMs = Number.NEGATIVE_INFINITY;
-  readonly #interrupted = (): void => {
-    this.#interruptedMs = this.#member.nowMs();
-  };
+  readonly #resumeWindow = new ResumeWindow(() => this.#member.nowMs());
 
   constructor(parts: WatchParts, options: WatchOptions) {
     this.#member = parts.answers.member;
@@ -170,7 +165,7 @@ export class WatchMethod implements Method {
       this.#answers,
       this.#hub,
       this.#parts.answers.guard,
-      this.#interrupted,
+      this.#resumeWindow,
       this.#nextProgressMs(this.#member.nowMs()),
     );
     call.state = client;
@@ -264,10 +259,9 @@ export class WatchMethod implements Method {
     const key = request.keyStart === request.keyEnd ? smallestKey : request.key;
     const { rangeEnd, startRevision } = request;
     const reason = this.#reasonAgainst(client, key, request);
-    const isResuming = startRevision > 0 && this.#member.nowMs() - this.#interruptedMs < resumeMs;
-    if (isResuming && endedLogins.some((error) => reason === reasonOf(error))) return client.interrupt();
     if (reason !== undefined) {
-      this.#refuse(client, reason);
+      if (this.#resumeWindow.allowsRetry(startRevision, reason)) client.interrupt();
+      else this.#refuse(client, reason);
       return;
     }
     const watched = this.#hub.watch(client.stream, {

@@ -56,7 +56,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
     };
     this.#joined.admission.ask(question.span, startRevision === 0).then(
       (header) => this.#ready(step, () => this.#begin(question, header)),
-      (cause: unknown) => this.#ready(step, () => this.#refused(cause)),
+      (cause: unknown) => this.#ready(step, () => this.#refused(question, cause)),
     );
   }
 
@@ -73,11 +73,12 @@ export class ClientWatches implements WatcherStream, WatchClient {
     this.#joined.add(watcher);
   }
 
-  #refused(cause: unknown): void {
+  #refused({ from }: WatchSpec, cause: unknown): void {
     if (!(cause instanceof EtcdError)) throw cause;
-    if (!isTransient(cause)) return this.#refuse(statusText(cause));
+    const reason = statusText(cause);
     // The client will retry, possibly through another proxy.
-    this.interrupt(cause.text);
+    if (isTransient(cause) || this.#joined.resumeWindow.allowsRetry(from, reason)) this.interrupt(cause.text);
+    else this.#refuse(reason);
   }
 
   interrupt(reason: string): void {

@@ -11,23 +11,30 @@ import { get, type HttpReply, type RequestOptions } from './http-client.js';
 /** etcd's timeout for a request for the list of members. */
 export const membersTimeoutMs = 10_000;
 
-/** Asks the URLs one after the other, and uses the first answer. */
+/**
+ * Asks the URLs one after the other, and uses the first answer of a voter. A learner's list counts only if no voter
+ * answers, because a read replica may be far behind for a long time.
+ */
 export async function askForMembers(
   urls: readonly string[],
   ask: RequestOptions,
   log: Logger,
 ): Promise<Parsed<RunningCluster>> {
+  let fallback: Parsed<RunningCluster> | undefined;
   for (const url of urls) {
     try {
       const answer = await clusterAt(url, ask);
       if (!answer.ok) log.warn(answer.why, { address: `${url}/members` });
-      else if (answer.value.members.length > 0) return answer;
-      else return refused('failed to get raft cluster member(s) from the given URLs');
+      else if (answer.value.members.length === 0)
+        fallback ??= refused('failed to get raft cluster member(s) from the given URLs');
+      else if (!answer.value.members.some(({ isLearner, peerUrls }) => isLearner && peerUrls.includes(url)))
+        return answer;
+      else if (fallback?.ok !== true) fallback = answer;
     } catch (cause) {
       log.warn('failed to get cluster response', { address: `${url}/members`, error: faultText(cause) });
     }
   }
-  return refused('could not retrieve cluster information from the given URLs');
+  return fallback ?? refused('could not retrieve cluster information from the given URLs');
 }
 
 /** Rejects if the member does not answer. */

@@ -1,0 +1,33 @@
+// Proves: a joining member goes by a voter's list of members, and by a learner's only if no voter answers.
+import { equal } from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { silentLogger } from '../base/logger.js';
+import { askForMembers } from './running-cluster.js';
+import { SecureDialing } from './tls/secure-dialing.js';
+
+const dialing = new SecureDialing({}, silentLogger);
+
+async function peer(t: TestContext, clusterId: string, isLearner: boolean): Promise<string> {
+  let url = '';
+  const server = createServer((_, response) => {
+    response.setHeader('x-etcd-cluster-id', clusterId);
+    response.end(JSON.stringify([{ id: 1, peerURLs: [url], isLearner }]));
+  });
+  t.after(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return url;
+}
+
+test("a voter's list is preferred to that of a learner", async (t) => {
+  const [learner, voter] = [await peer(t, '1', true), await peer(t, '2', false)];
+  const idFrom = async (...urls: string[]) => {
+    const answer = await askForMembers(urls, { timeoutMs: 60_000, dialing }, silentLogger);
+    return answer.ok ? answer.value.id : answer.why;
+  };
+  equal(await idFrom(learner, voter), 2n);
+  equal(await idFrom(learner), 1n);
+});

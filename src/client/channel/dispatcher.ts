@@ -133,7 +133,11 @@ export class Dispatcher {
 
   /** Handles a failed attempt. The call fails with `error` unless it is retried. */
   failed(call: Call, repeat: RetryDecision, error: EtcdError): void {
-    if (call.terms.isProbe === true) return call.fail(error);
+    if (call.terms.isProbe === true) {
+      // A member that has restarted, or has not seen a token for a while, no longer knows it. A new one reaches all members.
+      if (repeat === 'loggedIn' && this.#preferredSearch.mayLogIn()) this.credentials.refused(call.token);
+      return call.fail(error);
+    }
     // The server may detect the expired deadline before the client does.
     const isLate = error.code === grpcCode.deadlineExceeded || error.is('contextDeadlineExceeded');
     if (isLate) this.credentials.timedOut(call.token, this.nowMs());

@@ -9,11 +9,14 @@ import type { Link } from './link.js';
 import type { Links } from './links.js';
 
 const pauseMs = 2_000;
+/** An endpoint may refuse every token, and logins are costly for the cluster. */
+const loginPauseMs = 30_000;
 
 export class PreferredSearch {
   readonly #links: Links;
   readonly #confirm: (link: Link) => Promise<unknown>;
   #nextMs = 0;
+  #nextLoginMs = 0;
 
   /** `confirm` makes a linearizable request on a link. */
   constructor(links: Links, confirm: (link: Link) => Promise<unknown>) {
@@ -28,6 +31,13 @@ export class PreferredSearch {
     void Promise.all(this.#links.preferred.map((link) => this.#try(link))).then(() => {
       this.#nextMs = performance.now() + pauseMs;
     });
+  }
+
+  /** Whether the client should log in again, now that a preferred endpoint has refused its token. */
+  mayLogIn(): boolean {
+    if (performance.now() < this.#nextLoginMs) return false;
+    this.#nextLoginMs = performance.now() + loginPauseMs;
+    return true;
   }
 
   async #try(link: Link): Promise<void> {

@@ -126,6 +126,12 @@ test('a replica serves logins, locks and v2, and clients leave it while it is cu
   cluster.links.heal();
   await untilReady(replica);
   await waitFor('a return to the preferred endpoint', isAtReplica);
+
+  // A restarted member has forgotten the client's token.
+  await replica.stop();
+  equal(await isAtReplica(), false);
+  await replica.start();
+  await waitFor('a return after a restart', isAtReplica);
 });
 
 test('voters and replicas replace themselves, and a replica outlives the voters', async (t) => {

@@ -6,6 +6,7 @@ import { utf8 } from '../base/bytes.js';
 import { entryType } from '../wire/raftpb/types.js';
 import { hasForked, readChain } from './chain.js';
 import { MemoryStore, putChain, someSettings } from './fixtures/memory-store.js';
+import { Cluster } from './fixtures/simulation/cluster.js';
 import { stage } from './fixtures/simulation/stage.js';
 import { inventoryOf } from './inventory.js';
 import { Repository } from './repository.js';
@@ -151,6 +152,19 @@ test('--force-new-cluster begins one chain, and leaves the original alone', asyn
   deepEqual([live.process?.report.chain, second?.info?.follows, more], [first?.name, '', []]);
   match(second?.info?.reason ?? '', /--force-new-cluster/);
   ok((await isBackedUp(original)) && (await isBackedUp(copy)));
+});
+
+test('a forced copy of a cluster that was once forced itself leaves that chain alone', async () => {
+  const { world, copy, clone, chains, isBackedUp, restart } = await stage();
+  copy.isForced = true;
+  await restart(clone);
+  copy.isIdle = true;
+  await world.run(40_000);
+  const second = new Cluster(world, { ...copy.plan, copyOf: clone });
+  second.isForced = true;
+  for (const machine of second.machines) await restart(machine);
+  equal((await chains()).length, 3);
+  ok(await isBackedUp(copy));
 });
 
 for (const [files, first, last, refused, exact] of [

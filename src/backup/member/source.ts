@@ -38,8 +38,8 @@ export interface WorkerSettings extends UploaderSettings {
   readonly access: Access;
   readonly compressAboveBytes: number | undefined;
   readonly clusterId: string;
-  /** The member was started with `--force-new-cluster`. */
-  readonly isForced: boolean;
+  /** Identifies the host and the directory of a member that was started with `--force-new-cluster`. Otherwise empty. */
+  readonly forcedAt: string;
   readonly logFolder: string;
   readonly scratch: string;
   readonly memoryLimitBytes: number;

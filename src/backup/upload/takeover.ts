@@ -133,7 +133,8 @@ async function judge(parts: UploadParts, candidate: Candidate, { broken, writer:
   if (isClosed) return verdict(forkText, 'ancestor');
   const isSaved = head.index <= savedIndex || (last?.chain === name && last.knows(head));
   if (descent instanceof LogGap && !isSaved) return verdict(unprovenText, 'stranger', true);
-  if (parts.settings.isForced && !isKnown && chain.info?.reason.includes(forcedText) !== true)
+  const forced = forcedReason(parts);
+  if (forced !== '' && !isKnown && chain.info?.reason.includes(forced) !== true)
     return verdict('it predates --force-new-cluster, and its cluster may still run', 'ancestor');
   if (name === broken?.chain) return verdict(broken.reason, 'ours');
   try {
@@ -147,6 +148,9 @@ async function judge(parts: UploadParts, candidate: Candidate, { broken, writer:
   const writer = new ChangeWriter(parts, chain, head, chain.coverage ?? []);
   return { found: { end, writer }, shared, isKnown };
 }
+
+/** It names the place, because the flag may stay set across restarts, and may later be used on a copy too. */
+const forcedReason = ({ settings }: UploadParts): string => settings.forcedAt && `${forcedText} (${settings.forcedAt})`;
 
 const noLeader = () => new BackupError('no leader has confirmed that this member is up to date');
 
@@ -174,7 +178,7 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
   try {
     const info = await repository.beginChain(name, {
       follows: isOurs ? previous : '',
-      reason: [previous && `${previous}: ${reason}`, settings.isForced ? forcedText : ''].filter(Boolean).join('; '),
+      reason: [previous && `${previous}: ${reason}`, forcedReason(parts)].filter(Boolean).join('; '),
     });
     await repository.putChanges(name, head, { settings: settings.apply, entries: [], marks: [] }, []);
     return { end: undefined, writer: new ChangeWriter(parts, { name, info }, head, []) };

@@ -75,7 +75,10 @@ export async function findPoint(
     for (let askedMs = -Infinity; ; await sleep(500)) {
       const chains = await requireChains(repository);
       try {
-        return { chains, point: await choosePoint(repository, chains, choice) };
+        const point = await choosePoint(repository, chains, choice);
+        // An uploader that may not delete remembers the numbers that it has answered, so they must stay taken.
+        for (const path of asked) if (/-\d+$/.test(path)) asked.delete(path);
+        return { chains, point };
       } catch (cause) {
         if (!(cause instanceof NotSavedYet) || performance.now() >= untilMs) throw cause;
         // The request is repeated, because the uploader's clock may not have reached the time yet.

@@ -16,7 +16,7 @@ export const defragCommand: Command = {
   run: inSession(async (session) => {
     let failures = 0;
     // Defragment one member at a time, because it may be unresponsive meanwhile.
-    const endpoints = await chosenEndpoints(session);
+    const endpoints = await chosenEndpoints(session, true);
     const clusterId = session.isOn('cluster') ? await clusterIdAt(session) : undefined;
     for (const endpoint of endpoints) {
       const beganMs = performance.now();

@@ -8,8 +8,8 @@ import type { Session } from '../session.js';
 
 export const clusterFlag: CommandFlag = on('cluster', 'use all endpoints from the cluster member list');
 
-/** Returns `--endpoints`, or all members' client URLs if `--cluster` is set. */
-export async function chosenEndpoints(session: Session): Promise<readonly string[]> {
+/** Returns `--endpoints`, or all members' client URLs if `--cluster` is set. `changes`: the command is not only a read. */
+export async function chosenEndpoints(session: Session, changes = false): Promise<readonly string[]> {
   session.configure();
   // etcdctl ignores discovery here, and so would act on whatever listens at the default endpoint.
   const isTyped = (flag: string) => session.line.given.has(flag);
@@ -24,20 +24,21 @@ export async function chosenEndpoints(session: Session): Promise<readonly string
     throw new Failure(`failed to fetch endpoints from etcd cluster member list: ${errorText(cause)}`, exitCode.error);
   });
   const given = await endpointsOf(session);
+  // Single members with default settings all have the same IDs, so only the user's endpoint is sure to be right.
+  const sole = members.length === 1 && given.length === 1 ? given[0] : undefined;
+  if (changes && sole !== undefined) return [sole];
   const checked = async (url: string): Promise<string> => {
     if (!isLocal(url) || given.some((each) => hostOf(each) === hostOf(url))) return url;
     const calls = await session.memberCalls();
     const status = await calls
       .call(maintenanceService.status, {}, { endpoint: url, timeoutMs: checkMs })
       .catch(() => {});
-    if (status === undefined) return url;
-    if (status.header?.clusterId !== header?.clusterId)
+    if (status !== undefined && status.header?.clusterId !== header?.clusterId)
       throw new Failure(
         `${url} is advertised, but a member of another cluster answers at this URL. Use --endpoints instead of --cluster`,
         exitCode.error,
       );
-    // Single members with default settings all have the same IDs, so only the user's endpoint is sure to be right.
-    return members.length === 1 && given.length === 1 ? (given[0] ?? url) : url;
+    return sole ?? url;
   };
   return Promise.all(members.flatMap(({ clientURLs }) => clientURLs).map(checked));
 }

@@ -536,7 +536,7 @@ export const chinese = {
   '{text} is not a number of seconds.': '{text} 不是有效的秒数。',
   'The key was modified by someone else. Your change was not saved.': '其间已有人修改，未保存任何内容。',
   'Part of a lease ID': '租约 ID 的一部分',
-  'Only some of them are shown.': '还有更多未显示。',
+  'Only some keys were searched for locks.': '只在部分键中查找了锁。',
   '{n} items waiting': '{n} 项在等待',
   'Only the leader can transfer leadership. Open its dashboard:': '只有领导者能移交领导权。请在它的页面操作：',
   deleted: '已删除',

@@ -82,9 +82,9 @@ export function Leases() {
               ))}
             </tbody>
           </table>
-          {!isAll && <p class="quiet">{t('Only some of them are shown.')}</p>}
         </section>
       )}
+      {!isAll && <p class="quiet">{t('Only some keys were searched for locks.')}</p>}
       {services.length > 0 && <Services services={services} />}
       {all.data?.part === part ? (
         <All found={all.data} isFiltered={part !== ''} end={end} />

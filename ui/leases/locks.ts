@@ -4,7 +4,7 @@
 import { permitValue } from '../../src/base/lock-keys';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import { type Holder, holdersIn, instanceOf, type ServiceInstance } from '../../src/diagnosis/holders';
-import { type LeasedPair, lockKeyOf, type Standing, standingsOf } from '../../src/diagnosis/locks';
+import { type LeasedPair, lockKeyIn, lockKeyOf, type Standing, standingsOf } from '../../src/diagnosis/locks';
 import type { LeaseClient, Locks, MemberReports } from '../../src/http/ui-api/views';
 import { encodingOf } from '../../src/kubernetes/encoding';
 import { isRoot } from '../api/access';
@@ -95,13 +95,17 @@ const pageSizes = [16, 256, ...Array<number>(10).fill(2048)];
 async function readLock(name: string): Promise<WaitList> {
   const pairs = new Map<string, LeasedPair>();
   let [standings, unread, from]: [Standing<LeasedPair>[], number, number] = [[], 0, 0];
+  let unrecognized = 0;
   for (const limit of pageSizes) {
     // Any data may lie under the name, so after the first page only the lock's own values are fetched.
     const isFirst = from === 0;
     const page = await oldestIn(`${name}/`, from, limit, !isFirst);
     const fresh = page.pairs.filter(({ key }) => !pairs.has(toBase64(key)));
-    const own = isFirst ? [] : fresh.filter((pair) => mayBeOf(name, pair)).slice(0, contendersMax);
-    for (const pair of [...fresh, ...(await inParallel(own, withValue))]) pairs.set(toBase64(pair.key), pair);
+    const own = isFirst ? [] : fresh.filter((pair) => mayBeOf(name, pair));
+    const whole = await inParallel(own.slice(0, contendersMax), withValue);
+    // A semaphore's keys are recognized only by their values.
+    unrecognized += own.slice(contendersMax).filter((pair) => lockKeyIn(pair) === undefined).length;
+    for (const pair of [...fresh, ...whole]) pairs.set(toBase64(pair.key), pair);
     standings = standingsOf(bytesOf(name), [...pairs.values()]);
     unread = page.pairs.length < limit ? 0 : Math.max(0, page.count - pairs.size);
     from = page.pairs.at(-1)?.createRevision ?? 0;
@@ -113,7 +117,7 @@ async function readLock(name: string): Promise<WaitList> {
     name,
     holders: shown.filter(({ state }) => state !== 'waits').map(contenderOf),
     waiting: shown.filter(({ state }) => state === 'waits').map(contenderOf),
-    more: standings.length - shown.length + unread,
+    more: standings.length - shown.length + unread + unrecognized,
     behind: behind && shownKey(behind),
   };
 }

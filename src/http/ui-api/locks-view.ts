@@ -44,7 +44,6 @@ function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budg
   for (let slot = 0; slot < leases.slotsEnd && !isFull(); slot++) {
     const id = leases.idOf(slot);
     const { keys, isAll } = id === noLease ? { keys: [], isAll: true } : leases.fewKeysOf(slot, keysMax, sampleKeys);
-    const bytesBefore = nameBytes;
     for (const bytes of keys) {
       const key = text(bytes);
       const [, queue, item] = workerKey.exec(key) ?? [];
@@ -56,7 +55,7 @@ function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budg
         if (service !== undefined) add(services, service);
       }
     }
-    if (!isAll && nameBytes > bytesBefore) isPartial = true;
+    if (!isAll) isPartial = true;
     budget.left -= (1 + keys.length) * cost.change;
     if (budget.left <= 0) yield;
   }

@@ -1,5 +1,5 @@
 /** Finds the pairs that may be locks or services. It uses only etcd's API, which has no list of either. */
-import { type Bytes, noBytes } from '../../../base/bytes.js';
+import { type Bytes, noBytes, text } from '../../../base/bytes.js';
 import { EtcdError } from '../../../client/errors.js';
 import { spanOf } from '../../../client/kv/keys.js';
 import { pagesOf } from '../../../client/kv/pages.js';
@@ -15,11 +15,16 @@ export function prefixOf({ args }: Session, command: string): Bytes {
   return argumentBytes(args[0] ?? '');
 }
 
-/** With a prefix, yields all its pairs. Without one, yields the pairs of all leases whose keys pass the test. */
+/**
+ * With a prefix, yields all its pairs. Without one, yields the pairs of all leases whose keys pass `isCandidate`. It
+ * answers `maybe` if only the value can tell. Such keys are mostly data, so of those that share a lease and a folder,
+ * the rest is read only if the first one passes `isMatch`.
+ */
 export async function* candidatePairs(
   session: Session,
   prefix: Bytes,
-  isCandidate: (key: Bytes, lease: bigint, keysOfLease: number) => boolean,
+  isCandidate: (key: Bytes, lease: bigint, keysOfLease: number) => boolean | 'maybe',
+  isMatch: (pair: KeyValue) => boolean = () => true,
 ): AsyncGenerator<KeyValue> {
   if (prefix.length > 0) {
     const options = { timeoutMs: session.durationMs('command-timeout') };
@@ -28,11 +33,23 @@ export async function* candidatePairs(
   }
   try {
     const { leases } = await session.call(leaseService.leaseLeases, {});
-    const keys = await inBatches(leases, async ({ ID }) => {
+    const read = async (key: Bytes) => (await session.call(kvService.range, { key })).kvs;
+    const found = await inBatches(leases, async ({ ID }) => {
       const attached = (await session.call(leaseService.leaseTimeToLive, { ID, keys: true })).keys;
-      return attached.filter((key) => isCandidate(key, ID, attached.length));
+      const keys: Bytes[] = [];
+      const folders = new Map<string, boolean>();
+      for (const key of attached) {
+        const verdict = isCandidate(key, ID, attached.length);
+        const folder = verdict === 'maybe' ? text(key.subarray(0, key.lastIndexOf(0x2f))) : undefined;
+        // A key that has just been deleted says nothing about its neighbors.
+        if (folder !== undefined && !folders.has(folder)) folders.set(folder, (await read(key)).every(isMatch));
+        if (folder === undefined ? verdict : folders.get(folder)) keys.push(key);
+      }
+      return keys;
     });
-    yield* (await inBatches(keys.flat(), async (key) => (await session.call(kvService.range, { key })).kvs)).flat();
+    const keys = found.flat();
+    for (let at = 0; at < keys.length; at += callsAtOnce)
+      yield* (await Promise.all(keys.slice(at, at + callsAtOnce).map(read))).flat();
   } catch (cause) {
     const isDenied = cause instanceof EtcdError && cause.is('permissionDenied');
     throw isDenied ? withNote(cause, 'Give a prefix that you may read.') : cause;

@@ -110,6 +110,7 @@ test('all locks of one lease are listed, and the data under a name is not downlo
   const id = lease.id.toString(16);
   await Promise.all(Array.from({ length: 501 }, (_, i) => etcd.put(`shards/${i}/${id}`, '', { lease })));
   for (let i = 0; i < 20; i++) await etcd.put(`shards/big/items/${i}`, 'v'.repeat(1 << 20));
+  for (let i = 0; i < 50; i++) await etcd.put(`cache/${crypto.randomUUID()}`, 'v'.repeat(50_000), { lease });
   await etcd.put(`shards/big/${id}`, '', { lease });
   const sentBytes = async () =>
     Number(

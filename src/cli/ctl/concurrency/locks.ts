@@ -1,5 +1,5 @@
 /** `quoratectl locks`: who holds each lock, and who waits. */
-import { type Bytes, compareBytes, concatBytes, text, utf8 } from '../../../base/bytes.js';
+import { type Bytes, compareBytes, concatBytes, noBytes, text, utf8 } from '../../../base/bytes.js';
 import { permitIn, permitValue, rivalsOfWriter } from '../../../base/lock-keys.js';
 import { rangeEndOfPrefix } from '../../../base/range-ends.js';
 import { visibleText } from '../../../base/visible-text.js';
@@ -78,11 +78,12 @@ function notesOn({ name, kind, state, behind, pair }: Contender): string[] {
 
 async function contendersOf(session: Session): Promise<readonly Contender[]> {
   const locks = new Map<string, { readonly name: Bytes; readonly pairs: KeyValue[] }>();
-  // The value is not read yet, so any key that could be a semaphore's is a candidate.
   const anyPermit = utf8(permitValue.holds);
-  const mayBeLock = (key: Bytes, lease: bigint) => lockKeyOf(key, lease, () => anyPermit) !== undefined;
+  const mayBeLock = (key: Bytes, lease: bigint) =>
+    lockKeyOf(key, lease, () => noBytes) !== undefined ||
+    (lockKeyOf(key, lease, () => anyPermit) !== undefined && 'maybe');
   const prefix = prefixOf(session, 'locks');
-  for await (const pair of candidatePairs(session, prefix, mayBeLock)) {
+  for await (const pair of candidatePairs(session, prefix, mayBeLock, (each) => lockKeyIn(each) !== undefined)) {
     const name = lockKeyIn(pair)?.name;
     if (name === undefined) continue;
     const lock = locks.get(keyChars(name)) ?? { name, pairs: [] };

@@ -7,7 +7,7 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
-import { concatBytes, uint64Bytes, uint64Of } from '../../base/bytes.js';
+import { uint64Of } from '../../base/bytes.js';
 import type { Logger } from '../../base/logger.js';
 import { CompactionRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import {
@@ -80,8 +80,14 @@ export class AutoCompactionTask {
   #save(samples: readonly Sample[]): void {
     if (samples.length === 0) return;
     const { store, committer } = this.#parts;
-    const fields = thinned(samples).flatMap(({ ageMs, revision }) => [Math.floor(ageMs), revision].map(uint64Bytes));
-    store.values.setRecord(buckets.local, compactionSamplesKey, concatBytes(fields));
+    const kept = thinned(samples);
+    const record = new Uint8Array(kept.length * sampleBytes);
+    const view = new DataView(record.buffer);
+    kept.forEach(({ ageMs, revision }, i) => {
+      view.setBigUint64(i * sampleBytes, BigInt(Math.floor(ageMs)));
+      view.setBigUint64(i * sampleBytes + 8, BigInt(revision));
+    });
+    store.values.setRecord(buckets.local, compactionSamplesKey, record);
     committer.recordChanged();
   }
 

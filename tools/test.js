@@ -7,7 +7,7 @@
  * after the others. A filter selects all files whose path contains it, long ones too.
  */
 import { spawnSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -15,6 +15,8 @@ import { build, install, root } from './run.js';
 
 /** A file whose test has failed may keep its process alive. On a busy machine, the slowest file takes minutes. */
 const fileMsMax = 20 * 60_000;
+/** The tests of these folders have no hooks, and leave nothing behind in their process. */
+const sharedFolders = new Set('apply base cluster http lease member mvcc raft rpc server v2 wire'.split(' '));
 
 const words = process.argv.slice(2);
 const filters = words.filter((word) => word !== '--long' && word !== '--all');
@@ -37,7 +39,7 @@ install();
 build();
 await bundleDashboardTests(sources.filter((path) => path.startsWith('ui/')));
 // Many files wait for sockets and disks, so one more than there are cores keeps all cores busy.
-const results = [passes(short, availableParallelism() + 1), passes(long, 1)];
+const results = [passes(grouped(short), availableParallelism() + 1), passes(long.map(builtPath), 1)];
 if (words.length === 0)
   console.log('\n"npm run test:full" runs the long tests and the suites that need more than Node.');
 process.exit(results.every(Boolean) ? 0 : 1);
@@ -65,6 +67,26 @@ function builtPath(source) {
 }
 
 /**
+ * Returns the files to run. The tests of each shared folder get one process, because loading and warming up a member's
+ * code takes longer than most files' tests.
+ *
+ * @param {string[]} sources
+ */
+function grouped(sources) {
+  const folderOf = (/** @type {string} */ source) => /^src\/([^/]+)\//.exec(source)?.[1] ?? '';
+  mkdirSync(join(root, 'dist', 'all-tests'), { recursive: true });
+  const groups = [...new Set(sources.map(folderOf))]
+    .filter((folder) => sharedFolders.has(folder))
+    .map((folder) => {
+      const files = sources.filter((source) => folderOf(source) === folder).map(builtPath);
+      const path = `dist/all-tests/${folder}.js`;
+      writeFileSync(join(root, path), files.map((file) => `import '../../${file}';\n`).join(''));
+      return path;
+    });
+  return [...groups, ...sources.filter((source) => !sharedFolders.has(folderOf(source))).map(builtPath)];
+}
+
+/**
  * The dashboard's sources are written for a bundler, so Node cannot run them as they are.
  *
  * @param {string[]} entryPoints
@@ -87,11 +109,11 @@ async function bundleDashboardTests(entryPoints) {
 }
 
 /**
- * @param {string[]} sources
+ * @param {string[]} files
  * @param {number} concurrency
  */
-function passes(sources, concurrency) {
-  if (sources.length === 0) return true;
+function passes(files, concurrency) {
+  if (files.length === 0) return true;
   const flags = [
     '--enable-source-maps',
     '--test',
@@ -99,7 +121,5 @@ function passes(sources, concurrency) {
     `--test-timeout=${fileMsMax}`,
     `--test-reporter=${pathToFileURL(join(root, 'tools', 'reporter.js'))}`,
   ];
-  return (
-    spawnSync(process.execPath, [...flags, ...sources.map(builtPath)], { cwd: root, stdio: 'inherit' }).status === 0
-  );
+  return spawnSync(process.execPath, [...flags, ...files], { cwd: root, stdio: 'inherit' }).status === 0;
 }

@@ -25,7 +25,7 @@ export async function chosenEndpoints(session: Session, changes = false): Promis
   });
   const given = await endpointsOf(session);
   // Single members with default settings all have the same IDs, so only the user's endpoint is sure to be right.
-  const sole = members.length === 1 && given.length === 1 ? given[0] : undefined;
+  const sole = members.length === 1 ? given[0] : undefined;
   if (changes && sole !== undefined) return [sole];
   const checked = async (url: string): Promise<string> => {
     if (!isLocal(url) || given.some((each) => hostOf(each) === hostOf(url))) return url;

@@ -2,7 +2,7 @@
 // without a key only on its own unencrypted chain.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { historiesOf, readChains } from '../chain.js';
+import { forcedText, forkText, historiesOf, readChains, strangerText } from '../chain.js';
 import { MemoryStore, putChain } from '../fixtures/memory-store.js';
 import { EncryptionKey } from '../format/encryption.js';
 import { Repository } from '../repository.js';
@@ -17,6 +17,15 @@ test('the chain that goes on follows the one that was abandoned', async () => {
   await linkChains(repository, { abandoned: current, current: abandoned });
   deepEqual(await histories(), [[abandoned, current]]);
 });
+
+for (const text of [forkText, forcedText, strangerText])
+  test(`no link leads to a chain that was left because ${text}`, async () => {
+    const repository = new Repository(new MemoryStore(), undefined);
+    const [abandoned, current] = [await putChain(repository, 'S1 2-9'), await putChain(repository, 'S2')];
+    await repository.beginChain(current, { follows: '', reason: `${abandoned}: ${text}` });
+    await linkChains(repository, { abandoned, current });
+    deepEqual(historiesOf(await readChains(repository)).length, 2);
+  });
 
 test('a plain chain of an earlier cluster with the same ID does not hide an encrypted one', async () => {
   const [store, key] = [new MemoryStore(), new EncryptionKey('ab')];

@@ -230,7 +230,9 @@ export async function linkChains(
   const [before, info] = [await repository.info(abandoned), await repository.info(current)];
   if (before === undefined || info?.format !== backupFormat || !['', before.follows].includes(info.follows)) return;
   // Links must not lead across a fork, or retention would delete the backup of the other side.
-  const isApart = [before, info].some(({ reason }) => reason.includes(forkText) || reason.includes(forcedText));
+  const isApart = [before, info].some(({ reason }) =>
+    [forkText, forcedText, strangerText].some((text) => reason.includes(text)),
+  );
   if (isApart && before.reason !== info.reason) return;
   if (info.reason.startsWith(`${abandoned}: ${unprovenText}`)) {
     const { head } = await readChain(repository, abandoned);

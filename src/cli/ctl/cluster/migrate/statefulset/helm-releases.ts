@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import { shellCommand } from '../../../../../base/shell-word.js';
 import { type Finding, obstacle } from '../findings.js';
 import { isOfChart, objectsIn, printYaml } from './manifest.js';
-import type { ObjectOf, Objects } from './objects.js';
+import type { KubernetesObject, ObjectOf, Objects } from './objects.js';
 import { type Plan, refused } from './plan.js';
 
 interface Revision {
@@ -42,7 +42,7 @@ function hasOldSet({ manifest = '' }: Revision, name: string): boolean {
   return set !== undefined && !isOfChart(set);
 }
 
-function hasNewSet({ manifest = '' }: Revision, name: string): boolean {
+function hasNewSet({ manifest = '' }: Pick<Revision, 'manifest'>, name: string): boolean {
   const set = objectsIn(manifest).find('StatefulSet', name);
   return set !== undefined && isOfChart(set);
 }
@@ -82,6 +82,25 @@ export const newReleases = (objects: Objects, name: string): string[] =>
     const [newest] = revisionsOf(objects, release);
     return newest !== undefined && newest.info.status !== 'uninstalled' && hasNewSet(newest, name);
   });
+
+/**
+ * The objects that an upgrade of the old release deletes unless it renders them again. Those of Quorate's chart are left
+ * out, because they are meant to go.
+ */
+export function objectsOfOldRelease(objects: Objects, old: KubernetesObject, name: string): KubernetesObject[] {
+  const { annotations, labels } = old.metadata;
+  const releases = new Set([annotations?.[releaseAnnotation], labels?.['app.kubernetes.io/instance']]);
+  return [...releases].flatMap((release) => {
+    const revision = revisionsOf(objects, release ?? '').find(({ info }) => info.status === 'deployed');
+    const documents = (revision?.manifest ?? '').split(/^---$/m);
+    const chartOf = (manifest = '') => /^# Source: (.*?)\/templates\//m.exec(manifest)?.[1];
+    const ours = chartOf(documents.find((manifest) => hasNewSet({ manifest }, name)));
+    return documents
+      .filter((manifest) => ours === undefined || chartOf(manifest) !== ours)
+      .flatMap((manifest) => objectsIn(manifest).items)
+      .filter(({ metadata }) => metadata.annotations?.['helm.sh/resource-policy'] !== 'keep');
+  });
+}
 
 /** Refuses a name for the new release that an unrelated one has, because the move would replace that. */
 export function* nameFindings(objects: Objects, name: string, release: string): Generator<Finding> {

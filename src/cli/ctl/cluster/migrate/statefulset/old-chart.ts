@@ -6,6 +6,7 @@
 import { shellWord } from '../../../../../base/shell-word.js';
 import { type Finding, obstacle } from '../findings.js';
 import { type Difference, differences } from './differences.js';
+import { objectsOfOldRelease } from './helm-releases.js';
 import {
   type Container,
   isReady,
@@ -65,6 +66,14 @@ export function* returnFindings({ live, rendered, saved, accepted }: Return, nam
   const isAccepted = (path: string) =>
     accepted.some((each) => path === each || path.startsWith(`${each}.`) || path.startsWith(`${each}[`));
   yield* found.filter(({ path }) => !isAccepted(path)).map(differenceFinding);
+  const kept = new Set(rendered.items.map(referenceTo));
+  const owned = [old, next].flatMap((each) => objectsOfOldRelease(live, each, name));
+  for (const reference of new Set(owned.map(referenceTo)))
+    if (!kept.has(reference) && !accepted.includes(reference))
+      yield obstacle(
+        `The old chart would delete ${reference}.`,
+        `Correct its values or its version, or add ${shellWord(`--accept=${reference}`)}`,
+      );
 }
 
 const runsQuorate = (spec: PodSpec | undefined): boolean =>

@@ -176,6 +176,23 @@ test('any other difference is named, and can be accepted', () => {
   }
 });
 
+test("the old chart may delete none of its release's objects, except those of Quorate's chart", () => {
+  const claim = { kind: 'PersistentVolumeClaim', metadata: { name: 'store' } };
+  const sources = [
+    ['app', claim],
+    ['app/charts/etcd', ofChart()],
+    ['app/charts/etcd', { kind: 'Role', metadata: { name: 'db' } }],
+  ] as const;
+  const manifest = sources
+    .map(([chart, each]) => `---\n# Source: ${chart}/templates/a.yaml\n${stringify(each)}`)
+    .join('');
+  const release = gzipSync(JSON.stringify({ version: 1, info: { status: 'deployed' }, manifest })).toString('base64');
+  const live = [...running, { ...history('deployed', 'ConfigMap')[0], data: { release } }];
+  match(returning([installed], live), /^The old chart would delete persistentvolumeclaim\/store\.\n.*store'?old\n$/);
+  equal(returning([installed], live, ['persistentvolumeclaim/store']), 'old\n');
+  equal(returning([installed, claim], live), 'old\n');
+});
+
 test('the old chart may never change the size or a password, or miss the pods', () => {
   const insisting = (rendered: object[], live = running) => returning(rendered, live, ['spec']);
   match(insisting([]), /renders no StatefulSet db/);

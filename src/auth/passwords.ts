@@ -14,8 +14,11 @@ export interface PasswordCall {
 }
 
 export interface Passwords {
-  /** `done` gets the hash, or undefined if too many requests of this client are waiting. */
-  hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void): void;
+  /**
+   * `done` gets the hash, or undefined if too many requests of this client are waiting. It gets `present` again if that
+   * is a hash of this password with the configured cost.
+   */
+  hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, present?: string): void;
   /**
    * `done` gets whether the password is right, or undefined if too many requests of this client are waiting. Without a
    * valid hash, it is wrong, but the check takes as long as any other. Otherwise clients could find out which users

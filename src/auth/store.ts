@@ -50,6 +50,8 @@ export class AuthStore {
   readonly #ranges = new Map<string, UserRanges>();
   /** The auth revisions at which the logins of users ended. */
   readonly #loginsEnded = new Map<string, number>();
+  /** The same for running calls, which outlast a password that is only set again. */
+  readonly #callsEnded = new Map<string, number>();
   /** Nobody knows why the revision changed before the start, so a signed token from before such a change has ended. */
   readonly #startRevision: number;
   isEnabled = false;
@@ -63,6 +65,7 @@ export class AuthStore {
     this.restore();
     this.#startRevision = this.revision;
     this.#loginsEnded.clear();
+    this.#callsEnded.clear();
   }
 
   /** Loads the store from the value store, at the start and after a snapshot has replaced the store. */
@@ -87,11 +90,12 @@ export class AuthStore {
     // The snapshot may contain changes of passwords that this member never applied.
     for (const user of before) {
       const now = this.#users.get(text(user.name));
-      if (now === undefined || !equalBytes(now.password, user.password)) this.#endLogins(text(user.name));
+      if (now === undefined || !equalBytes(now.password, user.password)) this.#endCalls(text(user.name));
     }
     // Nor does it know the earlier passwords of users that are new to it.
     const known = new Set(before.map(({ name }) => text(name)));
-    for (const name of this.#users.keys()) if (!known.has(name)) this.#loginsEnded.set(name, this.revision);
+    for (const name of [...this.#users.keys()].filter((each) => !known.has(each)))
+      for (const ended of [this.#loginsEnded, this.#callsEnded]) ended.set(name, this.revision);
   }
 
   enable(): Refusal {
@@ -137,7 +141,7 @@ export class AuthStore {
     if (!this.#users.delete(name)) return 'userNotFound';
     this.#values.deleteRecord(buckets.authUsers, utf8(name));
     this.#changed();
-    this.#endLogins(name);
+    this.#endCalls(name);
     return undefined;
   }
 
@@ -145,9 +149,12 @@ export class AuthStore {
   changePassword(name: string, password: Bytes): Refusal {
     const user = this.#users.get(name);
     if (user === undefined) return 'userNotFound';
-    this.#putUser({ ...user, password: user.options?.noPassword === true ? noBytes : password });
+    const stored = user.options?.noPassword === true ? noBytes : password;
+    this.#putUser({ ...user, password: stored });
     this.#changed();
-    this.#endLogins(name);
+    // With the same hash, the user has lost nothing, so its running calls go on, as in etcd.
+    if (equalBytes(stored, user.password)) this.#endLogins(name);
+    else this.#endCalls(name);
     return undefined;
   }
 
@@ -273,6 +280,11 @@ export class AuthStore {
     return authRevision >= (this.#loginsEnded.get(name) ?? this.#startRevision);
   }
 
+  /** Whether a call that began at this auth revision may go on. It ends when the user is deleted, or its password differs. */
+  keepsCalls(name: string, authRevision: number): boolean {
+    return authRevision >= (this.#callsEnded.get(name) ?? this.#startRevision);
+  }
+
   /** Checks whether a user may manage the cluster. */
   permitsRoot(name: string): Refusal {
     if (!this.isEnabled) return undefined;
@@ -295,6 +307,11 @@ export class AuthStore {
     const ranges = { read: rangesOf(READ, READWRITE), write: rangesOf(WRITE, READWRITE) };
     this.#ranges.set(name, ranges);
     return ranges;
+  }
+
+  #endCalls(name: string): void {
+    this.#callsEnded.set(name, this.revision);
+    this.#endLogins(name);
   }
 
   #endLogins(name: string): void {

@@ -114,6 +114,8 @@ test('a call that goes on keeps its user through other changes, and ends with th
   store.changePassword(root, hash);
   deepEqual(guard.present(caller), new Caller(caller.from, 'ada', store.revision));
   store.changePassword('ada', hash);
+  deepEqual(guard.present(caller), new Caller(caller.from, 'ada', store.revision));
+  store.changePassword('ada', utf8('another hash'));
   equal(guard.present(caller), 'invalidAuthToken');
   const again = guard.identify(credentials({ token: login('ada') })) as Caller;
   equal(guard.present(again), again);

@@ -60,7 +60,7 @@ export class UserGuard implements Guard {
   present(caller: Caller): Caller | ErrorName {
     const { from, username, authRevision } = caller;
     if (this.isOpen || isNobody(caller) || authRevision >= this.revision) return caller;
-    if (!this.#parts.store.isLoggedIn(username, authRevision)) return 'invalidAuthToken';
+    if (!this.#parts.store.keepsCalls(username, authRevision)) return 'invalidAuthToken';
     return Object.assign(new Caller(from, username, this.revision), { usage: caller.usage });
   }
 

@@ -36,6 +36,16 @@ const check = (password: string, hash: string | undefined) =>
 const hash = (password: string) =>
   new Promise<string>((resolve) => passwords.hash(client, password, (hashed = '') => resolve(hashed)));
 
+test('a password keeps its hash, unless the text or the cost has changed', async () => {
+  const present = await hash('a');
+  const again = (password: string, by = passwords) =>
+    new Promise((resolve) => by.hash(client, password, resolve, present));
+  const costlier = new BcryptPasswords(cost + 1, () => {});
+  const kept = [await again('a'), await again('b'), await again('a', costlier)].map((each) => each === present);
+  await costlier.close();
+  deepEqual(kept, [true, false, false]);
+});
+
 test('hashes of Go are accepted for their password and no other', async () => {
   for (const [password, hashed] of hashesOfGo) {
     equal(await check(password, hashed), true, password);

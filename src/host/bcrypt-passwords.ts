@@ -68,8 +68,11 @@ export class BcryptPasswords implements Passwords {
     return [...this.#hosts.values()].reduce((count, { queue, running }) => count + queue.length + running, 0);
   }
 
-  hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void): void {
-    if (!this.#add(call, { kind: 'hash', password, cost: this.#cost }, (hash) => done(String(hash)))) done(undefined);
+  hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, present = ''): void {
+    if (validHash.test(present) && Number(present.slice(4, 6)) === this.#cost)
+      this.check(call, password, present, (right) => (right ? done(present) : this.hash(call, password, done)));
+    else if (!this.#add(call, { kind: 'hash', password, cost: this.#cost }, (hash) => done(String(hash))))
+      done(undefined);
   }
 
   check(call: PasswordCall, password: string, hash = '', done: (right: boolean | undefined) => void): void {

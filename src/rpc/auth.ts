@@ -12,7 +12,7 @@ import type { Caller } from '../auth/caller.js';
 import type { Refusal } from '../auth/guard.js';
 import type { Passwords } from '../auth/passwords.js';
 import type { AuthStore } from '../auth/store.js';
-import { utf8 } from '../base/bytes.js';
+import { noBytes, text, utf8 } from '../base/bytes.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { Method } from '../wire/grpc/service.js';
@@ -178,7 +178,7 @@ class AuthService {
         const refusal = nameRefusal(request);
         if (refusal !== undefined) reply.refuse(refusal);
         else if (request.options?.noPassword === true) this.#whenRoot(reply, () => proposeWith(''));
-        else this.#whenHashed(reply, request.password, proposeWith);
+        else this.#whenHashed(reply, request, proposeWith);
       },
     );
   }
@@ -196,24 +196,25 @@ class AuthService {
         };
         // As in etcd, an empty password leaves the hash as the client sent it. Usually it is empty, and nobody can log in.
         if (request.password === '') this.#whenRoot(reply, () => proposeWith(request.hashedPassword));
-        else this.#whenHashed(reply, request.password, proposeWith);
+        else this.#whenHashed(reply, request, proposeWith);
       },
     );
   }
 
-  /** Runs `then` with the hash of a new password, in base64, if the caller has the role root. */
+  /**
+   * Runs `then` with the hash of a password, in base64, if the caller has the role root. An unchanged password keeps its
+   * hash, by which every member can tell that the user's watches need not end.
+   */
   #whenHashed<Response extends DescMessage>(
     reply: Reply<Response>,
-    password: string,
+    { name, password }: { readonly name: string; readonly password: string },
     then: (hash: string) => void,
   ): void {
     if (utf8(password).length > passwordBytesMax) return reply.refuse('passwordTooLong');
-    this.#whenRoot(reply, () =>
-      this.#passwords.hash(reply.call, password, (hash) => {
-        if (hash === undefined) reply.refuse('tooManyRequests');
-        else then(base64Encode(utf8(hash)));
-      }),
-    );
+    const hashed = (hash: string | undefined) =>
+      hash === undefined ? reply.refuse('tooManyRequests') : then(base64Encode(utf8(hash)));
+    const present = () => text(this.#store.user(name)?.password ?? noBytes);
+    this.#whenRoot(reply, () => this.#passwords.hash(reply.call, password, hashed, present()));
   }
 
   /**

@@ -143,20 +143,18 @@ for (const keys of [1, 600])
     deepEqual([told, watch.status?.text], [['1: 0', '4: 0'], 'authentication has changed; open the watch again']);
   });
 
-test('a resumed watch whose new login has ended too may try again, but not for ever', () => {
+test('setting the same password again revokes the tokens, and leaves running watches alone', () => {
   const servers = new MemoryServers(1);
   servers.enableAuth('ada');
   const [root = '', ada = ''] = ['root', 'ada'].map((name) => servers.login(1, name));
   servers.request(1, userGrantRole, { user: 'ada', role: 'root' }, root);
-  const value = { key: utf8('k'), startRevision: 2n };
-  const open = () => servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value } }, ada);
-  open();
-  servers.request(1, userChangePassword, { name: 'ada', password: 'new' }, root);
-  servers.request(1, KV.method.put, { key: value.key }, root);
-  equal(open().status?.code, 14);
-  servers.pass(5000);
-  const late = open();
-  deepEqual([late.status, late.answers[0]?.canceled], [undefined, true]);
+  const key = utf8('k');
+  const watch = servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value: { key } } }, ada);
+  servers.request(1, userChangePassword, { name: 'ada', password: 'ada' }, root);
+  servers.request(1, KV.method.put, { key }, root);
+  servers.settle();
+  deepEqual([watch.status, watch.answers.at(-1)?.events.length], [undefined, 1]);
+  equal(servers.request(1, KV.method.put, { key }, ada).refusal, 'etcdserver: invalid auth token');
 });
 
 test('a watch is not told the revision of its last event again', () => {

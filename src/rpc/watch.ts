@@ -25,7 +25,6 @@ import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
 import type { Int64 } from '../wire/proto/int64.js';
 import type { Attributes, Span } from '../wire/traces/span.js';
 import { type Answers, refuse } from './answers.js';
-import { ResumeWindow } from './resume-window.js';
 import { invalidWatchId, WatchAnswers } from './watch-answers.js';
 
 /** etcd adds this to `max-request-bytes` wherever it limits a message. */
@@ -69,7 +68,6 @@ class ClientWatch implements WatchSink {
     readonly answers: WatchAnswers,
     readonly hub: WatchHub,
     readonly guard: Guard,
-    readonly resumeWindow: ResumeWindow,
     /** When the next progress notifications are due. */
     public progressDueMs: number,
   ) {
@@ -88,10 +86,8 @@ class ClientWatch implements WatchSink {
   events(watcher: Watcher, batch: EventBatch): void {
     const refusal = this.guard.isOpen ? undefined : this.#refusal(watcher);
     if (refusal === undefined) return this.answers.events(this.call, watcher, batch);
-    if (needsLogin(refusal)) {
-      this.resumeWindow.open();
-      this.interrupt();
-    } else this.answers.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(refusal) });
+    if (needsLogin(refusal)) this.#interrupt();
+    else this.answers.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(refusal) });
     this.#forbidden.delete(watcher);
     this.hub.cancel(this.stream, watcher.id);
   }
@@ -100,7 +96,7 @@ class ClientWatch implements WatchSink {
    * Clients that lose a stream log in again and resume, whereas a canceled watcher is final. They resume after the last
    * revision that they have heard of, which for a quiet watcher may have been compacted, so they are told a newer one.
    */
-  interrupt(): void {
+  #interrupt(): void {
     if (this.call.ended) return;
     for (const watcher of this.stream.watchers.values()) {
       const revision = this.hub.newProgressOf(watcher);
@@ -147,7 +143,6 @@ export class WatchMethod implements Method {
   readonly #answers: WatchAnswers;
   readonly #clients = new Set<ClientWatch>();
   readonly #request = new WatchRequest();
-  readonly #resumeWindow = new ResumeWindow(() => this.#member.nowMs());
 
   constructor(parts: WatchParts, options: WatchOptions) {
     this.#member = parts.answers.member;
@@ -165,7 +160,6 @@ export class WatchMethod implements Method {
       this.#answers,
       this.#hub,
       this.#parts.answers.guard,
-      this.#resumeWindow,
       this.#nextProgressMs(this.#member.nowMs()),
     );
     call.state = client;
@@ -260,8 +254,7 @@ export class WatchMethod implements Method {
     const { rangeEnd, startRevision } = request;
     const reason = this.#reasonAgainst(client, key, request);
     if (reason !== undefined) {
-      if (this.#resumeWindow.allowsRetry(startRevision, reason)) client.interrupt();
-      else this.#refuse(client, reason);
+      this.#refuse(client, reason);
       return;
     }
     const watched = this.#hub.watch(client.stream, {

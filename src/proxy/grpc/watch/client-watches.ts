@@ -56,7 +56,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
     };
     this.#joined.admission.ask(question.span, startRevision === 0).then(
       (header) => this.#ready(step, () => this.#begin(question, header)),
-      (cause: unknown) => this.#ready(step, () => this.#refused(question, cause)),
+      (cause: unknown) => this.#ready(step, () => this.#refused(cause)),
     );
   }
 
@@ -73,12 +73,11 @@ export class ClientWatches implements WatcherStream, WatchClient {
     this.#joined.add(watcher);
   }
 
-  #refused({ from }: WatchSpec, cause: unknown): void {
+  #refused(cause: unknown): void {
     if (!(cause instanceof EtcdError)) throw cause;
-    const reason = statusText(cause);
+    if (!isTransient(cause)) return this.#refuse(statusText(cause));
     // The client will retry, possibly through another proxy.
-    if (isTransient(cause) || this.#joined.resumeWindow.allowsRetry(from, reason)) this.interrupt(cause.text);
-    else this.#refuse(reason);
+    this.interrupt(cause.text);
   }
 
   interrupt(reason: string): void {

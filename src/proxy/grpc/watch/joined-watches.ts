@@ -19,7 +19,6 @@ import { Backoff, isTransient } from '../../../client/retry.js';
 import { WatchCompactedError } from '../../../client/watch/compacted.js';
 import { WatchStream } from '../../../client/watch/stream.js';
 import type { ResponseHeader, WatchResponse } from '../../../gen/api.js';
-import type { ResumeWindow } from '../../../rpc/resume-window.js';
 import { statusText } from '../../../wire/errors.js';
 import { grpcCode } from '../../../wire/grpc/service.js';
 import type { Shared } from '../by-token.js';
@@ -45,8 +44,6 @@ const leaderlessMax = 3;
 
 export class JoinedWatches implements FeedEvents, Shared {
   readonly admission: WatchAdmission;
-  /** Shared by all tokens, because a client resumes with a new one. */
-  readonly resumeWindow: ResumeWindow;
   readonly #caller: Caller;
   readonly #windows: Windows;
   readonly #changed: (key: Bytes) => void;
@@ -66,8 +63,7 @@ export class JoinedWatches implements FeedEvents, Shared {
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
 
-  constructor(caller: Caller, windows: Windows, resumeWindow: ResumeWindow, changed: (key: Bytes) => void) {
-    this.resumeWindow = resumeWindow;
+  constructor(caller: Caller, windows: Windows, changed: (key: Bytes) => void) {
     this.#caller = caller;
     this.admission = new WatchAdmission(caller);
     this.#windows = windows;
@@ -213,7 +209,6 @@ export class JoinedWatches implements FeedEvents, Shared {
     this.#forget(feed);
     // These watches were accepted earlier, so the token has become invalid. Only the clients can log in again.
     const needsLogin = !feed.isServed && requiresLogin(cause);
-    if (needsLogin && watchers.length > 0) this.resumeWindow.open();
     for (const watcher of watchers) {
       const isSame = watcher.span.name === feed.span.name;
       if (needsLogin) watcher.interrupt('the auth token is no longer valid: log in again to resume the watches');

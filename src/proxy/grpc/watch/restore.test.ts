@@ -19,7 +19,6 @@ const key = utf8('key');
 class Cluster implements Caller {
   values: string[] = [];
   refusal = '';
-  readRefusal: EtcdError | undefined;
   /** New streams wait, as they do while the channel looks for a restore. */
   isHeld = false;
   readonly #streams = new Map<StreamEvents<WatchResponse>, Map<number, number>>();
@@ -29,7 +28,6 @@ class Cluster implements Caller {
   }
 
   call<_, Response>(): Promise<Response> {
-    if (this.readRefusal !== undefined) return Promise.reject(this.readRefusal);
     return Promise.resolve({ header: this.#header() } as Response);
   }
 
@@ -146,15 +144,3 @@ for (const error of ['invalidAuthToken', 'authOldRevision', 'userEmpty', 'permis
     const expected = error === 'permissionDenied' ? [true, undefined] : [false, grpcCode.unavailable];
     deepEqual([canceled, old.status?.code], expected);
   });
-
-test('a resumed watch whose new login has ended too may try again, but only after a stream was ended', async (t) => {
-  const { cluster, watch, settle } = await watched(t);
-  const { code, text } = errors.invalidAuthToken;
-  cluster.readRefusal = new EtcdError(code, text);
-  const early = await watch(5);
-  deepEqual([decode(WatchResponse, early.sent.at(-1) ?? key).canceled, early.status], [true, undefined]);
-  cluster.restart();
-  cluster.refusal = text;
-  await settle();
-  equal((await watch(5)).status?.code, grpcCode.unavailable);
-});

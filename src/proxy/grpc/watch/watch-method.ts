@@ -1,7 +1,6 @@
 /** The proxy's `Watch`. It coalesces the watches of all clients into a few upstream watches. */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
-import { ResumeWindow } from '../../../rpc/resume-window.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
 import { WatchRequest } from '../../../wire/messages/watch-request.js';
 import { decodeFailure, streamRefusal } from '../../../wire/proto/failure.js';
@@ -37,8 +36,7 @@ export class JoiningWatchMethod implements Method {
   /** `changed` is called with the key of each event, before clients are sent the event. */
   constructor(caller: Caller, changed: (key: Bytes) => void, bytesMax = windowBytesMax) {
     this.#windows = new Windows(bytesMax);
-    const resumeWindow = new ResumeWindow(() => performance.now());
-    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, this.#windows, resumeWindow, changed));
+    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, this.#windows, changed));
   }
 
   open(call: Call): void {

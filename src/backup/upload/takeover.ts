@@ -234,9 +234,10 @@ export async function linkChains(
     [forkText, forcedText, strangerText].some((text) => reason.includes(text)),
   );
   if (isApart && before.reason !== info.reason) return;
-  if (info.reason.startsWith(`${abandoned}: ${unprovenText}`)) {
+  // The member that began `current` has looked at `abandoned`, and could not tell that its newest file is this cluster's.
+  if (info.reason.startsWith(`${abandoned}: `)) {
     const { head } = await readChain(repository, abandoned);
-    if (head === undefined || last?.chain !== abandoned || !last.knows(head)) return;
+    if (head !== undefined && (last?.chain !== abandoned || !last.knows(head))) return;
   }
   if ((await lineageOf(repository, abandoned)).some(({ name }) => name === current)) return;
   const reason = info.reason || `${abandoned}: another member began a chain at the same time`;

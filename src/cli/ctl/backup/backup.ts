@@ -111,7 +111,12 @@ async function refuseForeignPoint(
   point: Pick<Mark, 'index' | 'revision'>,
   { chains, revision }: { readonly chains: readonly string[]; readonly revision: number },
 ) {
-  const isSaved = async () => hasSaved(await new BackupApi(session).reports().catch(() => []), chains, point.index);
+  // Only root gets reports.
+  const isSaved = () =>
+    new BackupApi(session).reports().then(
+      (reports) => hasSaved(reports, chains, point.index),
+      (cause: unknown) => faultText(cause).includes('permission denied'),
+    );
   if (point.revision <= revision && ((await isSaved()) || (await setTimeout(reportLagMs).then(isSaved)))) return;
   throw new Failure(
     `this cluster has not saved revision ${point.revision}, so a copy of it may have: ` +

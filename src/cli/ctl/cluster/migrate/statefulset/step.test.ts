@@ -218,6 +218,10 @@ test('the old chart may not change mounted data either, except for the key that 
   const spec = { ...podSpec('etcd:3.6'), volumes: [{ configMap: { name: 'db' } }] };
   const config = (text: string) => ({ kind: 'ConfigMap', metadata: { name: 'db' }, data: { file: text } });
   match(returning([set(spec), config('b')], [...runningAs(spec), config('a')]), /replace file in the ConfigMap db/);
+  const other = { ...config(''), data: { quota: '1' } };
+  const live = [...runningAs(spec), config('a'), ...history('deployed+', 'Secret', config('a'))];
+  const paths = returning([set(spec, 2, installed.metadata), other], live).match(/(?<=would change )\S+/g);
+  deepEqual(paths, ['configmap/db.quota', 'configmap/db.file']);
 });
 
 test('the old chart may not return before every pod runs etcd again', () => {

@@ -135,7 +135,7 @@ export class Dispatcher {
   failed(call: Call, repeat: RetryDecision, error: EtcdError): void {
     if (call.terms.isProbe === true) {
       // A member that has restarted, or has not seen a token for a while, no longer knows it. A new one reaches all members.
-      if (repeat === 'loggedIn' && this.#preferredSearch.mayLogIn()) this.credentials.refused(call.token);
+      if (repeat === 'loggedIn' && this.#preferredSearch.mayLogIn()) void this.#login.renew(this.usualTimeoutMs);
       return call.fail(error);
     }
     // The server may detect the expired deadline before the client does.

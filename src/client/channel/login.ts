@@ -36,6 +36,16 @@ export class Login {
     return this.#running;
   }
 
+  /** Replaces a token that still works. No call waits for this, and a failure changes nothing. */
+  async renew(timeoutMs: number): Promise<void> {
+    const credentials = this.#credentials;
+    const before = credentials.token;
+    if (!credentials.canLogIn) return;
+    const renewed = await this.#tokenOf(timeoutMs).catch(() => undefined);
+    const isUntouched = credentials.token === before && credentials.isReady && !credentials.isSuspect;
+    if (renewed !== undefined && isUntouched) this.#succeeded(renewed.user, renewed.token);
+  }
+
   async #tokenOf(timeoutMs: number) {
     const given = await this.#credentials.current(timeoutMs);
     try {

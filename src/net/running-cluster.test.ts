@@ -10,11 +10,15 @@ import { SecureDialing } from './tls/secure-dialing.js';
 
 const dialing = new SecureDialing({}, silentLogger);
 
-async function peer(t: TestContext, clusterId: string, isLearner: boolean): Promise<string> {
+async function peer(t: TestContext, clusterId: string, isLearner: boolean | 'unlisted'): Promise<string> {
   let url = '';
   const server = createServer((_, response) => {
     response.setHeader('x-etcd-cluster-id', clusterId);
-    response.end(JSON.stringify([{ id: 1, peerURLs: [url], isLearner }]));
+    response.end(
+      JSON.stringify([
+        { id: 1, peerURLs: [isLearner === 'unlisted' ? 'http://a:1' : url], isLearner: isLearner === true },
+      ]),
+    );
   });
   t.after(() => server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -28,6 +32,6 @@ test("a voter's list is preferred to that of a learner", async (t) => {
     const answer = await askForMembers(urls, { timeoutMs: 60_000, dialing }, silentLogger);
     return answer.ok ? answer.value.id : answer.why;
   };
-  equal(await idFrom(learner, voter), 2n);
+  equal(await idFrom(learner, await peer(t, '3', 'unlisted'), voter), 2n);
   equal(await idFrom(learner), 1n);
 });

@@ -12,8 +12,8 @@ import { get, type HttpReply, type RequestOptions } from './http-client.js';
 export const membersTimeoutMs = 10_000;
 
 /**
- * Asks the URLs one after the other, and uses the first answer of a voter. A learner's list counts only if no voter
- * answers, because a read replica may be far behind for a long time.
+ * Asks the URLs one after the other, and uses the first answer of a peer that lists itself as a voter. Any other list
+ * counts only if there is no such answer, because a read replica may be far behind for a long time.
  */
 export async function askForMembers(
   urls: readonly string[],
@@ -27,7 +27,7 @@ export async function askForMembers(
       if (!answer.ok) log.warn(answer.why, { address: `${url}/members` });
       else if (answer.value.members.length === 0)
         fallback ??= refused('failed to get raft cluster member(s) from the given URLs');
-      else if (!answer.value.members.some(({ isLearner, peerUrls }) => isLearner && peerUrls.includes(url)))
+      else if (answer.value.members.some(({ isLearner, peerUrls }) => !isLearner && peerUrls.includes(url)))
         return answer;
       else if (fallback?.ok !== true) fallback = answer;
     } catch (cause) {

@@ -24,21 +24,30 @@ export async function chosenEndpoints(session: Session, changes = false): Promis
     throw new Failure(`failed to fetch endpoints from etcd cluster member list: ${errorText(cause)}`, exitCode.error);
   });
   const given = await endpointsOf(session);
-  // Single members with default settings all have the same IDs, so only the user's endpoint is sure to be right.
-  const sole = members.length === 1 ? given[0] : undefined;
-  if (changes && sole !== undefined) return [sole];
-  const checked = async (url: string): Promise<string> => {
-    if (!isLocal(url) || given.some((each) => hostOf(each) === hostOf(url))) return url;
+  const headerAt = async (endpoint: string) => {
     const calls = await session.memberCalls();
-    const status = await calls
-      .call(maintenanceService.status, {}, { endpoint: url, timeoutMs: checkMs })
-      .catch(() => {});
-    if (status !== undefined && status.header?.clusterId !== header?.clusterId)
+    const status = await calls.call(maintenanceService.status, {}, { endpoint, timeoutMs: checkMs }).catch(() => {});
+    return status?.header;
+  };
+  // Single members with default settings all have the same IDs, so only the user's endpoint is sure to be right.
+  const soleEndpoint = async (): Promise<string | undefined> => {
+    if (members.length !== 1) return undefined;
+    if (given.length === 1) return given[0];
+    const headers = await Promise.all(given.map(headerAt));
+    return given.find((_, i) => headers[i]?.memberId === members[0]?.ID);
+  };
+  const sole = changes ? await soleEndpoint() : undefined;
+  if (sole !== undefined) return [sole];
+  const checked = async (url: string): Promise<string> => {
+    // A proxy's list of proxies has no cluster ID.
+    if (!header?.clusterId || !isLocal(url) || given.some((each) => hostOf(each) === hostOf(url))) return url;
+    const clusterId = (await headerAt(url))?.clusterId;
+    if (clusterId !== undefined && clusterId !== header.clusterId)
       throw new Failure(
         `${url} is advertised, but a member of another cluster answers at this URL. Use --endpoints instead of --cluster`,
         exitCode.error,
       );
-    return sole ?? url;
+    return (await soleEndpoint()) ?? url;
   };
   return Promise.all(members.flatMap(({ clientURLs }) => clientURLs).map(checked));
 }

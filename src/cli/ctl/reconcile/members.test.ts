@@ -37,3 +37,15 @@ test('the member list ends as the StatefulSet says, even if a removal has no eff
     deepEqual(await reconcile(), [], `seed ${seed}`);
   }
 });
+
+test('a member at another site stays, although it is named like a pod', async () => {
+  const hosts = ['db-0.db.shop.svc', 'db-1.db.shop.svc', 'db-2.osaka.example.test'];
+  let members = hosts.map((name, id) => ({ id: BigInt(id), name, clientUrls: [], peerUrls: [`http://${name}:2380`] }));
+  const remove = async (id: bigint) => {
+    members = members.filter((member) => member.id !== id);
+  };
+  const etcd = { cluster: { members: async () => members, remove } } as unknown as Etcd;
+  const removed = [];
+  for await (const { name } of removeSurplus(etcd, (host) => ordinalOf(host, 'db') !== 0, 'shop')) removed.push(name);
+  deepEqual(removed, ['db-1.db.shop.svc']);
+});

@@ -13,7 +13,7 @@ import type { Etcd } from '../../../client/etcd.js';
 import { quorumOf } from '../../../cluster/readiness.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { replicasOf } from './api-server.js';
+import { ownNamespace, replicasOf } from './api-server.js';
 import { retryUntilDone } from './attempts.js';
 
 const statusMs = 2000;
@@ -28,15 +28,24 @@ export async function reconcileMembers(session: Session): Promise<void> {
   const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= replicas;
   if (session.isOn('if-leaving') && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
   await retryUntilDone(session, async (etcd) => {
-    for await (const removed of removeSurplus(etcd, isSurplus))
+    for await (const removed of removeSurplus(etcd, isSurplus, ownNamespace()))
       session.print(`Member ${idToHex(removed.id as MemberId)} (${visibleText(hostOf(removed))}) removed\n`);
   });
 }
 
 /** Yields each member that it removes, and ends once the member list, read again, has no surplus host. */
-export async function* removeSurplus(etcd: Etcd, isSurplus: (host: string) => boolean): AsyncGenerator<Member> {
+export async function* removeSurplus(
+  etcd: Etcd,
+  isSurplus: (host: string) => boolean,
+  namespace?: string,
+): AsyncGenerator<Member> {
   for (;;) {
-    const removed = await removeOne(etcd, (member) => isSurplus(hostOf(member)));
+    const members = await etcd.cluster.members();
+    // A member at another site may be named like a pod. Pods are `POD.SERVICE.NAMESPACE`, unless a takeover kept other names.
+    const namespaceOf = (member: Member) => hostOf(member).split('.')[2];
+    const isKnown = members.some((member) => namespaceOf(member) === namespace);
+    const mayBePod = (member: Member) => !isKnown || (namespaceOf(member) ?? namespace) === namespace;
+    const removed = await removeOne(etcd, members, (member) => isSurplus(hostOf(member)) && mayBePod(member));
     if (removed === undefined) return;
     yield removed;
   }
@@ -74,8 +83,11 @@ export function ordinalOf(host: string, statefulSet: string): number | undefined
 const hostOf = ({ peerUrls: [url = ''] }: Member): string => /^\w+:\/\/([^:/]+)/.exec(url)?.[1] ?? '';
 
 /** Removes one surplus member and returns it, or returns undefined if none is left. */
-async function removeOne(etcd: Etcd, isSurplus: (member: Member) => boolean): Promise<Member | undefined> {
-  const members = await etcd.cluster.members();
+async function removeOne(
+  etcd: Etcd,
+  members: readonly Member[],
+  isSurplus: (member: Member) => boolean,
+): Promise<Member | undefined> {
   const surplus = members.filter(isSurplus);
   if (surplus.length === 0) return undefined;
   const staying = members.filter((member) => !isSurplus(member) && !member.isLearner);

@@ -40,14 +40,14 @@ export async function chosenEndpoints(session: Session, changes = false): Promis
   if (sole !== undefined) return [sole];
   const checked = async (url: string): Promise<string> => {
     // A proxy's list of proxies has no cluster ID.
-    if (!header?.clusterId || !isLocal(url) || given.some((each) => hostOf(each) === hostOf(url))) return url;
+    if (!header?.clusterId || given.some((each) => hostOf(each) === hostOf(url))) return url;
     const clusterId = (await headerAt(url))?.clusterId;
     if (clusterId !== undefined && clusterId !== header.clusterId)
       throw new Failure(
         `${url} is advertised, but a member of another cluster answers at this URL. Use --endpoints instead of --cluster`,
         exitCode.error,
       );
-    return (await soleEndpoint()) ?? url;
+    return (isLocal(url) && (await soleEndpoint())) || url;
   };
   return Promise.all(members.flatMap(({ clientURLs }) => clientURLs).map(checked));
 }

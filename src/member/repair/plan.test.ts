@@ -111,6 +111,10 @@ test('a member that can serve halts for its repair only if the others keep their
   );
 });
 
+test('a learner is the last source of a database', () => {
+  equal(planOf(50, [{ ...intact, isLearner: true }, leader, intact]), '4,3,2');
+});
+
 test("the log continues a peer's snapshot by raft's rule", () => {
   const entries = [2, 2, 3, 3].map((term, at) => ({ type: 0, term, index: 11 + at, data: noBytes }) as const);
   const hardState = { term: 3, vote: idOf(2), commit: 12 };

@@ -115,9 +115,12 @@ function planValues(situation: Situation, peers: readonly Peer[], logStart: numb
   const isByQuorum = vouched.kind === 'vouched' || vouched.kind === 'compareHashes';
   if (mayReplay && !isByQuorum) return { kind: 'replay' };
   if (vouched.kind !== 'vouched') return vouched;
-  // The leader is spared if a follower can do it.
+  // The leader is spared if a follower can do it. A learner may be a read replica behind a slow link.
   const costOf = (peer: Peer) =>
-    4 * Number(peer.lacksV2 === true) + 2 * Number(peer.hasLatentDamage === true) + Number(leads(peer));
+    8 * Number(peer.lacksV2 === true) +
+    4 * Number(peer.hasLatentDamage === true) +
+    2 * Number(peer.isLearner) +
+    Number(leads(peer));
   const sources = idsOf(vouched.peers.filter(reachesLog).sort((a, b) => costOf(a) - costOf(b)));
   if (sources.length === 0) return wait('waiting for another member to catch up');
   return { kind: 'fetch', sources, isRedundant: vouched.isRedundant };

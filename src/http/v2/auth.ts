@@ -157,14 +157,14 @@ class Auth {
       );
     };
     if (change.password === undefined) put();
-    else this.#hash(exchange, change.password, put);
+    // An unchanged password keeps its hash, so that the user's watches go on.
+    else this.#hash(exchange, change.password, put, old.password);
   }
 
-  #hash(exchange: Exchange, password: string, then: (hash: string) => void): void {
-    this.#parts.passwords.hash(passwordCall(exchange), password, (hash) => {
-      if (hash === undefined) exchange.answer(faultResponse(failure('tooManyRequests')));
-      else then(hash);
-    });
+  #hash(exchange: Exchange, password: string, then: (hash: string) => void, present?: string): void {
+    const hashed = (hash: string | undefined) =>
+      hash === undefined ? exchange.answer(faultResponse(failure('tooManyRequests'))) : then(hash);
+    this.#parts.passwords.hash(passwordCall(exchange), password, hashed, present);
   }
 
   #deleteUser(name: string, respond: Respond): void {

@@ -1,5 +1,5 @@
 /** The flags that select a backup and a restore point, shared by `quorateutl` and `quoratectl`. */
-import { addressingStyles, type S3Options } from '../backup/options.js';
+import { addressingStyles, type S3Options, sseAlgorithms } from '../backup/options.js';
 import type { Choice, Target } from '../backup/restore/restore-point.js';
 import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
 import { parseTimeMs } from './backup-time.js';
@@ -22,6 +22,8 @@ export const sourceFlags: readonly CommandFlag[] = [
     ...text('s3-addressing-style', 'S3 addressing style: auto, path or virtual', 'auto'),
     choices: addressingStyles,
   },
+  text('s3-sse', 'Server-side encryption for requests and records that a restore writes, if the bucket demands it'),
+  text('s3-sse-kms-key-id', 'KMS key for that encryption'),
   text('s3-ca-file', 'CA certificates for verifying the S3 endpoint (or AWS_CA_BUNDLE)'),
   text(
     's3-credentials-file',
@@ -42,10 +44,15 @@ export function sourceOf(place: string, flags: FlagValues): Parsed<BackupSource>
   const addressingStyle = addressingStyles.find((each) => each === style);
   if (addressingStyle === undefined)
     return refused(`--s3-addressing-style: ${quote(style)} is not one of ${addressingStyles.join(', ')}`);
+  const sse = flags.get('s3-sse') ?? '';
+  if (sse !== '' && !sseAlgorithms.some((each) => each === sse))
+    return refused(`--s3-sse: ${quote(sse)} is not one of ${sseAlgorithms.join(', ')}`);
   const s3 = {
     endpoint: flags.get('s3-endpoint'),
     region: flags.get('s3-region'),
     addressingStyle,
+    sse,
+    sseKmsKeyId: flags.get('s3-sse-kms-key-id'),
     caFile: flags.get('s3-ca-file'),
     credentialsFile: flags.get('s3-credentials-file'),
   };

@@ -32,7 +32,7 @@
     - {{ printf "--%s=%s" $flag $value | quote }}
     {{- end }}
     {{- end }}
-    {{- $shared := "(encryption-key-file|s3-(endpoint|region|addressing-style|ca-file|credentials-file))" }}
+    {{- $shared := "(encryption-key-file|s3-(endpoint|region|addressing-style|sse|sse-kms-key-id|ca-file|credentials-file))" }}
     {{- range .Values.extraArgs }}
     {{- if regexMatch (printf "^--backup-%s=" $shared) . }}
     - {{ printf "--%s" (trimPrefix "--backup-" .) | quote }}

@@ -25,7 +25,7 @@ export class ViewApi {
   }
 
   async ask(method: string, path: string, timeoutMs = this.#session.durationMs('command-timeout')): Promise<unknown> {
-    let why = '';
+    let [why, isRefused] = ['', false];
     for (const endpoint of new Set([...this.#endpoints, ...(await endpointsOf(this.#session))])) {
       const send = () =>
         requestAt(this.#session, endpoint, {
@@ -41,6 +41,9 @@ export class ViewApi {
         this.#endpoints = [endpoint];
         return parseJson(reply.body);
       }
+      // A refusal says more than a later endpoint that is down.
+      if (isRefused) continue;
+      isRefused = reply.status === 403;
       why = `${endpoint}: ${reply.status === 404 ? 'the endpoint is etcd, a proxy or an older Quorate release' : reply.body.trim().slice(0, 400)}`;
     }
     throw new Failure(visibleText(`cannot fetch ${this.#subject} from ${why}`), exitCode.error);

@@ -1,8 +1,8 @@
 /** Loads the backup code on demand, so that a member without backups never loads it. */
 
-import { createHash } from 'node:crypto';
-import { hostname } from 'node:os';
-import { resolve } from 'node:path';
+import { randomBytes } from 'node:crypto';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { BackupError } from '../backup/errors.js';
 import type { CreateBackups } from '../backup/member/service.js';
 import type { BackupOptions } from '../backup/options.js';
@@ -16,7 +16,7 @@ export interface HostBackup extends BackupOptions {
 
 interface BackupHostOptions {
   readonly backup?: HostBackup | undefined;
-  readonly urls: { readonly dataDir: string; readonly advertisePeerUrls?: readonly string[] };
+  readonly urls: { readonly dataDir: string };
   readonly member: { readonly memoryLimitBytes: number };
   readonly forceNewCluster?: boolean;
 }
@@ -24,13 +24,28 @@ interface BackupHostOptions {
 /** Rejects if the encryption key cannot be read, or if the backup location is inside the member's own directories. */
 export async function loadBackups(options: BackupHostOptions): Promise<CreateBackups | undefined> {
   const { backup, forceNewCluster = false } = options;
-  const { dataDir, advertisePeerUrls } = options.urls;
+  const { dataDir } = options.urls;
+  const forcedId = forcedIdOf(dataDir, forceNewCluster && backup !== undefined);
   if (backup === undefined) return undefined;
   const inside = ownFolderFault(backup.to, { ...backup, dataDir });
   if (inside !== undefined) throw new BackupError(`the backup location is invalid: ${inside}`);
   const { prepareBackups } = await import('../backup/member/service.js');
   const limitBytes = Math.min(options.member.memoryLimitBytes, memoryLimitBytes());
-  const place = JSON.stringify([hostname(), resolve(dataDir), advertisePeerUrls]);
-  const forcedAt = forceNewCluster ? createHash('sha256').update(place).digest('hex').slice(0, 12) : '';
-  return prepareBackups({ ...backup, dataDir, forcedAt, memoryLimitBytes: limitBytes });
+  return prepareBackups({ ...backup, dataDir, forcedId, memoryLimitBytes: limitBytes });
+}
+
+/**
+ * Returns an ID that lasts for as long as each start has `--force-new-cluster`, and is empty without the flag. If its
+ * file is lost or cannot be written, the next such start only begins another chain.
+ */
+function forcedIdOf(dataDir: string, isForced: boolean): string {
+  const path = join(dataDir, 'member', 'forced-start');
+  const fresh = randomBytes(6).toString('hex');
+  try {
+    if (!isForced) rmSync(path, { force: true });
+    else if (!existsSync(path) && existsSync(join(dataDir, 'member', 'format'))) writeFileSync(path, fresh);
+    return isForced ? readFileSync(path, 'utf8') || fresh : '';
+  } catch {
+    return isForced ? fresh : '';
+  }
 }

@@ -33,8 +33,8 @@ import { confirmEveryMs } from './timeline.js';
 
 export interface MemberBackup extends BackupOptions {
   readonly dataDir: string;
-  /** Identifies the host and the directory of a member that was started with `--force-new-cluster`. Otherwise empty. */
-  readonly forcedAt: string;
+  /** Identifies a series of starts that all had `--force-new-cluster`. Empty without the flag. */
+  readonly forcedId: string;
   /** Empty if the log is in the data directory. */
   readonly walDir: string;
   /** The combined memory limit of the member and a verification. */
@@ -67,7 +67,7 @@ function settingsOf(backup: MemberBackup, access: Access, { options, store }: Ba
     allowUnencrypted: backup.allowUnencrypted === true,
     schedule: scheduleOf(backup),
     clusterId: idToHex(options.clusterId),
-    forcedAt: backup.forcedAt,
+    forcedId: backup.forcedId,
     memberId: idToHex(options.memberId),
     logFolder: resolve(logFolderOf(backup)),
     scratch: resolve(join(backup.dataDir, 'member', 'backup-verify')),

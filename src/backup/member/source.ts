@@ -38,8 +38,8 @@ export interface WorkerSettings extends UploaderSettings {
   readonly access: Access;
   readonly compressAboveBytes: number | undefined;
   readonly clusterId: string;
-  /** Identifies the host and the directory of a member that was started with `--force-new-cluster`. Otherwise empty. */
-  readonly forcedAt: string;
+  /** Identifies a series of starts that all had `--force-new-cluster`. Empty without the flag. */
+  readonly forcedId: string;
   readonly logFolder: string;
   readonly scratch: string;
   readonly memoryLimitBytes: number;

@@ -10,7 +10,7 @@ export type EntryReader = Pick<LogReader, 'index' | 'read'>;
  * fakes.
  */
 export interface UploadParts {
-  readonly settings: Pick<WorkerSettings, 'clusterId' | 'apply' | 'skipped' | 'forcedAt'>;
+  readonly settings: Pick<WorkerSettings, 'clusterId' | 'apply' | 'skipped' | 'forcedId'>;
   readonly member: MemberSource;
   readonly repository: Repository;
   readLog(afterIndex: number): EntryReader;

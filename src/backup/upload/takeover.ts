@@ -149,8 +149,8 @@ async function judge(parts: UploadParts, candidate: Candidate, { broken, writer:
   return { found: { end, writer }, shared, isKnown };
 }
 
-/** It names the place, because the flag may stay set across restarts, and may later be used on a copy too. */
-const forcedReason = ({ settings }: UploadParts): string => settings.forcedAt && `${forcedText} (${settings.forcedAt})`;
+/** The flag may stay set across restarts. If it is used again later, perhaps on a copy, the ID differs. */
+const forcedReason = ({ settings }: UploadParts): string => settings.forcedId && `${forcedText} (${settings.forcedId})`;
 
 const noLeader = () => new BackupError('no leader has confirmed that this member is up to date');
 
@@ -230,9 +230,9 @@ export async function linkChains(
   const [before, info] = [await repository.info(abandoned), await repository.info(current)];
   if (before === undefined || info?.format !== backupFormat || !['', before.follows].includes(info.follows)) return;
   // Links must not lead across a fork, or retention would delete the backup of the other side.
-  const isApart = [before, info].some(({ reason }) =>
-    [forkText, forcedText, strangerText].some((text) => reason.includes(text)),
-  );
+  const isApart =
+    info.reason.includes(strangerText) ||
+    [before, info].some(({ reason }) => reason.includes(forkText) || reason.includes(forcedText));
   if (isApart && before.reason !== info.reason) return;
   // The member that began `current` has looked at `abandoned`, and could not tell that its newest file is this cluster's.
   if (info.reason.startsWith(`${abandoned}: `)) {

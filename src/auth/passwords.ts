@@ -15,8 +15,8 @@ export interface PasswordCall {
 
 export interface Passwords {
   /**
-   * `done` gets the hash, or undefined if too many requests of this client are waiting. It gets `present` again if that
-   * is a hash of this password with the configured cost.
+   * `done` gets the hash, or undefined if too many requests of this client are waiting. If `present` is a hash of the
+   * same password, `isSamePassword` holds for the two.
    */
   hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, present?: string): void;
   /**
@@ -31,3 +31,12 @@ export interface Passwords {
     done: (right: boolean | undefined) => void,
   ): void;
 }
+
+/** The first 6 of the 16 bytes of a bcrypt hash's salt, as 8 characters. */
+export const saltPrefixOf = (hash: string): string | undefined => /^\$2\w\$\d\d\$([./\w]{8})/.exec(hash)?.[1];
+
+/**
+ * Whether a password was only set again. Its new hash then differs, so that tokens are revoked even at a member that
+ * sees just a snapshot, but its salt begins like the old one.
+ */
+export const isSamePassword = (a = '', b = ''): boolean => (saltPrefixOf(a) ?? a) === (saltPrefixOf(b) ?? b);

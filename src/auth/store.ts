@@ -24,6 +24,7 @@ import type { ErrorName } from '../wire/errors.js';
 import type { Refusal } from './guard.js';
 import { allKeys, isOpen, type KeyRange, keyRangeOf } from './key-range.js';
 import { KeyRanges } from './key-ranges.js';
+import { isSamePassword } from './passwords.js';
 import { withPermission } from './permission-order.js';
 import type { Tokens } from './tokens.js';
 
@@ -90,7 +91,9 @@ export class AuthStore {
     // The snapshot may contain changes of passwords that this member never applied.
     for (const user of before) {
       const now = this.#users.get(text(user.name));
-      if (now === undefined || !equalBytes(now.password, user.password)) this.#endCalls(text(user.name));
+      if (now === undefined) this.#endCalls(text(user.name));
+      else if (!equalBytes(now.password, user.password))
+        this.#passwordSet(text(user.name), user.password, now.password);
     }
     // Nor does it know the earlier passwords of users that are new to it.
     const known = new Set(before.map(({ name }) => text(name)));
@@ -152,9 +155,7 @@ export class AuthStore {
     const stored = user.options?.noPassword === true ? noBytes : password;
     this.#putUser({ ...user, password: stored });
     this.#changed();
-    // With the same hash, the user has lost nothing, so its running calls go on, as in etcd.
-    if (equalBytes(stored, user.password)) this.#endLogins(name);
-    else this.#endCalls(name);
+    this.#passwordSet(name, user.password, stored);
     return undefined;
   }
 
@@ -307,6 +308,12 @@ export class AuthStore {
     const ranges = { read: rangesOf(READ, READWRITE), write: rangesOf(WRITE, READWRITE) };
     this.#ranges.set(name, ranges);
     return ranges;
+  }
+
+  /** With the same password, the user has lost nothing, so its running calls go on, as in etcd. */
+  #passwordSet(name: string, before: Bytes, now: Bytes): void {
+    if (isSamePassword(text(before), text(now))) this.#endLogins(name);
+    else this.#endCalls(name);
   }
 
   #endCalls(name: string): void {

@@ -3,6 +3,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
+import { isSamePassword } from '../auth/passwords.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import type { PasswordTask } from './password-worker.js';
 
@@ -36,14 +37,14 @@ const check = (password: string, hash: string | undefined) =>
 const hash = (password: string) =>
   new Promise<string>((resolve) => passwords.hash(client, password, (hashed = '') => resolve(hashed)));
 
-test('a password keeps its hash, unless the text or the cost has changed', async () => {
-  const present = await hash('a');
-  const again = (password: string, by = passwords) =>
-    new Promise((resolve) => by.hash(client, password, resolve, present));
-  const costlier = new BcryptPasswords(cost + 1, () => {});
-  const kept = [await again('a'), await again('b'), await again('a', costlier)].map((each) => each === present);
-  await costlier.close();
-  deepEqual(kept, [true, false, false]);
+test('a password that is set again gets a new hash, which shows that it is the same', async () => {
+  for (const [password, present] of hashesOfGo) {
+    const again = (text: string) =>
+      new Promise<string | undefined>((resolve) => passwords.hash(client, text, resolve, present));
+    const [same, other] = [await again(password), await again('other')];
+    deepEqual([isSamePassword(same, present), isSamePassword(other, present)], [true, false]);
+    ok(same !== present && (await check(password, same)));
+  }
 });
 
 test('hashes of Go are accepted for their password and no other', async () => {

@@ -69,10 +69,11 @@ export class BcryptPasswords implements Passwords {
   }
 
   hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, present = ''): void {
-    if (validHash.test(present) && Number(present.slice(4, 6)) === this.#cost)
-      this.check(call, password, present, (right) => (right ? done(present) : this.hash(call, password, done)));
-    else if (!this.#add(call, { kind: 'hash', password, cost: this.#cost }, (hash) => done(String(hash))))
-      done(undefined);
+    // A client may have stored a hash of any cost, and checking that could take hours.
+    const isCheckable =
+      validHash.test(present) && Number(present.slice(4, 6)) <= Math.max(this.#cost, bcryptCosts.default);
+    const task = { kind: 'hash', password, cost: this.#cost, present: isCheckable ? present : undefined } as const;
+    if (!this.#add(call, task, (hash) => done(String(hash)))) done(undefined);
   }
 
   check(call: PasswordCall, password: string, hash = '', done: (right: boolean | undefined) => void): void {

@@ -202,8 +202,8 @@ class AuthService {
   }
 
   /**
-   * Runs `then` with the hash of a password, in base64, if the caller has the role root. An unchanged password keeps its
-   * hash, by which every member can tell that the user's watches need not end.
+   * Runs `then` with the hash of a password, in base64, if the caller has the role root. The hash shows whether the
+   * password is unchanged, so that every member can tell that the user's watches need not end.
    */
   #whenHashed<Response extends DescMessage>(
     reply: Reply<Response>,

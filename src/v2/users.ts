@@ -52,8 +52,7 @@ export function changedUser(old: User, change: UserChange, password = old.passwo
   for (const role of change.revoke ?? [])
     if (!roles.delete(role)) return userFault(409, `auth: Revoking ungranted role ${role} for user ${user}`);
   const changed = { user, password, roles: [...roles].sort() };
-  if (change.password !== undefined || jsonText(changed) !== jsonText({ user, password, roles: old.roles }))
-    return changed;
+  if (jsonText(changed) !== jsonText({ user, password: old.password, roles: old.roles })) return changed;
   return userFault(400, 'auth: User not updated. Use grant/revoke/password to update the user.');
 }
 

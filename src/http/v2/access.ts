@@ -4,7 +4,7 @@
  */
 import { base64Decode } from '@bufbuild/protobuf/wire';
 import { Caller } from '../../auth/caller.js';
-import type { PasswordCall, Passwords } from '../../auth/passwords.js';
+import { isSamePassword, type PasswordCall, type Passwords } from '../../auth/passwords.js';
 import { text } from '../../base/bytes.js';
 import { guestName, type KeyUse, permits, rootName, type User } from '../../v2/users.js';
 import type { Exchange } from '../exchange.js';
@@ -72,7 +72,7 @@ export class Access {
     if (typeof before !== 'object' || before instanceof Caller)
       return this.#permits(this.#withoutPassword(exchange), use);
     const user = store.user(before.user);
-    return user !== undefined && user.password === before.password && this.#permits(user, use);
+    return user !== undefined && isSamePassword(user.password, before.password) && this.#permits(user, use);
   }
 
   #withoutPassword({ head: { commonName } }: Exchange): User | 'guest' {

@@ -157,7 +157,6 @@ class Auth {
       );
     };
     if (change.password === undefined) put();
-    // An unchanged password keeps its hash, so that the user's watches go on.
     else this.#hash(exchange, change.password, put, old.password);
   }
 

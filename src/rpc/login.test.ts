@@ -155,10 +155,6 @@ test('setting the same password again revokes the tokens, and leaves running wat
   servers.settle();
   deepEqual([watch.status, watch.answers.at(-1)?.events.length], [undefined, 1]);
   equal(servers.request(1, KV.method.put, { key }, ada).refusal, 'etcdserver: invalid auth token');
-  // The next watch needs a new stream, so the first one learns where to resume.
-  const revision = servers.request(1, KV.method.put, { key: utf8('other') }, root).answers[0]?.header?.revision;
-  const [progress, refusal] = watch.say({ requestUnion: { case: 'createRequest', value: { key } } }).answers.slice(-2);
-  deepEqual([progress?.header?.revision, progress?.events, refusal?.canceled], [revision, [], true]);
 });
 
 test('a watch is not told the revision of its last event again', () => {

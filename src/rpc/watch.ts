@@ -68,8 +68,6 @@ class ClientWatch implements WatchSink {
     readonly answers: WatchAnswers,
     readonly hub: WatchHub,
     readonly guard: Guard,
-    /** The revision at which the stream was opened. */
-    readonly openedAt: number,
     /** When the next progress notifications are due. */
     public progressDueMs: number,
   ) {
@@ -94,19 +92,17 @@ class ClientWatch implements WatchSink {
     this.hub.cancel(this.stream, watcher.id);
   }
 
-  /** Clients that lose a stream log in again and resume, whereas a canceled watcher is final. */
+  /**
+   * Clients that lose a stream log in again and resume, whereas a canceled watcher is final. They resume after the last
+   * revision that they have heard of, which for a quiet watcher may have been compacted, so they are told a newer one.
+   */
   #interrupt(): void {
     if (this.call.ended) return;
-    this.tellPositions();
-    this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
-  }
-
-  /** Clients resume after the last revision that they have heard of, which for a quiet watcher may have been compacted. */
-  tellPositions(): void {
     for (const watcher of this.stream.watchers.values()) {
       const revision = this.hub.newProgressOf(watcher);
       if (revision !== undefined) this.answers.control(this.call, revision, watcher.id, {});
     }
+    this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
   }
 
   /**
@@ -164,7 +160,6 @@ export class WatchMethod implements Method {
       this.#answers,
       this.#hub,
       this.#parts.answers.guard,
-      this.#member.revision,
       this.#nextProgressMs(this.#member.nowMs()),
     );
     call.state = client;
@@ -290,9 +285,6 @@ export class WatchMethod implements Method {
     const { guard } = this.#parts.answers;
     const caller = guard.identify(client.call);
     const forbidden = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
-    // A client that logs in again moves its other watches to a new stream too.
-    if (forbidden !== undefined && needsLogin(forbidden) && this.#member.revision > client.openedAt)
-      client.tellPositions();
     if (forbidden !== undefined) return reasonOf(forbidden);
     client.caller = typeof caller === 'string' ? undefined : caller;
     if (this.#isFullFor(client.call)) return errors.tooManyWatchers.text;

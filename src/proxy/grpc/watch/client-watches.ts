@@ -8,7 +8,7 @@ import { type Call, grpcCode } from '../../../wire/grpc/service.js';
 import type { WatchCreateRequest } from '../../../wire/messages/watch-request.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
 import { encode } from '../../../wire/proto/table-codec.js';
-import { requiresLeader, requiresLogin } from '../identity.js';
+import { requiresLeader } from '../identity.js';
 import { Span } from '../span.js';
 import { ClientWatcher, type WatcherStream, type WatchSpec } from './client-watcher.js';
 import type { JoinedWatches, WatchClient } from './joined-watches.js';
@@ -75,9 +75,6 @@ export class ClientWatches implements WatcherStream, WatchClient {
 
   #refused(cause: unknown): void {
     if (!(cause instanceof EtcdError)) throw cause;
-    // A client that logs in again moves its other watches to a new stream too.
-    if (requiresLogin(cause) && this.#joined.header !== undefined)
-      for (const watcher of this.#watchers.values()) watcher.tellPosition();
     if (!isTransient(cause)) return this.#refuse(statusText(cause));
     // The client will retry, possibly through another proxy.
     this.interrupt(cause.text);

@@ -31,10 +31,6 @@ interface KubernetesObject {
   readonly status?: { readonly conditions?: readonly { readonly type: string; readonly status: string }[] };
 }
 
-const own = (name: string) => readFileSync(`${account}/${name}`, 'utf8').trim();
-
-export const ownNamespace = (): string => own('namespace');
-
 /** Returns the StatefulSet's replica count, or undefined if it does not exist. */
 export async function replicasOf(statefulSet: string): Promise<number | undefined> {
   const scale = await read('apis/apps/v1', `statefulsets/${encodeURIComponent(statefulSet)}/scale`);
@@ -79,6 +75,7 @@ async function read(api: string, resource: string): Promise<KubernetesObject | u
 }
 
 async function readOnce(origin: string, api: string, resource: string): Promise<KubernetesObject | undefined> {
+  const own = (name: string) => readFileSync(`${account}/${name}`, 'utf8').trim();
   const path = api === '' ? `/${resource}` : `/${api}/namespaces/${own('namespace')}/${resource}`;
   const headers = { Authorization: `Bearer ${own('token')}`, Accept: 'application/json' };
   const dialing = new SecureDialing({ ca: `${account}/ca.crt` }, silentLogger);

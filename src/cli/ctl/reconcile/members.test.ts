@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../../base/random.js';
 import type { Etcd } from '../../../client/etcd.js';
-import { ordinalOf, removeSurplus } from './members.js';
+import { ordinalOf, removeSurplus, surplusTest } from './members.js';
 
 test('the member list ends as the StatefulSet says, even if a removal has no effect', async () => {
   for (let seed = 1; seed <= 200; seed++) {
@@ -38,14 +38,9 @@ test('the member list ends as the StatefulSet says, even if a removal has no eff
   }
 });
 
-test('a member at another site stays, although it is named like a pod', async () => {
-  const hosts = ['db-0.db.shop.svc', 'db-1.db.shop.svc', 'db-2.osaka.example.test'];
-  let members = hosts.map((name, id) => ({ id: BigInt(id), name, clientUrls: [], peerUrls: [`http://${name}:2380`] }));
-  const remove = async (id: bigint) => {
-    members = members.filter((member) => member.id !== id);
-  };
-  const etcd = { cluster: { members: async () => members, remove } } as unknown as Etcd;
-  const removed = [];
-  for await (const { name } of removeSurplus(etcd, (host) => ordinalOf(host, 'db') !== 0, 'shop')) removed.push(name);
-  deepEqual(removed, ['db-1.db.shop.svc']);
+test('a member at another site is not surplus, although it is named like a pod', () => {
+  const hosts = ['db-0.db-members', 'db-1.db-members', 'db-2.osaka.example.test'];
+  const surplus = (size: number, ofReadReplicas: boolean) =>
+    hosts.filter((host) => surplusTest('db', size, ofReadReplicas)(host, hosts));
+  deepEqual([surplus(1, false), surplus(1, true), surplus(0, true)], [[hosts[1]], [hosts[1]], hosts.slice(0, 2)]);
 });

@@ -13,7 +13,7 @@ import type { Etcd } from '../../../client/etcd.js';
 import { quorumOf } from '../../../cluster/readiness.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { ownNamespace, replicasOf } from './api-server.js';
+import { replicasOf } from './api-server.js';
 import { retryUntilDone } from './attempts.js';
 
 const statusMs = 2000;
@@ -25,27 +25,35 @@ export async function reconcileMembers(session: Session): Promise<void> {
   if (replicas === undefined) throw new Failure(`there is no StatefulSet ${statefulSet}`, exitCode.error);
   // Scaling to zero shuts the cluster down without changing its membership.
   if (replicas === 0 && !session.isOn('read-replicas')) return;
-  const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= replicas;
-  if (session.isOn('if-leaving') && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
+  const isSurplus = surplusTest(statefulSet, replicas, session.isOn('read-replicas'));
+  if (session.isOn('if-leaving') && !isSurplus(hostname(), [])) return replicas < 3 ? undefined : untilSpare(session);
   await retryUntilDone(session, async (etcd) => {
-    for await (const removed of removeSurplus(etcd, isSurplus, ownNamespace()))
+    for await (const removed of removeSurplus(etcd, isSurplus))
       session.print(`Member ${idToHex(removed.id as MemberId)} (${visibleText(hostOf(removed))}) removed\n`);
   });
 }
 
+type SurplusTest = (host: string, allHosts: readonly string[]) => boolean;
+
+/**
+ * A member at another site may be named like a pod, so the rest of its host counts too. That of a voter is the same as for
+ * the pods that stay, and that of a read replica is only the name of a Service.
+ */
+export function surplusTest(statefulSet: string, size: number, ofReadReplicas: boolean): SurplusTest {
+  const domainOf = (host: string) => host.split('.').slice(1).join('.');
+  return (host, allHosts) => {
+    if ((ordinalOf(host, statefulSet) ?? -1) < size) return false;
+    if (ofReadReplicas) return !domainOf(host).includes('.');
+    const staying = allHosts.filter((each) => (ordinalOf(each, statefulSet) ?? size) < size);
+    return staying.length === 0 || staying.some((each) => domainOf(each) === domainOf(host));
+  };
+}
+
 /** Yields each member that it removes, and ends once the member list, read again, has no surplus host. */
-export async function* removeSurplus(
-  etcd: Etcd,
-  isSurplus: (host: string) => boolean,
-  namespace?: string,
-): AsyncGenerator<Member> {
+export async function* removeSurplus(etcd: Etcd, isSurplus: SurplusTest): AsyncGenerator<Member> {
   for (;;) {
     const members = await etcd.cluster.members();
-    // A member at another site may be named like a pod. Pods are `POD.SERVICE.NAMESPACE`, unless a takeover kept other names.
-    const namespaceOf = (member: Member) => hostOf(member).split('.')[2];
-    const isKnown = members.some((member) => namespaceOf(member) === namespace);
-    const mayBePod = (member: Member) => !isKnown || (namespaceOf(member) ?? namespace) === namespace;
-    const removed = await removeOne(etcd, members, (member) => isSurplus(hostOf(member)) && mayBePod(member));
+    const removed = await removeOne(etcd, members, (member) => isSurplus(hostOf(member), members.map(hostOf)));
     if (removed === undefined) return;
     yield removed;
   }

@@ -38,7 +38,7 @@ export interface RebuildParts {
   readonly report: (event: LifecycleEvent) => void;
 }
 
-/** What is known of the peers for as long as the same ones run. */
+/** What is known of the peers for as long as the same voters run. */
 interface Round {
   readonly peers: string;
   readonly beganMs: number;
@@ -107,7 +107,9 @@ export class Rebuild {
 
   #surveyed(survey: Survey): void {
     this.#survey = survey;
-    const peers = this.#parts.contacts.members.map(({ id }) => survey.get(id)?.state.kind).join();
+    // A learner vouches for nothing, and one that comes and goes must not restart the gathering.
+    const voters = this.#parts.contacts.members.filter(({ isLearner }) => !isLearner);
+    const peers = voters.map(({ id }) => survey.get(id)?.state.kind).join();
     if (this.#round?.peers !== peers)
       this.#round = { peers, beganMs: this.#nowMs, evidence: {}, isGathering: false, staleAtMs: 0 };
     if (!this.#round.isGathering) this.#decide(this.#round);

@@ -32,11 +32,17 @@ export interface Passwords {
   ): void;
 }
 
-/** The first 6 of the 16 bytes of a bcrypt hash's salt, as 8 characters. */
-export const saltPrefixOf = (hash: string): string | undefined => /^\$2\w\$\d\d\$([./\w]{8})/.exec(hash)?.[1];
+/**
+ * How the salt begins when the password of this bcrypt hash is set again: with 8 characters of the old salt, and a mark.
+ * The mark is needed because clients may send hashes of different passwords with one fixed salt.
+ */
+export function nextSaltPrefix(hash: string): string | undefined {
+  return /^\$2\w\$\d\d\$[./\w]{53}$/.test(hash) ? `${hash.slice(7, 15)}same` : undefined;
+}
 
 /**
- * Whether a password was only set again. Its new hash then differs, so that tokens are revoked even at a member that
- * sees just a snapshot, but its salt begins like the old one.
+ * Whether a password was only set again. Its hash still changes, so that tokens are revoked even at a member that sees just
+ * a snapshot.
  */
-export const isSamePassword = (a = '', b = ''): boolean => (saltPrefixOf(a) ?? a) === (saltPrefixOf(b) ?? b);
+export const isSamePassword = (before = '', now = ''): boolean =>
+  before === now || now.slice(7, 19) === nextSaltPrefix(before);

@@ -42,7 +42,8 @@ test('a password that is set again gets a new hash, which shows that it is the s
     const again = (text: string) =>
       new Promise<string | undefined>((resolve) => passwords.hash(client, text, resolve, present));
     const [same, other] = [await again(password), await again('other')];
-    deepEqual([isSamePassword(same, present), isSamePassword(other, present)], [true, false]);
+    deepEqual([isSamePassword(present, same), isSamePassword(present, other)], [true, false]);
+    equal(isSamePassword(present, `${present.slice(0, 29)}${other?.slice(29)}`), false, 'a fixed salt proves nothing');
     ok(same !== present && (await check(password, same)));
   }
 });

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { parentPort } from 'node:worker_threads';
 import { hashSync, verifySync } from '@node-rs/bcrypt';
-import { saltPrefixOf } from '../auth/passwords.js';
+import { nextSaltPrefix } from '../auth/passwords.js';
 
 export type PasswordTask =
   | { readonly kind: 'hash'; readonly password: string; readonly cost: number; readonly present?: string | undefined }
@@ -18,7 +18,7 @@ function resultOf(task: PasswordTask): string | boolean {
   if (task.kind === 'check') return verifySync(task.password, task.hash);
   const { password, cost, present } = task;
   const salt = randomBytes(16);
-  const kept = present !== undefined && verifySync(password, present) ? saltPrefixOf(present) : undefined;
+  const kept = present !== undefined && verifySync(password, present) ? nextSaltPrefix(present) : undefined;
   if (kept !== undefined)
     salt.write(
       kept.replace(/./g, (digit) => ofBase64.charAt(ofBcrypt.indexOf(digit))),

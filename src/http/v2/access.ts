@@ -72,7 +72,7 @@ export class Access {
     if (typeof before !== 'object' || before instanceof Caller)
       return this.#permits(this.#withoutPassword(exchange), use);
     const user = store.user(before.user);
-    return user !== undefined && isSamePassword(user.password, before.password) && this.#permits(user, use);
+    return user !== undefined && isSamePassword(before.password, user.password) && this.#permits(user, use);
   }
 
   #withoutPassword({ head: { commonName } }: Exchange): User | 'guest' {
@@ -106,7 +106,10 @@ export class Access {
     const checked = (isRight?: boolean) => {
       // The user may have changed while the password was checked.
       const present = store.user(name);
-      exchange.login = { user: name, isRight: isRight === true && present?.password === user?.password };
+      exchange.login = {
+        user: name,
+        isRight: isRight === true && present !== undefined && isSamePassword(user?.password, present.password),
+      };
       identified(exchange.login.isRight ? present : undefined);
     };
     passwords.check(passwordCall(exchange), password, user?.password, checked);

@@ -182,7 +182,7 @@ function vouchByOwnData(
   const running = peers.filter(isRunning);
   const offering = running.filter(({ offersRevisions }) => offersRevisions);
   // With a leader, the peers soon have the same compaction, and their hashes can be compared.
-  const isUncompared = running.some(leads) && running.some((peer) => hashOf(peer) === undefined);
+  const isUncompared = running.some(leads) && running.some((peer) => !peer.isLearner && hashOf(peer) === undefined);
   if (differs || offering.length === 0 || isUncompared || running.some(({ isCorrupt }) => isCorrupt))
     return wait('waiting for a quorum of members whose data agrees');
   if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };

@@ -11,7 +11,7 @@ import {
   type Container,
   isReady,
   type ObjectOf,
-  Objects,
+  type Objects,
   type PodSpec,
   type PodTemplate,
   referenceTo,
@@ -59,9 +59,8 @@ export function* returnFindings({ live, rendered, saved, accepted }: Return, nam
     replicas: undefined,
     template: comparable(template),
   });
-  const owned = new Objects([old, next].flatMap((each) => objectsOfOldRelease(live, each, name)));
   const found = [
-    ...templates.flatMap(({ spec }) => [...keyDifferences({ live, rendered, owned }, spec)]),
+    ...templates.flatMap(({ spec }) => [...keyDifferences(live, rendered, spec)]),
     ...templates.flatMap((each) => differences(specOf(old, each), specOf(next, next.spec.template), 'spec')),
     ...applicationDifferences(live, rendered, next),
   ];
@@ -69,7 +68,8 @@ export function* returnFindings({ live, rendered, saved, accepted }: Return, nam
     accepted.some((each) => path === each || path.startsWith(`${each}.`) || path.startsWith(`${each}[`));
   yield* found.filter(({ path }) => !isAccepted(path)).map(differenceFinding);
   const kept = new Set(rendered.items.map(referenceTo));
-  for (const reference of new Set(owned.items.map(referenceTo)))
+  const owned = [old, next].flatMap((each) => objectsOfOldRelease(live, each, name));
+  for (const reference of new Set(owned.map(referenceTo)))
     if (!kept.has(reference) && !accepted.includes(reference))
       yield obstacle(
         `The old chart would delete ${reference}.`,
@@ -173,18 +173,17 @@ function* dataFindings(live: Objects, rendered: Objects, spec: PodSpec): Generat
     }
 }
 
-/** A key that comes or goes may be a setting of etcd. Helm drops only those that the release has in its manifest. */
-function* keyDifferences(sets: Record<'live' | 'rendered' | 'owned', Objects>, spec: PodSpec): Generator<Difference> {
+/** A key that comes or goes may be a setting of etcd. */
+function* keyDifferences(live: Objects, rendered: Objects, spec: PodSpec): Generator<Difference> {
   for (const kind of ['Secret', 'ConfigMap'] as const)
     for (const name of new Set(sourcesOf(spec, kind))) {
       const keysIn = (objects: Objects) =>
         Object.keys({ ...objects.dataOf(kind, name), ...(kind === 'Secret' && objects.find(kind, name)?.stringData) });
-      if (sets.live.find(kind, name) === undefined || sets.rendered.find(kind, name) === undefined) continue;
-      const [now, next] = [keysIn(sets.live), keysIn(sets.rendered)];
+      if (live.find(kind, name) === undefined || rendered.find(kind, name) === undefined) continue;
+      const [now, next] = [keysIn(live), keysIn(rendered)];
       const pathOf = (key: string) => `${kind.toLowerCase()}/${name}.${key}`;
       for (const key of next) if (!now.includes(key)) yield { path: pathOf(key), now: undefined, next: 'a value' };
-      for (const key of keysIn(sets.owned))
-        if (now.includes(key) && !next.includes(key)) yield { path: pathOf(key), now: 'a value', next: undefined };
+      for (const key of now) if (!next.includes(key)) yield { path: pathOf(key), now: 'a value', next: undefined };
     }
 }
 

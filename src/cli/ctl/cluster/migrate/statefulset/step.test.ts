@@ -219,7 +219,7 @@ test('the old chart may not change mounted data either, except for the key that 
   const config = (text: string) => ({ kind: 'ConfigMap', metadata: { name: 'db' }, data: { file: text } });
   match(returning([set(spec), config('b')], [...runningAs(spec), config('a')]), /replace file in the ConfigMap db/);
   const other = { ...config(''), data: { quota: '1' } };
-  const live = [...runningAs(spec), config('a'), ...history('deployed+', 'Secret', config('a'))];
+  const live = [...runningAs(spec), config('a')];
   const paths = returning([set(spec, 2, installed.metadata), other], live).match(/(?<=would change )\S+/g);
   deepEqual(paths, ['configmap/db.quota', 'configmap/db.file']);
 });

@@ -111,8 +111,10 @@ test('a member that can serve halts for its repair only if the others keep their
   );
 });
 
-test('a learner is the last source of a database', () => {
-  equal(planOf(50, [{ ...intact, isLearner: true }, leader, intact]), '4,3,2');
+test('a learner is a source only if the voters cannot help, and then after the sound ones', () => {
+  const learner = { ...intact, isLearner: true };
+  equal(planOf(50, [learner, leader, intact]), '4,3');
+  equal(planOf(50, [learner, leader, { ...intact, hasLatentDamage: true }]), '3,2,4');
 });
 
 test("the log continues a peer's snapshot by raft's rule", () => {

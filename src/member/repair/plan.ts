@@ -66,10 +66,15 @@ const isRunning = ({ state }: Peer) => state.kind === 'intact' || state.kind ===
 const leads = ({ state }: Peer) => state.kind === 'intact' && state.isLeader;
 const wait = (why: string): Plan => ({ kind: 'wait', why });
 
+/** Learners are left out while a quorum of voters can help, because a read replica may be distant or far behind. */
 function peersOf({ own, members, survey }: Situation): Peer[] {
-  return members
+  const peers = members
     .filter(({ id }) => id !== own)
-    .map((member) => ({ ...member, ...(survey.get(member.id) ?? { state: { kind: 'silent' } }) }));
+    .map((member): Peer => ({ ...member, ...(survey.get(member.id) ?? { state: { kind: 'silent' } }) }));
+  const canHelp = ({ state, history, lacksV2, hasLatentDamage }: Peer) =>
+    state.kind === 'intact' && history !== 'behind' && lacksV2 !== true && hasLatentDamage !== true;
+  const isEnough = votersIn(peers.filter(canHelp)) >= quorumOf(votersIn(members));
+  return isEnough ? peers.filter(({ isLearner }) => !isLearner) : peers;
 }
 
 export function planRepair(situation: Situation): Plan {

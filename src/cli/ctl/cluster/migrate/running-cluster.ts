@@ -89,7 +89,7 @@ function otherVersionFindings(pages: readonly Pages[], expected: string): Findin
       `${running}, but the way back is prepared for ${expected}.`,
       versions.size > 1
         ? 'Going back runs one image on all pods. Have them all run the same version, and get the values again.'
-        : `In the chart's values, set takeover.etcdVersion to "${found}".`,
+        : `Get the values again, with --etcd-version=${found}, because their pod template may be outdated too.`,
     ),
   ];
 }

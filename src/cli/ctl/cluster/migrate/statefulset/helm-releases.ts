@@ -28,6 +28,14 @@ function revisionsOf(objects: Objects, release: string): Revision[] {
     .sort((a, b) => b.version - a.version);
 }
 
+/** An upgrade starts from the last revision that was deployed, and the failed ones after it may have changed objects. */
+function revisionsInEffect(objects: Objects, release: string): Revision[] {
+  const revisions = revisionsOf(objects, release);
+  if (revisions[0]?.info.status === 'uninstalled') return [];
+  const deployed = revisions.findIndex(({ info }) => info.status === 'deployed');
+  return revisions.slice(0, deployed < 0 ? undefined : deployed + 1);
+}
+
 function decode({ kind, metadata, data }: ObjectOf<'Secret' | 'ConfigMap'>): Revision {
   const text = kind === 'Secret' ? Buffer.from(data?.release ?? '', 'base64').toString() : (data?.release ?? '');
   try {
@@ -90,9 +98,9 @@ export const newReleases = (objects: Objects, name: string): string[] =>
 export function objectsOfOldRelease(objects: Objects, old: KubernetesObject, name: string): KubernetesObject[] {
   const { annotations, labels } = old.metadata;
   const releases = new Set([annotations?.[releaseAnnotation], labels?.['app.kubernetes.io/instance']]);
-  return [...releases].flatMap((release) => {
-    const revision = revisionsOf(objects, release ?? '').find(({ info }) => info.status === 'deployed');
-    const documents = (revision?.manifest ?? '').split(/^---$/m);
+  const revisions = [...releases].flatMap((release) => revisionsInEffect(objects, release ?? ''));
+  return revisions.flatMap((revision) => {
+    const documents = (revision.manifest ?? '').split(/^---$/m);
     const chartOf = (manifest = '') => /^# Source: (.*?)\/templates\//m.exec(manifest)?.[1];
     const ours = chartOf(documents.find((manifest) => hasNewSet({ manifest }, name)));
     return documents
@@ -113,14 +121,13 @@ export function* nameFindings(objects: Objects, name: string, release: string): 
 export function* detachFindings(objects: Objects, name: string): Generator<Finding> {
   const releases = releasesIn(objects);
   for (const release of releases) {
-    const revisions = revisionsOf(objects, release);
-    if (revisions[0]?.info.status === 'uninstalled') continue;
-    // An upgrade starts from the last revision that was deployed, and the failed ones after it may have changed objects.
-    const deployed = revisions.findIndex(({ info }) => info.status === 'deployed');
-    if (revisions.slice(0, deployed < 0 ? undefined : deployed + 1).some((each) => hasOldSet(each, name)))
+    const revisions = revisionsInEffect(objects, release);
+    if (revisions.some((each) => hasOldSet(each, name)))
       yield obstacle(
         `The release ${release} still has the StatefulSet ${name}.`,
-        deployed === 0 ? 'Detach it first.' : 'Its last upgrade has not succeeded. Fix that, and detach it.',
+        revisions[0]?.info.status === 'deployed'
+          ? 'Detach it first.'
+          : 'Its last upgrade has not succeeded. Fix that, and detach it.',
       );
   }
   const set = objects.find('StatefulSet', name);

@@ -126,23 +126,6 @@ test('a snapshot ends the logins of those whose password it changes, and no othe
   equal(watches[1]?.answers.at(-1)?.events.length, 1);
 });
 
-for (const keys of [1, 600])
-  test(`a watch that must log in again at ${keys} events is first told the revision after which to resume`, () => {
-    const servers = new MemoryServers(1);
-    servers.enableAuth('ada');
-    const [root = '', ada = ''] = ['root', 'ada'].map((name) => servers.login(1, name));
-    servers.request(1, userGrantRole, { user: 'ada', role: 'root' }, root);
-    for (let i = 0; i < keys; i++) servers.request(1, KV.method.put, { key: utf8(`k${i}`) }, root);
-    const range = { key: utf8('k'), rangeEnd: utf8('l') };
-    const watch = servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value: range } }, ada);
-    for (let i = 0; i < 3; i++) servers.request(1, KV.method.put, { key: utf8('other') }, root);
-    servers.request(1, userChangePassword, { name: 'ada', password: 'new' }, root);
-    servers.request(1, KV.method.deleteRange, range, root);
-    servers.settle();
-    const told = watch.answers.map(({ header, events }) => `${Number(header?.revision) - keys}: ${events.length}`);
-    deepEqual([told, watch.status?.text], [['1: 0', '4: 0'], 'authentication has changed; open the watch again']);
-  });
-
 test('setting the same password again revokes the tokens, and leaves running watches alone', () => {
   const servers = new MemoryServers(1);
   servers.enableAuth('ada');
@@ -156,42 +139,6 @@ test('setting the same password again revokes the tokens, and leaves running wat
   deepEqual([watch.status, watch.answers.at(-1)?.events.length], [undefined, 1]);
   equal(servers.request(1, KV.method.put, { key }, ada).refusal, 'etcdserver: invalid auth token');
 });
-
-test('a watch is not told the revision of its last event again', () => {
-  const servers = new MemoryServers(1);
-  servers.enableAuth('ada');
-  const [root = '', ada = ''] = ['root', 'ada'].map((name) => servers.login(1, name));
-  servers.request(1, userGrantRole, { user: 'ada', role: 'root' }, root);
-  const key = utf8('k');
-  const watch = servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value: { key } } }, ada);
-  servers.request(1, KV.method.put, { key }, root);
-  servers.request(1, userChangePassword, { name: 'ada', password: 'new' }, root);
-  servers.request(1, KV.method.put, { key }, root);
-  servers.settle();
-  deepEqual([watch.answers.map(({ events }) => events.length), watch.status?.code], [[0, 1], 14]);
-});
-
-for (const [startRevision, told] of [
-  [0n, ['3: 0', '3: 0']],
-  [2n, ['3: 0', '3: 1', '3: 0']],
-] as const)
-  test(`a watch from revision ${startRevision} is told a revision that it knows only from a header`, () => {
-    const servers = new MemoryServers(1);
-    servers.enableAuth('ada');
-    const [root = '', ada = ''] = ['root', 'ada'].map((name) => servers.login(1, name));
-    servers.request(1, userGrantRole, { user: 'ada', role: 'root' }, root);
-    for (const name of ['k', 'other']) servers.request(1, KV.method.put, { key: utf8(name) }, root);
-    const value = { key: utf8('k'), startRevision };
-    const watch = servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value } }, ada);
-    servers.settle();
-    servers.request(1, userChangePassword, { name: 'ada', password: 'new' }, root);
-    servers.request(1, KV.method.put, { key: value.key }, root);
-    servers.settle();
-    deepEqual(
-      watch.answers.map(({ header, events }) => `${header?.revision}: ${events.length}`),
-      told,
-    );
-  });
 
 /** Checks passwords when the test says so. */
 class SlowPasswords implements Passwords {

@@ -168,11 +168,7 @@ test('a stream whose login has ended is told to resume, and a watcher that lost 
       server.guard.revision++;
       server.put('a', 'secret');
       const seen = [client.call.status?.code, client.take().map(({ canceled, events }) => [canceled, events.length])];
-      deepEqual(
-        seen,
-        refusal === 'permissionDenied' ? [undefined, [[true, 0]]] : [grpcCode.unavailable, [[false, 0]]],
-        refusal,
-      );
+      deepEqual(seen, refusal === 'permissionDenied' ? [undefined, [[true, 0]]] : [grpcCode.unavailable, []], refusal);
     }
   }
 });

@@ -86,23 +86,11 @@ class ClientWatch implements WatchSink {
   events(watcher: Watcher, batch: EventBatch): void {
     const refusal = this.guard.isOpen ? undefined : this.#refusal(watcher);
     if (refusal === undefined) return this.answers.events(this.call, watcher, batch);
-    if (needsLogin(refusal)) this.#interrupt();
+    // Clients that lose a stream log in again and resume, whereas a canceled watcher is final.
+    if (needsLogin(refusal)) this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
     else this.answers.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(refusal) });
     this.#forbidden.delete(watcher);
     this.hub.cancel(this.stream, watcher.id);
-  }
-
-  /**
-   * Clients that lose a stream log in again and resume, whereas a canceled watcher is final. They resume after the last
-   * revision that they have heard of, which for a quiet watcher may have been compacted, so they are told a newer one.
-   */
-  #interrupt(): void {
-    if (this.call.ended) return;
-    for (const watcher of this.stream.watchers.values()) {
-      const revision = this.hub.newProgressOf(watcher);
-      if (revision !== undefined) this.answers.control(this.call, revision, watcher.id, {});
-    }
-    this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
   }
 
   /**

@@ -112,7 +112,6 @@ export class EventSender {
     let encodedFrom = -1;
     let from = 0;
     let any = batch.anyPasses(places, from, variant);
-    const lastRevision = live || lastRevisionOf(batch, places, variant);
     for (let watcher = row.first; watcher !== undefined; watcher = this.#upNext) {
       this.#upNext = watcher.after;
       if (watcher.variant !== variant || (live > 0 && watcher.next > live)) continue;
@@ -133,9 +132,8 @@ export class EventSender {
       this.#sentBytes += bytesPerWatcher + (isReady ? 0 : batch.end - batch.start);
       this.eventsSent += batch.encoded;
       watcher.quiet = false;
-      watcher.stream.sink.events(watcher, batch);
-      watcher.toldRevision = lastRevision;
       if (live === 0) watcher.next = batch.revision + 1;
+      watcher.stream.sink.events(watcher, batch);
       if (live === 0 || batch.isRetainable) this.unread.sent(watcher.stream, batch);
     }
     return true;
@@ -157,12 +155,6 @@ function variantsOf(row: WatcherList): number {
   let variants = 0;
   for (let watcher = row.first; watcher !== undefined; watcher = watcher.after) variants |= 1 << watcher.variant;
   return variants;
-}
-
-/** The revision of the last of `places`, or 0 if the variant filters out all events of that revision. */
-function lastRevisionOf(batch: EventBatch, places: readonly number[], variant: number): number {
-  const revision = batch.mainOf(places.at(-1) as number);
-  return batch.anyPasses(places, firstWanted(batch, places, revision), variant) ? revision : 0;
 }
 
 /** Position of the first of `places` whose event is at revision `next` or later. */

@@ -199,15 +199,6 @@ export class WatchHub implements ChangeListener {
   }
 
   /**
-   * The revision up to which a watcher has been sent everything, even while later events are being sent. Undefined if that
-   * is the revision of its last event, or lies before its start, because Go clients such as 3.5.7 would resume at it.
-   */
-  newProgressOf({ state, next, startRevision, toldRevision }: Watcher): number | undefined {
-    const revision = state === 'synced' ? this.#sentRevision : next - 1;
-    return state === 'compacted' || revision < startRevision || revision <= toldRevision ? undefined : revision;
-  }
-
-  /**
    * True when the stream has watchers and all of them are current. A watcher whose history was compacted does not count
    * here. In etcd, such a watcher stops the stream's progress notifications for good.
    */
@@ -250,12 +241,11 @@ export class WatchHub implements ChangeListener {
   }
 
   committed(main: number): void {
-    if (this.#suspended !== undefined) this.#leaveBehind(main);
-    else if (this.#news.count > 0) {
-      this.#sender.sendNews(this.#news, main);
-      this.#news.clear();
-    }
     this.#sentRevision = main;
+    if (this.#suspended !== undefined) return this.#leaveBehind(main);
+    if (this.#news.count === 0) return;
+    this.#sender.sendNews(this.#news, main);
+    this.#news.clear();
   }
 
   #leaveBehind(main: number): void {

@@ -36,8 +36,6 @@ export class Watcher {
    * always the next revision.
    */
   next: number;
-  /** The revision of the last event that it was sent, or 0 if a later one was filtered out. */
-  toldRevision = 0;
   /** It must not read below this: the compacted revision when it began, or a later one whose view it has lost. */
   oldest = -1;
   /** True from its creation at a past revision until it has caught up. */

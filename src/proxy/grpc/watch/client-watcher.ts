@@ -57,11 +57,7 @@ export class ClientWatcher implements EventFilter {
   /** True until it has been sent the events that its feed had when it began. */
   #isResuming = true;
 
-  /** The revision of its last event, if that ended a batch, or else an earlier one. */
-  #toldRevision: number;
-
-  /** `isFromNow`: the client named no start, so it does not know `question.from`. */
-  constructor(stream: WatcherStream, question: WatchSpec, isFromNow = false) {
+  constructor(stream: WatcherStream, question: WatchSpec) {
     this.#stream = stream;
     this.id = question.id;
     this.span = question.span;
@@ -71,7 +67,6 @@ export class ClientWatcher implements EventFilter {
     this.progressNotify = question.progressNotify;
     this.#bytesMax = question.bytesMax;
     this.next = question.from;
-    this.#toldRevision = isFromNow ? 0 : question.from - 1;
   }
 
   /** Advances to `revision`. The caller knows that no earlier events are due. */
@@ -85,14 +80,8 @@ export class ClientWatcher implements EventFilter {
   }
 
   #send(batch: EventBatch): void {
-    const responses = batch.responsesFor(this, this.next, this.#bytesMax);
-    for (const response of responses) this.#stream.send(response);
-    if (responses.length > 0 && (batch.revisions === 1 || this.#wantsLastOf(batch))) this.#toldRevision = batch.last;
+    for (const response of batch.responsesFor(this, this.next, this.#bytesMax)) this.#stream.send(response);
     this.next = batch.last + 1;
-  }
-
-  #wantsLastOf(batch: EventBatch): boolean {
-    return batch.responsesFor(this, batch.last, Number.POSITIVE_INFINITY).length > 0;
   }
 
   /** Sends the events in `batches` that the watcher has not received yet. */
@@ -125,10 +114,7 @@ export class ClientWatcher implements EventFilter {
     const last = batches[first + count - 1];
     if (count === 0 || last === undefined) return 0;
     const head = encode(WatchAnswer, { header: last.header, watchId: this.id });
-    if (parts.length > 0) {
-      this.#stream.sendParts([head, ...parts]);
-      if (this.#wantsLastOf(last)) this.#toldRevision = last.last;
-    }
+    if (parts.length > 0) this.#stream.sendParts([head, ...parts]);
     this.next = last.last + 1;
     return count;
   }
@@ -140,12 +126,6 @@ export class ClientWatcher implements EventFilter {
 
   progress(revision: number): void {
     if (this.progressNotify && this.isCurrentAt(revision)) this.#stream.reached(this, revision);
-  }
-
-  /** Says how far the watcher has come, if that is news. Older Go clients would get a revision that is no news again. */
-  tellPosition(): void {
-    const revision = this.next - 1;
-    if (revision > this.#toldRevision) this.#stream.reached(this, revision);
   }
 
   interrupt(reason: string): void {

@@ -67,7 +67,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
     const id = this.#idFor(question.id);
     if (id === undefined) return this.#refuse(errors.watchIdDuplicate.text, header);
     const from = question.from || (header?.revision ?? 0) + 1;
-    const watcher = new ClientWatcher(this, { ...question, id, from }, question.from === 0);
+    const watcher = new ClientWatcher(this, { ...question, id, from });
     this.#watchers.set(id, watcher);
     this.#control({ header, watchId: id, created: true });
     this.#joined.add(watcher);
@@ -81,13 +81,8 @@ export class ClientWatches implements WatcherStream, WatchClient {
   }
 
   interrupt(reason: string): void {
-    const watchers = [...this.#watchers.values()];
     this.close();
-    if (this.#call.ended) return;
-    // The last revision that a quiet watcher's client has heard of may have been compacted.
-    // After a restore there is no header, and the positions mean nothing.
-    if (this.#joined.header !== undefined) for (const watcher of watchers) watcher.tellPosition();
-    this.#call.fail(grpcCode.unavailable, reason);
+    if (!this.#call.ended) this.#call.fail(grpcCode.unavailable, reason);
   }
 
   /** Assigns a watch ID. Returns undefined if the requested ID is in use. */

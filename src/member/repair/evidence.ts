@@ -37,10 +37,8 @@ export function gatherHashes(
       const found = answers.flatMap((answer) => (answer.kind === 'hash' ? [{ id: answer.id, ...answer.hash }] : []));
       const compacted = Math.max(...found.map(({ compactRevision }) => compactRevision));
       const comparable = found.filter((each) => each.compactRevision === compacted && !isBehind(each));
-      // A learner may lag for long, and an old revision would hide what has gone wrong since.
-      const ofVoters = comparable.filter(({ id }) => members.some((each) => each.id === id && !each.isLearner));
-      const lowest = Math.min(...(ofVoters.length > 0 ? ofVoters : comparable).map((each) => each.revision));
-      if (revision === 0 && comparable.some((each) => each.revision !== lowest)) return ask(Math.max(1, lowest));
+      const hashed = comparable.map((each) => each.revision);
+      if (revision === 0 && new Set(hashed).size > 1) return ask(Math.max(1, Math.min(...hashed)));
       done(new Map(comparable.map(({ id, hash }) => [id, short.some((each) => each.id === id) ? -1 - hash : hash])));
     });
   ask(0);

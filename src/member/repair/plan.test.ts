@@ -114,6 +114,7 @@ test('a member that can serve halts for its repair only if the others keep their
 test('a learner is a source only if the voters cannot help, and then after the sound ones', () => {
   const learner = { ...intact, isLearner: true };
   equal(planOf(50, [learner, leader, intact]), '4,3');
+  equal(planOf(50, [{ ...learner, hash: 8 }, leader, { ...intact, isCopy: true }]), 'wait', 'a copy is no witness');
   equal(planOf(50, [learner, leader, { ...intact, hasLatentDamage: true }]), '3,2,4');
 });
 

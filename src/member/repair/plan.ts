@@ -66,13 +66,13 @@ const isRunning = ({ state }: Peer) => state.kind === 'intact' || state.kind ===
 const leads = ({ state }: Peer) => state.kind === 'intact' && state.isLeader;
 const wait = (why: string): Plan => ({ kind: 'wait', why });
 
-/** Learners are left out while a quorum of voters can help, because a read replica may be distant or far behind. */
+/** Learners are left out while a quorum of voters can vouch for the data and send it, because a read replica may be distant or far behind. */
 function peersOf({ own, members, survey }: Situation): Peer[] {
   const peers = members
     .filter(({ id }) => id !== own)
     .map((member): Peer => ({ ...member, ...(survey.get(member.id) ?? { state: { kind: 'silent' } }) }));
-  const canHelp = ({ state, history, lacksV2, hasLatentDamage }: Peer) =>
-    state.kind === 'intact' && history !== 'behind' && lacksV2 !== true && hasLatentDamage !== true;
+  const canHelp = ({ state, history, isCopy, lacksV2, hasLatentDamage }: Peer) =>
+    state.kind === 'intact' && history !== 'behind' && !isCopy && !lacksV2 && !hasLatentDamage;
   const isEnough = votersIn(peers.filter(canHelp)) >= quorumOf(votersIn(members));
   return isEnough ? peers.filter(({ isLearner }) => !isLearner) : peers;
 }
@@ -187,7 +187,7 @@ function vouchByOwnData(
   const running = peers.filter(isRunning);
   const offering = running.filter(({ offersRevisions }) => offersRevisions);
   // With a leader, the peers soon have the same compaction, and their hashes can be compared.
-  const isUncompared = running.some(leads) && running.some((peer) => !peer.isLearner && hashOf(peer) === undefined);
+  const isUncompared = running.some(leads) && running.some((peer) => hashOf(peer) === undefined);
   if (differs || offering.length === 0 || isUncompared || running.some(({ isCorrupt }) => isCorrupt))
     return wait('waiting for a quorum of members whose data agrees');
   if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };

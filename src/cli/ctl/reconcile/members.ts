@@ -45,7 +45,10 @@ export function surplusTest(statefulSet: string, size: number, ofReadReplicas: b
     if ((ordinalOf(host, statefulSet) ?? -1) < size) return false;
     if (ofReadReplicas) return !domainOf(host).includes('.');
     const staying = allHosts.filter((each) => (ordinalOf(each, statefulSet) ?? size) < size);
-    return staying.length === 0 || staying.some((each) => domainOf(each) === domainOf(host));
+    const domains = new Set(staying.map(domainOf));
+    // If another site has those names too, only the chart's default domain is certain.
+    if (domains.size > 1) return domainOf(host).split('.')[0] === `${statefulSet}-members`;
+    return domains.size === 0 || domains.has(domainOf(host));
   };
 }
 

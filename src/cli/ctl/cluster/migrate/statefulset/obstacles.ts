@@ -98,7 +98,7 @@ function* networkFindings(workload: Workload): Generator<Finding> {
   else if (headless.spec.publishNotReadyAddresses !== true)
     yield obstacle(
       `The Service ${name} hides pods that are not ready, so a member could not rejoin its peers.`,
-      `kubectl patch service ${name} --patch '{"spec":{"publishNotReadyAddresses":true}}'`,
+      `kubectl patch service ${name} --namespace=${set.metadata.namespace ?? 'default'} --patch '{"spec":{"publishNotReadyAddresses":true}}'`,
     );
   const users = [
     ...services.map((object) => ({ object, ports: object.spec.ports?.map(({ targetPort }) => targetPort) })),

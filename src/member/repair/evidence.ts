@@ -32,16 +32,40 @@ export function gatherHashes(
   // Only this shows that a member which does not compare histories has less than this one.
   const isBehind = ({ id, current }: { readonly id: MemberId; readonly current: number }) =>
     survey.get(id)?.history === undefined && current < mark.revision;
-  const ask = (revision: number) =>
+  const askAt = (revision: number, then: (hashed: readonly Hashed[]) => void) =>
     askPeerHashes(parts, revision, (answers) => {
       const found = answers.flatMap((answer) => (answer.kind === 'hash' ? [{ id: answer.id, ...answer.hash }] : []));
       const compacted = Math.max(...found.map(({ compactRevision }) => compactRevision));
-      const comparable = found.filter((each) => each.compactRevision === compacted && !isBehind(each));
-      const hashed = comparable.map((each) => each.revision);
-      if (revision === 0 && new Set(hashed).size > 1) return ask(Math.max(1, Math.min(...hashed)));
-      done(new Map(comparable.map(({ id, hash }) => [id, short.some((each) => each.id === id) ? -1 - hash : hash])));
+      then(found.filter((each) => each.compactRevision === compacted && !isBehind(each)));
     });
-  ask(0);
+  const finish = (hashed: readonly Hashed[]) =>
+    done(new Map(hashed.map(({ id, hash }) => [id, short.some((each) => each.id === id) ? -1 - hash : hash])));
+  const isLearner = (id: MemberId) => members.some((each) => each.id === id && each.isLearner);
+  askAt(0, (newest) => {
+    const ofVoters = newest.filter(({ id }) => !isLearner(id));
+    const [ofAll, wanted] = [lowestOf(newest), lowestOf(ofVoters.length > 0 ? ofVoters : newest)];
+    if (new Set(newest.map(({ revision }) => revision)).size <= 1) return finish(newest);
+    if (ofAll === wanted) return askAt(wanted, finish);
+    // A learner may lag for long, and its revision alone would hide what has gone wrong among the voters since.
+    askAt(ofAll, (early) => askAt(wanted, (late) => finish(withLagging(early, late, isLearner))));
+  });
+}
+
+type Hashed = { readonly id: MemberId; readonly revision: number; readonly hash: number };
+
+const lowestOf = (hashed: readonly Hashed[]): number =>
+  Math.max(1, Math.min(...hashed.map(({ revision }) => revision)));
+
+/** Adds the learners that have only an early hash. Each gets the late hash of a peer that it agreed with, if there is one. */
+export function withLagging(
+  early: readonly Hashed[],
+  late: readonly Hashed[],
+  isLearner: (id: MemberId) => boolean,
+): Hashed[] {
+  const lateOf = ({ id }: Hashed) => late.find((each) => each.id === id);
+  const lagging = early.filter((each) => isLearner(each.id) && lateOf(each) === undefined);
+  const alikeOf = ({ hash }: Hashed) => early.flatMap((each) => (each.hash === hash && lateOf(each)) || [])[0];
+  return [...late, ...lagging.map((each) => ({ ...each, hash: (alikeOf(each) ?? each).hash }))];
 }
 
 /** Compares every row that the member can read with a running peer's. */

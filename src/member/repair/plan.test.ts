@@ -115,6 +115,12 @@ test('a learner is a source only if the voters cannot help, and then after the s
   const learner = { ...intact, isLearner: true };
   equal(planOf(50, [learner, leader, intact]), '4,3');
   equal(planOf(50, [{ ...learner, hash: 8 }, leader, { ...intact, isCopy: true }]), 'wait', 'a copy is no witness');
+  const hashes = new Map([[idOf(3), 7]]);
+  equal(
+    planOf(50, [learner, { ...leader, agreement: 'disjoint' }, withoutLog], { hashes }),
+    '3',
+    'it cannot be compared',
+  );
   equal(planOf(50, [learner, leader, { ...intact, hasLatentDamage: true }]), '3,2,4');
 });
 

@@ -184,7 +184,8 @@ function vouchByOwnData(
   peers: readonly Peer[],
   hashOf: (peer: Peer) => number | undefined,
 ): Vouched | Plan {
-  const running = peers.filter(isRunning);
+  // A learner that has missed a compaction cannot be compared, and may never catch up, so it counts as stopped.
+  const running = peers.filter((peer) => isRunning(peer) && !(peer.isLearner && hashOf(peer) === undefined));
   const offering = running.filter(({ offersRevisions }) => offersRevisions);
   // With a leader, the peers soon have the same compaction, and their hashes can be compared.
   const isUncompared = running.some(leads) && running.some((peer) => hashOf(peer) === undefined);

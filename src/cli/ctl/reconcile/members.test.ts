@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../../base/random.js';
 import type { Etcd } from '../../../client/etcd.js';
-import { ordinalOf, removeSurplus, surplusTest } from './members.js';
+import { ordinalOf, removeSurplus } from './members.js';
 
 test('the member list ends as the StatefulSet says, even if a removal has no effect', async () => {
   for (let seed = 1; seed <= 200; seed++) {
@@ -36,11 +36,4 @@ test('the member list ends as the StatefulSet says, even if a removal has no eff
     );
     deepEqual(await reconcile(), [], `seed ${seed}`);
   }
-});
-
-test('a member at another site is not surplus, although it is named like a pod', () => {
-  const hosts = ['db-0.db-members', 'db-1.db-members', 'db-2.osaka.example.test'];
-  const surplus = (size: number, ofReadReplicas: boolean) =>
-    hosts.filter((host) => surplusTest('db', size, ofReadReplicas)(host, hosts));
-  deepEqual([surplus(1, false), surplus(1, true), surplus(0, true)], [[hosts[1]], [hosts[1]], hosts.slice(0, 2)]);
 });

@@ -25,38 +25,18 @@ export async function reconcileMembers(session: Session): Promise<void> {
   if (replicas === undefined) throw new Failure(`there is no StatefulSet ${statefulSet}`, exitCode.error);
   // Scaling to zero shuts the cluster down without changing its membership.
   if (replicas === 0 && !session.isOn('read-replicas')) return;
-  const isSurplus = surplusTest(statefulSet, replicas, session.isOn('read-replicas'));
-  if (session.isOn('if-leaving') && !isSurplus(hostname(), [])) return replicas < 3 ? undefined : untilSpare(session);
+  const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= replicas;
+  if (session.isOn('if-leaving') && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
   await retryUntilDone(session, async (etcd) => {
     for await (const removed of removeSurplus(etcd, isSurplus))
       session.print(`Member ${idToHex(removed.id as MemberId)} (${visibleText(hostOf(removed))}) removed\n`);
   });
 }
 
-type SurplusTest = (host: string, allHosts: readonly string[]) => boolean;
-
-/**
- * A member at another site may be named like a pod, so the rest of its host counts too. That of a voter is the same as for
- * the pods that stay, and that of a read replica is only the name of a Service.
- */
-export function surplusTest(statefulSet: string, size: number, ofReadReplicas: boolean): SurplusTest {
-  const domainOf = (host: string) => host.split('.').slice(1).join('.');
-  return (host, allHosts) => {
-    if ((ordinalOf(host, statefulSet) ?? -1) < size) return false;
-    if (ofReadReplicas) return !domainOf(host).includes('.');
-    const staying = allHosts.filter((each) => (ordinalOf(each, statefulSet) ?? size) < size);
-    const domains = new Set(staying.map(domainOf));
-    // If another site has those names too, only the chart's default domain is certain.
-    if (domains.size > 1) return domainOf(host).split('.')[0] === `${statefulSet}-members`;
-    return domains.size === 0 || domains.has(domainOf(host));
-  };
-}
-
 /** Yields each member that it removes, and ends once the member list, read again, has no surplus host. */
-export async function* removeSurplus(etcd: Etcd, isSurplus: SurplusTest): AsyncGenerator<Member> {
+export async function* removeSurplus(etcd: Etcd, isSurplus: (host: string) => boolean): AsyncGenerator<Member> {
   for (;;) {
-    const members = await etcd.cluster.members();
-    const removed = await removeOne(etcd, members, (member) => isSurplus(hostOf(member), members.map(hostOf)));
+    const removed = await removeOne(etcd, (member) => isSurplus(hostOf(member)));
     if (removed === undefined) return;
     yield removed;
   }
@@ -94,11 +74,8 @@ export function ordinalOf(host: string, statefulSet: string): number | undefined
 const hostOf = ({ peerUrls: [url = ''] }: Member): string => /^\w+:\/\/([^:/]+)/.exec(url)?.[1] ?? '';
 
 /** Removes one surplus member and returns it, or returns undefined if none is left. */
-async function removeOne(
-  etcd: Etcd,
-  members: readonly Member[],
-  isSurplus: (member: Member) => boolean,
-): Promise<Member | undefined> {
+async function removeOne(etcd: Etcd, isSurplus: (member: Member) => boolean): Promise<Member | undefined> {
+  const members = await etcd.cluster.members();
   const surplus = members.filter(isSurplus);
   if (surplus.length === 0) return undefined;
   const staying = members.filter((member) => !isSurplus(member) && !member.isLearner);

@@ -18,7 +18,7 @@ const membersCommand: Command = {
   long: `Removes the members left over after a Kubernetes StatefulSet is scaled down.
 
 It runs in a pod of the same namespace, whose service account can read the StatefulSet's scale.
-Other members are left alone. If the StatefulSet has no pods, no member is removed, except with --read-replicas.`,
+Pods are recognized by the first label of their peer host, and other members are left alone. If the StatefulSet has no pods, no member is removed, except with --read-replicas.`,
   isOwn: true,
   flags: [
     on('if-leaving', 'Remove members only if a scale-down removes this pod; otherwise wait until it can stop safely'),

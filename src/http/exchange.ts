@@ -33,8 +33,8 @@ export interface Receiver {
   stopping?(): void;
   /** `exchange.writable` has become true again. */
   drained?(): void;
-  /** The client left before the response was complete. The exchange has ended. */
-  gone?(): void;
+  /** The client left, or the server closed its connection, before the response was complete. The exchange has ended. */
+  gone?(byServer?: boolean): void;
 }
 
 export type ResponseHeaders = Readonly<Record<string, string>>;

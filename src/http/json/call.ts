@@ -258,11 +258,11 @@ export class GatewayCall implements Call {
     if (!this.ended && this.#backlog.length === 0) this.method.drained?.(this);
   }
 
-  /** The client has left. */
-  cancel(): void {
+  /** The connection has ended. */
+  cancel(byServer?: boolean): void {
     if (this.ended) return;
     this.#ended(grpcCode.canceled);
-    this.method.canceled?.(this);
+    this.method.canceled?.(this, byServer);
   }
 
   /**

@@ -102,9 +102,9 @@ export class OneRequest implements Receiver {
     this.#call?.halfClosed();
   }
 
-  gone(): void {
+  gone(byServer?: boolean): void {
     this.#release();
-    this.#call?.cancel();
+    this.#call?.cancel(byServer);
   }
 
   /** Converts the request. Returns why it is refused. */

@@ -79,6 +79,7 @@ export class Http1Connection implements Flushable, Carrier {
     socket.on('end', () => this.#inputEnded());
     socket.on('drain', () => this.#drained());
     socket.on('error', () => socket.destroy());
+    socket.once('evicted', () => this.#exchange?.leave(true));
     socket.on('close', () => {
       this.#exchange?.leave();
       parts.turn.begin();

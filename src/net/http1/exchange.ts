@@ -175,12 +175,12 @@ export class Http1Exchange extends Exchange {
     if (!this.ended) this.receiver.drained?.();
   }
 
-  /** Called when the client disconnects. */
-  leave(): void {
+  /** Called when the connection ends. `byServer`: it is closed to make room for another. */
+  leave(byServer = false): void {
     if (this.ended) return;
     this.ended = true;
     this.reportStatus(0);
-    this.receiver.gone?.();
+    this.receiver.gone?.(byServer);
   }
 
   protected writeHead(status: number, headers: ResponseHeaders, common: ResponseHeaders): void {

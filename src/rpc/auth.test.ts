@@ -204,9 +204,9 @@ test('a watch that began without users loses its stream when auth is enabled, so
   servers.enableAuth();
   putKey(servers, servers.login(1, 'root'));
   servers.pass(1000);
-  // The responses confirm the watch, and say where to resume.
+  // The only response confirms the watch.
   const events = watch.answers.map((answer) => answer.events.length);
-  deepEqual([watch.status?.code, events, watch.state], [grpcCode.unavailable, [0, 0], undefined]);
+  deepEqual([watch.status?.code, events, watch.state], [grpcCode.unavailable, [0], undefined]);
 });
 
 test('an observer of an election gets nothing more when its user loses the permission', () => {

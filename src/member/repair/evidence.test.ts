@@ -12,7 +12,7 @@ const merged = (early: number[], late: number[]) =>
 
 test('a lagging learner is compared at its own revision, and the voters at theirs', () => {
   deepEqual(merged([1, 1, 1], [5, 5]), [5, 5, 5]);
-  deepEqual(merged([1, 1, 1], [5, 6]), [5, 6, 5]);
+  deepEqual(merged([1, 1, 1], [5, 6]), [5, 6]);
   deepEqual(merged([1, 1, 2], [5, 5]), [5, 5, 2]);
   deepEqual(merged([1, 1, 1], [5]), [5, 5], 'a voter without a late hash has none');
 });

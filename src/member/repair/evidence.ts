@@ -56,7 +56,7 @@ type Hashed = { readonly id: MemberId; readonly revision: number; readonly hash:
 const lowestOf = (hashed: readonly Hashed[]): number =>
   Math.max(1, Math.min(...hashed.map(({ revision }) => revision)));
 
-/** Adds the learners that have only an early hash. Each gets the late hash of a peer that it agreed with, if there is one. */
+/** Adds the learners that have only an early hash. Each gets the late hash of the peers that it agreed with, or none if those differ. */
 export function withLagging(
   early: readonly Hashed[],
   late: readonly Hashed[],
@@ -64,8 +64,12 @@ export function withLagging(
 ): Hashed[] {
   const lateOf = ({ id }: Hashed) => late.find((each) => each.id === id);
   const lagging = early.filter((each) => isLearner(each.id) && lateOf(each) === undefined);
-  const alikeOf = ({ hash }: Hashed) => early.flatMap((each) => (each.hash === hash && lateOf(each)) || [])[0];
-  return [...late, ...lagging.map((each) => ({ ...each, hash: (alikeOf(each) ?? each).hash }))];
+  const inherited = (learner: Hashed): Hashed[] => {
+    const alike = new Set(early.flatMap((each) => (each.hash === learner.hash ? (lateOf(each)?.hash ?? []) : [])));
+    const [hash = learner.hash] = alike;
+    return alike.size > 1 ? [] : [{ ...learner, hash }];
+  };
+  return [...late, ...lagging.flatMap(inherited)];
 }
 
 /** Compares every row that the member can read with a running peer's. */

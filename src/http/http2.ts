@@ -16,9 +16,9 @@ export function plainHandler(serve: Serve, { bodyBytesMax }: { readonly bodyByte
     },
     data: (plain, bytes, start, end) => receiverOf(plain).data?.(bytes, start, end),
     requestEnded: (plain) => receiverOf(plain).received?.(),
-    aborted(plain) {
+    aborted(plain, byServer) {
       if (plain.state instanceof Http2Exchange) plain.state.reportStatus(0);
-      receiverOf(plain).gone?.();
+      receiverOf(plain).gone?.(byServer);
     },
     drained: (plain) => receiverOf(plain).drained?.(),
   };

@@ -42,18 +42,6 @@ function came(connections: Connections, bytesRead: readonly number[]): FakeSocke
   });
 }
 
-test('a connection hears of its eviction before it is closed', () => {
-  const connections = new Connections(
-    () => 0,
-    0,
-    () => {},
-  );
-  const socket = new FakeSocket();
-  const heard: unknown[] = [];
-  connections.admit(Object.assign(socket, { emit: (event: string) => heard.push(event, socket.destroyed) }));
-  deepEqual([...heard, socket.destroyed], ['evicted', false, true]);
-});
-
 test('the connection that was silent longest is closed first, then the newest', () => {
   const connections = new Connections(
     () => 4,

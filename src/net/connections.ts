@@ -30,8 +30,6 @@ interface Peer {
   readonly bytesRead: number;
   readonly remoteAddress?: string | undefined;
   destroy(): unknown;
-  /** `evicted` tells its server that the client has not given up its calls, and may repeat them elsewhere. */
-  emit?(event: 'evicted'): unknown;
   once(event: 'close', closed: () => void): unknown;
 }
 
@@ -80,7 +78,6 @@ export class Connections {
     while (this.#open.size > max) {
       const leaving = this.#longestSilent(latest) ?? this.#ofGreediestHost(latest);
       this.#forget(leaving);
-      leaving.emit?.('evicted');
       leaving.destroy();
       this.#closed();
       if (leaving === latest) return false;

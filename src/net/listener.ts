@@ -253,8 +253,6 @@ export class Listener {
 
   #serveHttp1(socket: Socket, http1: Http1Server): void {
     this.#http1Sockets.add(socket);
-    const beneath = socketBeneath(socket);
-    if (beneath !== socket) beneath.once('evicted', () => socket.emit('evicted'));
     socket.on('close', () => this.#http1Sockets.delete(socket));
     http1.connect(socket);
   }
@@ -271,7 +269,6 @@ export class Listener {
     });
     held.onUrgent = () => this.#ticker.wake();
     this.#sockets.add(held);
-    socketBeneath(socket).once('evicted', () => machine.drain());
     held.attach(machine);
   }
 

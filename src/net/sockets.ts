@@ -44,10 +44,15 @@ export interface Machine<S extends Stream> {
   /** Starts the calls that were delayed by backpressure. Returns true if there were any. */
   resumeDelayed?(): boolean;
   tick(nowMs: number): void;
-  lost(): void;
+  /** `byPeer` is false if this side has closed the connection, or if it has timed out. */
+  lost(byPeer: boolean): void;
   /** Starts a graceful shutdown. */
   drain(): void;
 }
+
+/** Whether the other side has closed the connection. If not, its client may still wait, or repeat its calls elsewhere. */
+export const hasPeerClosed = ({ readableEnded, errored }: Pick<Socket, 'readableEnded' | 'errored'>): boolean =>
+  readableEnded || ['ECONNRESET', 'EPIPE'].includes(Object(errored).code);
 
 export class MachineSocket<S extends Stream> implements Flushable {
   /** Called when input has made the machine urgent. */
@@ -79,7 +84,7 @@ export class MachineSocket<S extends Stream> implements Flushable {
     socket.on('end', () => socket.end());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
-      machine.lost();
+      machine.lost(hasPeerClosed(socket));
       this.turn.begin();
       this.onClose(this);
     });

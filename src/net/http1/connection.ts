@@ -6,6 +6,7 @@
  *
  * Rule: a request never begins within the call that answers the one before it, because endpoints reuse their memory.
  */
+
 import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
 import { errorResponse, type HttpHead, readTarget } from '../../http/message.js';
@@ -14,6 +15,7 @@ import { headTooLarge, parseRequestHead, type RequestHead, withOtherLine } from 
 import { usualLineEnd, usualMethod, usualTargetEnd } from '../../wire/http1/usual-line.js';
 import type { Writer } from '../../wire/proto/writer.js';
 import { readChunks, writeChunks } from '../accepted-socket.js';
+import { hasPeerClosed } from '../sockets.js';
 import type { Flushable } from '../turn.js';
 import { type Carrier, Http1Exchange } from './exchange.js';
 import { KnownHead } from './known-head.js';
@@ -79,9 +81,8 @@ export class Http1Connection implements Flushable, Carrier {
     socket.on('end', () => this.#inputEnded());
     socket.on('drain', () => this.#drained());
     socket.on('error', () => socket.destroy());
-    socket.once('evicted', () => this.#exchange?.leave(true));
     socket.on('close', () => {
-      this.#exchange?.leave();
+      this.#exchange?.leave(!hasPeerClosed(socket));
       parts.turn.begin();
       parts.closed(this);
     });

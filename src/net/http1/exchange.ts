@@ -175,7 +175,7 @@ export class Http1Exchange extends Exchange {
     if (!this.ended) this.receiver.drained?.();
   }
 
-  /** Called when the connection ends. `byServer`: it is closed to make room for another. */
+  /** Called when the connection ends. `byServer`: the client has not closed it. */
   leave(byServer = false): void {
     if (this.ended) return;
     this.ended = true;

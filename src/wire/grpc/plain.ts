@@ -19,7 +19,7 @@ export interface PlainHandler {
   /** The request is complete. */
   requestEnded(exchange: PlainExchange): void;
   /** The client went away before the response ended. */
-  aborted(exchange: PlainExchange): void;
+  aborted(exchange: PlainExchange, byServer?: boolean): void;
   /** `exchange.writable` is true again. */
   drained?(exchange: PlainExchange): void;
 }

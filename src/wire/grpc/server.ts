@@ -169,6 +169,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   /** The client of the latest call that got a response. */
   #usage: Usage | undefined;
   #draining = false;
+  #hasPeerClosed = false;
 
   constructor(parts: ServerParts, limits: GrpcLimits, host: ConnectionHost) {
     this.#registry = parts.registry;
@@ -547,8 +548,9 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   aborted(call: ServerCall): void {
     if (call.ended) return;
     this.#ended(call, grpcCode.canceled);
-    if (call.plain !== undefined) this.#plain?.aborted(call.plain);
-    else call.method?.canceled?.(call);
+    const byServer = this.http2.failure !== '' && !this.#hasPeerClosed;
+    if (call.plain !== undefined) this.#plain?.aborted(call.plain, byServer);
+    else call.method?.canceled?.(call, byServer);
   }
 
   drained(call: ServerCall) {
@@ -584,7 +586,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   settled(): void {}
 
   /** The socket is closed. */
-  lost(): void {
+  lost(byPeer = true): void {
+    this.#hasPeerClosed = byPeer;
     this.http2.lost();
     this.#reportMemory();
   }

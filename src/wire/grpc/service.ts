@@ -125,7 +125,8 @@ export interface Method {
   halfClosed?(call: Call): void;
   /**
    * Called when the client has canceled the call, its deadline has passed or its connection is lost. It is also
-   * called when the server ends a long-lived call in order to stop, and `byServer` is then true. The call has already
+   * called when the server ends a long-lived call in order to stop. `byServer` is true then, and whenever the server has
+   * given up the connection. The call has already
    * ended.
    */
   canceled?(call: Call, byServer?: boolean): void;

@@ -46,8 +46,8 @@ class WebSocketReceiver implements Receiver, FrameSink {
     this.#inner.drained?.();
   }
 
-  gone(): void {
-    this.#inner.gone?.();
+  gone(byServer?: boolean): void {
+    this.#inner.gone?.(byServer);
   }
 
   message(bytes: Bytes, start: number, end: number): void {

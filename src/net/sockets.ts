@@ -44,15 +44,18 @@ export interface Machine<S extends Stream> {
   /** Starts the calls that were delayed by backpressure. Returns true if there were any. */
   resumeDelayed?(): boolean;
   tick(nowMs: number): void;
-  /** `byPeer` is false if this side has closed the connection, or if it has timed out. */
+  /** `byPeer` is false if this side has closed the connection. */
   lost(byPeer: boolean): void;
   /** Starts a graceful shutdown. */
   drain(): void;
 }
 
-/** Whether the other side has closed the connection. If not, its client may still wait, or repeat its calls elsewhere. */
+/**
+ * Whether the other side has closed the connection, or the kernel has found it gone. etcd takes both for a cancellation.
+ * If this side has closed it, its client may repeat its calls elsewhere.
+ */
 export const hasPeerClosed = ({ readableEnded, errored }: Pick<Socket, 'readableEnded' | 'errored'>): boolean =>
-  readableEnded || ['ECONNRESET', 'EPIPE'].includes(Object(errored).code);
+  readableEnded || errored !== null;
 
 export class MachineSocket<S extends Stream> implements Flushable {
   /** Called when input has made the machine urgent. */

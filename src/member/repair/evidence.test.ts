@@ -10,7 +10,7 @@ const hashed = (hashes: readonly number[]) =>
 const merged = (early: number[], late: number[]) =>
   withLagging(hashed(early), hashed(late), (id) => id === 3n).map(({ hash }) => hash);
 
-test('a lagging learner is compared at its own revision, and the voters at theirs', () => {
+test('a lagging learner is compared at an early revision, and the voters at theirs', () => {
   deepEqual(merged([1, 1, 1], [5, 5]), [5, 5, 5]);
   deepEqual(merged([1, 1, 1], [5, 6]), [5, 6]);
   deepEqual(merged([1, 1, 2], [5, 5]), [5, 5, 2]);

@@ -18,7 +18,7 @@ import { ClientCounters, type MethodCounters } from '../../base/counters.js';
 import type { Usage } from '../../base/usage.js';
 import type { ConnectionFacts } from '../connection-facts.js';
 import { errors } from '../errors.js';
-import { Connection } from '../http2/connection.js';
+import { Connection, unansweredPing } from '../http2/connection.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
 import { type ConnectionLimits, connectionDefaults } from '../http2/limits.js';
@@ -548,7 +548,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   aborted(call: ServerCall): void {
     if (call.ended) return;
     this.#ended(call, grpcCode.canceled);
-    const byServer = this.http2.failure !== '' && !this.#hasPeerClosed;
+    const { failure } = this.http2;
+    const byServer = failure !== '' && failure !== unansweredPing && !this.#hasPeerClosed;
     if (call.plain !== undefined) this.#plain?.aborted(call.plain, byServer);
     else call.method?.canceled?.(call, byServer);
   }

@@ -126,8 +126,7 @@ export interface Method {
   /**
    * Called when the client has canceled the call, its deadline has passed or its connection is lost. It is also
    * called when the server ends a long-lived call in order to stop. `byServer` is true then, and whenever the server has
-   * given up the connection. The call has already
-   * ended.
+   * closed the connection of a client that is still there. The call has already ended.
    */
   canceled?(call: Call, byServer?: boolean): void;
   /** Called when `call.writable` has become true again. */

@@ -96,3 +96,15 @@ test('a lost connection ends every call', () => {
   deepEqual(record.status, [14, 'connection lost']);
   deepEqual(methods.chat.events, ['open', 'canceled']);
 });
+
+test('a peer that answers no ping has canceled its calls, unlike one whose connection the server closes', () => {
+  const { server, methods } = setUp();
+  const byServer: unknown[] = [];
+  methods.chat.canceled = (...args: unknown[]) => void byServer.push(args[1]);
+  const [dead, closed] = [new RawClient(server).greet(), new RawClient(server).greet()];
+  for (const client of [dead, closed]) client.send(client.openCall(1, chat));
+  dead.pass(7_200_000);
+  dead.pass(20_000);
+  closed.connection.close();
+  deepEqual(byServer, [false, true]);
+});

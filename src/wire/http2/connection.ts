@@ -28,6 +28,9 @@ import { Streams } from './streams.js';
 
 const livenessPing = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0);
 
+/** The `failure` of a connection whose peer is gone without having closed it. */
+export const unansweredPing = 'keepalive ping not acked in time';
+
 export class Connection<S extends Stream> implements FrameSink {
   readonly isServer: boolean;
   readonly sender: Sender<S>;
@@ -548,7 +551,7 @@ export class Connection<S extends Stream> implements FrameSink {
     if (this.#drain.isOverdue(nowMs)) this.#endDrain();
     const due = this.#pings.due(nowMs);
     if (due === 'ask') this.sender.ping(livenessPing, 0, false);
-    else if (due === 'dead') this.fail(errorCode.noError, 'keepalive ping not acked in time');
+    else if (due === 'dead') this.fail(errorCode.noError, unansweredPing);
     this.#resetStalled();
   }
 

@@ -39,7 +39,8 @@ export async function loadBackups(options: BackupHostOptions): Promise<CreateBac
  * file is lost or cannot be written, the next such start only begins another chain.
  */
 function forcedIdOf(dataDir: string, isForced: boolean): string {
-  const path = join(dataDir, 'member', 'forced-start');
+  // A rollback refuses unknown files unless they are hidden, and that of 0.4.0 does not know this one.
+  const path = join(dataDir, 'member', '.forced-start');
   const fresh = randomBytes(6).toString('hex');
   try {
     if (!isForced) rmSync(path, { force: true });

@@ -19,6 +19,7 @@ import { formatFileOf, oldLockOf } from '../../disk/data-format.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
 import { catalogIn } from '../../disk/values/catalog-entries.js';
 import { valueFileName } from '../../disk/values/value-file.js';
+import { loadBackups } from '../../host/backups.js';
 import { startMember } from '../../host/embed.js';
 import { base64, call, putKeys } from '../fixtures/filled-directory.js';
 import { runUtility } from '../fixtures/run-utility.js';
@@ -106,6 +107,18 @@ test('damage, a repair and unknown files are refused without a change', async ()
   writeFileSync(join(unknown, 'member', 'promise'), '');
   await refuses(unknown, /would ignore .*promise.*nothing was changed/);
   for (const dir of [damaged, repaired, unknown]) deepEqual(await marksOf(dir), format4);
+});
+
+test('a start with backups and --force-new-cluster does not prevent a rollback', async () => {
+  const dataDir = copy();
+  await loadBackups({
+    backup: { to: join(home, 'backup'), walDir: '' },
+    urls: { dataDir },
+    member: { memoryLimitBytes: Infinity },
+    forceNewCluster: true,
+  });
+  equal((await rollBack(dataDir)).err, '');
+  deepEqual(await marksOf(dataDir), format2);
 });
 
 test('a log elsewhere must be named', async () => {

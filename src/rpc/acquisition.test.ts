@@ -213,6 +213,24 @@ test('a client that stops campaigning leaves no key behind', () => {
   deepEqual(server.keys(), ['e/1']);
 });
 
+for (const [method, refusal] of [
+  ['lock', 'mutex: session is expired'],
+  ['campaign', 'election: not leader'],
+] as const)
+  for (const fate of ['deleted', 'deleted and created again'])
+    test(`a repeated ${method} does not win beside the next caller after its key was ${fate}`, () => {
+      const server = new Server();
+      const ask = (lease: bigint) => server[method](lease, 'e');
+      ask(server.lease(1n));
+      const [timedOut, repeated, next] = [ask(server.lease(2n)), ask(2n), ask(server.lease(3n))];
+      timedOut.cancel();
+      server.member.settle();
+      if (fate !== 'deleted') ask(2n);
+      server.unlock('e/1');
+      equal(next.status?.code, 0);
+      deepEqual(repeated.status, { code: 2, text: refusal });
+    });
+
 test('observe sends the current leader, each new value and each new leader', () => {
   const server = new Server();
   const call = server.call('/v3electionpb.Election/Observe', LeaderRequestSchema, { name: utf8('e') });

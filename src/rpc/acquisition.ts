@@ -36,7 +36,7 @@ import {
   TxnResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
-import type { KeyVisitor } from '../mvcc/key-index.js';
+import { KeyState, type KeyVisitor } from '../mvcc/key-index.js';
 import type { Store } from '../mvcc/store.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
 import { variantBit, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
@@ -190,6 +190,13 @@ export class Acquisition {
 
   readUnder(prefix: Bytes, step: Step<number>): void {
     this.read({ key: prefix, end: rangeEndOfPrefix(prefix) }, step);
+  }
+
+  /** Whether a key still has its place in the queue. Its lease may have ended, or another call may have deleted it. */
+  isQueued(key: Bytes, created: number): boolean {
+    const { store } = this.parts;
+    const state = new KeyState();
+    return store.index.findAt(key, store.revision, state) && state.create === created;
   }
 
   /** Finds the living key under `prefix` that was created first. */

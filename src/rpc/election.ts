@@ -214,6 +214,8 @@ class Campaign extends BlockingCall {
 
   #answer(): void {
     const { key, revision, lease } = this.#elected;
+    // etcd omits this check, and then tells both this caller and the next one that they lead.
+    if (!this.#acquisition.isQueued(key, revision)) return refuseBare(this.#call, 'electionNotLeader');
     const header = generatedHeader(this.#acquisition.parts.answers, this.#entered);
     const leader = { name: this.#name, key, rev: BigInt(revision), lease };
     this.#call.reply(toBinary(CampaignResponseSchema, create(CampaignResponseSchema, { header, leader })));

@@ -117,19 +117,19 @@ class Lock extends BlockingCall {
       return;
     }
     this.#wait = new DeletionsWait(this.#acquisition, this.#prefix, created - 1, {
-      done: () => this.#confirm(),
+      done: () => this.#confirm(created),
       failed: (error) => this.#waitFailed(error),
     });
   }
 
-  /** All older keys are gone. Now makes sure that the caller's own lease has not ended in the meantime. */
-  #confirm(): void {
+  /** All older keys are gone. Now makes sure that the caller's own key has not been deleted in the meantime. */
+  #confirm(created: number): void {
     this.#acquisition.read(
       { key: this.#key, end: noBytes },
       {
         done: (revision) => {
           if (this.#call.ended) return;
-          if (this.#acquisition.parts.store.get(this.#key) === undefined) this.#refuse('sessionExpired');
+          if (!this.#acquisition.isQueued(this.#key, created)) this.#refuse('sessionExpired');
           else this.#answer(revision);
         },
         failed: (error) => this.#waitFailed(error),

@@ -88,7 +88,7 @@ for (const [name, markOf] of Object.entries({ format: formatFileOf, lock: oldLoc
 test('the help names the release that each format and the default lead to', async () => {
   const { out } = await runUtility('rollback', '--help');
   match((await runUtility('--help')).out, /rollback .*by default for Quorate 0\.1\.0 at commit 9825c776/);
-  match(out, /2 for Quorate 0\.1\.0 at commit 9825c776, or 3 for 0\.2\.0.*\(default "2"\)/);
+  match(out, /2 for Quorate 0\.1\.0 at commit 9825c776, 3 for 0\.2\.0, or 4 for 0\.3\.0 and 0\.4\.0.*\(default "2"\)/);
 });
 
 test('a running member is refused', async () => {

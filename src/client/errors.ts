@@ -8,6 +8,10 @@ export type ErrorName = keyof typeof errors;
 
 const names = new Map(Object.entries(errors).map(([name, { text }]) => [text as string, name as ErrorName]));
 
+const detailedErrors = ['quotaExceeded', 'rateExceeded'] as const;
+const nameOf = (text: string): ErrorName | undefined =>
+  names.get(text) ?? detailedErrors.find((name) => text.startsWith(`${errors[name].text}: `));
+
 /** What the client was doing. It becomes part of the message. */
 export interface ErrorContext extends ErrorOptions {
   /** The operation that made the call, such as `semaphore 'crawlers'`. */
@@ -57,7 +61,7 @@ export class EtcdError extends Error {
     context: ErrorContext = {},
   ) {
     super(messageOf(code, text, context), context);
-    this.error = names.get(text);
+    this.error = nameOf(text);
     this.method = context.method;
     this.endpoint = context.endpoint;
     this.#context = context;
@@ -65,7 +69,7 @@ export class EtcdError extends Error {
 
   /** Creates an error as the cluster would report it: `EtcdError.of('compacted')`. */
   static of(name: ErrorName, context?: ErrorContext): EtcdError {
-    return new EtcdError(errors[name].code, errors[name].text, context);
+    return errorOf(errors[name].code, errors[name].text, context);
   }
 
   /**
@@ -91,9 +95,21 @@ export class EtcdError extends Error {
   here(context: ErrorContext): EtcdError {
     // Read `cause` from the error itself, because a timeout error gets its cause after construction.
     const cause = this.cause === undefined ? {} : { cause: this.cause };
-    return new EtcdError(this.code, this.text, { ...this.#context, ...cause, ...context });
+    return errorOf(this.code, this.text, { ...this.#context, ...cause, ...context });
   }
 }
+
+/**
+ * A write was refused, and not applied, because a prefix would exceed its quota of bytes or keys. The message names the
+ * prefix, its usage and its limit. `retry` does not repeat such a write, because only a deletion or a higher limit helps.
+ */
+export class QuotaExceededError extends EtcdError {
+  declare readonly error: 'quotaExceeded';
+}
+
+/** Creates an error of the class that fits its text. */
+export const errorOf = (code: GrpcCode, text: string, context?: ErrorContext): EtcdError =>
+  new (nameOf(text) === 'quotaExceeded' ? QuotaExceededError : EtcdError)(code, text, context);
 
 export const historyResetText = 'the cluster was restored from a backup or replaced';
 

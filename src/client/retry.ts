@@ -30,8 +30,8 @@ export class Backoff {
 const { unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, internal } = grpcCode;
 const passing = new Set<number>([unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, internal]);
 
-/** Login errors that are permanent, although their status code is `unknown`. */
-const permanentErrors = ['noPasswordUser', 'passwordTooLong'] as const;
+/** Errors that are permanent, although others with their status code are not. */
+const permanentErrors = ['noPasswordUser', 'passwordTooLong', 'quotaExceeded'] as const;
 
 /** Whether the same call may succeed later. */
 export function isTransient(cause: unknown): boolean {

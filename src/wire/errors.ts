@@ -30,6 +30,9 @@ export const errors = {
     text: 'etcdserver: snapshot was given up for the disk space that it held back',
   },
   noSpace: { code: resourceExhausted, text: 'etcdserver: mvcc: database space exceeded' },
+  /** Not in etcd. A colon follows these two texts, and then the tenant, its usage and its limit. */
+  quotaExceeded: { code: resourceExhausted, text: 'quorate: quota exceeded' },
+  rateExceeded: { code: resourceExhausted, text: 'quorate: rate limit exceeded' },
   rangeStreamSorted: { code: unimplemented, text: 'RangeStream does not support custom sort orders' },
   rangeStreamFiltered: { code: unimplemented, text: 'RangeStream does not support revision filters' },
   rangeStreamOverProxy: { code: unimplemented, text: 'RangeStream is not supported by the gRPC proxy' },

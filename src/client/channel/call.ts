@@ -3,7 +3,7 @@ import type { Bytes } from '../../base/bytes.js';
 import type { CallHead, ClientCall, ClientEvents } from '../../wire/grpc/client.js';
 import type { GrpcCode } from '../../wire/grpc/service.js';
 import type { Header } from '../../wire/http2/hpack-encoder.js';
-import { type ErrorContext, EtcdError } from '../errors.js';
+import { type ErrorContext, type EtcdError, errorOf } from '../errors.js';
 import { listenForAbort } from '../listen-for-abort.js';
 import { explainTimeout } from '../time-limit.js';
 import type { Dispatcher } from './dispatcher.js';
@@ -124,6 +124,6 @@ export abstract class Call implements ClientEvents {
 
   /** Builds an error that includes this call's context. */
   errorOf(code: GrpcCode, text: string): EtcdError {
-    return new EtcdError(code, text, this.context());
+    return errorOf(code, text, this.context());
   }
 }

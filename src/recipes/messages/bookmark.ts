@@ -1,6 +1,7 @@
 /** Stores the position of a durable subscription in the cluster. */
 import { type Namespace, retry } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
+import { retryUntilRoom } from '../retry-until-room.js';
 
 export class Bookmark {
   readonly #keys: Namespace;
@@ -19,7 +20,7 @@ export class Bookmark {
 
   /** After an abort, the position is still saved if the cluster answers, but this rejects with the signal's reason. */
   async save(position: number, signal: AbortSignal): Promise<void> {
-    const saved = retry(() => this.#keys.put(this.#key, String(position)), signal);
+    const saved = retryUntilRoom(() => this.#keys.put(this.#key, String(position)), signal);
     await awaitCleanup(saved, signal);
     signal.throwIfAborted();
     await saved;

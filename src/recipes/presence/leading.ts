@@ -6,11 +6,11 @@ import {
   LeaseEndedError,
   LockEndedError,
   type Namespace,
-  retry,
   signalOf,
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { checkedName } from '../names.js';
+import { retryUntilRoom } from '../retry-until-room.js';
 
 /** Options for `whileLeading`. */
 export interface LeadingOptions {
@@ -51,7 +51,7 @@ export async function whileLeading(
     try {
       const limit = signalOf({ signal, timeoutMs });
       const campaign = () => etcd.election(election).campaign('', { ttlSeconds, signal: limit });
-      const leadership = await retry(campaign, limit);
+      const leadership = await retryUntilRoom(campaign, limit);
       await leadOnce(leadership, signal, lead);
     } catch (cause) {
       if (signal.aborted || isClientClosed(cause)) return;

@@ -24,6 +24,7 @@ import {
   WaitQueueEntry,
 } from '../../client/index.js';
 import { numbered } from '../names.js';
+import { retryUntilRoom } from '../retry-until-room.js';
 import { dueAfter, restMs } from './delay.js';
 import { type ItemOutcome, itemLost, type Taken } from './item.js';
 
@@ -135,7 +136,7 @@ export class QueueLayout {
       .if(this.#keys.at(pair.key).modRevision.equals(pair.modRevision))
       .then(earlier, worker.put(id, { lease }), ...this.#move(pair, this.taken(item)))
       .else(earlier, worker.get());
-    const done = await retry(() => txn.commit({ signal }), signal);
+    const done = await retryUntilRoom(() => txn.commit({ signal }), signal);
     // An earlier attempt may have succeeded, and its response been lost.
     const found = done.succeeded ? undefined : done.results[1];
     if (!done.succeeded && found?.text() !== id) return undefined;
@@ -172,7 +173,7 @@ export class QueueLayout {
       commits++;
       return txn.commit();
     };
-    const { succeeded } = await retry(commit, lease.signal);
+    const { succeeded } = await retryUntilRoom(commit, lease.signal);
     if (succeeded) return;
     // No other client settles the item while our lease exists, so an earlier attempt must have succeeded.
     const isOurs = commits > 1 && (await this.#exists(lease));
@@ -192,7 +193,7 @@ export class QueueLayout {
       .txn()
       .if(...due.map(({ key, modRevision }) => this.#keys.at(key).modRevision.equals(modRevision)))
       .then(...due.flatMap((pair) => this.#move(pair, this.ready(this.itemOf(pair.key)))));
-    await retry(() => txn.commit({ signal }), signal);
+    await retryUntilRoom(() => txn.commit({ signal }), signal);
   }
 
   /** Moves items whose workers are gone back to `ready`. Resolves to false if there were none. */
@@ -216,7 +217,7 @@ export class QueueLayout {
       .txn()
       .if(this.#keys.at(key).modRevision.equals(pair.modRevision), this.#keys.at(this.worker(item)).version.equals(0))
       .then(this.#attempts(item).put(''), ...this.#move(pair, this.ready(item)));
-    await retry(() => txn.commit({ signal }), signal);
+    await retryUntilRoom(() => txn.commit({ signal }), signal);
   }
 
   #move({ key, valueBytes }: Pair, to: string) {

@@ -12,6 +12,7 @@ import {
   type Pair,
   WaitQueue,
 } from '../../client/index.js';
+import { retryUntilRoom } from '../retry-until-room.js';
 import { Item, type Taken } from './item.js';
 import type { QueueLayout } from './layout.js';
 import type { QueueMonitor, Window } from './monitor.js';
@@ -86,7 +87,7 @@ export class Worker<Value> {
     const { lease } = this.#workerLease;
     const idle = `${name}/idle`;
     const line = new WaitQueue(keys, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
-    const turn = await line.wait('', { lease, signal });
+    const turn = await retryUntilRoom(() => line.wait('', { lease, signal }), signal);
     try {
       if (!this.#hasStarted) await start.waitUntilOpen(signal);
       this.#hasStarted = true;

@@ -11,6 +11,7 @@ import { abortable, type Leadership, type Limits, LockEndedError, type Namespace
 import { checkScheduleOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
+import { retryUntilRoom } from '../retry-until-room.js';
 import { limitOf } from '../time-limit.js';
 import { Cron } from './cron.js';
 
@@ -128,7 +129,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   async #remember(lastMs: number, { held, key, signal }: Leadership): Promise<void> {
     const put = this.#keys.at('last').put(new Date(lastMs).toISOString());
     const txn = this.#keys.txn().if(held).then(put);
-    const { succeeded } = await retry(() => txn.commit({ signal }), signal);
+    const { succeeded } = await retryUntilRoom(() => txn.commit({ signal }), signal);
     signal.throwIfAborted();
     if (!succeeded) throw new LockEndedError('lost', `'${key}' was deleted`);
   }

@@ -13,6 +13,7 @@ import {
 } from '../../client/index.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
 import type { Presence } from '../presence/presence.js';
+import { retryUntilRoom } from '../retry-until-room.js';
 import { limitOf } from '../time-limit.js';
 import { endTasks } from './end-tasks.js';
 import { endTask, failure, inputOf, type Outcome, taskRefs } from './task-keys.js';
@@ -177,7 +178,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
         .txn()
         .if(isOurs)
         .then(...endTask(keys, { id, worker }, outcome, lease));
-      const { succeeded } = await retry(() => txn.commit({ signal }), signal);
+      const { succeeded } = await retryUntilRoom(() => txn.commit({ signal }), signal);
       if (!succeeded && !hasFailed) await endTasks(keys, { id, submitted, outcome, lease }, signal);
     }, signal);
   }

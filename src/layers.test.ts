@@ -15,6 +15,7 @@ const layers = [
   'kubernetes',
   'raft',
   'mvcc',
+  'quotas',
   'lease',
   'auth',
   'cluster',

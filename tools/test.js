@@ -16,7 +16,7 @@ import { build, install, root } from './run.js';
 /** A file whose test has failed may keep its process alive. On a busy machine, the slowest file takes minutes. */
 const fileMsMax = 20 * 60_000;
 /** The tests of these folders have no hooks, and leave nothing behind in their process. */
-const sharedFolders = new Set('apply base cluster http lease member mvcc raft rpc server v2 wire'.split(' '));
+const sharedFolders = new Set('apply base cluster http lease member mvcc quotas raft rpc server v2 wire'.split(' '));
 
 const words = process.argv.slice(2);
 const filters = words.filter((word) => word !== '--long' && word !== '--all');

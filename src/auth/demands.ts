@@ -128,6 +128,7 @@ export const routeDemands = {
     '/quorate/backups/chain': 'user',
     '/quorate/backups/snapshot': 'root',
     '/quorate/usage': 'root',
+    '/quorate/quotas': 'root',
     '/quorate/lease-clients': 'root',
     '/quorate/slow': 'root',
     '/quorate/configuration': 'root',
@@ -176,6 +177,7 @@ export const routeDemands = {
     // These come with the token of the user who asked the other member.
     '/quorate/member/backups': 'root',
     '/quorate/member/usage': 'root',
+    '/quorate/member/quotas': 'root',
     '/quorate/member/lease-clients': 'root',
     '/quorate/member/slow': 'root',
     '/quorate/member/configuration': 'root',

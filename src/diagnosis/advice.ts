@@ -268,6 +268,29 @@ export const advice = {
     text: 'A lost voter cannot be replaced by way of a learner.',
     steps: [{ text: 'Restart one member at a time with --max-learners={n} or more.' }],
   },
+  quotasUnusable: {
+    title: 'The quotas file of {name} is unusable.',
+    text: 'The previous rules stay in force until the member restarts. After that, it has none.',
+    steps: [{ text: "Correct the file. The member's log names the error, and no restart is needed." }],
+  },
+  quotasMissing: {
+    title: 'No quota rules are reported by {name}.',
+    text: 'Clients of a member without the rules are not limited.',
+    steps: [{ text: 'Give every member the same --quotas-file. etcd and Quorate 0.4.0 or older cannot enforce it.' }],
+  },
+  quotasDiffer: {
+    title: 'The members have different quota rules: {groups}.',
+    steps: [{ text: 'Give every member the same file. It is reloaded without a restart.' }],
+  },
+  tenantNearLimit: {
+    title: 'A tenant uses {n}% of a quota.',
+    steps: [
+      {
+        text: 'Delete some of its keys, slow it down, or raise its limit in the quotas file. To see what it stores:',
+        command: 'quoratectl du',
+      },
+    ],
+  },
   mixedVersions: {
     title: 'The members run different versions: {versions}.',
     steps: [{ text: 'Finish the upgrade.' }],

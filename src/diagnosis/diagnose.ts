@@ -17,6 +17,7 @@ import {
   quorumFindings,
   versionFindings,
 } from './membership.js';
+import { quotaFindings } from './quotas.js';
 import { resourceFindings, spaceFindings } from './space.js';
 import { speedFindings } from './speed.js';
 import type { ClusterState } from './state.js';
@@ -45,6 +46,7 @@ export function diagnose(cluster: ClusterState): readonly Finding[] {
     ...certificateFindings(own),
     ...spaceFindings(own),
     ...own.members.flatMap(resourceFindings),
+    ...quotaFindings(own.members),
     ...speedFindings(own),
     ...backupFindings(own),
     ...learnerLimitFindings(own.members),

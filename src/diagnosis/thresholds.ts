@@ -10,6 +10,8 @@ export const thresholds = {
   lagEntries: 5000,
   /** The size of the database, as a share of its quota. */
   quotaShare: 0.8,
+  /** What a tenant uses, as a share of a limit in `--quotas-file`. */
+  tenantShare: 0.8,
   /** Growth is reported if the quota would be reached within this time. */
   fullWithinSeconds: hour,
   /** The unused share of a database file. Small files are not worth defragmenting. */

@@ -28,6 +28,8 @@ export const vitalMetrics = {
   compressedBytes: 'quorate_db_compressed_size_bytes',
   quotaBytes: 'etcd_server_quota_backend_bytes',
   quotaUsedBytes: 'quorate_quota_used_bytes',
+  quotasChecksum: 'quorate_tenant_rules_checksum',
+  quotasUnusable: 'quorate_tenant_rules_unusable',
   keys: 'etcd_debugging_mvcc_keys_total',
   compactRevision: 'etcd_debugging_mvcc_compact_revision',
   compactedAt: 'etcd_debugging_mvcc_db_compaction_last',
@@ -49,6 +51,8 @@ export const vitalMetrics = {
 
 export const certificateMetric = 'quorate_certificate_expiration_timestamp_seconds';
 
+export const tenantShareMetric = 'quorate_tenant_usage_ratio';
+
 export const peerMetrics = {
   unlistedUrls: 'quorate_peer_urls_unlisted',
   rejectedCertificate: 'quorate_peer_certificate_rejected',
@@ -68,6 +72,8 @@ export type Expirations = { readonly [Use in CertificateUse]?: number };
 
 export type Vitals = { readonly [Name in keyof typeof vitalMetrics]?: number } & {
   readonly certificates?: Expirations;
+  /** The largest share that any tenant uses of a limit. */
+  readonly tenantShare?: number;
   /** The peer URLs in its flags, if the member list has others. */
   readonly unlistedPeerUrls?: string;
   /** By the peer's ID: whose certificate was rejected, `peer` or `own`. */
@@ -84,8 +90,10 @@ export function vitalsOf(samplesOf: SamplesOf): Vitals {
   );
   const unlistedPeerUrls = samplesOf(peerMetrics.unlistedUrls)[0]?.[0].urls;
   const rejected = samplesOf(peerMetrics.rejectedCertificate).map(([{ peer, certificate }]) => [peer, certificate]);
+  const shares = samplesOf(tenantShareMetric).flatMap(([, share]) => (Number.isFinite(share) ? share : []));
   return {
     ...Object.fromEntries<number>(values),
+    ...(shares.length > 0 && { tenantShare: shares.reduce((a, b) => Math.max(a, b)) }),
     certificates: Object.fromEntries(certificates),
     ...(unlistedPeerUrls !== undefined && { unlistedPeerUrls }),
     ...(rejected.length > 0 && { rejectedCertificates: Object.fromEntries(rejected) }),

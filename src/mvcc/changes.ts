@@ -22,6 +22,12 @@ export interface ChangeListener {
   committed(main: number): void;
 }
 
+/** Follows the stored size of each live key. */
+export interface SizeListener {
+  /** The index already has the change. A size of 0 means that the key does not exist. */
+  resized(key: Bytes, beforeBytes: number, afterBytes: number): void;
+}
+
 /** The part of the store that a follower may use. */
 export interface History {
   /** The newest revision. */

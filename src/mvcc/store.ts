@@ -16,7 +16,7 @@ import { MvccCounters } from '../base/counters.js';
 import { type Logger, silentLogger } from '../base/logger.js';
 import { type Budget, cost } from '../base/work.js';
 import type { ErrorName } from '../wire/errors.js';
-import type { ChangeListener, History } from './changes.js';
+import type { ChangeListener, History, SizeListener } from './changes.js';
 import { Compactor } from './compaction.js';
 import { CompactionHashes } from './compaction-hashes.js';
 import { type KeyIndex, KeyState, type KeyVisitor } from './key-index.js';
@@ -54,6 +54,8 @@ export class Store implements History {
   readonly leases: LeaseAttachments;
   /** Undefined while nothing follows the store. */
   listener: ChangeListener | undefined;
+  /** Undefined unless a prefix has a quota. */
+  sizes: SizeListener | undefined;
 
   /** The newest revision. */
   revision = 1;

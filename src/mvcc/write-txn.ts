@@ -58,6 +58,7 @@ export class WriteTxn {
     this.#operations++;
     store.counters.puts++;
     store.counters.putBytes += key.length + value.length;
+    const beforeBytes = this.#followedBytes(key);
     const replaced = store.index.put(key, main, sub, lease, state);
     kv.setKey(key, 0, key.length);
     kv.setValue(value, 0, value.length);
@@ -78,6 +79,13 @@ export class WriteTxn {
       else store.leases.attach(lease, key);
     }
     store.listener?.changed(main, sub, false, key, stored);
+    store.sizes?.resized(key, beforeBytes, stored.length);
+  }
+
+  /** The key's stored size. It takes a lookup, so it is 0 while nothing follows sizes. */
+  #followedBytes(key: Bytes): number {
+    const { sizes, index } = this.#store;
+    return sizes !== undefined && index.find(key, this.#state) ? this.#state.storedBytes : 0;
   }
 
   /** Deletes one key. Returns the number of deleted keys, 0 or 1. */
@@ -166,6 +174,7 @@ export class WriteTxn {
     const store = this.#store;
     const kv = this.#kv;
     const sub = this.#change();
+    const beforeBytes = this.#followedBytes(key);
     check(store.index.tombstone(key, this.#main, sub), 'a key that a deletion found is alive');
     kv.setKey(key, 0, key.length);
     kv.setValue(key, 0, 0);
@@ -175,6 +184,7 @@ export class WriteTxn {
     store.compactor.wrote(stored.length);
     if (leased) store.leases.detach(key);
     store.listener?.changed(this.#main, sub, true, key, stored);
+    store.sizes?.resized(key, beforeBytes, 0);
   }
 
   /** Ends the transaction. Returns the store's revision, which is one higher than before if anything changed. */

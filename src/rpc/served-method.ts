@@ -1,7 +1,7 @@
 /**
  * Wraps a method for a member of a cluster. Messages wait while a snapshot from the leader replaces the store, and while
  * this member has not yet applied the login that created the caller's token. Streams that require a leader end if there
- * is none. Each request is counted for its client, and begins when that client's share allows.
+ * is none. Each request is counted for its client, and begins when that client's share and the quotas allow.
  */
 
 import type { Guard } from '../auth/guard.js';
@@ -15,6 +15,7 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { refuse } from './answers.js';
 import type { FairShares, Lane } from './clients/fair-shares.js';
 import type { Meter } from './clients/meter.js';
+import type { QuotaGate } from './clients/quota-gate.js';
 import type { LeaderWatch } from './leader-watch.js';
 
 /** Estimated memory of a waiting message, in addition to its bytes. */
@@ -31,6 +32,7 @@ export interface ServedMethodParts {
   readonly verdicts: Verdicts;
   readonly meter: Meter;
   readonly shares: FairShares;
+  readonly quotaGate?: QuotaGate | undefined;
   readonly guard: Pick<Guard, 'isOpen' | 'loginEntry'>;
   readonly member: { readonly applied: number; readIndex(waiter: ReadWaiter): void };
 }
@@ -96,19 +98,35 @@ export class ServedMethod implements Method {
   }
 
   #begin(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { meter, shares } = this.#parts;
+    const { meter, shares, quotaGate } = this.#parts;
     const usage = meter.count(call, bytes, start, end);
     const lane = this.#lane;
     if (shares.arrived(usage, lane, call.receivedMs)) {
       const beganMs = shares.nowMs();
-      this.#deliver(call, bytes, start, end);
+      if (quotaGate === undefined || this.#isWithinQuotas(call, bytes.subarray(start, end)))
+        this.#deliver(call, bytes, start, end);
       shares.charge(usage, beganMs, call.ended ? 0 : end - start);
     } else if (lane !== undefined) this.#delay(call, lane, bytes.slice(start, end));
   }
 
   #delay(call: Call, lane: Lane, kept: Bytes): void {
-    this.#parts.shares.delay(call, lane, kept.length, () => this.#deliver(call, kept, 0, kept.length));
+    this.#parts.shares.delay(call, lane, kept.length, () => {
+      if (this.#isWithinQuotas(call, kept)) this.#deliver(call, kept, 0, kept.length);
+    });
   }
+
+  #isWithinQuotas(call: Call, bytes: Bytes): boolean {
+    const { mode, quotaGate } = this.#parts;
+    return quotaGate === undefined || mode.current === 'halted' || quotaGate.admits(call, bytes, this.#resume);
+  }
+
+  /** Many waits for a quota end in the same turn, so the requests queue for their client's share again. */
+  readonly #resume = (call: Call, kept: Bytes): void => {
+    if (!call.ended)
+      this.#parts.shares.enqueue(call, this.#lane ?? 'write', kept.length, () =>
+        this.#deliver(call, kept, 0, kept.length),
+      );
+  };
 
   #deliver(call: Call, bytes: Bytes, start: number, end: number): void {
     const { mode, boundary } = this.#parts;

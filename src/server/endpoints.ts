@@ -20,6 +20,7 @@ import { jsonResponse } from '../http/message.js';
 import { diagnosisFamilies, peeringFamilies, samplesAmong } from '../http/metrics/diagnosis-metrics.js';
 import { etcdFamilies } from '../http/metrics/etcd-metrics.js';
 import { type ProcessStats, processFamilies } from '../http/metrics/process-metrics.js';
+import { quotaFamilies } from '../http/metrics/quota-metrics.js';
 import type { Gzip } from '../http/metrics/scrape.js';
 import { peerRoutes } from '../http/peer-port.js';
 import { pressureRoute } from '../http/pressure.js';
@@ -102,7 +103,7 @@ export function endpointsOf(
 ): Endpoints {
   const { member, members, reconfiguration, storageVersion, counters, log } = assembled;
   const { recorder, slowRequests, gateway, taskQueue } = parts;
-  const { lessor, hashing, localLogins, meter, renewers } = parts.services;
+  const { lessor, hashing, localLogins, meter, renewers, quotas } = parts.services;
   const identity = {
     memberId: idToHex(member.memberId),
     clusterVersion: () => members.version,
@@ -131,6 +132,7 @@ export function endpointsOf(
         ...keyRequestFamilies(keyRequests),
         ...processFamilies(around.stats()),
         ...diagnosisFamilies(options.certificates?.() ?? {}, assembled.options.autoCompaction !== undefined),
+        ...(quotas === undefined ? [] : quotaFamilies(quotas)),
         ...peeringFamilies(members.member(assembled.member.memberId), options.advertisePeerUrls ?? [], counters.peers),
       ];
     },
@@ -154,6 +156,7 @@ export function endpointsOf(
     localLogins,
     meter,
     renewers,
+    quotas,
   };
   const views = bodilessRoutes(withinBoundary(assembled, viewRoutes(assembled, instruments, options.rules)));
   const page = options.page === undefined ? [] : pageRoutes(options.page);

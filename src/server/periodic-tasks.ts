@@ -21,6 +21,7 @@
  *     every 30 s           log files that are no longer needed are deleted     disk/
  *     --scrub-interval     the scrub reads the files                           disk/scrub/
  *     with --backup-to     the uploader compares clocks with the peers         backup/member/service.ts
+ *     with --quotas-file   the file is read each second                        host/quotas-file.ts
  *     under systemd        the watchdog is fed                                 host/process/notify-init.ts
  */
 import type { Gateway } from '../http/json/gateway.js';
@@ -72,6 +73,8 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     { run: (nowMs) => services.meter.tick(nowMs) },
     // Refuses requests that have waited for their client's share for a whole request timeout.
     { run: (nowMs) => services.shares.tick(nowMs) },
+    // With --quotas-file, adopts changed rules, and ends the waits for a rate, which last up to 500 ms.
+    { needs: ['store'], run: (nowMs) => services.quotaGate?.tick(nowMs) },
     // Compares this member's hash with those of the others, every --hash-check-interval (1 min) at most.
     { needs: ['store'], run: (nowMs) => services.hashCheck.tick(nowMs) },
     // Ends the streams that require a leader, after three checks in a row without one, an election timeout apart.

@@ -33,7 +33,7 @@ import { type EndpointOptions, type Endpoints, endpointsOf, type ProcessView } f
 import { MemberProbe } from './member-probe.js';
 import { periodicTasks } from './periodic-tasks.js';
 import { Scheduler } from './scheduler.js';
-import { type MemberServices, memberServices } from './services.js';
+import { type MemberServices, memberServices, type QuotaOptions } from './services.js';
 import { storeMaintenance } from './store-maintenance.js';
 
 /** etcd accepts messages that are this much larger than `max-request-bytes`. */
@@ -52,6 +52,7 @@ export interface ServerOptions {
   /** Handlers that need the whole body of an HTTP request refuse longer ones. */
   readonly bodyBytesMax: number;
   readonly audit?: AuditSink | undefined;
+  readonly quotas?: QuotaOptions | undefined;
 }
 
 /** The environment of a server. */
@@ -88,6 +89,7 @@ export class Server {
       random: (below) => world.random(below),
       passwords: parts.passwords,
       audit: options.audit,
+      quotas: options.quotas,
     });
     this.#slowRequests = new SlowRequests(() => world.wallMs());
     const methods = this.#offered();
@@ -234,6 +236,7 @@ export class Server {
   stop(): void {
     this.scheduler.stop();
     this.services.shares.stop();
+    this.services.quotaGate?.stop();
     this.assembled.boundary.run(() => this.assembled.member.stop());
     this.assembled.store.values.space?.stopWaiting();
   }

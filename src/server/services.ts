@@ -17,11 +17,14 @@ import type { KvHashing } from '../member/hashes/kv-hashing.js';
 import { PeerLessor } from '../member/leases/peer-lessor.js';
 import type { ReadWaiter } from '../member/ports/member-api.js';
 import { Admission, Verdicts } from '../member/proposals/admission.js';
+import { Quotas } from '../quotas/quotas.js';
+import type { RulesSource } from '../quotas/rules.js';
 import { Answers } from '../rpc/answers.js';
 import { authMethods } from '../rpc/auth.js';
 import { AuditLog, type AuditSink } from '../rpc/clients/audit-log.js';
 import { FairShares, lanes } from '../rpc/clients/fair-shares.js';
 import { Meter } from '../rpc/clients/meter.js';
+import { QuotaGate } from '../rpc/clients/quota-gate.js';
 import { clusterMethods } from '../rpc/cluster.js';
 import { clusterMaintenanceMethods } from '../rpc/cluster-maintenance.js';
 import { electionMethods } from '../rpc/election.js';
@@ -44,6 +47,13 @@ export interface ServiceOptions {
   random(below: number): number;
   readonly passwords: Passwords;
   readonly audit?: AuditSink | undefined;
+  readonly quotas?: QuotaOptions | undefined;
+}
+
+export interface QuotaOptions {
+  readonly source: RulesSource;
+  /** Simulations lower these, so that their few keys fill the table of children and take several slices to count. */
+  readonly sizes?: { readonly childrenMax: number; readonly stepsPerSlice: number };
 }
 
 export interface MemberServices {
@@ -63,6 +73,9 @@ export interface MemberServices {
   readonly renewers: Renewers;
   readonly shares: FairShares;
   readonly admission: Admission;
+  /** Both are undefined without `--quotas-file`. */
+  readonly quotas: Quotas | undefined;
+  readonly quotaGate: QuotaGate | undefined;
   /** The memory of the messages that wait for a restore or for a login. */
   readonly waiting: { readonly bytes: number };
 }
@@ -137,7 +150,11 @@ export function memberServices(
   const hashCheck = new HashCheck({ ...assembled, hashing: maintenance }, assembled.options.hashCheckMs);
   const leaders = new LeaderWatch(member);
   const { mode, restoring, boundary } = assembled;
+  const quotas = options.quotas && quotasOf(assembled, taskQueue, options.quotas);
+  const waitingBytesMax = assembled.budget.quotaWaitBytes;
+  const quotaGate = quotas && new QuotaGate({ quotas, answers, verdicts, maxTxnOps, maxRequestBytes, waitingBytesMax });
   const whole = {
+    quotaGate,
     mode,
     restoring,
     boundary,
@@ -172,8 +189,21 @@ export function memberServices(
     renewers,
     shares,
     admission,
+    quotas,
+    quotaGate,
     waiting: whole.waiting,
   };
+}
+
+function quotasOf(
+  { store, log, member, restoring, budget }: Assembled,
+  taskQueue: TaskQueue,
+  options: QuotaOptions,
+): Quotas {
+  const sizes = options.sizes ?? { childrenMax: budget.quotaChildren, stepsPerSlice: 100 };
+  const quotas = new Quotas(options.source, { ...sizes, store, log, taskQueue, nowMs: () => member.nowMs() });
+  restoring.follow({ began: () => quotas.forgetCounts(), ended: () => quotas.recount() });
+  return quotas;
 }
 
 function corruptionChecker({ member, members, peers, log, store }: Assembled, hashing: KvHashing): CorruptionChecker {

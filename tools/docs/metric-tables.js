@@ -11,9 +11,11 @@ import { HealthCounters, healthFamilies } from '../../dist/http/health.js';
 import { diagnosisFamilies, peeringFamilies } from '../../dist/http/metrics/diagnosis-metrics.js';
 import { etcdFamilies } from '../../dist/http/metrics/etcd-metrics.js';
 import { processFamilies } from '../../dist/http/metrics/process-metrics.js';
+import { quotaFamilies } from '../../dist/http/metrics/quota-metrics.js';
 import { Scrapes } from '../../dist/http/metrics/scrape.js';
 import { repairFamilies } from '../../dist/http/repair.js';
 import { KeyRequests, keyRequestFamilies, storeFamilies } from '../../dist/http/v2/metrics.js';
+import { rulesOf } from '../../dist/quotas/rules.js';
 import { StoreStats } from '../../dist/v2/stats.js';
 
 /** @import { Member } from '../../dist/cluster/member.js' */
@@ -59,6 +61,17 @@ function runtimeFamilies() {
   return processFamilies(/** @type {ProcessStats} */ ({ collectionSeconds, loopDelaySeconds: new Histogram([]) }));
 }
 
+function tenantFamilies() {
+  const parsed = rulesOf({ rules: [{ prefix: '/', keys: '1' }] });
+  const rules = parsed.ok ? parsed.value : [];
+  return quotaFamilies({
+    ...{ rules, checksum: 0, source: { rules, fault: undefined }, isCounting: false, excesses: new Map() },
+    *highestShares() {
+      for (const rule of rules) yield [rule, 'keys', 0];
+    },
+  });
+}
+
 /** @type {() => Family[]} */
 function memberFamilies() {
   const counters = usedCounters();
@@ -82,6 +95,7 @@ function memberFamilies() {
     ...runtimeFamilies(),
     ...diagnosisFamilies({ client: 1 }, false),
     ...peeringFamilies(member, ['http://moved:2380'], counters.peers),
+    ...tenantFamilies(),
     ...healthFamilies(health),
     ...new Scrapes().families(),
   ];

@@ -468,6 +468,12 @@ export const chinese = {
   'No client is active.': '没有活跃的客户端。',
   Prefix: '前缀',
   '(no folder)': '（无目录）',
+  Quotas: '配额',
+  'Prefix or user': '前缀或用户',
+  Limit: '限制',
+  'Written/s': '每秒写入',
+  'Share of the limit': '占限额的比例',
+  '(warns only)': '（仅警告）',
   'Size by prefix': '按前缀统计大小',
   Back: '返回',
   'Live data': '当前数据',
@@ -710,6 +716,21 @@ export const chinese = {
   'A two-member cluster stops if either member fails.': '两个成员的集群，任一成员故障都会导致停止。',
   'A three-member cluster tolerates one failure.': '三个成员则可容忍一个故障。',
   'The members run different versions: {versions}.': '各成员的版本不同：{versions}。',
+  'The quotas file of {name} is unusable.': '{name} 的配额文件无法使用。',
+  'The previous rules stay in force until the member restarts. After that, it has none.':
+    '原有规则在该成员重启前继续生效，重启后将没有任何规则。',
+  "Correct the file. The member's log names the error, and no restart is needed.":
+    '请修正该文件。成员日志中有具体错误，修正后无需重启。',
+  'No quota rules are reported by {name}.': '{name} 未报告任何配额规则。',
+  'Clients of a member without the rules are not limited.': '成员若没有这些规则，其客户端将不受限制。',
+  'Give every member the same --quotas-file. etcd and Quorate 0.4.0 or older cannot enforce it.':
+    '请为每个成员设置相同的 --quotas-file。etcd 以及 Quorate 0.4.0 及更早版本无法执行配额。',
+  'The members have different quota rules: {groups}.': '各成员的配额规则不一致：{groups}。',
+  'Give every member the same file. It is reloaded without a restart.':
+    '请为每个成员提供相同的文件。文件会自动重新加载，无需重启。',
+  'A tenant uses {n}% of a quota.': '有租户已使用配额的 {n}%。',
+  'Delete some of its keys, slow it down, or raise its limit in the quotas file. To see what it stores:':
+    '请删除该租户的部分键、降低其速率，或在配额文件中提高限额。查看其存储的内容：',
   'Finish the upgrade.': '请完成升级。',
   'A downgrade to {version} is in progress.': '已开始降级到 {version}。',
   'Restart each member with version {version}, or cancel the downgrade:': '将成员替换为 {version} 版本，或者：',

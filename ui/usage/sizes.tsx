@@ -7,10 +7,12 @@ import { usePolled } from '../api/polled';
 import { t } from '../app/texts';
 import { size, whole } from '../components/format';
 import { Refusal } from '../slow/slow';
+import { Quotas } from './quotas';
 
 const barWidth = 240;
 
-export function SizesByPrefix() {
+/** `showsQuotas` is for a user who may not ask all members, and sees only the quotas of its own prefixes. */
+export function SizesByPrefix({ showsQuotas }: { showsQuotas: boolean }) {
   const [opened, setOpened] = useState<DiskUsage['prefixes']>([]);
   const current = opened.at(-1);
   const under = percentEncoded(fromBase64(current?.prefixBase64 ?? ''));
@@ -65,6 +67,7 @@ export function SizesByPrefix() {
           </tbody>
         </table>
       </div>
+      {showsQuotas && <Quotas rows={data?.quotas ?? []} />}
     </section>
   );
 }

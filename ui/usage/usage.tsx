@@ -1,11 +1,14 @@
-/** The usage page: load by client, and database size by prefix. */
+/** The usage page: load by client, quotas, and database size by prefix. */
 
 import { visibleText } from '../../src/base/visible-text';
+import { clusterQuotasOf, type QuotaReport } from '../../src/diagnosis/quotas';
 import { clusterUsageOf, type Rates, type UsageReport } from '../../src/diagnosis/usage';
+import { cluster } from '../api/cluster';
 import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';
 import { rate, size, whole } from '../components/format';
 import { Refusal } from '../slow/slow';
+import { Quotas } from './quotas';
 import { SizesByPrefix } from './sizes';
 
 type Column = readonly [head: string, cell: (rates: Rates) => string];
@@ -14,6 +17,7 @@ const rowsMax = 10;
 export function Usage() {
   const { members = [], refusal } = useMemberReports<UsageReport>('usage');
   const { clients, prefixes, uncounted } = clusterUsageOf(members);
+  const hasQuotas = cluster.value?.members.some(({ view }) => view?.vitals?.quotasChecksum !== undefined);
   const requests: Column[] = [
     [t('Requests/s'), (rates) => rate(rates.requests)],
     [t('Received/s'), (rates) => size(Math.round(rates.receivedBytes))],
@@ -42,9 +46,15 @@ export function Usage() {
       {refusal === '' && clients.length === 0 && <p class="quiet">{t('No client is active.')}</p>}
       <RateTable rows={clients} columns={ofClients} />
       <RateTable rows={prefixes} columns={[[t('Prefix'), ({ name }) => name || t('(no folder)')], ...requests]} />
-      <SizesByPrefix />
+      {hasQuotas && refusal === '' && <ClusterQuotas />}
+      <SizesByPrefix showsQuotas={refusal !== ''} />
     </div>
   );
+}
+
+function ClusterQuotas() {
+  const { members = [] } = useMemberReports<QuotaReport>('quotas');
+  return <Quotas rows={clusterQuotasOf(members.flatMap(({ told }) => told ?? []))} />;
 }
 
 function RateTable({ rows, columns }: { rows: readonly Rates[]; columns: readonly Column[] }) {

@@ -7,6 +7,7 @@ import type { TaskQueue } from '../../base/task-queue.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Renewers } from '../../lease/renewers.js';
 import type { HashCheck } from '../../member/hashes/hash-check.js';
+import type { Quotas } from '../../quotas/quotas.js';
 import type { Meter } from '../../rpc/clients/meter.js';
 import { askAll, membersJson } from './all-members.js';
 import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js';
@@ -25,6 +26,7 @@ export interface ViewSources {
   readonly slowRequests: SlowRequests;
   readonly renewers: Renewers;
   readonly meter: Meter;
+  readonly quotas?: Quotas | undefined;
   readonly vitalsReader: VitalsReader;
   readonly localLogins: LocalLogins;
   /** This member's configuration. */

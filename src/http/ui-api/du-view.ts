@@ -1,15 +1,17 @@
 /** `/quorate/du`: keys, live bytes and history by prefix. It reads only the index, in slices, and keeps the largest rows. */
 import { base64Encode } from '@bufbuild/protobuf/wire';
-import { type Bytes, noBytes, text } from '../../base/bytes.js';
+import { type Bytes, noBytes, startsWith, text } from '../../base/bytes.js';
 import { endOfPrefix } from '../../base/range-ends.js';
 import { visibleText } from '../../base/visible-text.js';
 import type { Work } from '../../base/work.js';
 import type { SizeCursor, SizeVisitor } from '../../mvcc/key-index.js';
+import type { Tenant } from '../../quotas/tenant.js';
 import { within } from './key-tree.js';
-import type { KeyView, KeyViewParts } from './key-view.js';
+import { covers, type KeyView, type KeyViewParts } from './key-view.js';
 import type { DiskUsage, Sizes } from './views.js';
 
 const revisionsPerSlice = 4000;
+const tenantsPerSlice = 2000;
 const depthMax = 20;
 /** Keys that differ only after this length share a row. */
 const prefixBytesMax = 512;
@@ -28,14 +30,22 @@ export const duView: KeyView = (parts, query, answer) => {
   );
 };
 
-function* measure({ store, readable }: KeyViewParts, under: Bytes, rows: Rows): Work<DiskUsage> {
+function* measure({ store, readable, quotas }: KeyViewParts, under: Bytes, rows: Rows): Work<DiskUsage> {
   for (const { start, end } of within(readable, { start: under, end: endOfPrefix(under) })) {
     for (let at: SizeCursor | undefined = { key: start, until: Infinity }; at !== undefined; ) {
       at = store.index.measure(at, end, rows.add, revisionsPerSlice);
       yield;
     }
   }
-  return rows.finish();
+  if (quotas === undefined) return rows.finish();
+  const shown: Tenant[] = [];
+  for (const [at, tenant] of quotas.prefixTenants.entries()) {
+    const { name } = tenant;
+    const overlaps = startsWith(name, under) || startsWith(under, name);
+    if (overlaps && covers(readable, { start: name, end: endOfPrefix(name) })) shown.push(tenant);
+    if (at % tenantsPerSlice === 0) yield;
+  }
+  return { ...rows.finish(), quotas: quotas.fullest(rows.limit, shown) };
 }
 
 type Sums = { -readonly [Name in keyof Sizes]: number };

@@ -8,6 +8,7 @@ import type { TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { Store } from '../../mvcc/store.js';
+import type { Quotas } from '../../quotas/quotas.js';
 import { errors } from '../../wire/errors.js';
 import type { Query } from './query.js';
 
@@ -16,6 +17,7 @@ export interface KeyViewParts {
   readonly leases: LeaseStore;
   readonly readable: readonly KeyRange[];
   readonly taskQueue: TaskQueue;
+  readonly quotas?: Quotas | undefined;
   /** The usage counters of the requesting client. */
   readonly usage?: Usage | undefined;
   nowMs(): number;

@@ -5,6 +5,7 @@
 
 import { type JsonOut, jsonText } from '../../base/json.js';
 import { totalsOf, type UsageTable } from '../../base/usage.js';
+import type { QuotaReport } from '../../diagnosis/quotas.js';
 import type { UsageRow } from '../../diagnosis/usage.js';
 import type { AccessRules } from '../access.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, methodNotAllowed } from '../message.js';
@@ -33,6 +34,8 @@ const told: Readonly<Record<string, (instruments: ViewSources, parts: ViewedMemb
   slow: ({ slowRequests }) => slowRequests.newest,
   configuration: ({ settings }) => settings,
   backups: (_, { counters }) => backupReports(counters.backup),
+  quotas: ({ quotas }): QuotaReport[] =>
+    quotas === undefined ? [] : [{ fault: quotas.source.fault ?? null, rows: quotas.fullest(usageRowsMax) }],
   usage: ({ meter }, { member }) => [
     { clients: busiestIn(meter.clients, member.nowMs()), prefixes: busiestIn(meter.prefixes, member.nowMs()) },
   ],
@@ -71,7 +74,7 @@ export function peerViewRoutes(parts: ViewedMember, instruments: ViewSources): r
 
 export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules: AccessRules): readonly HttpRoute[] {
   const { store, leases, mode, member, guard } = parts;
-  const { taskQueue, recorder, localLogins, settings } = instruments;
+  const { taskQueue, recorder, localLogins, settings, quotas } = instruments;
   const clusterViews = new ClusterViews(parts, instruments);
   const port = { rules, localLogins };
   const forReaders = forUsers(parts, port, (caller) => guard.readable(caller));
@@ -101,7 +104,7 @@ export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules:
           const asked = new Query(request.query);
           const usage = instruments.meter.identify(credentialsOf(request));
           if (Number.isNaN(asked.limit)) return respond(errorResponse(400, 'limit is not a number'));
-          view({ store, leases, readable, taskQueue, usage, nowMs: () => member.nowMs() }, asked, (found) =>
+          view({ store, leases, readable, taskQueue, usage, quotas, nowMs: () => member.nowMs() }, asked, (found) =>
             respond(
               'json' in found ? viewResponse(jsonText(found.json)) : errorResponse(found.status ?? 400, found.fault),
             ),

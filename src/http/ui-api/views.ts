@@ -1,5 +1,7 @@
 /** The JSON types of the `/quorate/` endpoints, shared by the server and the dashboard in `ui/`. */
+
 import type { BackupContents } from '../../base/backup-counters.js';
+import type { QuotaRow } from '../../diagnosis/quotas.js';
 import type { RepairProgress } from '../../diagnosis/repair.js';
 import type { Vitals } from '../../diagnosis/vitals.js';
 
@@ -209,4 +211,6 @@ export type DiskUsage = {
   readonly prefixes: readonly (Sizes & { readonly prefix: string; readonly prefixBase64: string })[];
   readonly others: Sizes;
   readonly total: Sizes;
+  /** The fullest quotas of the prefixes that the caller may read whole. Missing without `--quotas-file`. */
+  readonly quotas?: readonly QuotaRow[];
 };

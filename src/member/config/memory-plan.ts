@@ -50,6 +50,8 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
     appliedLogBytes: Math.min(limitBytes / 64, 32 * mib),
     /** Entries that etcd may leave for the first start to apply. */
     unappliedLogBytes: limitBytes / 8,
+    /** The children of prefixes whose usage is kept for `--quotas-file`. Each takes about 300 bytes. */
+    quotaChildren: Math.ceil(Math.min(limitBytes / 16_384, 50_000)),
 
     /** This member's unanswered writes. */
     writeBytes: buffer(writeBytes),
@@ -62,6 +64,8 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
     uncommittedBytes: buffer(5 * writeBytes),
     /** Requests that wait for a restore or a login. */
     waitingRequestBytes: buffer(64 * mib),
+    /** Requests that wait for a quota. */
+    quotaWaitBytes: Math.max(buffer(16 * mib), 4 * mib),
     /** JSON requests that have not arrived completely. */
     incompleteJsonBytes: buffer(256 * mib),
     /** The limits of `wire/grpc/server.ts` for incomplete requests and unread responses. */

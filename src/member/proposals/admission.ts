@@ -50,6 +50,14 @@ export const reasons = {
   /** The request may begin, but its client does not read its responses. */
   unreadResponses: 'tooManyRequests',
 
+  // By the rules of `--quotas-file`, in `rpc/clients/quota-gate.ts`.
+  /** A prefix would exceed its live bytes or its number of keys. */
+  tenantSize: 'quotaExceeded',
+  /** A prefix or a user is above its rate. */
+  tenantWait: 'wait',
+  /** It is so far above its rate that a short wait does not help. */
+  tenantRate: 'rateExceeded',
+
   // Once it is decoded: `Admission.admit`.
   /** NOSPACE is raised. It may have been disarmed through another member, so this one catches up first. */
   alarmCheck: 'wait',

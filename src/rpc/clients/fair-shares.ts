@@ -138,6 +138,14 @@ export class FairShares {
   }
 
   delay(call: Call, lane: Lane, bytes: number, begin: () => void): void {
+    this.enqueue(call, lane, bytes, begin);
+    if (call.usage === undefined || call.ended) return;
+    call.usage.delayed++;
+    this.#parts.verdicts.record('clientShare', call.usage);
+  }
+
+  /** Like `delay`, for a request whose wait is already counted under another reason. */
+  enqueue(call: Call, lane: Lane, bytes: number, begin: () => void): void {
     const { usage } = call;
     if (usage === undefined) return begin();
     const delayed = { call, bytes, sinceMs: call.receivedMs, begin, next: undefined };
@@ -152,8 +160,6 @@ export class FairShares {
     } else queue.last = queue.last.next = delayed;
     queue.bytes += bytes + callBytes;
     this.#bytes += bytes + callBytes;
-    usage.delayed++;
-    this.#parts.verdicts.record('clientShare', usage);
   }
 
   /** Whether another turn would begin a request. */

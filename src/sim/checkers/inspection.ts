@@ -32,6 +32,7 @@ import { WatchClient } from '../clients/watch-client.js';
 import type { SimHost } from '../machine/host.js';
 import { type Checker, rule, same } from './checker.js';
 import { answerLine } from './model.js';
+import { checkQuotaUsage } from './quota-usage.js';
 
 /** The default for `Drive.revisionsMax`. */
 const revisionsMax = 24;
@@ -82,6 +83,16 @@ export class Inspection {
     }
     await this.#hash(0);
     await this.#watch();
+    await this.#quotas();
+  }
+
+  async #quotas(): Promise<void> {
+    const { quotas } = this.#host.server.services;
+    if (quotas === undefined) return;
+    const { store } = this.#host.assembled;
+    await this.#drive.until(() => !quotas.isCounting && !store.isChanging, 'the count of the quotas');
+    this.#checker.follow(this.#host);
+    checkQuotaUsage(quotas, this.#checker.model.store.keysOf('', '', store.revision));
   }
 
   /** The revisions to read: the newest, those that are left, and one that has been compacted. */

@@ -29,6 +29,7 @@ import type { Message } from '../../wire/raftpb/types.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
 import { rule } from '../checkers/checker.js';
 import { MemberInvariants } from '../checkers/member-invariants.js';
+import { simulatedQuotas } from '../checkers/quota-usage.js';
 import { promisesSettled } from '../schedule.js';
 import type { SimIo } from './io.js';
 import { answerPeer, type PeerProcess, type PostedSnapshot } from './peer-process.js';
@@ -363,6 +364,7 @@ function serverOptions(world: SimWorld): ServerOptions {
     member: memberOptions(world),
     maxTxnOps: requestDefaults.maxTxnOps,
     progressNotifyMs: 5000,
+    quotas: world.options.hasQuotas ? simulatedQuotas : undefined,
     warningUnaryMs: Number.POSITIVE_INFINITY,
     grpc: {},
     endpoints: { rules: { cors: ['*'], hostWhitelist: ['*'] }, extensiveMetrics: false, gateway: true, features: [] },

@@ -40,6 +40,7 @@ export interface WorldOptions {
   readonly diskPace: number;
   /** Members repair themselves, and their disks may be damaged. */
   readonly repairs?: boolean;
+  readonly hasQuotas?: boolean;
 }
 
 /** Observes what is written to the log and what is recovered from it. */

@@ -21,6 +21,7 @@ import { ClusterChecker, clockRateMax } from '../checkers/cluster-checker.js';
 import { debtOf } from '../checkers/debt.js';
 import { DebtUnderLoad, sampleMs } from '../checkers/debt-under-load.js';
 import { Inspection } from '../checkers/inspection.js';
+import { hasQuotas } from '../checkers/quota-usage.js';
 import { Administrator, storeText } from '../clients/administrator.js';
 import { ClientWire, DirectCall, type Metadata, type RunInProcess, type SimCall } from '../clients/calls.js';
 import { Clients } from '../clients/clients.js';
@@ -105,6 +106,7 @@ export class SimCluster {
     this.#options = {
       ...options,
       repairs,
+      hasQuotas: hasQuotas(seed),
       ...(ordinary && ordinaryOptions),
       member: { ...options.member, servesV2: usesV2(seed), learnersMax },
     };

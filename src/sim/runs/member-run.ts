@@ -9,6 +9,7 @@ import { DamagedFile } from '../../disk/damage.js';
 import { rule, Violation } from '../checkers/checker.js';
 import { debtOf } from '../checkers/debt.js';
 import { Inspection } from '../checkers/inspection.js';
+import { hasQuotas } from '../checkers/quota-usage.js';
 import { SoloChecker } from '../checkers/solo-checker.js';
 import { Clients } from '../clients/clients.js';
 import { isOrdinary, ordinaryOptions } from '../clients/ordinary-client.js';
@@ -69,7 +70,11 @@ class Run {
   constructor(seed: number, fault: Fault) {
     this.random = new Random(seed);
     const [world, options] = [this.random.fork(), worldOptions(this.random.fork(), fault)];
-    this.world = new SimWorld(world, { ...options, ...(isOrdinary(seed) && ordinaryOptions) });
+    this.world = new SimWorld(world, {
+      ...options,
+      hasQuotas: hasQuotas(seed),
+      ...(isOrdinary(seed) && ordinaryOptions),
+    });
     const nowMs = () => this.world.nowMs;
     this.checker = new SoloChecker(nowMs);
     this.clients = new Clients(this.random.fork(), this.checker, nowMs, { ordinary: isOrdinary(seed) });

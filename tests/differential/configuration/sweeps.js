@@ -15,6 +15,7 @@ const own = new Set([
   'memoryLimitBytes',
   'snapshotSendRateMegabytes',
   'auditLogPath',
+  'quotasFile',
   'servesV2',
   'ui',
 ]);

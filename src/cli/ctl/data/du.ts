@@ -2,6 +2,7 @@
 
 import { printBytes } from '../../../base/go-text.js';
 import { visibleJson, visibleText } from '../../../base/visible-text.js';
+import { amountText, type QuotaRow } from '../../../diagnosis/quotas.js';
 import type { DiskUsage, Sizes } from '../../../http/ui-api/views.js';
 import type { Command } from '../../command-tree.js';
 import { uint } from '../../flags.js';
@@ -15,6 +16,7 @@ import { ViewApi } from '../view-api.js';
 /** Long enough for large databases: a member scans a few million revisions per second. */
 const timeoutMsDefault = 120_000;
 const heads = ['PREFIX', 'KEYS', 'LIVE', 'OLD REVISIONS', 'HISTORY', 'SHARE'];
+const quotaHeads = ['QUOTA OF', 'LIMIT', 'USED', 'MAX', 'SHARE', 'RULE'];
 
 export const duCommand: Command = {
   use: 'du [prefix]',
@@ -43,13 +45,23 @@ Deleting keys turns live bytes into history, and a compaction frees the history.
     const path = `/quorate/du?under=${under}&depth=${depth}&limit=${session.text('limit')}`;
     const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : timeoutMsDefault;
     const sizes: DiskUsage = Object(await new ViewApi(session, 'sizes').ask('GET', path, timeoutMs));
-    if (format === 'json') session.print(`${visibleJson(JSON.stringify(sizes))}\n`);
-    else
-      session.print(
-        (format === 'table' ? table(heads, rowsOf(sizes)) : columns(heads, rowsOf(sizes), 1)) + hintFor(sizes, session),
-      );
+    if (format === 'json') return session.print(`${visibleJson(JSON.stringify(sizes))}\n`);
+    const print = (names: string[], rows: string[][]) =>
+      format === 'table' ? table(names, rows) : columns(names, rows, 1);
+    session.print(print(heads, rowsOf(sizes)) + hintFor(sizes, session));
+    if (sizes.quotas?.length) session.print(`\n${print(quotaHeads, sizes.quotas.map(quotaCells))}`);
   }),
 };
+
+const quotaCells = ({ tenant, limit, used, max, rule, warnOnly }: QuotaRow): string[] =>
+  [
+    tenant || '""',
+    limit,
+    amountText(limit, used),
+    amountText(limit, max),
+    `${Math.round((100 * used) / max)}%`,
+    `${rule}${warnOnly ? ' (warns only)' : ''}`,
+  ].map((cell) => visibleText(cell));
 
 const limitMax = 1000;
 

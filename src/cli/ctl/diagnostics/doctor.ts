@@ -26,7 +26,7 @@ import { fetchMemberInfo, findMembers, type MemberInfo, withoutForeign } from '.
 import { MetricsCollector } from './metrics-collector.js';
 import { readinessFindings } from './readiness.js';
 import { SupportBundle } from './support-bundle.js';
-import { heavyClientLines, readUsage } from './usage-text.js';
+import { heavyClientLines, quotaLines, readUsage } from './usage-text.js';
 
 const timeoutMsMin = 2_000;
 /** How long `/readyz` may wait before it fails: the default request timeout, for the leader and then for a read. */
@@ -65,6 +65,7 @@ It exits with 1 if something is broken.`,
     const backups = backupAgesOf(stateOf(examined));
     if (backups !== undefined) session.print(`${backupLine(backups)}\n`);
     session.print(await backupProblems(session, examined));
+    session.print(await fullTenants(session, examined));
     session.print(await busyClients(session, examined));
     if (session.isGiven('bundle')) await saveBundle(session, members, findings);
     if (findings.some(({ level }) => level === 'broken')) throw new Failure('', exitCode.error);
@@ -116,6 +117,13 @@ async function busyClients(session: Session, { members }: ClusterObservations): 
   if (endpoints.length === 0) return [];
   const usage = await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session));
   return heavyClientLines(usage, addressingOf(session)('quoratectl top'));
+}
+
+async function fullTenants(session: Session, { members }: ClusterObservations): Promise<string[]> {
+  const endpoints = withoutForeign(members).flatMap(({ status, vitals, endpoint }) =>
+    status?.leader && vitals?.quotasUnusable !== undefined ? endpoint : [],
+  );
+  return endpoints.length === 0 ? [] : quotaLines(new ViewApi(session, 'quotas', endpoints), timeoutMsOf(session));
 }
 
 /** Fetches the backup error messages, which are not in the metrics and which only root may read. */

@@ -1,8 +1,11 @@
-/** The busiest clients and prefixes, as `top` and `doctor` print them. */
+/** The busiest clients and prefixes and the fullest tenants, as `top` and `doctor` print them. */
 import { printBytes } from '../../../base/go-text.js';
 import { alignLeft, elided } from '../../../base/text-width.js';
 import { visibleText } from '../../../base/visible-text.js';
+import { clusterQuotasOf, type QuotaReport, quotaText } from '../../../diagnosis/quotas.js';
+import { thresholds } from '../../../diagnosis/thresholds.js';
 import { type ClusterUsage, clusterUsageOf, heavyClients, type Rates } from '../../../diagnosis/usage.js';
+import type { MemberReports } from '../../../http/ui-api/views.js';
 import { errorText } from '../failure.js';
 import type { ViewApi } from '../view-api.js';
 import type { Line } from './frame.js';
@@ -57,4 +60,16 @@ export function heavyClientLines(usage: ClusterUsage | string, topCommand: strin
     const load = `sends ${count(rates.requests)} requests a second${refused} and uses ${work(rates)} of a core`;
     return `Busy client: ${visibleText(rates.name)} ${load}. See ${topCommand}\n`;
   });
+}
+
+/** The fullest tenants, and why a quotas file is unusable. Empty unless the caller is root. */
+export async function quotaLines(api: ViewApi, timeoutMs: number): Promise<string[]> {
+  const answer = await api.ask('GET', '/quorate/quotas', timeoutMs).catch(() => undefined);
+  const { members = [] }: Partial<MemberReports<QuotaReport>> = Object(answer);
+  const faults = members.flatMap(({ name, told }) =>
+    told?.[0]?.fault ? `Quotas file of ${name}: ${told[0].fault}` : [],
+  );
+  const rows = clusterQuotasOf(members.flatMap(({ told }) => told ?? []));
+  const shown = rows.filter(({ used, max }, at) => at < 3 || (at < 20 && used / max >= thresholds.tenantShare));
+  return [...faults, ...shown.map((row) => `Quota: ${quotaText(row)}`)].map((line) => `${visibleText(line)}\n`);
 }

@@ -52,6 +52,12 @@ export const logging = {
     text,
     'File in which to record writes, administrative requests and failed logins, or "stdout". The file is rotated according to --log-rotation-config-json.',
   ),
+  quotasFile: option(
+    'quotas-file',
+    '',
+    text,
+    'YAML file with limits for prefixes and users. The member reloads it when it changes.',
+  ),
   warningApplyMs: option(
     'warning-apply-duration',
     memberDefaults.warningApplyMs,

@@ -15,6 +15,7 @@ import type { HostOptions } from '../../../host/host-options.js';
 import { openAuditFile } from '../../../host/logging/audit-file.js';
 import { loadDashboard } from '../../../host/page-files.js';
 import { followedMemoryLimit } from '../../../host/process/memory-limit.js';
+import { QuotasFile } from '../../../host/quotas-file.js';
 import { advisedBytesMin, fullBuffersBytes, memoryPlanOf, sizesFor } from '../../../member/config/memory-plan.js';
 import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
 import { keepaliveDefaults } from '../../../wire/http2/pings.js';
@@ -51,9 +52,12 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const localAddress = localAddressOf(config, log);
   const tracing = tracingOf(config, log);
   const audit = auditFileOf(config, log);
+  const quotasFile = config.quotasFile === '' ? undefined : new QuotasFile(config.quotasFile, log);
+  await quotasFile?.follow();
   const settings: HostOptions = {
     ...pick(config, 'forceNewCluster', 'requireData', 'reusePort', 'maxTxnOps', 'warningUnaryMs'),
     audit: audit?.write,
+    quotas: quotasFile && { source: quotasFile },
     member: {
       ...memberOptions(config),
       ...sizes,

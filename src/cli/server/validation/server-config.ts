@@ -6,7 +6,10 @@
  */
 
 import { redactArguments } from '../../../base/redact.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { finish } from '../../../base/work.js';
 import type { LogSettings } from '../../../host/logging/open-logger.js';
+import { parseRules } from '../../../host/quotas-file.js';
 import { configText } from '../config-file/config-text.js';
 import { help, usage, versionText } from '../help.js';
 import type { Config, OptionName } from '../options.js';
@@ -50,7 +53,7 @@ export function startOf(inputs: Inputs): Start {
   if (line.kind === 'help') return printed(help, usage, 0);
   if (line.version && line.faults.length === 0 && line.stray === undefined) return printed(versionText, '', 0);
   const found = examine(inputs, line);
-  if (line.checkConfig) return checked(found);
+  if (line.checkConfig) return checked(inputs, found);
   const { early, late, logging, settled, problems } = found;
   if (settled === undefined) return refusal(inputs, problems[0] as Problem, found);
   const { config, origins, derived } = settled;
@@ -58,12 +61,22 @@ export function startOf(inputs: Inputs): Start {
 }
 
 /** Returns the output of `--check-config`: the effective configuration, or its errors. */
-function checked(found: Findings): Print {
-  const { problems, notes } = reportOf(found);
+function checked(inputs: Inputs, found: Findings): Print {
+  const { problems: ofOptions, notes, config } = reportOf(found);
+  const problems = [...ofOptions, ...quotasProblems(inputs, config?.quotasFile ?? '')];
   const prefix = found.problems[0]?.report === 'failedToVerify' ? `${failedToVerify}: ` : '';
   const stderr = prefix + joinLines([...problems, ...notes]);
   if (found.settled === undefined || problems.length > 0) return printed('', stderr, 1);
   return printed(configText(found.settled.config, found.settled.origins), stderr, 0);
+}
+
+/** Only the check fails for this file. A member starts without its rules. */
+function quotasProblems({ readFile }: Inputs, path: string): readonly string[] {
+  if (path === '') return [];
+  const file = readFile(path);
+  if (!file.ok) return [`--quotas-file: ${file.why}`];
+  const rules = finish(parseRules(file.content));
+  return rules.ok ? [] : [`--quotas-file: ${path}: ${visibleText(rules.why)}`];
 }
 
 function refusal(inputs: Inputs, first: Problem, found: Findings): Start {

@@ -7,6 +7,7 @@ import { plainBytes, text, utf8 } from '../../../../dist/base/bytes.js';
 import { parseIp, parseSubnet, printIp } from '../../../../dist/base/ip.js';
 import { savedText } from '../../../../dist/base/saved-text.js';
 import { parseUrls } from '../../../../dist/base/urls.js';
+import { finish } from '../../../../dist/base/work.js';
 import { readFlags } from '../../../../dist/cli/command-flags.js';
 import { InvalidRecord, PairReader } from '../../../../dist/cli/ctl/data/pair-file.js';
 import { pairLine } from '../../../../dist/cli/ctl/data/pair-line.js';
@@ -22,6 +23,7 @@ import { parseCommandLine } from '../../../../dist/cli/server/sources/command-li
 import { initialMembers } from '../../../../dist/cluster/initial.js';
 import { memoryLimitBytes } from '../../../../dist/host/process/memory-limit.js';
 import { fdLimit, ProcessWatch } from '../../../../dist/host/process/process-stats.js';
+import { parseRules } from '../../../../dist/host/quotas-file.js';
 import { patternOf } from '../../../../dist/http/ui-api/pattern/pattern.js';
 import { defaultHost } from '../../../../dist/net/default-host.js';
 import { Hosts, namesToTry, parseNsswitch, parseResolvConf } from '../../../../dist/net/dns/config.js';
@@ -257,6 +259,12 @@ export const targets = {
   'proc-files': { bytesMax: 4096, words: ['unlimited', '\nIpExt: ', '\t00000000\t', ' kB'], ...procFiles },
   flags: { bytesMax: 30_000, words: [' --', ' -', '1h', '_', ...jsonTokens], ...commandLines },
   'config-file': configFile,
+  'quotas-file': {
+    ...configFile,
+    valid: (random) =>
+      `rules:\n- ${random.pick(['eachChildOf: /a/\n  liveBytes: 1.5GiB', '{user: a, requestsPerSecond: 5}'])}`,
+    parse: (input) => finish(parseRules(Buffer.from(input).toString())).ok,
+  },
   'import-lines': importLines,
   'txn-lines': { words: ['\\U', '\\7', '\\x'], refusal: (error) => error instanceof Failure, ...txnLines },
   patterns,

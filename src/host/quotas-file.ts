@@ -1,0 +1,114 @@
+/**
+ * Reads `--quotas-file`, and reads it again every second. Polling also notices a replaced file or link, as in a ConfigMap.
+ *
+ * New content counts only once two reads in a row agree, because half of a file can be valid and lack most rules.
+ */
+import { readFile, stat } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type * as Yaml from 'yaml';
+import { faultText } from '../base/fault.js';
+import { type Parsed, refused } from '../base/go-text.js';
+import type { Logger } from '../base/logger.js';
+import { lineAt, savedText } from '../base/saved-text.js';
+import type { Work } from '../base/work.js';
+import { checksumOf, type Rule, type RulesSource, rulesOf } from '../quotas/rules.js';
+
+const pollMs = 1000;
+const fileBytesMax = 256 << 10;
+const tooLarge = 'larger than 256 KiB';
+const lexemesPerSlice = 500;
+
+/** Parses YAML or JSON. It pauses now and then, because a thousand rules would hold up a running member. */
+export function* parseRules(given: string): Work<Parsed<readonly Rule[]>> {
+  if (given.length > fileBytesMax) return refused(tooLarge);
+  const text = given.replace(/\r\n?/g, '\n');
+  try {
+    const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
+    const parser = new yaml.Parser();
+    const tokens: Yaml.CST.Token[] = [];
+    let count = 0;
+    for (const lexeme of new yaml.Lexer().lex(text)) {
+      tokens.push(...parser.next(lexeme));
+      if (++count % lexemesPerSlice === 0) yield;
+    }
+    // Every value stays text, so that the user `007` keeps its name. Only a missing one is null.
+    const missing = { tag: 'tag:yaml.org,2002:null', default: true, test: /^(~|null|)$/, resolve: () => null };
+    const composer = new yaml.Composer({ schema: 'failsafe', customTags: [missing], merge: true, logLevel: 'error' });
+    const documents = [...composer.compose([...tokens, ...parser.end()])];
+    const [error] = documents.flatMap(({ errors }) => errors);
+    if (error !== undefined) return refused(`line ${lineAt(text, error.pos[0])}: ${error.message}`);
+    yield;
+    const values = documents
+      .map((document) => document.toJS({ maxAliasCount: 10_000 }))
+      .filter((value) => value !== null);
+    return values.length > 1 ? refused('more than one YAML document') : rulesOf(values[0]);
+  } catch (cause) {
+    return refused(faultText(cause));
+  }
+}
+
+export class QuotasFile implements RulesSource {
+  rules: readonly Rule[] = [];
+  fault: string | undefined = undefined;
+  readonly #path: string;
+  readonly #log: Logger;
+  #lastRead: Parsed<string> | undefined;
+  #adopted: Parsed<string> | undefined;
+
+  constructor(path: string, log: Logger) {
+    this.#path = path;
+    this.#log = log;
+  }
+
+  /** Reads the file now, and then for as long as the process runs. It never rejects. */
+  async follow(): Promise<void> {
+    await this.poll();
+    setTimeout(() => void this.follow(), pollMs).unref();
+  }
+
+  async poll(): Promise<void> {
+    const read = await this.#read();
+    const isSettled = isSame(read, this.#lastRead ?? read);
+    this.#lastRead = read;
+    if (!isSettled || isSame(read, this.#adopted)) return;
+    this.#adopted = read;
+    this.#adopt(read.ok ? await inTurns(parseRules(read.value)) : read);
+  }
+
+  async #read(): Promise<Parsed<string>> {
+    try {
+      // Opening a pipe would block a thread that the log needs.
+      const found = await stat(this.#path);
+      if (!found.isFile()) return refused('not a regular file');
+      // UTF-16 takes two bytes for each character.
+      return found.size > 2 * fileBytesMax ? refused(tooLarge) : savedText(await readFile(this.#path));
+    } catch (cause) {
+      return refused(faultText(cause));
+    }
+  }
+
+  #adopt(parsed: Parsed<readonly Rule[]>): void {
+    const path = this.#path;
+    this.fault = parsed.ok ? undefined : parsed.why;
+    if (!parsed.ok)
+      return this.#log.error('cannot use the quotas file', {
+        path,
+        error: parsed.why,
+        'rules-in-force': this.rules.length,
+      });
+    // A new comment must not cause a recount, during which writes pass.
+    if (JSON.stringify(parsed.value) !== JSON.stringify(this.rules)) this.rules = parsed.value;
+    this.#log.info('loaded the quotas file', { path, rules: this.rules.length, checksum: checksumOf(this.rules) });
+  }
+}
+
+const isSame = (a: Parsed<string>, b: Parsed<string> | undefined): boolean =>
+  a.ok ? b?.ok === true && a.value === b.value : b?.ok === false && a.why === b.why;
+
+async function inTurns<T>(work: Work<T>): Promise<T> {
+  for (let step = work.next(); ; step = work.next()) {
+    if (step.done === true) return step.value;
+    await nextTurn();
+  }
+}

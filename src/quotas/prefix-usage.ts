@@ -1,0 +1,220 @@
+/**
+ * Counts the keys and live bytes of every prefix that has a rule, and of the children of such prefixes.
+ *
+ * A tenant is first counted from the key index, in slices, and follows the store's changes to the keys that it has counted.
+ * The table of children is a bounded cache. A child that was dropped from it is counted again when it is next written to.
+ *
+ * Invariant: a tenant's counts are those of its live keys before `uncountedFrom`, also in the middle of a transaction.
+ */
+import { type Bytes, compareBytes, concatBytes, startsWith, utf8 } from '../base/bytes.js';
+import { endOfPrefix } from '../base/range-ends.js';
+import { type Slices, type Task, type TaskQueue, untilWoken } from '../base/task-queue.js';
+import type { SizeListener } from '../mvcc/changes.js';
+import type { KeyIndex, KeyVisitor } from '../mvcc/key-index.js';
+import type { Rule } from './rules.js';
+import { NamedTenant, Tenant } from './tenant.js';
+
+/** Children whose names differ only after this length count as one. */
+const childNameBytesMax = 256;
+/** A new child with no more keys than this is counted at once. */
+const firstKeys = 16;
+const keysPerStep = 64;
+/** A full table drops the emptiest of this many children. */
+const candidates = 8;
+
+/** A prefix that rules name. */
+interface Scope {
+  readonly prefix: Bytes;
+  /** The longest other scope that contains this one. */
+  readonly outer: Scope | undefined;
+  readonly own: Tenant | undefined;
+  readonly childRules: readonly Rule[];
+  readonly children: Map<string, Child>;
+}
+
+class Child extends Tenant {
+  constructor(
+    readonly scope: Scope,
+    /** What follows the scope's prefix, with one character for each byte. */
+    readonly suffix: string,
+  ) {
+    super(scope.childRules);
+  }
+
+  get name(): Bytes {
+    const suffix = new Uint8Array(this.suffix.length);
+    for (let i = 0; i < suffix.length; i++) suffix[i] = this.suffix.charCodeAt(i);
+    return concatBytes([this.scope.prefix, suffix]);
+  }
+}
+
+export interface PrefixUsageParts {
+  readonly index: KeyIndex;
+  readonly taskQueue: TaskQueue;
+  readonly childrenMax: number;
+  /** Each step looks at up to 64 keys. */
+  readonly stepsPerSlice: number;
+  nowMs(): number;
+}
+
+export class PrefixUsage implements SizeListener {
+  readonly #parts: PrefixUsageParts;
+  /** In the order of their prefixes. */
+  readonly #scopes: Scope[] = [];
+  readonly #children: Child[] = [];
+  #nextCandidate = 0;
+  readonly #uncounted = new Set<Tenant>();
+  /** Where the search for existing children continues in each scope. */
+  readonly #searches: { readonly scope: Scope; from: Bytes }[] = [];
+  readonly #task: Task;
+
+  constructor(rules: readonly Rule[], parts: PrefixUsageParts) {
+    this.#parts = parts;
+    const byName = new Map<string, Rule[]>();
+    for (const rule of rules) byName.set(rule.name, [...(byName.get(rule.name) ?? []), rule]);
+    const groups = [...byName].map(([name, alike]) => ({ prefix: utf8(name), alike }));
+    for (const { prefix, alike } of groups.sort((a, b) => compareBytes(a.prefix, b.prefix)))
+      this.#addScope(prefix, alike);
+    this.#task = parts.taskQueue.start(this.#countAll());
+  }
+
+  #addScope(prefix: Bytes, rules: readonly Rule[]): void {
+    const ownRules = rules.filter(({ subject }) => subject === 'prefix');
+    const childRules = rules.filter(({ subject }) => subject === 'eachChildOf');
+    const own = ownRules.length === 0 ? undefined : new NamedTenant(ownRules, prefix);
+    const scope = { prefix, outer: this.#innermost(prefix), own, childRules, children: new Map() };
+    this.#scopes.push(scope);
+    if (childRules.length > 0) this.#searches.push({ scope, from: prefix });
+    if (own === undefined) return;
+    own.uncountedFrom = prefix;
+    this.#uncounted.add(own);
+  }
+
+  close(): void {
+    this.#task.cancel();
+  }
+
+  get isCounting(): boolean {
+    return this.#uncounted.size + this.#searches.length > 0;
+  }
+
+  get tenants(): Tenant[] {
+    return this.#scopes.flatMap(({ own }) => own ?? []).concat(this.#children);
+  }
+
+  /** The tenants that a key belongs to, the innermost first. */
+  tenantsOf(key: Bytes): Tenant[] {
+    const tenants: Tenant[] = [];
+    for (let scope = this.#innermost(key); scope !== undefined; scope = scope.outer) {
+      const suffix = childSuffix(scope, key);
+      if (suffix !== undefined) tenants.push(scope.children.get(suffix) ?? this.#addChild(scope, suffix));
+      if (scope.own !== undefined) tenants.push(scope.own);
+    }
+    return tenants;
+  }
+
+  resized(key: Bytes, beforeBytes: number, afterBytes: number): void {
+    if (beforeBytes === afterBytes) return;
+    for (let scope = this.#innermost(key); scope !== undefined; scope = scope.outer) {
+      if (scope.own !== undefined && hasCounted(scope.own, key)) scope.own.resized(beforeBytes, afterBytes);
+      const suffix = childSuffix(scope, key);
+      if (suffix === undefined) continue;
+      const child = scope.children.get(suffix);
+      if (child !== undefined && hasCounted(child, key)) child.resized(beforeBytes, afterBytes);
+      // A new child finds this change in the index.
+      else if (child === undefined && afterBytes > 0) this.#addChild(scope, suffix);
+    }
+  }
+
+  /** Every scope that contains the key also contains the last scope that sorts at or before it. */
+  #innermost(key: Bytes): Scope | undefined {
+    let low = 0;
+    for (let high = this.#scopes.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (compareBytes((this.#scopes[middle] as Scope).prefix, key) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    let scope = low === 0 ? undefined : this.#scopes[low - 1];
+    while (scope !== undefined && !startsWith(key, scope.prefix)) scope = scope.outer;
+    return scope;
+  }
+
+  #addChild(scope: Scope, suffix: string): Child {
+    const child = new Child(scope, suffix);
+    const { length } = this.#children;
+    this.#children[length < this.#parts.childrenMax ? length : this.#dropChild()] = child;
+    scope.children.set(suffix, child);
+    this.#count(child, firstKeys);
+    if (child.uncountedFrom !== undefined) {
+      this.#uncounted.add(child);
+      this.#task.wakeIfIdle();
+    }
+    return child;
+  }
+
+  /** Returns the place that it has freed. */
+  #dropChild(): number {
+    const nowMs = this.#parts.nowMs();
+    let [place, least] = [0, Infinity];
+    for (let i = 0; i < candidates; i++) {
+      this.#nextCandidate = (this.#nextCandidate + 1) % this.#children.length;
+      const fullness = (this.#children[this.#nextCandidate] as Child).fullness(nowMs);
+      if (fullness < least) [place, least] = [this.#nextCandidate, fullness];
+    }
+    const child = this.#children[place] as Child;
+    child.scope.children.delete(child.suffix);
+    this.#uncounted.delete(child);
+    return place;
+  }
+
+  *#countAll(): Slices {
+    for (;;) {
+      yield this.isCounting ? 0 : untilWoken;
+      for (let step = 0; step < this.#parts.stepsPerSlice && this.isCounting; step++) {
+        const [tenant] = this.#uncounted;
+        if (tenant === undefined) this.#findChild();
+        else this.#count(tenant, keysPerStep);
+      }
+    }
+  }
+
+  /** Begins or continues a tenant's count. */
+  #count(tenant: Tenant, keysMax: number): void {
+    const add: KeyVisitor = (_, { storedBytes }) => {
+      tenant.resized(0, storedBytes);
+      return true;
+    };
+    const { name, uncountedFrom = name } = tenant;
+    tenant.uncountedFrom = this.#parts.index.scan(uncountedFrom, endOfPrefix(name), 0, add, keysMax);
+    if (tenant.uncountedFrom === undefined) this.#uncounted.delete(tenant);
+  }
+
+  #findChild(): void {
+    const search = this.#searches.at(-1);
+    if (search === undefined) return;
+    const { scope } = search;
+    let suffix: string | undefined;
+    const look: KeyVisitor = (key) => {
+      suffix = childSuffix(scope, key);
+      return suffix === undefined;
+    };
+    let next = this.#parts.index.scan(search.from, endOfPrefix(scope.prefix), 0, look, keysPerStep);
+    if (suffix !== undefined) next = endOfPrefix((scope.children.get(suffix) ?? this.#addChild(scope, suffix)).name);
+    if (next === undefined) this.#searches.pop();
+    else search.from = next;
+  }
+}
+
+const hasCounted = ({ uncountedFrom }: Tenant, key: Bytes): boolean =>
+  uncountedFrom === undefined || compareBytes(key, uncountedFrom) < 0;
+
+/** A child ends with the same separator as its parent. Undefined if the key lies in no child that has rules. */
+function childSuffix({ prefix, childRules }: Scope, key: Bytes): string | undefined {
+  if (childRules.length === 0) return undefined;
+  const separator = prefix[prefix.length - 1];
+  const codes: number[] = [];
+  for (let at = prefix.length; at < key.length; at++)
+    if (codes.push(key[at] as number) === childNameBytesMax || key[at] === separator)
+      return String.fromCharCode(...codes);
+  return undefined;
+}

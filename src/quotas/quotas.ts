@@ -1,0 +1,207 @@
+/**
+ * A member's quotas: the present rules, what their tenants use, and which limit a request exceeds.
+ *
+ * Requests are judged before they are proposed, by `rpc/clients/quota-gate.ts`. Applying an entry only updates counters, so
+ * members with other rules, or with none, reach the same state.
+ */
+import { utf8 } from '../base/bytes.js';
+import type { Logger } from '../base/logger.js';
+import { visibleText } from '../base/visible-text.js';
+import { type LimitName, limitNames, type QuotaRow } from '../diagnosis/quotas.js';
+import type { Store } from '../mvcc/store.js';
+import type { RequestOp } from '../wire/messages/txn-request.js';
+import { PrefixUsage, type PrefixUsageParts } from './prefix-usage.js';
+import { checksumOf, isForUsers, type Rule, type RulesSource } from './rules.js';
+import { NamedTenant, rateOf, type Tenant } from './tenant.js';
+import { WriteGrowth } from './write-growth.js';
+
+export interface QuotasParts extends Omit<PrefixUsageParts, 'index'> {
+  readonly store: Store;
+  readonly log: Logger;
+}
+
+/** One limit of one tenant. */
+export interface TenantLimit {
+  readonly tenant: Tenant;
+  readonly rule: Rule;
+  readonly limit: LimitName;
+}
+
+const logEveryMs = 60_000;
+const sweepEveryMs = 10_000;
+
+export class Quotas {
+  readonly source: RulesSource;
+  rules: readonly Rule[] = [];
+  checksum = 0;
+  /** How many requests each rule has refused or warned of. */
+  readonly excesses = new Map<Rule, { count: number; loggedMs: number }>();
+  readonly #parts: QuotasParts;
+  /** Undefined while a snapshot replaces the store. */
+  #usage: PrefixUsage | undefined;
+  #userRules: readonly Rule[] = [];
+  /** The users that were active lately. Those with the role root are kept apart, because fewer rules apply to them. */
+  readonly #users = new Map<string, Tenant>();
+  readonly #roots = new Map<string, Tenant>();
+  #sweptMs = 0;
+
+  constructor(source: RulesSource, parts: QuotasParts) {
+    this.source = source;
+    this.#parts = parts;
+    this.#adoptRules();
+  }
+
+  tick(nowMs: number): void {
+    if (this.source.rules !== this.rules) this.#adoptRules();
+    if (nowMs - this.#sweptMs < sweepEveryMs) return;
+    this.#sweptMs = nowMs;
+    for (const users of [this.#users, this.#roots])
+      for (const [name, user] of users) if (user.fullness(nowMs) === 0) users.delete(name);
+  }
+
+  #adoptRules(): void {
+    this.rules = this.source.rules;
+    this.checksum = checksumOf(this.rules);
+    this.#userRules = this.rules.filter(isForUsers);
+    for (const table of [this.#users, this.#roots, this.excesses]) table.clear();
+    this.recount();
+  }
+
+  forgetCounts(): void {
+    this.#usage?.close();
+    this.#usage = this.#parts.store.sizes = undefined;
+  }
+
+  recount(): void {
+    this.forgetCounts();
+    const { store } = this.#parts;
+    const rules = this.rules.filter((rule) => !isForUsers(rule));
+    this.#usage = new PrefixUsage(rules, { ...this.#parts, index: store.index });
+    if (rules.length > 0) store.sizes = this.#usage;
+  }
+
+  get isCounting(): boolean {
+    return this.#usage?.isCounting ?? true;
+  }
+
+  get hasUserRules(): boolean {
+    return this.#userRules.length > 0;
+  }
+
+  /** `eachUser` leaves out root, so that a rule for all does not lock out the operators. */
+  user(name: string, isRoot: boolean): Tenant {
+    const users = isRoot ? this.#roots : this.#users;
+    let user = users.get(name);
+    if (user === undefined) {
+      const rules = this.#userRules.filter((rule) => (rule.subject === 'user' ? rule.name === name : !isRoot));
+      user = new NamedTenant(rules, utf8(name));
+      users.set(name, user);
+    }
+    return user;
+  }
+
+  growthOf(write: RequestOp): WriteGrowth | undefined {
+    return this.#usage && new WriteGrowth(write, this.#parts.store, this.#usage);
+  }
+
+  /** The first limit on size that refuses the write. */
+  exceededSize({ byTenant }: WriteGrowth): TenantLimit | undefined {
+    for (const [tenant, growth] of byTenant)
+      for (const rule of tenant.rules) {
+        const limit = tenant.exceeded(rule, growth);
+        if (limit === undefined) continue;
+        if (!rule.warnOnly) return { tenant, rule, limit };
+        this.recordExcess({ tenant, rule, limit });
+      }
+    return undefined;
+  }
+
+  /** Charges a request to its rates, and returns how long it must wait. If that is too long, returns the limit instead. */
+  pace(user: Tenant | undefined, growth: WriteGrowth | undefined, waitMsMax: number): number | TenantLimit {
+    const charges: [Tenant, number][] = user === undefined ? [] : [[user, 1]];
+    for (const [tenant, { writtenBytes }] of growth?.byTenant ?? [])
+      if (tenant.rules.some(hasRate)) charges.push([tenant, writtenBytes]);
+    if (charges.length === 0) return 0;
+    const nowMs = this.#parts.nowMs();
+    for (const [tenant, amount] of charges) tenant.asked(amount, nowMs);
+    let longestMs = 0;
+    for (const [tenant] of charges)
+      for (let at = 0; at < tenant.rules.length; at++) {
+        const waitMs = tenant.waitMs(at, nowMs);
+        if (waitMs === 0) continue;
+        const rule = tenant.rules[at] as Rule;
+        const exceeded: TenantLimit = { tenant, rule, limit: tenant === user ? 'requestsPerSecond' : 'bytesPerSecond' };
+        if (rule.warnOnly) this.recordExcess(exceeded);
+        else if (waitMs > waitMsMax) return exceeded;
+        else longestMs = Math.max(longestMs, waitMs);
+      }
+    for (const [tenant, amount] of charges) tenant.charge(amount, nowMs);
+    return longestMs;
+  }
+
+  /** Counts a refusal or a warning, and logs one a minute for each rule. */
+  recordExcess(exceeded: TenantLimit): void {
+    const excess = this.excesses.get(exceeded.rule) ?? { count: 0, loggedMs: -Infinity };
+    this.excesses.set(exceeded.rule, excess);
+    excess.count++;
+    const nowMs = this.#parts.nowMs();
+    if (nowMs - excess.loggedMs < logEveryMs) return;
+    excess.loggedMs = nowMs;
+    const { warnOnly, ...fields } = this.rowOf(exceeded);
+    this.#parts.log.warn(warnOnly ? 'a request exceeds a quota that only warns' : 'a quota refused a request', fields);
+  }
+
+  rowOf({ tenant, rule, limit }: TenantLimit): QuotaRow {
+    const used = tenant.used(limit, this.#parts.nowMs());
+    return {
+      rule: rule.number,
+      tenant: visibleText(tenant.name),
+      limit,
+      used,
+      max: rule[limit],
+      warnOnly: rule.warnOnly,
+    };
+  }
+
+  get prefixTenants(): Tenant[] {
+    return this.#usage?.tenants ?? [];
+  }
+
+  get #tenants(): Tenant[] {
+    return this.prefixTenants.concat([...this.#users.values(), ...this.#roots.values()]);
+  }
+
+  /** For each limit of each rule, the share that its fullest tenant uses. */
+  *highestShares(): Generator<readonly [Rule, LimitName, number]> {
+    const nowMs = this.#parts.nowMs();
+    const highest = this.rules.map(() => limitNames.map(() => 0));
+    for (const tenant of this.#tenants)
+      for (const rule of tenant.rules) {
+        const used = highest[rule.number - 1] as number[];
+        for (let at = 0; at < used.length; at++)
+          used[at] = Math.max(used[at] as number, tenant.used(limitNames[at] as LimitName, nowMs));
+      }
+    for (const rule of this.rules)
+      for (const [at, limit] of limitNames.entries())
+        if (rule[limit] < Infinity) yield [rule, limit, (highest[rule.number - 1]?.[at] ?? 0) / rule[limit]];
+  }
+
+  /** The limits that these tenants are closest to. Children and users that use nothing are left out. */
+  fullest(rowsMax: number, tenants: readonly Tenant[] = this.#tenants): QuotaRow[] {
+    const nowMs = this.#parts.nowMs();
+    const found: (TenantLimit & { readonly share: number })[] = [];
+    let least = -1;
+    const trim = () => found.sort((a, b) => b.share - a.share).splice(rowsMax)[0]?.share ?? least;
+    for (const tenant of tenants)
+      for (const rule of tenant.rules)
+        for (const limit of limitNames) {
+          const share = rule[limit] < Infinity ? tenant.used(limit, nowMs) / rule[limit] : -1;
+          if (share <= least || (share === 0 && tenant.keys === 0 && rule.subject !== 'prefix')) continue;
+          if (found.push({ tenant, rule, limit, share }) > 2 * rowsMax) least = trim();
+        }
+    trim();
+    return found.map((each) => this.rowOf(each));
+  }
+}
+
+const hasRate = (rule: Rule): boolean => rateOf(rule) < Infinity;

@@ -1,0 +1,117 @@
+/** The rules of `--quotas-file`, and how they are read from the parsed YAML. Nothing here is replicated or stored. */
+import { readUint32, utf8 } from '../base/bytes.js';
+import { sha1 } from '../base/digest.js';
+import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
+import { type LimitName, limitNames } from '../diagnosis/quotas.js';
+
+const subjects = ['prefix', 'eachChildOf', 'user', 'eachUser'] as const;
+
+/** A limit that is not set is `Infinity`. */
+export interface Rule extends Readonly<Record<LimitName, number>> {
+  /** Its place in the file, from 1. */
+  readonly number: number;
+  readonly subject: (typeof subjects)[number];
+  /** The prefix or the user. Empty for `eachUser`. */
+  readonly name: string;
+  readonly warnOnly: boolean;
+}
+
+/** The host's view of the file. `rules` is a new array after each change. */
+export interface RulesSource {
+  readonly rules: readonly Rule[];
+  /** Why the file is unusable. `rules` are then the last usable ones. */
+  readonly fault: string | undefined;
+}
+
+const rulesMax = 1000;
+const nameBytesMax = 1024;
+const fields: readonly string[] = [...subjects, ...limitNames, 'warnOnly'];
+
+export const isForUsers = ({ subject }: Pick<Rule, 'subject'>): boolean => subject === 'user' || subject === 'eachUser';
+
+/** Equal for the same rules, in whatever order and spelling. */
+export function checksumOf(rules: readonly Rule[]): number {
+  const lines = rules.map((rule) => JSON.stringify({ ...rule, number: 0 })).sort();
+  return readUint32(sha1(utf8(lines.join())), 0);
+}
+
+/** Every scalar in `document` is a string, or null if the value is left out. */
+export function rulesOf(document: unknown): Parsed<readonly Rule[]> {
+  // An empty file is more likely half written than meant to lift every limit.
+  if (!isTable(document) || !Array.isArray(document.rules))
+    return refused('expected a list under "rules"; write "rules: []" for none');
+  const stray = Object.keys(document).find((key) => key !== 'rules');
+  if (stray !== undefined) return refused(`unknown field ${quote(stray)} beside "rules"`);
+  if (document.rules.length > rulesMax)
+    return refused(`more than ${rulesMax} rules; use eachChildOf or eachUser for many tenants`);
+  const rules: Rule[] = [];
+  for (const entry of document.rules) {
+    const rule = ruleOf(entry, rules.length + 1);
+    if (typeof rule === 'string') return refused(`rule ${rules.length + 1}: ${rule}`);
+    rules.push(rule);
+  }
+  return parsed(rules);
+}
+
+const isTable = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** Returns the rule, or what is wrong with it. */
+function ruleOf(entry: unknown, number: number): Rule | string {
+  if (!isTable(entry)) return 'expected fields such as "prefix" and "liveBytes"';
+  const given = new Map<string, string>();
+  for (const [field, value] of Object.entries(entry)) {
+    if (!fields.includes(field)) return `unknown field ${quote(field)}; the fields are ${fields.join(', ')}`;
+    if (typeof value !== 'string') return `${field} needs a single value`;
+    given.set(field, value);
+  }
+  const [subject, ...others] = subjects.filter((each) => given.has(each));
+  if (subject === undefined || others.length > 0) return `expected exactly one of ${subjects.join(', ')}`;
+  const name = given.get(subject) ?? '';
+  const warnOnly = booleanOf(given.get('warnOnly') ?? 'false');
+  if (warnOnly === undefined) return 'warnOnly must be true or false';
+  const limits = nameFault(subject, name) ?? limitsOf(subject, given);
+  if (typeof limits === 'string') return limits;
+  return { number, subject, name: subject === 'eachUser' ? '' : name, warnOnly, ...limits };
+}
+
+function nameFault(subject: Rule['subject'], name: string): string | undefined {
+  if (subject === 'eachUser') return booleanOf(name) === true ? undefined : 'eachUser must be true';
+  if (utf8(name).length > nameBytesMax) return `${subject} is longer than ${nameBytesMax} bytes`;
+  if (/(^|[/:])\*+(\/|$)/.test(name)) return `${subject} takes no wildcard; see eachChildOf and eachUser`;
+  if (/^[“”‘’\s]/.test(name)) return `${subject} begins with a space or a typographic quotation mark`;
+  if (subject === 'eachChildOf' && !/[/:]$/.test(name)) return 'eachChildOf must end with "/" or ":"';
+  return subject === 'user' && name === '' ? 'user is empty' : undefined;
+}
+
+function limitsOf(subject: Rule['subject'], given: ReadonlyMap<string, string>): Record<LimitName, number> | string {
+  const limits = { liveBytes: Infinity, keys: Infinity, bytesPerSecond: Infinity, requestsPerSecond: Infinity };
+  const allowed = limitNames.filter((limit) => (limit === 'requestsPerSecond') === isForUsers({ subject }));
+  for (const limit of limitNames) {
+    const text = given.get(limit);
+    if (text === undefined) continue;
+    if (!allowed.includes(limit)) return `${subject} takes ${allowed.join(', ')}, but not ${limit}`;
+    const isSize = limit === 'liveBytes' || limit === 'bytesPerSecond';
+    const amount = isSize ? sizeOf(text) : numberOf(text);
+    // To some people 0 means "no limit", and to others "nothing".
+    if (!Number.isSafeInteger(amount) || amount < 1)
+      return `${limit} must be ${isSize ? 'a size above 0, such as 500MiB or 2GB' : 'a whole number above 0'}, not ${quote(text)}`;
+    limits[limit] = amount;
+  }
+  return allowed.some((limit) => given.has(limit)) ? limits : `no limit is set; ${subject} takes ${allowed.join(', ')}`;
+}
+
+function booleanOf(text: string): boolean | undefined {
+  if (/^(true|yes|on)$/i.test(text)) return true;
+  return /^(false|no|off)$/i.test(text) ? false : undefined;
+}
+
+/** Helm writes a million as `1e+06`. `10.000` is refused, because it means ten thousand in many countries. */
+const numberOf = (text: string): number =>
+  /^(\d[\d_]*|\d(\.\d+)?e\+?\d+)$/i.test(text) ? Number(text.replaceAll('_', '')) : Number.NaN;
+
+function sizeOf(text: string): number {
+  const [, digits, unit = '', binary] = /^(\d+(?:\.\d+)?)\s*([kmgt])(i?)b?$/i.exec(text) ?? [];
+  if (digits === undefined) return numberOf(text.replace(/\s?b$/i, ''));
+  return Math.round(Number(digits) * (binary ? 1024 : 1000) ** (1 + 'kmgt'.indexOf(unit.toLowerCase())));
+}

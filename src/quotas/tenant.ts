@@ -1,0 +1,113 @@
+/** What one prefix or user holds and sends, and whether a rule leaves room for more. */
+import type { Bytes } from '../base/bytes.js';
+import { type LimitName, limitNames } from '../diagnosis/quotas.js';
+import type { Rule } from './rules.js';
+
+/** The most that a request can add to one tenant. */
+export interface Growth {
+  keys: number;
+  liveBytes: number;
+  /** The largest growth of any one value. */
+  stepBytes: number;
+  writtenBytes: number;
+}
+
+/** A leader's claim is smaller than this, and so is what Kubernetes adds to an object in order to delete it. */
+export const smallBytes = 2048;
+/** The revisions and the lease of a stored pair can grow by this much, although its value does not. */
+const headerBytesMax = 32;
+const marginBytesMin = 64 << 10;
+/** A tenant that has been idle may use this much of its rate at once. */
+const burstMs = 1000;
+/** The time over which the reported rate is averaged. */
+const averageMs = 2000;
+
+export const rateOf = (rule: Rule): number => Math.min(rule.bytesPerSecond, rule.requestsPerSecond);
+
+export abstract class Tenant {
+  keys = 0;
+  liveBytes = 0;
+  /** The keys from this one on are not counted yet. Undefined once all are. */
+  uncountedFrom: Bytes | undefined = undefined;
+  /** The part of `liveBytes` that small updates have added since anything else made the tenant grow. */
+  #smallGrowthBytes = 0;
+  /** For each rule, the time at which its rate will have paid for everything that was admitted. */
+  #paidMs: number[] | undefined = undefined;
+  #perSecond = 0;
+  #askedMs = 0;
+
+  constructor(readonly rules: readonly Rule[]) {}
+
+  /** The prefix, or the user's name. */
+  abstract get name(): Bytes;
+
+  /** A size of 0 means that the key does not exist. */
+  resized(beforeBytes: number, afterBytes: number): void {
+    const bytes = afterBytes - beforeBytes;
+    this.keys += Math.sign(afterBytes) - Math.sign(beforeBytes);
+    this.liveBytes += bytes;
+    const isSmall = beforeBytes > 0 && bytes <= smallBytes + headerBytesMax;
+    this.#smallGrowthBytes = isSmall ? Math.max(0, this.#smallGrowthBytes + bytes) : 0;
+  }
+
+  /**
+   * The limit on size that this growth would exceed. Updates have a margin. Small ones have it on top of what the tenant
+   * holds, because a new rule or writes in flight can leave it far above its limit, and it must still be able to clean up.
+   */
+  exceeded(rule: Rule, { keys, liveBytes, stepBytes }: Growth): LimitName | undefined {
+    if (liveBytes === 0 || this.uncountedFrom !== undefined) return undefined;
+    if (keys > 0 && this.keys + keys > rule.keys) return 'keys';
+    const marginBytes = keys > 0 ? 0 : Math.max(rule.liveBytes / 10, marginBytesMin);
+    if (this.liveBytes + liveBytes <= rule.liveBytes + marginBytes) return undefined;
+    return stepBytes <= smallBytes && this.#smallGrowthBytes + liveBytes <= marginBytes ? undefined : 'liveBytes';
+  }
+
+  /** How long a request must wait for the rate of `rules[at]`. Its own size does not matter, so none is too large. */
+  waitMs(at: number, nowMs: number): number {
+    return Math.max(0, (this.#paidMs?.[at] ?? nowMs) - nowMs - burstMs);
+  }
+
+  /** Charges admitted bytes or requests to every rate. */
+  charge(amount: number, nowMs: number): void {
+    this.#paidMs ??= this.rules.map(() => nowMs);
+    for (let at = 0; at < this.rules.length; at++) {
+      const rule = this.rules[at] as Rule;
+      // Such a rule stops nothing, so its debt would outlast the excess.
+      if (rule.warnOnly && this.waitMs(at, nowMs) > 0) continue;
+      this.#paidMs[at] = Math.max(this.#paidMs[at] as number, nowMs) + (1000 * amount) / rateOf(rule);
+    }
+  }
+
+  /** Counts bytes or requests for the reported rate, whether they are admitted or not. */
+  asked(amount: number, nowMs: number): void {
+    this.#perSecond = this.#rateAt(nowMs) + (1000 * amount) / averageMs;
+    this.#askedMs = nowMs;
+  }
+
+  #rateAt(nowMs: number): number {
+    return this.#perSecond === 0 ? 0 : this.#perSecond * Math.exp((this.#askedMs - nowMs) / averageMs);
+  }
+
+  used(limit: LimitName, nowMs: number): number {
+    if (limit === 'keys') return this.keys;
+    return limit === 'liveBytes' ? this.liveBytes : Math.round(this.#rateAt(nowMs));
+  }
+
+  /** The largest share that it uses of any limit. */
+  fullness(nowMs: number): number {
+    let share = this.uncountedFrom === undefined ? 0 : 1;
+    for (const rule of this.rules)
+      for (const limit of limitNames) share = Math.max(share, this.used(limit, nowMs) / rule[limit]);
+    return share;
+  }
+}
+
+/** A user, or the prefix that a rule names. */
+export class NamedTenant extends Tenant {
+  constructor(
+    rules: readonly Rule[],
+    readonly name: Bytes,
+  ) {
+    super(rules);
+  }
+}

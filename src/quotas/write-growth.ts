@@ -1,0 +1,119 @@
+/**
+ * What a write can add to each tenant, whichever branches of a transaction run. Deletions earn no credit, because another
+ * write may have deleted the same keys by then.
+ */
+import { type Bytes, equalBytes, utf8 } from '../base/bytes.js';
+import { noLease } from '../base/ids.js';
+import { type KeyIndex, KeyState } from '../mvcc/key-index.js';
+import { KeyValue } from '../wire/messages/key-value.js';
+import type { PutRequest } from '../wire/messages/kv-requests.js';
+import {
+  type Compare,
+  compareOperand,
+  compareResult,
+  compareTarget,
+  type RequestOp,
+} from '../wire/messages/txn-request.js';
+import { highOf, lowOf } from '../wire/proto/int64.js';
+import type { PrefixUsage } from './prefix-usage.js';
+import { type Growth, smallBytes, type Tenant } from './tenant.js';
+
+type Growths = Map<Tenant, Growth>;
+
+/** Kubernetes writes this key before it compacts. It does not exist before the first compaction. */
+export const compactionMarker = utf8('compact_rev_key');
+/** The operand that belongs to each target that is a number. */
+const numberOperands = [compareOperand.version, compareOperand.create, compareOperand.mod];
+const state = new KeyState();
+const kv = new KeyValue();
+
+export class WriteGrowth {
+  readonly byTenant: Growths = new Map();
+  readonly #store: { readonly index: KeyIndex; readonly revision: number };
+  readonly #usage: PrefixUsage;
+  #firstKey: Bytes | undefined = undefined;
+  #createsKey = false;
+  #writtenBytes = 0;
+
+  /** `write` must be valid. */
+  constructor(write: RequestOp, store: { readonly index: KeyIndex; readonly revision: number }, usage: PrefixUsage) {
+    this.#store = store;
+    this.#usage = usage;
+    this.#add(write, [], this.byTenant);
+  }
+
+  get isSmall(): boolean {
+    return this.#writtenBytes <= smallBytes;
+  }
+
+  /** The first key that it puts, if it only updates existing keys and is small. */
+  get smallUpdate(): Bytes | undefined {
+    return this.#createsKey || !this.isSmall ? undefined : this.#firstKey;
+  }
+
+  #add(op: RequestOp, guards: readonly Compare[], sums: Growths): void {
+    if (op.kind === 'put') {
+      const { key } = op;
+      const growth = this.#ofPut(op, key, guards);
+      for (const tenant of this.#usage.tenantsOf(key)) merge(sums, tenant, growth, sum);
+    } else if (op.kind === 'txn') {
+      const [either, otherwise]: [Growths, Growths] = [new Map(), new Map()];
+      for (const inner of op.success) this.#add(inner, op.compare, either);
+      for (const inner of op.failure) this.#add(inner, [], otherwise);
+      for (const [tenant, growth] of otherwise) merge(either, tenant, growth, Math.max);
+      for (const [tenant, growth] of either) merge(sums, tenant, growth, sum);
+    }
+  }
+
+  #ofPut(put: PutRequest, key: Bytes, guards: readonly Compare[]): Growth {
+    const old = this.#store.index.find(key, state) ? state : undefined;
+    const writtenBytes = old !== undefined && put.ignoreValue ? old.storedBytes : this.#storedBytes(put, old);
+    // A put that cannot run must get its usual answer, such as a conflict, and not a refusal.
+    const isFree =
+      (old === undefined && (put.ignoreValue || put.ignoreLease)) ||
+      guards.some((guard) => fails(guard, old) && guard.rangeEnd.length === 0 && equalBytes(guard.key, key)) ||
+      (writtenBytes <= smallBytes && equalBytes(key, compactionMarker));
+    const keys = Number(old === undefined && !isFree);
+    const liveBytes = isFree ? 0 : Math.max(0, writtenBytes - (old?.storedBytes ?? 0));
+    this.#firstKey ??= key;
+    this.#createsKey ||= keys > 0;
+    this.#writtenBytes += writtenBytes;
+    return { keys, liveBytes, stepBytes: liveBytes, writtenBytes };
+  }
+
+  /** An update is measured with its old revisions and lease, so that only a longer value counts as growth. */
+  #storedBytes(put: PutRequest, old: KeyState | undefined): number {
+    kv.keyEnd = put.keyEnd - put.keyStart;
+    kv.valueEnd = put.valueEnd - put.valueStart;
+    kv.createRevision = old?.create ?? this.#store.revision + 1;
+    kv.modRevision = old?.main ?? kv.createRevision;
+    kv.version = old?.version ?? 1;
+    const lease = old?.lease ?? (put.hasLease ? put.lease : noLease);
+    kv.leaseLo = lease === noLease ? 0 : lowOf(lease);
+    kv.leaseHi = lease === noLease ? 0 : highOf(lease);
+    return kv.sizeBytes();
+  }
+}
+
+/** Whether a compare asks for a key that is missing, or for a revision of it that is past. */
+function fails({ target, result, operand, number }: Compare, key: KeyState | undefined): boolean {
+  if (target === compareTarget.value) return key === undefined;
+  if (operand !== numberOperands[target]) return false;
+  if (key !== undefined)
+    return target === compareTarget.mod && result === compareResult.equal && number > 0 && number < key.main;
+  if (result === compareResult.equal) return number > 0;
+  return result === compareResult.greater ? number >= 0 : result === compareResult.notEqual && number === 0;
+}
+
+const sum = (a: number, b: number): number => a + b;
+
+function merge(into: Growths, tenant: Tenant, more: Growth, combine: (a: number, b: number) => number): void {
+  const known = into.get(tenant);
+  if (known === undefined) return void into.set(tenant, more);
+  into.set(tenant, {
+    keys: combine(known.keys, more.keys),
+    liveBytes: combine(known.liveBytes, more.liveBytes),
+    stepBytes: Math.max(known.stepBytes, more.stepBytes),
+    writtenBytes: combine(known.writtenBytes, more.writtenBytes),
+  });
+}

@@ -1,0 +1,90 @@
+/** Which requests the quotas limit, and what each of them writes. A method that is not named here is never held back. */
+import { create, toBinary } from '@bufbuild/protobuf';
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import type { LeaseId } from '../../base/ids.js';
+import { TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { CampaignRequestSchema, ProclaimRequestSchema } from '../../gen/v3electionpb/v3election_pb.js';
+import { LockRequestSchema } from '../../gen/v3lockpb/v3lock_pb.js';
+import { decodeGenerated } from '../../wire/messages/generated.js';
+import { PutRequest } from '../../wire/messages/kv-requests.js';
+import { type RequestOp, TxnRequest } from '../../wire/messages/txn-request.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { createdAt, keyUnder, prefixOf } from '../acquisition.js';
+import { validatePut } from '../validate.js';
+import { validateTxn } from '../validate-txn.js';
+
+export interface RequestLimits {
+  readonly maxTxnOps: number;
+  readonly maxRequestBytes: number;
+}
+
+/** A `counted` request stores no key, and counts only for its user's rate. So does an invalid one. */
+type Limited = RequestOp | 'counted' | 'exempt';
+
+/** Stands for the lease that the member grants to a caller who names none. */
+const newLease = 2n ** 63n - 1n;
+
+export function limitedRequest(path: string, bytes: Bytes, limits: RequestLimits): Limited {
+  switch (path) {
+    case '/etcdserverpb.KV/Range':
+    case '/etcdserverpb.KV/RangeStream':
+    case '/etcdserverpb.Lease/LeaseGrant':
+    case '/etcdserverpb.Lease/LeaseLeases':
+    case '/etcdserverpb.Lease/LeaseTimeToLive':
+    case '/v3electionpb.Election/Leader':
+      return 'counted';
+    case '/etcdserverpb.KV/Put': {
+      const put = new PutRequest();
+      return isDecoded(put, bytes, limits) && validatePut(put) === undefined ? put : 'counted';
+    }
+    case '/etcdserverpb.KV/Txn':
+      return txnIn(bytes, limits);
+    case '/v3lockpb.Lock/Lock':
+    case '/v3electionpb.Election/Campaign': {
+      const decoded = decodeGenerated(
+        path.endsWith('Lock') ? LockRequestSchema : CampaignRequestSchema,
+        bytes,
+        0,
+        bytes.length,
+      );
+      if (!decoded.ok) return 'counted';
+      const { name, lease, value } = { value: noBytes, ...decoded.message };
+      const key = keyUnder(prefixOf(name), (lease || newLease) as LeaseId);
+      return guardedPut([], { key, value, lease: lease || newLease }, limits);
+    }
+    case '/v3electionpb.Election/Proclaim': {
+      const decoded = decodeGenerated(ProclaimRequestSchema, bytes, 0, bytes.length);
+      if (!decoded.ok || decoded.message.leader === undefined) return 'counted';
+      const { key, rev, lease } = decoded.message.leader;
+      return guardedPut([createdAt(key, Number(rev))], { key, value: decoded.message.value, lease }, limits);
+    }
+    default:
+      return 'exempt';
+  }
+}
+
+const isDecoded = (into: PutRequest | TxnRequest, bytes: Bytes, { maxRequestBytes }: RequestLimits): boolean =>
+  bytes.length <= maxRequestBytes && into.decode(bytes, 0, bytes.length) === decodeFailure.none;
+
+function txnIn(bytes: Bytes, limits: RequestLimits): Limited {
+  const txn = new TxnRequest();
+  if (!isDecoded(txn, bytes, limits) || validateTxn(txn, limits.maxTxnOps) !== undefined) return 'counted';
+  if (hasOperation(txn, ({ kind }) => kind === 'put')) return txn;
+  return hasOperation(txn, ({ kind }) => kind === 'deleteRange') ? 'exempt' : 'counted';
+}
+
+function guardedPut(
+  compare: ReturnType<typeof createdAt>[],
+  value: { readonly key: Bytes; readonly value: Bytes; readonly lease: bigint },
+  limits: RequestLimits,
+): Limited {
+  const txn = create(TxnRequestSchema, { compare, success: [{ request: { case: 'requestPut', value } }] });
+  return txnIn(toBinary(TxnRequestSchema, txn), limits);
+}
+
+/** Looks into both branches of a transaction, at any depth. */
+export function hasOperation(op: RequestOp, matches: (op: RequestOp) => boolean): boolean {
+  if (op.kind !== 'txn') return matches(op);
+  const has = (inner: RequestOp) => hasOperation(inner, matches);
+  return op.success.some(has) || op.failure.some(has);
+}

@@ -1,0 +1,168 @@
+// Proves: a tenant is held to its limits at every door, can still work its way out, and affects no other tenant.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { create, type DescMethod, toBinary } from '@bufbuild/protobuf';
+import { callerOf } from '../../auth/caller.js';
+import { allowAllGuard, type Guard } from '../../auth/guard.js';
+import { text, utf8 } from '../../base/bytes.js';
+import { KV, Lease } from '../../gen/etcdserverpb/rpc_pb.js';
+import { Election } from '../../gen/v3electionpb/v3election_pb.js';
+import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
+import { rulesOf } from '../../quotas/rules.js';
+import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
+import { RecordingCall } from '../../server/fixtures/recording-call.js';
+
+/** A token is its user's name, and `eve` may write only below `/eve/`. */
+const guard: Guard = {
+  ...allowAllGuard,
+  isOpen: false,
+  identify: (call) => callerOf(call, call.metadata('token') ?? '', 0),
+  root: ({ username }) => (['root', ''].includes(username) ? undefined : 'permissionDenied'),
+  write: ({ username }, key) => (username === 'eve' && !text(key).startsWith('/eve/') ? 'permissionDenied' : undefined),
+};
+
+const pair = (key: string, bytes = 1) => ({ key: utf8(key), value: new Uint8Array(bytes) });
+const putOp = (key: string, bytes = 1) => ({ request: { case: 'requestPut', value: pair(key, bytes) } });
+const deleteOp = (key: string) => ({ request: { case: 'requestDeleteRange', value: { key: utf8(key) } } });
+const modified = (key: string, at: bigint) => ({
+  key: utf8(key),
+  target: 2,
+  targetUnion: { case: 'modRevision', value: at },
+});
+
+function parsed(rules: object[]) {
+  const result = rulesOf({ rules });
+  ok(result.ok);
+  return result.value;
+}
+
+function started(...rules: object[]) {
+  const source = { rules: parsed(rules), fault: undefined };
+  const few = new MemoryCluster(3, {}, undefined, { guard, quotas: { source } });
+  const leader = few.untilLed();
+  few.settle();
+  const member = few.members.find((each) => each !== leader) ?? leader;
+  const begin = ({ parent, name, input }: DescMethod, request: object, token = 'ann') => {
+    const path = `/${parent.typeName}/${name}`;
+    const method = member.server.services.methods.get(path);
+    ok(method);
+    const call = Object.assign(new RecordingCall(method, path, { token }), { receivedMs: few.nowMs });
+    call.write(toBinary(input, create(input, { ...request })));
+    return call;
+  };
+  const end = (call: RecordingCall) => {
+    few.until(() => call.ended, 'an answer');
+    return call.status?.text || 'ok';
+  };
+  const ask = (...args: Parameters<typeof begin>) => end(begin(...args));
+  const put = (key: string, bytes = 1, user = 'ann') => ask(KV.method.put, pair(key, bytes), user);
+  const setRules = (...next: object[]) => {
+    source.rules = parsed(next);
+    few.pass(200);
+  };
+  return { few, leader, member, begin, end, ask, put, setRules };
+}
+
+test('new keys are refused at every door, and nested rules all apply', () => {
+  const { ask, put, member } = started({ eachChildOf: '/t/', keys: '1' }, { prefix: '/t/', keys: '2' });
+  equal(put('/t/a/1'), 'ok');
+  const nested = { request: { case: 'requestTxn', value: { failure: [putOp('/t/a/2')] } } };
+  for (const refusal of [
+    put('/t/a/2'),
+    ask(KV.method.txn, { success: [nested] }),
+    ask(Lock.method.lock, { name: utf8('/t/a') }),
+    ask(Election.method.campaign, { name: utf8('/t/a/leader') }),
+    ask(Election.method.proclaim, { leader: { key: utf8('/t/a/2') } }),
+  ])
+    equal(refusal, 'quorate: quota exceeded: prefix /t/a/ uses 1 of 1 (keys, rule 1)');
+  match(ask(KV.method.txn, { success: [putOp('/t/ab/1'), putOp('/t/ab/2')] }), /rule 1/);
+  equal(ask(KV.method.txn, { success: [putOp('/t/ab/1')], failure: [putOp('/t/ab/2')] }), 'ok');
+  match(put('/t/c/1'), /prefix \/t\/ uses 2 of 2/);
+  deepEqual([put('/other'), member.parts.alarms.noSpace, member.parts.leases.size], ['ok', false, 0]);
+});
+
+test('updates have a margin, and small ones have it even far above the limit', () => {
+  const { ask, put, setRules } = started({ prefix: '', liveBytes: '1MB' });
+  equal(put('a', 999_000), 'ok');
+  match(put('b', 2000), /liveBytes/);
+  equal(put('a', 1_090_000), 'ok');
+  match(put('a', 1_110_000), /liveBytes/);
+  setRules({ prefix: '', liveBytes: '1kB' });
+  let bytes = 1_090_000;
+  while (bytes < 1_200_000 && put('a', bytes + 2000) === 'ok') bytes += 2000;
+  equal(bytes, 1_090_000 + 64_000);
+  deepEqual([put('a', bytes), put('compact_rev_key')], ['ok', 'ok']);
+  // These are conflicts, and store nothing.
+  for (const key of ['a', 'gone'])
+    equal(ask(KV.method.txn, { compare: [modified(key, 2n)], success: [putOp(key, 1_300_000)] }), 'ok');
+  deepEqual([ask(KV.method.deleteRange, { key: utf8('a') }), put('b')], ['ok', 'ok']);
+});
+
+test('an expired lease makes room', () => {
+  const { few, ask, put } = started({ prefix: '/t/', keys: '1' });
+  ask(Lease.method.leaseGrant, { ID: 1n, TTL: 2n });
+  ask(KV.method.put, { ...pair('/t/1'), lease: 1n });
+  match(put('/t/2'), /quota exceeded/);
+  few.pass(4000);
+  equal(put('/t/2'), 'ok');
+});
+
+test('a member that lags does not take an update for a new key', () => {
+  const { few, leader, member, put } = started({ prefix: '/t/', keys: '1' });
+  put('/t/1');
+  few.cut.add(`${leader.id}>${member.id}`);
+  leader.put('/t/2');
+  few.pass(200);
+  few.cut.clear();
+  equal(put('/t/2'), 'ok');
+});
+
+test('a caller who may not write learns nothing, and spends nothing', () => {
+  const { put } = started({ prefix: '/t/', keys: '1', bytesPerSecond: '10kB' });
+  put('/t/1');
+  for (const key of ['/t/1', '/t/2']) equal(put(key, 100_000, 'eve'), 'etcdserver: permission denied');
+  equal(put('/t/1', 5000), 'ok');
+});
+
+test('a steady writer is slowed to its rate, and is not refused', () => {
+  const { few, put } = started({ eachChildOf: '/t/', bytesPerSecond: '20kB' });
+  const beganMs = few.nowMs;
+  for (let i = 0; i < 24; i++) equal(put('/t/a/1', 5000), 'ok');
+  equal(Math.round((few.nowMs - beganMs) / 1000), 5);
+});
+
+for (const rule of [
+  { eachChildOf: '/t/', bytesPerSecond: '10kB' },
+  { eachUser: 'true', requestsPerSecond: '10' },
+])
+  test(`a flood above ${Object.keys(rule)[1]} is refused, but not a claim, a deletion or a neighbor`, () => {
+    const { begin, end, put } = started(rule);
+    for (const key of ['/t/a/claim', '/t/a/hot']) put(key);
+    const flood = Array.from({ length: 100 }, () => begin(KV.method.put, pair('/t/a/hot', 1000)));
+    const others = [
+      begin(KV.method.put, pair('/t/a/claim', 500)),
+      begin(KV.method.txn, { success: [deleteOp('/t/a/old')] }),
+      begin(KV.method.put, pair('/t/b/1', 5000), 'bob'),
+      ...Array.from({ length: 50 }, () => begin(KV.method.range, { key: utf8('health') }, 'root')),
+    ];
+    ok(flood.every((call) => !call.ended));
+    deepEqual([...new Set(others.map(end))], ['ok']);
+    const refusals = flood.map(end).filter((answer) => answer !== 'ok');
+    ok(refusals.length >= 80 && refusals.length <= 90, `${refusals.length}`);
+    match(refusals[0] ?? '', /^quorate: rate limit exceeded: (prefix \/t\/a\/|user ann) uses .* of 10/);
+  });
+
+test('a rule that only warns counts, and holds nothing back', () => {
+  const { put, member } = started({ prefix: '/t/', keys: '1', bytesPerSecond: '1kB', warnOnly: 'true' });
+  deepEqual([put('/t/1', 9000), put('/t/2', 9000)], ['ok', 'ok']);
+  equal(member.server.services.quotas?.excesses.size, 1);
+  equal(member.parts.counters.server.admissionVerdicts.get('tenantWait') ?? 0, 0);
+});
+
+test('a stop ends the waits', () => {
+  const { begin, put, member } = started({ prefix: '', bytesPerSecond: '1kB' });
+  put('a', 9000);
+  const waiting = begin(KV.method.put, pair('b'));
+  member.server.stop();
+  equal(waiting.status?.text, 'etcdserver: server stopped');
+});

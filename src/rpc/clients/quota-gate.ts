@@ -1,0 +1,171 @@
+/**
+ * Lets a request pass, wait or fail by the rules of `--quotas-file`, just before its method sees it.
+ *
+ *     above a size    this member catches up with the leader, judges again, and only then refuses
+ *     above a rate    the request waits for its turn, or is refused after half a second if its turn would come later
+ *
+ * A small update passes after that half second instead, one at a time for each key, so that a flood cannot depose the
+ * tenant's own leaders. A write that its caller may not make is not judged by any prefix, and fails as it always does. So
+ * nobody learns another tenant's usage, or spends its rate.
+ */
+
+import type { Caller } from '../../auth/caller.js';
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import { quotaText } from '../../diagnosis/quotas.js';
+import type { Verdicts } from '../../member/proposals/admission.js';
+import { callBytes } from '../../member/proposals/writes-in-flight.js';
+import type { Quotas, TenantLimit } from '../../quotas/quotas.js';
+import type { Tenant } from '../../quotas/tenant.js';
+import { errors } from '../../wire/errors.js';
+import type { Call } from '../../wire/grpc/service.js';
+import { type Answers, refuse } from '../answers.js';
+import { hasOperation, limitedRequest, type RequestLimits } from './limited-requests.js';
+
+const waitMsMax = 500;
+
+/** Continues with a request that has waited. */
+export type Resume = (call: Call, bytes: Bytes) => void;
+
+export interface QuotaGateParts extends RequestLimits {
+  readonly quotas: Quotas;
+  readonly answers: Answers;
+  readonly verdicts: Verdicts;
+  /** The memory for waiting requests. Small writes may use up to twice as much, and refusals only half. */
+  readonly waitingBytesMax: number;
+}
+
+interface Waiting {
+  readonly call: Call;
+  readonly untilMs: number;
+  readonly heldBytes: number;
+  readonly proceed: () => void;
+}
+
+export class QuotaGate {
+  readonly #parts: QuotaGateParts;
+  #waiting: Waiting[] = [];
+  #heldBytes = 0;
+  /** The keys of the small updates that wait to pass above a rate. */
+  readonly #updatedKeys = new Set<string>();
+
+  constructor(parts: QuotaGateParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns true if the request may begin now. Otherwise it is refused, or is later passed to `resume`. */
+  admits(call: Call, bytes: Bytes, resume: Resume, hasCaughtUp = false): boolean {
+    const { quotas, answers } = this.#parts;
+    const request = quotas.rules.length === 0 ? 'exempt' : limitedRequest(call.path, bytes, this.#parts);
+    if (request === 'exempt' || (request === 'counted' && !quotas.hasUserRules)) return true;
+    const { guard, member } = answers;
+    const caller = guard.identify(call);
+    if (typeof caller === 'string') return true;
+    const isJudged =
+      request !== 'counted' &&
+      (guard.isOpen ||
+        !hasOperation(request, (op) => op.kind === 'put' && guard.write(caller, op.key, noBytes) !== undefined));
+    const growth = isJudged ? quotas.growthOf(request) : undefined;
+    const full = growth && quotas.exceededSize(growth);
+    if (full !== undefined) {
+      const hasRoom = this.#hasRoom(growth?.isSmall ? 1.5 : 1);
+      if (hasCaughtUp || member.readsNow || !hasRoom) this.#refusal(call, 'tenantSize', full)();
+      else this.#catchUp(call, bytes.slice(), resume);
+      return false;
+    }
+    const paced = quotas.pace(this.#userOf(call, caller), growth, this.#hasRoom(1) ? waitMsMax : 0);
+    if (paced === 0) return true;
+    if (typeof paced === 'number') this.#delay(call, bytes.slice(), paced, resume);
+    else if (!this.#passesAsUpdate(call, bytes, growth?.smallUpdate, resume)) this.#refuseSlowly(call, paced);
+    return false;
+  }
+
+  #hasRoom(share: number): boolean {
+    return this.#heldBytes < share * this.#parts.waitingBytesMax;
+  }
+
+  /** Without authentication, a client is known by the name in its certificate. */
+  #userOf(call: Call, caller: Caller): Tenant | undefined {
+    const { quotas, answers } = this.#parts;
+    if (!quotas.hasUserRules) return undefined;
+    const { guard } = answers;
+    if (guard.isOpen) {
+      const name = call.certificateName ?? call.commonName;
+      return name ? quotas.user(name, name === 'root') : undefined;
+    }
+    if (caller.username === '') return undefined;
+    return quotas.user(caller.username, guard.root(caller) === undefined);
+  }
+
+  /** The client may just have created the key, or made room, through another member. */
+  #catchUp(call: Call, kept: Bytes, resume: Resume): void {
+    const { answers } = this.#parts;
+    if (answers.refusedWithoutLeader(call)) return;
+    const heldBytes = kept.length + callBytes;
+    this.#heldBytes += heldBytes;
+    answers.member.readIndex({
+      confirmed: () => {
+        this.#heldBytes -= heldBytes;
+        if (!call.ended && this.admits(call, kept, resume, true)) resume(call, kept);
+      },
+      failed: (error) => {
+        this.#heldBytes -= heldBytes;
+        refuse(call, error);
+      },
+    });
+  }
+
+  #passesAsUpdate(call: Call, bytes: Bytes, key: Bytes | undefined, resume: Resume): boolean {
+    if (key === undefined || !this.#hasRoom(2)) return false;
+    const name = String.fromCharCode(...key);
+    if (this.#updatedKeys.has(name)) return false;
+    this.#updatedKeys.add(name);
+    this.#delay(call, bytes.slice(), waitMsMax, (_, kept) => {
+      this.#updatedKeys.delete(name);
+      resume(call, kept);
+    });
+    return true;
+  }
+
+  #delay(call: Call, kept: Bytes, waitMs: number, resume: Resume): void {
+    this.#parts.verdicts.record('tenantWait', call.usage);
+    if (call.usage !== undefined) call.usage.delayed++;
+    this.#wait(call, kept.length, waitMs, () => resume(call, kept));
+  }
+
+  /** The wait slows down a client that retries at once. */
+  #refuseSlowly(call: Call, exceeded: TenantLimit): void {
+    const send = this.#refusal(call, 'tenantRate', exceeded);
+    if (this.#hasRoom(0.5)) this.#wait(call, 0, waitMsMax, send);
+    else send();
+  }
+
+  /** Records a refusal, and returns the function that sends it. */
+  #refusal(call: Call, reason: 'tenantSize' | 'tenantRate', exceeded: TenantLimit): () => void {
+    const { quotas, verdicts } = this.#parts;
+    const { code, text } = errors[verdicts.refuse(reason, call.usage)];
+    quotas.recordExcess(exceeded);
+    if (call.usage !== undefined) call.usage.refused++;
+    const message = `${text}: ${quotaText(quotas.rowOf(exceeded))}`;
+    return () => call.fail(code, message);
+  }
+
+  #wait(call: Call, bytes: number, waitMs: number, proceed: () => void): void {
+    const heldBytes = bytes + callBytes;
+    this.#heldBytes += heldBytes;
+    this.#waiting.push({ call, heldBytes, proceed, untilMs: this.#parts.answers.member.nowMs() + waitMs });
+  }
+
+  tick(nowMs: number): void {
+    this.#parts.quotas.tick(nowMs);
+    const due = this.#waiting.filter(({ untilMs }) => untilMs <= nowMs);
+    this.#waiting = this.#waiting.filter(({ untilMs }) => untilMs > nowMs);
+    for (const { heldBytes, proceed } of due) {
+      this.#heldBytes -= heldBytes;
+      proceed();
+    }
+  }
+
+  stop(): void {
+    for (const { call } of this.#waiting.splice(0)) refuse(call, 'stopped');
+  }
+}

@@ -1,0 +1,42 @@
+/** Gives simulated members quotas that only warn, and compares what they count with the model. */
+import { create, toBinary } from '@bufbuild/protobuf';
+import { utf8 } from '../../base/bytes.js';
+import { KeyValueSchema } from '../../gen/mvccpb/kv_pb.js';
+import type { Quotas } from '../../quotas/quotas.js';
+import type { Rule } from '../../quotas/rules.js';
+import { keyBytes, keyText } from '../../server/fixtures/key-text.js';
+import type { Fact } from '../../server/fixtures/naive-store.js';
+import type { QuotaOptions } from '../../server/services.js';
+import { same } from './checker.js';
+
+export const hasQuotas = (seed: number): boolean => seed % 2 === 0;
+
+const limits = { liveBytes: 1000, keys: 3, bytesPerSecond: 1000, requestsPerSecond: Infinity, warnOnly: true };
+const parents = ['/', '/registry/', '/registry/pods/', 'users/', 'blobs/', 'long/', '/städte/'];
+const rules = ['', 'a', 'd', ...parents].map(
+  (name, at): Rule => ({ ...limits, number: at + 1, subject: parents.includes(name) ? 'eachChildOf' : 'prefix', name }),
+);
+
+export const simulatedQuotas: QuotaOptions = {
+  source: { rules, fault: undefined },
+  sizes: { childrenMax: 20, stepsPerSlice: 1 },
+};
+
+/** `live` has the model's keys at the member's revision. */
+export function checkQuotaUsage(quotas: Quotas, live: readonly Fact[]): void {
+  const sizes = live.map((fact) => ({ key: fact.key, bytes: storedBytesOf(fact) }));
+  for (const tenant of quotas.prefixTenants) {
+    const prefix = keyText(tenant.name);
+    const own = sizes.filter(({ key }) => key.startsWith(prefix));
+    const bytes = own.reduce((sum, each) => sum + each.bytes, 0);
+    same(`the usage of the prefix "${prefix}"`, `${tenant.keys} ${tenant.liveBytes}`, `${own.length} ${bytes}`);
+  }
+}
+
+function storedBytesOf({ key, value = '', main, version, lease, ...fact }: Fact): number {
+  const revisions = { createRevision: BigInt(fact.create), modRevision: BigInt(main), version: BigInt(version) };
+  return toBinary(
+    KeyValueSchema,
+    create(KeyValueSchema, { key: keyBytes(key), value: utf8(value), lease, ...revisions }),
+  ).length;
+}

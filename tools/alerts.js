@@ -190,6 +190,22 @@ groups:
         annotations:
           summary: "The replica ${member} lacks ${count} entries that are more than two minutes old."
 
+      - alert: QuorateTenantNearLimit
+        expr: max by (job, namespace, rule, limit) (quorate_tenant_usage_ratio) >= ${limits.tenantShare}
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A tenant of ${job} uses ${percent} of the limit {{ $labels.limit }} in rule {{ $labels.rule }}."
+
+      - alert: QuorateQuotasFileUnusable
+        expr: quorate_tenant_rules_unusable == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "${title('quotasUnusable')}"
+
       - alert: QuorateLoopDelayed
         expr: histogram_quantile(0.99, rate(quorate_loop_delay_seconds_bucket[5m])) > ${limits.loopDelayMs / 1000}
         for: 5m

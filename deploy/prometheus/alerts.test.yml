@@ -677,3 +677,30 @@ tests:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
               summary: "The replica sick of etcd lacks 600 entries that are more than two minutes old."
+
+  - name: QuorateTenantNearLimit
+    interval: 1m
+    input_series:
+      - { series: 'quorate_tenant_usage_ratio{job="etcd", instance="a", rule="1", limit="keys"}', values: "0.85x5" }
+      - { series: 'quorate_tenant_usage_ratio{job="etcd", instance="b", rule="1", limit="keys"}', values: "0.85x5" }
+      - { series: 'quorate_tenant_usage_ratio{job="etcd", instance="a", rule="2", limit="keys"}', values: "0.7x5" }
+    alert_rule_test:
+      - alertname: QuorateTenantNearLimit
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, rule: "1", limit: keys }
+            exp_annotations:
+              summary: "A tenant of etcd uses 85% of the limit keys in rule 1."
+
+  - name: QuorateQuotasFileUnusable
+    interval: 1m
+    input_series:
+      - { series: 'quorate_tenant_rules_unusable{job="etcd", instance="sick"}', values: "1x10" }
+      - { series: 'quorate_tenant_rules_unusable{job="etcd", instance="well"}', values: "0x10" }
+    alert_rule_test:
+      - alertname: QuorateQuotasFileUnusable
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "The quotas file of sick is unusable."

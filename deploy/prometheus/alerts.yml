@@ -160,6 +160,22 @@ groups:
         annotations:
           summary: "The replica {{ $labels.instance }} of {{ $labels.job }} lacks {{ $value | humanize }} entries that are more than two minutes old."
 
+      - alert: QuorateTenantNearLimit
+        expr: max by (job, namespace, rule, limit) (quorate_tenant_usage_ratio) >= 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A tenant of {{ $labels.job }} uses {{ $value | humanizePercentage }} of the limit {{ $labels.limit }} in rule {{ $labels.rule }}."
+
+      - alert: QuorateQuotasFileUnusable
+        expr: quorate_tenant_rules_unusable == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The quotas file of {{ $labels.instance }} is unusable."
+
       - alert: QuorateLoopDelayed
         expr: histogram_quantile(0.99, rate(quorate_loop_delay_seconds_bucket[5m])) > 0.1
         for: 5m

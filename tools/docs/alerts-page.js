@@ -76,6 +76,11 @@ const runbooks = {
     finding: risky('descriptorsHigh'),
     note: 'The member keeps working, because it reserves file descriptors for its own files and its peer connections.',
   },
+  QuorateTenantNearLimit: {
+    finding: { kind: 'tenantNearLimit', level, values },
+    note: '`quoratectl doctor` names the tenant. See [Quotas](../how-to/quotas.md).',
+  },
+  QuorateQuotasFileUnusable: { finding: { kind: 'quotasUnusable', level, values } },
   QuorateReplicaCutOff: {
     note: "The [replica](../how-to/sites.md) answers only serializable reads, from data that grows stale. Unless the voters have alerts too, they are unaffected: check the network between the replica and the voters' peer URLs.",
   },

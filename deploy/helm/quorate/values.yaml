@@ -49,6 +49,13 @@ persistence:
 # A member that finds its volume empty replaces itself. Scaling up needs this too.
 replaceLostMembers: true
 
+# Limits for tenants: see docs/how-to/quotas.md.
+quotas:
+  # Changing this restarts the members. Changing the rules does not.
+  enabled: false
+  # Such as { eachChildOf: /tenants/, liveBytes: 500MiB }.
+  rules: []
+
 # Members without a vote, in a StatefulSet and behind a Service that have the full name with "-replica".
 readReplicas:
   # Raises --max-learners on the voters, which restarts them. Leave it on once there has been a replica.

@@ -68,9 +68,11 @@ const descriptors = 1024;
 const connections = 900;
 // The programs that start from now on inherit the limit. Node would raise a soft one.
 await outputOf(['prlimit', `--pid=${process.pid}`, `--nofile=${descriptors}:${descriptors}`]);
+const quotasFile = join(work, 'quotas.yaml');
+writeFileSync(quotasFile, 'rules: [{ prefix: "", liveBytes: 1GB, warnOnly: true }]');
 const cluster = await startCluster(processScope, {
   env: { NODE_OPTIONS: `--require "${join(root, 'tests', 'harness', 'slow-disk.cjs')}"` },
-  flags: [`--quota-backend-bytes=${quotaBytes}`],
+  flags: [`--quota-backend-bytes=${quotaBytes}`, `--quotas-file=${quotasFile}`],
 });
 const { members } = cluster;
 const lone = await startLoneMember();
@@ -115,6 +117,14 @@ await trouble(
 );
 // A full member refuses a put before it is proposed, but not a deletion.
 await trouble(['EtcdProposalsFail'], () => remove(members[0].port));
+await trouble(
+  ['QuorateTenantNearLimit'],
+  once(() => writeFileSync(quotasFile, 'rules: [{ prefix: "", liveBytes: 1, warnOnly: true }]')),
+);
+await trouble(
+  ['QuorateQuotasFileUnusable'],
+  once(() => writeFileSync(quotasFile, 'rules: [')),
+);
 await trouble(
   ['QuorateCertificateExpiresSoon'],
   once(() => lone.expireIn(10)),

@@ -59,6 +59,19 @@ test('helm lint finds nothing', async (t) => {
   for (const flags of [[], [`--values=${values}`]]) await outputOf(['helm', 'lint', '--strict', chart, ...flags]);
 });
 
+test('the server accepts the rendered quotas, and other rules restart no pod', async (t) => {
+  const withRules = (/** @type {object[]} */ ...rules) => ({ quotas: { enabled: true, rules } });
+  const find = await render(
+    withRules({ eachChildOf: '/t/', liveBytes: '1.5Gi', keys: 25_000_000 }, { user: '007', requestsPerSecond: 5 }),
+  );
+  const path = join(tempDir(t), 'quotas.yaml');
+  writeFileSync(path, find('ConfigMap').data['quotas.yaml']);
+  await outputOf([process.execPath, join(root, 'bin', 'quorate.js'), '--check-config', `--quotas-file=${path}`]);
+  match(JSON.stringify(find('StatefulSet')), /"QUORATE_QUOTAS_FILE","value":"\/quotas\/quotas.yaml"/);
+  deepEqual((await render(withRules()))('StatefulSet'), find('StatefulSet'));
+  match((await template(withRules({ prefix: '/t/', liveBytes: 'lots' }))).stderr, /liveBytes/);
+});
+
 test('replicas share the secrets of the voters, but not their labels, placement or backups', async () => {
   const labels = { selectorLabels: { team: 'a' }, podLabels: { team: 'a', zone: 'b' }, nodeSelector: { site: 'main' } };
   const { stdout, stderr } = await template({ ...everything, ...labels });

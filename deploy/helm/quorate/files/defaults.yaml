@@ -23,6 +23,9 @@ persistence:
   claimName: data
   path: ""
 replaceLostMembers: true
+quotas:
+  enabled: false
+  rules: []
 readReplicas:
   enabled: false
   count: 1

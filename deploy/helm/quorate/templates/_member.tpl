@@ -43,6 +43,9 @@ QUORATE_REPLACE_PASSWORD_FILE: /auth/password
 {{- /* Five replicas and a new voter, whatever the count, so that scaling restarts no pod. */}}
 ETCD_MAX_LEARNERS: "6"
 {{- end }}
+{{- if .Values.quotas.enabled }}
+QUORATE_QUOTAS_FILE: /quotas/quotas.yaml
+{{- end }}
 {{- with .Values.compaction }}
 {{- if ne .mode "none" }}
 ETCD_AUTO_COMPACTION_MODE: {{ .mode }}
@@ -113,6 +116,9 @@ QUORATE_BACKUP_ENCRYPTION_KEY_FILE: /backup-key/key
 {{- if include "quorate.needsTmp" . }}
 - { name: backup-tmp, mountPath: /tmp }
 {{- end }}
+{{- if .Values.quotas.enabled }}
+- { name: quotas, mountPath: /quotas, readOnly: true }
+{{- end }}
 {{- with .Values.extraVolumeMounts }}
 {{ toYaml . }}
 {{- end }}
@@ -132,6 +138,11 @@ QUORATE_BACKUP_ENCRYPTION_KEY_FILE: /backup-key/key
 {{- end }}
 {{- if include "quorate.needsTmp" . }}
 - { name: backup-tmp, emptyDir: {} }
+{{- end }}
+{{- if .Values.quotas.enabled }}
+{{- /* The whole ConfigMap, so that a pod of the old revision still starts after the key has been removed. */}}
+- name: quotas
+  configMap: { name: {{ .voters | default (include "quorate.name" .) | quote }} }
 {{- end }}
 {{- with .Values.extraVolumes }}
 {{ toYaml . }}

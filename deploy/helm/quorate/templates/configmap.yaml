@@ -10,3 +10,6 @@ data:
   {{- with include "quorate.restoreRequest" . }}
   restored-to: {{ . | quote }}
   {{- end }}
+  {{- if .Values.quotas.enabled }}
+  quotas.yaml: | {{- toYaml (dict "rules" .Values.quotas.rules) | nindent 4 }}
+  {{- end }}

@@ -184,6 +184,19 @@ export const suites = [
     proves: 'top, du and the audit log say who loads, fills and changes the database',
   },
   {
+    name: 'quotas',
+    args: nodeTest('tests/e2e/quotas.test.js'),
+    needs: ['go', 'chromium'],
+    proves: 'quotas follow their file beside a member of etcd, and show in du, doctor and the dashboard',
+  },
+  {
+    name: 'quotas-kubernetes',
+    args: nodeTest('tests/e2e/kubernetes/quotas.test.js'),
+    needs: ['go', 'micromamba'],
+    proves:
+      'a kube-apiserver that floods is refused and recovers, and another on the same cluster has no failed request',
+  },
+  {
     name: 'replacement',
     args: nodeTest('tests/e2e/replacement.test.js'),
     needs: ['go'],

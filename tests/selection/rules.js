@@ -75,13 +75,13 @@ export const rules = [
     'the gRPC services',
     'src/rpc/',
     `twin corners grpc* gateway etcd-e2e etcd-common robustness client* ctl auth leases members snapshot watch-framing
-     limits floods overload neighbors memory turns history renewals usage guards tracing metrics recipes applications kubernetes`,
+     limits floods overload neighbors memory turns history renewals usage quotas* guards tracing metrics recipes applications kubernetes`,
   ),
   rule(
     'the HTTP routes',
     'src/http/',
     `gateway v2 ctl-v2 watch-framing metrics alerts etcd-e2e peers bad-peers members leases mixed repair scrub floods limits
-     guards usage operators screens documents helm* ${dashboards}`,
+     guards usage quotas operators screens documents helm* ${dashboards}`,
   ),
   rule(
     'storage',
@@ -107,15 +107,20 @@ export const rules = [
     'src/proxy/ src/cli/grpc-proxy/ src/cli/tcp-gateway/',
     'proxy grpc-proxy failover watch-framing limits guards certificates-in-programs etcd-e2e',
   ),
+  rule('quotas', 'src/quotas/', 'quotas* alerts simulator*'),
   rule('backups', 'src/backup/', 'backup-* helm* vm-chart release'),
-  rule('the rules of doctor', 'src/diagnosis/', `alerts screens operators usage repair runbooks helm* ${dashboards}`),
+  rule(
+    'the rules of doctor',
+    'src/diagnosis/',
+    `alerts screens operators usage quotas repair runbooks helm* ${dashboards}`,
+  ),
   rule("Kubernetes' objects", 'src/kubernetes/', 'kubernetes-objects usage'),
   rule('the simulator', 'src/sim/ tools/*sim*.js tools/raft-mutants.js', 'simulator* backup-simulation raft*'),
   rule('`quorate/testing` and `quorate dev`', 'src/testing/ src/cli/dev/', `documents ${packed}`),
   rule(
     'quoratectl',
     'src/cli/ctl/',
-    `ctl* screens operators usage diagnosis etcd-e2e etcd-common documents runbooks replacement replicas moving* migrate-check
+    `ctl* screens operators usage quotas diagnosis etcd-e2e etcd-common documents runbooks replacement replicas moving* migrate-check
      snapshot guards certificates-in-programs upgrade backup-* kubernetes-objects platform wine ${deployed}`,
   ),
   rule(

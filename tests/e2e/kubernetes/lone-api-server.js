@@ -13,12 +13,12 @@ import { waitFor } from '../../harness/wait.js';
 /** @import { Scope } from '../../harness/scope.js' */
 
 /**
- * Returns a function that runs kubectl.
+ * Returns a function that runs kubectl. Its properties tell other programs how to connect.
  *
  * @param {Scope} scope
- * @param {{ etcdUrl: string, encrypted: readonly string[] }} options
+ * @param {{ etcdUrl: string, encrypted: readonly string[], prefix?: string }} options
  */
-export async function startApiServer(scope, { etcdUrl, encrypted }) {
+export async function startApiServer(scope, { etcdUrl, encrypted, prefix = '/registry' }) {
   const [programs, port] = [kubernetesPrograms(), await freePort()];
   const certificates = new Certificates(tempDir(scope));
   const serving = certificates.issue('api', { hosts: ['127.0.0.1'] });
@@ -42,6 +42,7 @@ export async function startApiServer(scope, { etcdUrl, encrypted }) {
     ...[`--service-account-key-file=${accountKey}`, `--service-account-signing-key-file=${accountKey}`],
     ...['--service-account-issuer=https://127.0.0.1', '--disable-admission-plugins=ServiceAccount'],
     ...['--authorization-mode=RBAC', `--encryption-provider-config=${encryption}`],
+    `--etcd-prefix=${prefix}`,
     '--feature-gates=CBORServingAndStorage=true',
   ]);
   defer(scope, () => server.stop('SIGKILL'));
@@ -60,5 +61,6 @@ export async function startApiServer(scope, { etcdUrl, encrypted }) {
     await new Promise((resolve) => setTimeout(resolve, 1000));
     return (await run([...kubectl, 'get', '--raw=/readyz'])).code === 0;
   });
-  return (/** @type {string[]} */ ...words) => outputOf([...kubectl, ...words]);
+  const access = { server: `https://127.0.0.1:${port}`, authority, admin };
+  return Object.assign((/** @type {string[]} */ ...words) => outputOf([...kubectl, ...words]), access);
 }

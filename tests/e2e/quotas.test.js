@@ -1,0 +1,106 @@
+// Proves: quotas hold for real clients beside a member of etcd, follow their file, and show in the tools and the dashboard.
+import { doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { QuotaExceededError, retry } from '../../dist/client/index.js';
+import { whileLeading } from '../../dist/recipes/index.js';
+import { openBrowser, openContext } from '../harness/browser.js';
+import { createCluster } from '../harness/cluster.js';
+import { outputOf, run } from '../harness/processes.js';
+import { commandOf, root } from '../harness/programs.js';
+import { defer, tempDir } from '../harness/scope.js';
+import { waitFor } from '../harness/wait.js';
+
+const scope = { after };
+const rulesWith = (keys) => `rules:\n  - eachChildOf: /tenants/\n    keys: ${keys}\n    liveBytes: 1MB\n`;
+const cluster = await createCluster(scope, { programs: ['quorate', 'quorate', 'etcd'] });
+const [first, second, go] = cluster.members;
+const files = [first, second].map((member) => {
+  const path = join(tempDir(scope), 'quotas.yaml');
+  writeFileSync(path, rulesWith(2));
+  member.flags = [...member.flags, `--quotas-file=${path}`, '--ui=on', '--bcrypt-cost=4'];
+  return path;
+});
+await cluster.boot();
+const etcd = first.connect();
+const ctl = (...words) => outputOf(commandOf('quoratectl', `--endpoints=${first.url}`, ...words));
+const check = (path) => run(commandOf('quorate', '--check-config', `--quotas-file=${path}`));
+
+test("the manual's files are valid", async (t) => {
+  const blocks = [...readFileSync(join(root, 'docs/how-to/quotas.md'), 'utf8').matchAll(/```yaml\n(rules:[^`]*)/g)];
+  ok(blocks.length > 0);
+  const path = join(tempDir(t), 'quotas.yaml');
+  for (const [, block] of blocks) {
+    writeFileSync(path, block);
+    equal((await check(path)).code, 0);
+  }
+});
+
+test('writes through etcd count, and clients get the refusal', async () => {
+  for (const key of ['a/1', 'a/2', 'a/3', 'b/1']) await go.connect().put(`/tenants/${key}`, 'v');
+  await etcd.get('/tenants/b/1');
+  const isRefusal = (error) => error instanceof QuotaExceededError && error.is('quotaExceeded') && !error.is('noSpace');
+  await rejects(
+    retry(() => etcd.put('/tenants/a/4', 'v'), { timeoutMs: 30_000 }),
+    isRefusal,
+  );
+  const response = await fetch(`${second.url}/v3/kv/put`, {
+    method: 'POST',
+    body: JSON.stringify({ key: btoa('/tenants/a/4') }),
+  });
+  equal(response.status, 429);
+  match(
+    (await run(commandOf('etcdctl', `--endpoints=${first.url}`, 'put', '/tenants/a/4', 'v'))).stderr,
+    /ResourceExhausted.*\/tenants\/a\/ uses 3 of 2/,
+  );
+});
+
+test('du, doctor and the dashboard name the tenant, and the metrics do not', async (t) => {
+  match(await ctl('du'), /^\/tenants\/a\/ +keys +3 +2 +150% +1$/m);
+  const report = await ctl('doctor');
+  match(report, /No quota rules are reported by m3\./);
+  match(report, /^Quota: prefix \/tenants\/a\/ uses 3 of 2/m);
+  const metrics = await (await fetch(`${first.url}/metrics`)).text();
+  match(metrics, /^quorate_tenant_usage_ratio\{limit="keys",rule="1"\} 1.5$/m);
+  doesNotMatch(metrics, /\/tenants\//);
+  const browser = await openBrowser();
+  defer(t, () => browser.close());
+  const page = await (await openContext(browser)).newPage();
+  await page.goto(`${first.url}/ui/#/usage`);
+  await page.getByRole('row', { name: '/tenants/a/ Keys 3 / 2 150%' }).waitFor();
+  if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, 'quotas.png') });
+});
+
+test('a candidate outlasts a full quota', async () => {
+  for (const key of ['1', '2']) await etcd.put(`/tenants/c/${key}`, 'v');
+  const refusals = () => first.metric('quorate_tenant_exceeded_total{rule="1"}');
+  const before = await refusals();
+  const led = new AbortController();
+  const leading = whileLeading(etcd, '/tenants/c/leader', { signal: led.signal }, () => led.abort());
+  await Promise.race([leading, waitFor('a second attempt', async () => (await refusals()) > before + 1)]);
+  await etcd.delete('/tenants/c/1');
+  await leading;
+  ok(led.signal.aborted);
+});
+
+test('a changed file applies, and an unusable one keeps the rules but not the member down', async () => {
+  writeFileSync(files[0], rulesWith(4));
+  await waitFor('the new limit', () => etcd.put('/tenants/a/4', 'v').catch(() => false));
+  match(await ctl('doctor'), /different quota rules/);
+  writeFileSync(files[0], rulesWith('many'));
+  match((await check(files[0])).stderr, /rule 1: keys must be a whole number/);
+  await waitFor('the fault', async () => (await first.metric('quorate_tenant_rules_unusable')) === 1);
+  await rejects(etcd.put('/tenants/a/5', 'v'), QuotaExceededError);
+  await first.restart();
+  match(await ctl('doctor'), /^Quotas file of m1: rule 1: keys must be/m);
+});
+
+test('a user sees only the quotas of what it may read', async () => {
+  const setUp = ['user add root:secret', 'user add b:secret', 'role add b', 'user grant-role b b'];
+  for (const line of [...setUp, 'role grant-permission b readwrite /tenants/b/ --prefix', 'auth enable'])
+    await ctl(...line.split(' '));
+  const listing = await outputOf(commandOf('quoratectl', `--endpoints=${second.url}`, '--user=b:secret', 'du'));
+  match(listing, /^\/tenants\/b\/ +keys/m);
+  doesNotMatch(listing, /tenants\/a/);
+});

@@ -773,6 +773,12 @@ export const suites = [
     proves: 'the dashboard names a read replica, and does not offer to promote it',
   },
   {
+    name: 'site',
+    args: nodeTest('tests/browser/site.test.js'),
+    needs: ['npm', 'chromium'],
+    proves: "the manual's site builds, and its links, search and dark mode work, also on a phone",
+  },
+  {
     name: 'dashboard-layout',
     args: nodeTest('tests/browser/hard-data.test.js'),
     needs: ['chromium'],

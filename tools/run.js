@@ -51,16 +51,16 @@ export const npm = (args, options = {}) => run(...npmCommand(args), options);
  * Installs the packages of the lock file, unless they are already there. npm records in `node_modules` what it has
  * installed.
  */
-export function install() {
-  const wanted = packagesOf(join(root, 'package-lock.json'));
-  const noted = join(root, 'node_modules', '.package-lock.json');
+export function install(folder = root) {
+  const wanted = packagesOf(join(folder, 'package-lock.json'));
+  const noted = join(folder, 'node_modules', '.package-lock.json');
   const there = existsSync(noted) ? packagesOf(noted) : {};
   const isThere = ([place, { version, optional }]) => place === '' || optional || there[place]?.version === version;
   if (Object.entries(wanted).every(isThere)) return;
   console.log('installing dependencies (npm ci)');
   // An npm that runs this script passes on its own settings, such as `--omit=dev`, `--global` or `--dry-run`.
   const overrides = ['--include=dev', '--include=optional', '--no-global', '--location=project', '--no-dry-run'];
-  const flags = ['--ignore-scripts', '--no-audit', '--no-fund', `--prefix=${root}`, ...overrides];
+  const flags = ['--ignore-scripts', '--no-audit', '--no-fund', `--prefix=${folder}`, ...overrides];
   npm(['ci', ...flags], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 

@@ -148,6 +148,7 @@ export const rules = [
     `${packed} deploy release`,
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
+  rule('the site', 'site/ tools/site/ docs/ README*.md', 'site'),
   rule('the runner of unit tests', 'tools/test.js tools/reporter.js', 'long node* wine'),
   rule('the workflow', '.github/workflows/', 'workflow'),
   { subject: 'the Go programs', paths: ['tests/go/'], suites: ({ needs }) => needs.includes('go') },

@@ -35,7 +35,7 @@ test('every suite is named in tests/selection/rules.js', () => {
 });
 
 test('every pattern of a rule matches a suite or a file', () => {
-  const others = ['.ci', '.github', 'api', 'bench', 'docs', 'tests'];
+  const others = ['.ci', '.github', 'api', 'bench', 'docs', 'site', 'tests'];
   const files = [...readdirSync(root), ...[...sourceFolders, ...others].flatMap(filesIn)];
   const unused = (patterns, texts) => patterns.filter((pattern) => !texts.some((text) => matches(pattern, text)));
   const pathPatterns = [...rules, unitTests].flatMap(({ paths }) => paths);

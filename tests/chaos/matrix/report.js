@@ -1,5 +1,5 @@
 // @ts-check
-/** The matrix in words: each cell for the terminal, and all of them as the manual's table. */
+/** The matrix in words: each cell for the terminal, and all of them as the manual's tables. */
 import { ok } from 'node:assert/strict';
 import { everyone, othersOf, requests, select, timesOf } from './recording.js';
 import { doctorsMistakesOf, failoverOf, failuresOf, harmsOf, problemsOf } from './verdict.js';
@@ -32,7 +32,7 @@ export function linesOf(cell, recordings) {
     );
     const counts = [
       `failed ${failuresOf(recording, others).length}`,
-      `leases lost ${leasesLost(cell, recording)}`,
+      `leases lost ${leasesLost(cell, recording).join('+')}`,
       `leaders ${recording.leaderChanges}`,
       `failover ${failoverText(recording)}`,
     ].join(', ');
@@ -40,17 +40,37 @@ export function linesOf(cell, recordings) {
   });
 }
 
-/** @param {{ cell: Cell, recordings: Record<string, Recording> }[]} results */
-export function tableOf(results) {
-  const figures = [...requests, 'lock', 'expiry', 'recovery', 'leases lost', 'new leaders', 'failover', 'mixed'];
-  const head = ['fault', 'on', ...figures, 'Quorate', 'etcd'];
-  const rows = [head, head.map(() => '---'), ...results.map(({ cell, recordings }) => rowOf(cell, recordings))];
-  return rows.map((row) => `| ${row.join(' | ')} |\n`).join('');
+/** The manual's tables by name, each with its columns after the fault and the victim. */
+const columns = {
+  outcomes: ['verdict', 'Quorate', 'etcd'],
+  outages: requests,
+  recovery: ['lock', 'expiry', 'recovery', 'leader changes'],
+  losses: ['leases lost on other members', 'leases lost on the victim', 'failed requests', 'stalled watches'],
+  mixed: ['Quorate leads', 'etcd leads'],
+};
+
+/**
+ * Replaces what stands between comments such as `<!-- table: outages -->` and `<!-- end -->`.
+ *
+ * @param {string} page
+ * @param {{ cell: Cell, recordings: Record<string, Recording> }[]} results
+ */
+export function withTables(page, results) {
+  const rows = results.map(({ cell, recordings }) => rowOf(cell, recordings));
+  return Object.entries(columns).reduce((text, [name, figures]) => {
+    const head = ['fault', 'victim', ...figures];
+    const measured = rows.filter((row) => figures.some((column) => row[column]));
+    const lines = [head, head.map(() => '---'), ...measured.map((row) => head.map((column) => row[column] ?? ''))];
+    const place = new RegExp(`(?<=<!-- table: ${name} -->).*?(?=<!-- end -->)`, 's');
+    ok(place.test(text), `the page has no table named ${name}`);
+    return text.replace(place, `\n\n${lines.map((line) => `| ${line.join(' | ')} |\n`).join('')}\n`);
+  }, page);
 }
 
 /**
  * @param {Cell} cell
  * @param {Record<string, Recording>} recordings
+ * @returns {Record<string, string | undefined>} The text of each column.
  */
 function rowOf(cell, recordings) {
   const { etcd, quorate, ...mixed } = recordings;
@@ -59,23 +79,30 @@ function rowOf(cell, recordings) {
   const theirs = timesOf(etcd, others);
   /** @type {(ms?: number, etcdMs?: number) => string} */
   const marked = (ms = 0, etcdMs = 0) => (isSlow(ms, etcdMs) ? `**${seconds(ms)}**` : seconds(ms));
-  const times = Object.entries(timesOf(quorate, others)).map(
-    ([kind, ms]) => `${marked(ms, theirs[kind])} / ${seconds(theirs[kind] ?? 0)}`,
+  const times = Object.entries(timesOf(quorate, others)).map(([kind, ms]) => [
+    kind,
+    `${marked(ms, theirs[kind])} / ${seconds(theirs[kind] ?? 0)}`,
+  ]);
+  /** @param {(recording: Recording) => number | undefined} count */
+  const pair = (count) => (count(quorate) === undefined ? '' : `${count(quorate)} / ${count(etcd)}`);
+  const [quorateLeads, etcdLeads] = Object.values(mixed).map((each) =>
+    marked(timesOf(each, others).write, theirs.write),
   );
-  const outcome = summaryOf([...harmsOf(cell, quorate), ...doctorsMistakesOf(quorate)]);
-  return [
-    cell.fault.title + (problemsOf(cell, recordings).length > 0 ? ' (**fails**)' : ''),
-    cell.role,
-    ...times,
-    `${leasesLost(cell, quorate)} / ${leasesLost(cell, etcd)}`,
-    cell.role === 'all' ? '' : `${quorate.leaderChanges} / ${etcd.leaderChanges}`,
-    `${failoverText(quorate)} / ${failoverText(etcd)}`,
-    Object.values(mixed)
-      .map((recording) => marked(timesOf(recording, others).write, theirs.write))
-      .join(', '),
-    outcome,
-    summaryOf(harmsOf(cell, etcd)),
-  ];
+  return {
+    fault: cell.fault.title,
+    victim: cell.role,
+    verdict: problemsOf(cell, recordings).length > 0 ? '**fails**' : 'passes',
+    Quorate: summaryOf([...harmsOf(cell, quorate), ...doctorsMistakesOf(quorate)]),
+    etcd: summaryOf(harmsOf(cell, etcd)),
+    ...Object.fromEntries(times),
+    'leader changes': cell.role === 'all' ? '' : pair((each) => each.leaderChanges),
+    'leases lost on other members': pair((each) => leasesLost(cell, each)[0]),
+    'leases lost on the victim': pair((each) => leasesLost(cell, each)[1]),
+    'failed requests': pair((each) => failoverOf(each).failed),
+    'stalled watches': pair((each) => failoverOf(each).silent),
+    'Quorate leads': quorateLeads,
+    'etcd leads': etcdLeads,
+  };
 }
 
 /**
@@ -89,14 +116,14 @@ function failoverText(recording) {
 }
 
 /**
- * Through the other members, plus through the victim.
+ * Through the other members, and through the victim.
  *
  * @param {Cell} cell
  * @param {Recording} recording
  */
 function leasesLost(cell, { events }) {
   const groups = othersOf(cell).includes(0) ? [everyone] : [othersOf(cell), [0]];
-  return groups.map((members) => select(events, 'leaseLost', members).length).join('+');
+  return groups.map((members) => select(events, 'leaseLost', members).length);
 }
 
 /**

@@ -12,7 +12,7 @@ import { shippedNode } from '../../harness/shipped.js';
 import { buildEtcdWithOwnClock } from './clock.js';
 import { cells } from './faults.js';
 import { recordingsFile } from './recording.js';
-import { linesOf, tableOf } from './report.js';
+import { linesOf, withTables } from './report.js';
 import { problemsOf } from './verdict.js';
 
 /** @import { Cell } from './faults.js' */
@@ -20,11 +20,11 @@ import { problemsOf } from './verdict.js';
 const usage = `usage: node tests/chaos/matrix/run.js [--resume] [--write] [CELL | FAULT | leader | follower | learner | all]...
 
   --resume  judge the cells that are recorded in tmp/matrix without running them again
-  --write   put the table into the manual, once every cell is recorded
+  --write   put the tables into the manual, once every cell is recorded
 
 cells: ${cells.map(({ name }) => name).join(' ')}`;
 const goPrograms = ['etcd', 'cloud', 'cluster/users'];
-const page = join(root, 'docs', 'reference', 'faults.md');
+const page = join(root, 'docs', 'reference', 'fault-measurements.md');
 
 /** @type {(cell: Cell) => string} */
 const folderOf = ({ name }) => join(root, 'tmp', 'matrix', name);
@@ -98,7 +98,8 @@ async function record(cell) {
 function writeTable() {
   const missing = cells.filter((cell) => !isRecorded(cell));
   if (missing.length > 0) throw new Error(`the table also needs ${missing.map(({ name }) => name).join(' ')}`);
-  const table = tableOf(cells.map((cell) => ({ cell, recordings: recordingsOf(cell) })));
-  writeFileSync(page, readFileSync(page, 'utf8').replace(/^\| fault +\| on .*\n(\|.*\n)+/m, table));
+  const results = cells.map((cell) => ({ cell, recordings: recordingsOf(cell) }));
+  writeFileSync(page, withTables(readFileSync(page, 'utf8'), results));
   tool('biome', ['format', '--write', page]);
+  console.log('check that the summary in docs/reference/faults.md still matches the tables');
 }

@@ -1,7 +1,9 @@
 // Proves: the matrix fails each bad outcome that etcd does not share, and lost data or a wrong probe in any case.
 import { deepEqual } from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { everyone, failover, requests } from './recording.js';
+import { withTables } from './report.js';
 import { problemsOf } from './verdict.js';
 
 const event = (kind, member, atMs, error) => ({ kind, member, atMs, tookMs: 1, ...(error && { error }) });
@@ -60,4 +62,17 @@ test('a member that stays down unnoticed fails, although etcd does the same', ()
     problemsOf(cell, { etcd: quorate, quorate }).map((text) => text.slice('quorate: '.length)),
     ['victim: /readyz wrong', 'no recovery', 'doctor missed the fault', 'doctor was wrong after the fault'],
   );
+});
+
+test("each of the manual's tables is replaced with the results", () => {
+  const page = readFileSync(new URL('../../../docs/reference/fault-measurements.md', import.meta.url), 'utf8');
+  const plus = [event('leaseLost', 0, 9000), event('read', failover, 9000, 'timeout')];
+  const recordings = { etcd: recording(), quorate: recording({ plus }) };
+  const written = withTables(page, [{ cell: { role: 'follower', fault: { title: 'paused' } }, recordings }]);
+  deepEqual(written.match(/^\| (?!fault|---).*/gm), [
+    '| paused | follower | **fails** | ok | ok |',
+    '| paused | follower | 0.5 / 0.5 | 0.5 / 0.5 | 0.5 / 0.5 | 0.5 / 0.5 |',
+    '| paused | follower | 3.0 / 3.0 | 6.0 / 6.0 | 0.5 / 0.5 | 0 / 0 |',
+    '| paused | follower | 0 / 0 | 1 / 0 | 1 / 0 | 0 / 0 |',
+  ]);
 });

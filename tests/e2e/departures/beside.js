@@ -1,5 +1,5 @@
 // @ts-check
-/** Runs one scenario on Quorate and on etcd. Each test backs a row of "Automatic behavior" in compatibility.md. */
+/** Runs one scenario on Quorate and on etcd. Each test backs an entry of docs/reference/automatic-behavior.md. */
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 

@@ -18,7 +18,7 @@ import { reported as scenarios } from './scenarios.js';
 const recordPath = join(root, 'bench', 'report', 'recorded.json');
 const documents = ['README.md', 'docs/reference/performance.md'].map((path) => join(root, path));
 const chartPath = join(root, 'docs', 'images', 'performance.svg');
-const headlines = ['3-put-3k', '3-get', '3-put-one', '3-tool-put', '1-put-100k'];
+const headlines = ['3-put-3k', '3-get', '1-put-100k'];
 /** With enough clients to keep a member's cores busy. */
 const saturating = ['3-put-3k', '3-put-many', '3-get', '1-put-many', '1-get'];
 const itemized = ['3-put-3k', '3-put-one', '3-get', '3-kubernetes', '3-cloud', '3-cloud-one'];
@@ -60,6 +60,9 @@ function sectionsOf(run) {
   const compared = ({ id }, ...figures) => figures.map((figure) => comparison(run.figures[id] ?? {}, figure));
   /** @type {(id: string, figure: keyof Figures, unit?: number) => string} */
   const of = (id, figure, unit) => comparison(run.figures[id] ?? {}, figure, unit);
+  /** @type {(id: string, figure: keyof Figures, unit: string) => string[]} */
+  const sideBySide = (id, figure, unit) =>
+    ['quorate', 'etcd'].map((system) => `${shown(run.figures[id]?.[system]?.[figure])} ${unit}`);
   /** @param {number} size */
   const cluster = (size) =>
     table(
@@ -135,17 +138,16 @@ function sectionsOf(run) {
     headlines:
       [
         `Quorate on Node ${node} and etcd ${etcd} each shared two cores with etcd's Go client, and [each figure](docs/reference/performance.md) is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`}.`,
-        'Except in the fresh row, a rate is measured with differing values for 20 s after a warm-up, and is charged for a growing backlog of compression.\n\n',
+        'A rate is measured with differing values for 20 s after a warm-up, and is charged for a growing backlog of compression.\n\n',
       ].join(' ') +
       table(
-        ['work', 'measure', 'Quorate / etcd (ratio)', 'resident memory of a member, MiB'],
+        ['work', 'Quorate', 'etcd'],
         [
           ...scenarios
             .filter(({ id }) => headlines.includes(id))
-            .map((each) => [titleOf(each), 'requests/s', ...compared(each, 'rate', 'memoryMiB')]),
-          ['three members: idle', 'CPU of one, ms/s', of('3-idle', 'cpuMicros', 1000), of('3-idle', 'memoryMiB')],
-          ['1.2 GB of values, with their history', 'disk, MiB', of('1-join', 'historyMiB'), ''],
-          ['the same values after a compaction', 'disk, MiB', of('1-join', 'compactedMiB'), ''],
+            .map((each) => [titleOf(each), ...sideBySide(each.id, 'rate', 'requests/s')]),
+          ['resident memory of an idle member, one of three', ...sideBySide('3-idle', 'memoryMiB', 'MiB')],
+          ['disk for 1.2 GB of values, with their history', ...sideBySide('1-join', 'historyMiB', 'MiB')],
         ],
       ),
   };

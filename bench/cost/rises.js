@@ -1,0 +1,16 @@
+// @ts-check
+/** Decides whether a scenario may cost more than in the last release. */
+
+/** @typedef {{ since: string, scenario: string, percent: number }} Rise `since` is the release's commit. */
+
+/** @type {readonly (Rise & { reason: string })[]} An entry allows up to its percentage, and lapses with the next release. */
+const acceptedRises = [];
+
+const percentMax = 2;
+
+/** @type {(rise: Rise, accepted?: typeof acceptedRises) => string | undefined} */
+export function unexplainedRise({ since, scenario, percent }, accepted = acceptedRises) {
+  const entry = accepted.find((each) => each.since === since && each.scenario === scenario && each.reason !== '');
+  if (percent < (entry?.percent ?? percentMax)) return undefined;
+  return `"${scenario}" costs ${percent.toFixed(1)} % more than in ${since}: win that back, or give the reason in bench/cost/rises.js`;
+}

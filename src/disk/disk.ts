@@ -56,6 +56,11 @@ export class NodeDisk implements Disk {
     });
   }
 
+  /** The first byte is zero, and each further one equals the one before it. */
+  isZero(bytes: Uint8Array): boolean {
+    return bytes[0] === 0 && Buffer.compare(bytes.subarray(0, -1), bytes.subarray(1)) === 0;
+  }
+
   #reading<T>(path: string, use: (file: OpenFile) => T): T {
     return reportingFailures(path, () => withFileNow(this.io, path, 'read', use));
   }

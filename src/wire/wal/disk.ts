@@ -51,6 +51,8 @@ export interface Disk {
   read(path: string, reuse?: Bytes): { readonly bytes: Bytes; readonly length: number };
   /** Fills `into` from `offset` on, as far as the file goes, and returns the file's length. Without it, files are read whole. */
   readInto?(path: string, into: Bytes, offset: number): number;
+  /** Whether all bytes are zero, by a comparison that is quicker than a loop in JavaScript. */
+  isZero?(bytes: Bytes): boolean;
   /** Creates missing parents too. Only the owner has access. */
   makeDirectoryNow(path: string): void;
   /** Opens a file whose writes go through to the disk. A missing file is created, with access for the owner only. */

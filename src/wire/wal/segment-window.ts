@@ -5,7 +5,7 @@ import type { Disk, DiskFile } from './disk.js';
 import { type ChunkStep, SegmentChunks } from './segment-chunks.js';
 import { lastWritten, type SegmentReader } from './segment-reader.js';
 
-type Source = Pick<Disk, 'read' | 'readInto'>;
+type Source = Pick<Disk, 'read' | 'readInto' | 'isZero'>;
 
 export class SegmentWindow {
   readonly #disk: Source;
@@ -56,7 +56,7 @@ export class SegmentWindow {
     let file: Bytes | undefined;
     for (let at = offset; at < fileBytes; at += this.#windowBytes) {
       const bytes = this.#read(path, at, Math.min(this.#windowBytes, fileBytes - at));
-      const written = lastWritten(bytes, 0, bytes.length);
+      const written = this.#disk.isZero?.(bytes) ? 0 : lastWritten(bytes, 0, bytes.length);
       if (written === 0) continue;
       file ??= new Uint8Array(fileBytes);
       file.set(bytes.subarray(0, written), at);

@@ -27,7 +27,7 @@ const folder = join(root, 'dist', 'bundle');
 /** These run for a moment, and most runs need few of Node's own modules. Loading `tls` alone takes 10 ms. */
 const brief = new Set(['quoratectl', 'quoratectl-v2']);
 /** A member needs these modules late or never, and on no hot path. Loading them takes 20 ms. */
-const rare = ['child_process', 'dns/promises', 'fs/promises', 'stream/promises', 'worker_threads', 'zlib'];
+const rare = ['child_process', 'dns/promises', 'fs/promises', 'stream/promises', 'tls', 'worker_threads', 'zlib'];
 /** Bundles are built here and then renamed, so that an interrupted build is never run. */
 const unfinished = `${folder}.part`;
 

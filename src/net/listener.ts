@@ -15,7 +15,6 @@
  */
 import type { Server, Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { TLSSocket } from 'node:tls';
 import { check } from '../base/check.js';
 import { isWildcard } from '../base/ip.js';
 import type { GrpcServer } from '../wire/grpc/server.js';
@@ -28,7 +27,7 @@ import type { Connections } from './connections.js';
 import { FirstBytes, type FirstProtocol } from './first-bytes.js';
 import type { Http1Server } from './http1/server.js';
 import { IdleTicker } from './idle-ticker.js';
-import { factsOf } from './socket-facts.js';
+import { factsOf, isEncrypted } from './socket-facts.js';
 import { MachineSocket } from './sockets.js';
 import { Handshakes } from './tls/handshakes.js';
 import { socketBeneath } from './tls/tls-alert.js';
@@ -236,7 +235,7 @@ export class Listener {
   /** Called when the connection can be read: at once if it is plain, and after the handshake if it is secure. */
   readonly #accept = (socket: Socket): void => {
     const acceptedMs = this.nowMs();
-    const chosen = socket instanceof TLSSocket && socket.alpnProtocol;
+    const chosen = isEncrypted(socket) && socket.alpnProtocol;
     const { grpc, http1 } = this.#serving ?? {};
     if (typeof chosen === 'string') this.#serveAs(chosen === alpn.http2 ? 'http2' : 'http1', socket, acceptedMs);
     else if (grpc === undefined || http1 === undefined) this.#serveAs('http1', socket, acceptedMs);

@@ -3,11 +3,14 @@
  */
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { joinHostPort } from '../base/ip.js';
 import type { ConnectionFacts } from '../wire/connection-facts.js';
 
 const known = new WeakMap<Duplex, ConnectionFacts>();
+
+/** `instanceof` would load `node:tls`, with its root certificates, in programs that do not need it. */
+export const isEncrypted = (socket: Duplex): socket is TLSSocket => (socket as Partial<TLSSocket>).encrypted === true;
 
 export function factsOf(socket: Duplex): ConnectionFacts {
   const before = known.get(socket);
@@ -17,7 +20,7 @@ export function factsOf(socket: Duplex): ConnectionFacts {
     // As in Go, `@` stands for no address.
     peer: addressText(remoteAddress, remotePort) ?? '@',
     local: addressText(localAddress, localPort),
-    secure: socket instanceof TLSSocket,
+    secure: isEncrypted(socket),
     commonName: undefined,
   };
   known.set(socket, facts);

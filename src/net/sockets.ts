@@ -6,11 +6,11 @@
  * server no longer reads the socket. A blocked peer that takes nothing for `stalledReplyMs` is disconnected.
  */
 import type { Socket } from 'node:net';
-import type { TLSSocket } from 'node:tls';
 import { type Bytes, plainBytes } from '../base/bytes.js';
 import type { Connection } from '../wire/http2/connection.js';
 import type { Stream } from '../wire/http2/stream.js';
 import { readChunks, writeChunk } from './accepted-socket.js';
+import { isEncrypted } from './socket-facts.js';
 import type { Flushable, Turn } from './turn.js';
 
 /**
@@ -73,8 +73,7 @@ export class MachineSocket<S extends Stream> implements Flushable {
     readonly nowMs: () => number,
     readonly onClose: (socket: MachineSocket<S>) => void,
   ) {
-    // Only TLS sockets have this field. `instanceof` would load `node:tls` in programs that do not need it.
-    this.#isSecure = (socket as Partial<TLSSocket>).encrypted === true;
+    this.#isSecure = isEncrypted(socket);
   }
 
   /** Starts passing the socket's bytes to the machine. */

@@ -8,12 +8,12 @@
 
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { TLSSocket } from 'node:tls';
 import { idToHex } from '../../base/ids.js';
 import type { StreamEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { writeChunk } from '../accepted-socket.js';
+import { isEncrypted } from '../socket-facts.js';
 import type { Flushable } from '../turn.js';
 import type { PeerSetup } from './peer-setup.js';
 import type { Carrier, PeerStatus } from './peer-status.js';
@@ -147,7 +147,7 @@ export class OutgoingStream implements Flushable {
     writer.byte(0x0a);
     writeSizeLine(writer, length);
     // TLS copies the bytes while encrypting them, so the buffer can be reused.
-    const isCopied = socket.writableLength === 0 && socket instanceof TLSSocket;
+    const isCopied = socket.writableLength === 0 && isEncrypted(socket);
     if (socket.writableLength === 0) this.#movedMs = performance.now();
     writeChunk(socket, writer.bytes.subarray(0, writer.at));
     this.#status.count.sentBytes += length;

@@ -1,18 +1,20 @@
 /**
- * Runs bcrypt in worker threads. Client hosts are served round-robin, so a host that floods the member with wrong
+ * Runs bcrypt on other threads. Client hosts are served round-robin, so a host that floods the member with wrong
  * passwords delays the others by about one check.
  *
  * Instances of a program usually start together with the same password. One successful check admits them all.
  */
 
 import { createHash } from 'node:crypto';
+import { EventEmitter } from 'node:events';
+import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import type { PasswordCall, Passwords } from '../auth/passwords.js';
 import { hostOfPeer } from '../base/usage.js';
 import { nativeFault } from '../disk/native-packages.js';
 import { fullPlan } from '../member/config/memory-plan.js';
-import type { PasswordTask } from './password-worker.js';
+import { type Bcrypt, type PasswordTask, resultOf } from './password-task.js';
 
 /** Source: bcrypt in Go. A cost of 10 takes about 50 ms. */
 export const bcryptCosts = { min: 4, max: 31, default: 10 };
@@ -40,6 +42,22 @@ interface Host {
   running: number;
 }
 
+type Thread = EventEmitter & { postMessage(task: PasswordTask): void; terminate(): unknown };
+
+/**
+ * Stands in for the first worker, whose start would cost more than a password and take 10 MB. It borrows one thread of
+ * Node's pool. The disk needs that pool, so workers replace it for good once passwords queue up.
+ */
+export class PoolThread extends EventEmitter implements Thread {
+  readonly #bcrypt: Bcrypt = createRequire(import.meta.url)('@node-rs/bcrypt');
+
+  postMessage(task: PasswordTask): void {
+    void resultOf(task, this.#bcrypt).then((result) => this.emit('message', result));
+  }
+
+  terminate(): void {}
+}
+
 export class BcryptPasswords implements Passwords {
   readonly #cost: number;
   readonly #threadsMax: number;
@@ -47,8 +65,8 @@ export class BcryptPasswords implements Passwords {
   readonly #onResult: () => void;
   /** Hosts with queued or running requests, in round-robin order. */
   readonly #hosts = new Map<string, Host>();
-  readonly #threads = new Set<Worker>();
-  #idle: Worker | undefined;
+  readonly #threads = new Set<Thread>();
+  #idle: Thread | undefined;
   #weight = 0;
   /** A hash that matches no password. It is used for unknown users and for users without a valid hash. */
   readonly #decoy: string;
@@ -61,6 +79,8 @@ export class BcryptPasswords implements Passwords {
     this.#threadsMax = Math.max(2, Math.min(threadsMax, availableParallelism() - 1));
     this.#decoy = `$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`;
     this.#onResult = onResult;
+    this.#idle = new PoolThread();
+    this.#threads.add(this.#idle);
   }
 
   /** The number of passwords that are queued, or are being hashed or checked. */
@@ -127,11 +147,12 @@ export class BcryptPasswords implements Passwords {
     }
   }
 
-  #finished(thread: Worker, host: Host, checked: Waiting, result: string | boolean): void {
+  #finished(thread: Thread, host: Host, checked: Waiting, result: string | boolean): void {
     host.running--;
     // Failed checks are not shared: all unknown users have the same hash, so the timing would reveal which users exist.
     const alike = this.#take(result === true ? checked : undefined);
-    if (this.#idle === undefined) this.#idle = thread;
+    const isReplaced = thread instanceof PoolThread && this.#threads.size > 1;
+    if (this.#idle === undefined && !isReplaced) this.#idle = thread;
     else if (this.#threads.delete(thread)) void thread.terminate();
     this.#startWaiting();
     checked.done(result);

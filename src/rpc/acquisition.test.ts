@@ -335,3 +335,13 @@ test('a server that stops leaves the keys of its callers, whether they wait alre
   server.member.settle();
   deepEqual(server.keys(), ['e/1', 'e/2', 'e/3', 'l/1', 'l/2', 'l/3']);
 });
+
+test('the largest revision in a leader key is only a wrong one', () => {
+  const server = new Server();
+  const leader = { key: utf8('e/1'), rev: 2n ** 63n - 1n, lease: server.lease(1n) };
+  equal(
+    server.call('/v3electionpb.Election/Proclaim', ProclaimRequestSchema, { leader }).status?.text,
+    'election: not leader',
+  );
+  equal(server.call('/v3electionpb.Election/Resign', ResignRequestSchema, { leader }).status?.code, grpcCode.ok);
+});

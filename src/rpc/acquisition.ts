@@ -85,7 +85,7 @@ export function refuseBare(call: Call, error: ErrorName): void {
 }
 
 /** A compare that holds if `key` was created at `revision`; with revision 0, if the key does not exist. */
-export function createdAt(key: Bytes, revision: number): MessageInitShape<typeof CompareSchema> {
+export function createdAt(key: Bytes, revision: number | bigint): MessageInitShape<typeof CompareSchema> {
   const targetUnion = { case: 'createRevision', value: BigInt(revision) } as const;
   return { key, target: CompareTarget.CREATE, result: CompareResult.EQUAL, targetUnion };
 }

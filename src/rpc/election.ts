@@ -60,7 +60,7 @@ export function electionMethods(parts: AcquisitionParts): [string, Method][] {
 }
 
 /** Puts a new value, if the key is still the one that was elected. */
-function proclaim(acquisition: Acquisition, leader: ElectedKey, value: Bytes, step: Step<Txn>): void {
+function proclaim(acquisition: Acquisition, leader: ElectedKey<number | bigint>, value: Bytes, step: Step<Txn>): void {
   const { key, revision, lease } = leader;
   const success = [{ request: { case: 'requestPut', value: { key, value, lease } } } as const];
   acquisition.txn({ compare: [createdAt(key, revision)], success }, key.length + value.length, {
@@ -70,12 +70,13 @@ function proclaim(acquisition: Acquisition, leader: ElectedKey, value: Bytes, st
 }
 
 /** Deletes the key, if it is still the one that was elected. */
-function resign(acquisition: Acquisition, key: Bytes, revision: number, step: Step<Txn>): void {
+function resign(acquisition: Acquisition, key: Bytes, revision: number | bigint, step: Step<Txn>): void {
   const success = [{ request: { case: 'requestDeleteRange', value: { key } } } as const];
   acquisition.txn({ compare: [createdAt(key, revision)], success }, 0, step);
 }
 
-type ElectedKey = { readonly key: Bytes; readonly revision: number; readonly lease: LeaseId };
+/** A client's revision stays a `bigint`, because rounding it to a number can take it out of the range of an int64. */
+type ElectedKey<Revision = number> = { readonly key: Bytes; readonly revision: Revision; readonly lease: LeaseId };
 
 /** Why the leader key in a request cannot be used; undefined if it can. */
 function refusalOf(leader: LeaderKey | undefined): ErrorName | undefined {
@@ -96,7 +97,7 @@ function proclaimMethod(parts: AcquisitionParts): Method {
     const acquisition = Acquisition.of(parts, call);
     acquisition?.lease(leader.lease as LeaseId, {
       done: (lease) =>
-        proclaim(acquisition, { key: leader.key, revision: Number(leader.rev), lease }, value, {
+        proclaim(acquisition, { key: leader.key, revision: leader.rev, lease }, value, {
           done: ({ revision }) => reply.answer({ header: generatedHeader(answers, revision) }),
           failed,
         }),
@@ -116,7 +117,7 @@ function resignMethod(parts: AcquisitionParts): Method {
     }
     const acquisition = Acquisition.of(parts, call);
     if (acquisition === undefined) return;
-    resign(acquisition, leader.key, Number(leader.rev), {
+    resign(acquisition, leader.key, leader.rev, {
       done: ({ revision }) => reply.answer({ header: generatedHeader(answers, revision) }),
       failed: (refused) => refuseBare(call, refused),
     });

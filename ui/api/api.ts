@@ -24,6 +24,11 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
   });
   if (response.ok) return response;
   const reason = reasonIn(await response.text());
+  // Such a request had no effect, and an import or a rename must not stop half-way.
+  if (reason.startsWith('quorate: rate limit exceeded') && /kv\/(txn|put)$/.test(path)) {
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    return send(path, body, signal, more);
+  }
   // The user may have logged in since this request was sent.
   const isOld = sent !== token.value;
   // Any user may view the cluster, so a denial means that the certificate matches no user.

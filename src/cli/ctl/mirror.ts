@@ -14,6 +14,7 @@ import { BatchWriter, type Write } from './batch-writer.js';
 import { userAndPassword } from './connect.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 import { groups } from './groups.js';
+import { paced } from './paced-caller.js';
 import { inSession, type Session } from './session.js';
 import { cancellationOf, ResponseWatch } from './watch/response-watch.js';
 
@@ -83,7 +84,7 @@ class Mirror {
   constructor(session: Session, target: Channel) {
     this.#session = session;
     this.#txnOpsMax = Math.max(1, session.number('max-txn-ops'));
-    this.#writer = new BatchWriter(target, () => this.total++, this.#txnOpsMax);
+    this.#writer = new BatchWriter(paced(target), () => this.total++, this.#txnOpsMax);
     this.#prefix = argumentBytes(session.text('prefix'));
     this.#range = spanOf({ prefix: this.#prefix }, noBytes);
     const given = session.text('dest-prefix');

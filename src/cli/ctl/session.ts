@@ -20,6 +20,7 @@ import { readVariables, variablesText } from './environment.js';
 import { badArguments, badFeature, errorText, exitCodeOf, isExpected, isUnanswered } from './failure.js';
 import { isAnsweredLocally, MemberCalls } from './member-calls.js';
 import { type Text, textBytes } from './output-text.js';
+import { paced } from './paced-caller.js';
 import { formatted, type Printable } from './printable.js';
 import { closeInput } from './stdin.js';
 
@@ -182,9 +183,9 @@ export class Session {
     }
   }
 
-  /** A caller without the default request size limit, for copying values of any size that the server accepts. */
+  /** A caller without the default request size limit, for copying values of any size that the server accepts. It keeps to rate limits. */
   get bulkCaller(): Pick<Channel, 'call'> {
-    return { call: (method, request, options) => this.call(method, request, options, Infinity) };
+    return paced({ call: (method, request, options) => this.call(method, request, options, Infinity) });
   }
 
   /** Makes a server-streaming call with `--command-timeout` as its deadline. */

@@ -12,7 +12,7 @@ import type { Store } from '../mvcc/store.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
 import { PrefixUsage, type PrefixUsageParts } from './prefix-usage.js';
 import { checksumOf, isForUsers, type Rule, type RulesSource } from './rules.js';
-import { NamedTenant, rateOf, type Tenant } from './tenant.js';
+import { budgets, NamedTenant, type RateBudget, rateOf, type Tenant } from './tenant.js';
 import { WriteGrowth } from './write-growth.js';
 
 export interface QuotasParts extends Omit<PrefixUsageParts, 'index'> {
@@ -117,17 +117,22 @@ export class Quotas {
   }
 
   /** Charges a request to its rates, and returns how long it must wait. If that is too long, returns the limit instead. */
-  pace(user: Tenant | undefined, growth: WriteGrowth | undefined, waitMsMax: number): number | TenantLimit {
+  pace(
+    user: Tenant | undefined,
+    growth: WriteGrowth | undefined,
+    waitMsMax: number,
+    budget: RateBudget = budgets.usual,
+  ): number | TenantLimit {
     const charges: [Tenant, number][] = user === undefined ? [] : [[user, 1]];
     for (const [tenant, { writtenBytes }] of growth?.byTenant ?? [])
-      if (tenant.rules.some(hasRate)) charges.push([tenant, writtenBytes]);
+      if (writtenBytes > 0 && tenant.rules.some(hasRate)) charges.push([tenant, writtenBytes]);
     if (charges.length === 0) return 0;
     const nowMs = this.#parts.nowMs();
-    for (const [tenant, amount] of charges) tenant.asked(amount, nowMs);
+    if (budget === budgets.usual) for (const [tenant, amount] of charges) tenant.asked(amount, nowMs);
     let longestMs = 0;
     for (const [tenant] of charges)
       for (let at = 0; at < tenant.rules.length; at++) {
-        const waitMs = tenant.waitMs(at, nowMs);
+        const waitMs = tenant.waitMs(at, budget, nowMs);
         if (waitMs === 0) continue;
         const rule = tenant.rules[at] as Rule;
         const exceeded: TenantLimit = { tenant, rule, limit: tenant === user ? 'requestsPerSecond' : 'bytesPerSecond' };
@@ -135,7 +140,7 @@ export class Quotas {
         else if (waitMs > waitMsMax) return exceeded;
         else longestMs = Math.max(longestMs, waitMs);
       }
-    for (const [tenant, amount] of charges) tenant.charge(amount, nowMs);
+    for (const [tenant, amount] of charges) tenant.charge(amount, budget, nowMs);
     return longestMs;
   }
 

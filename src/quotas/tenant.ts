@@ -1,28 +1,41 @@
 /** What one prefix or user holds and sends, and whether a rule leaves room for more. */
 import type { Bytes } from '../base/bytes.js';
 import { type LimitName, limitNames } from '../diagnosis/quotas.js';
-import type { Rule } from './rules.js';
+import { isForUsers, type Rule } from './rules.js';
 
-/** The most that a request can add to one tenant. */
+/** The most that a request can add to one tenant. Deletions can make `keys` and `liveBytes` negative. */
 export interface Growth {
   keys: number;
   liveBytes: number;
   /** The largest growth of any one value. */
   stepBytes: number;
   writtenBytes: number;
+  createsKey: boolean;
+  /** It deletes or claims a key of the tenant, as the worker of a queue does. */
+  takesKey: boolean;
 }
+
+/**
+ * The budgets of a rate. Every request first uses `usual`. Updates that find it spent have a reserve for their kind, so a
+ * flood holds back only the updates that look like it.
+ */
+export const budgets = { usual: 0, smallPut: 1, smallCompareAndSwap: 2, compareAndSwap: 3 } as const;
+export type RateBudget = (typeof budgets)[keyof typeof budgets];
 
 /** A leader's claim is smaller than this, and so is what Kubernetes adds to an object in order to delete it. */
 export const smallBytes = 2048;
 /** The revisions and the lease of a stored pair can grow by this much, although its value does not. */
 const headerBytesMax = 32;
 const marginBytesMin = 64 << 10;
+const marginKeysMin = 16;
 /** A tenant that has been idle may use this much of its rate at once. */
 const burstMs = 1000;
 /** The time over which the reported rate is averaged. */
 const averageMs = 2000;
 
 export const rateOf = (rule: Rule): number => Math.min(rule.bytesPerSecond, rule.requestsPerSecond);
+
+const reserveOf = (rule: Rule): number => Math.max(rateOf(rule) / 4, isForUsers(rule) ? 8 : 16 << 10);
 
 export abstract class Tenant {
   keys = 0;
@@ -31,7 +44,7 @@ export abstract class Tenant {
   uncountedFrom: Bytes | undefined = undefined;
   /** The part of `liveBytes` that small updates have added since anything else made the tenant grow. */
   #smallGrowthBytes = 0;
-  /** For each rule, the time at which its rate will have paid for everything that was admitted. */
+  /** For each budget and rule, the time at which its rate will have paid for everything that was admitted. */
   #paidMs: number[] | undefined = undefined;
   #perSecond = 0;
   #askedMs = 0;
@@ -54,27 +67,31 @@ export abstract class Tenant {
    * The limit on size that this growth would exceed. Updates have a margin. Small ones have it on top of what the tenant
    * holds, because a new rule or writes in flight can leave it far above its limit, and it must still be able to clean up.
    */
-  exceeded(rule: Rule, { keys, liveBytes, stepBytes }: Growth): LimitName | undefined {
-    if (liveBytes === 0 || this.uncountedFrom !== undefined) return undefined;
-    if (keys > 0 && this.keys + keys > rule.keys) return 'keys';
-    const marginBytes = keys > 0 ? 0 : Math.max(rule.liveBytes / 10, marginBytesMin);
-    if (this.liveBytes + liveBytes <= rule.liveBytes + marginBytes) return undefined;
-    return stepBytes <= smallBytes && this.#smallGrowthBytes + liveBytes <= marginBytes ? undefined : 'liveBytes';
+  exceeded(rule: Rule, { keys, liveBytes, stepBytes, createsKey, takesKey }: Growth): LimitName | undefined {
+    if (this.uncountedFrom !== undefined) return undefined;
+    if (keys > 0 && this.keys + keys > rule.keys + (takesKey ? Math.max(rule.keys / 10, marginKeysMin) : 0))
+      return 'keys';
+    const marginBytes = createsKey && !takesKey ? 0 : Math.max(rule.liveBytes / 10, marginBytesMin);
+    if (liveBytes <= 0 || this.liveBytes + liveBytes <= rule.liveBytes + marginBytes) return undefined;
+    const isSmall = !createsKey && stepBytes <= smallBytes;
+    return isSmall && this.#smallGrowthBytes + liveBytes <= marginBytes ? undefined : 'liveBytes';
   }
 
   /** How long a request must wait for the rate of `rules[at]`. Its own size does not matter, so none is too large. */
-  waitMs(at: number, nowMs: number): number {
-    return Math.max(0, (this.#paidMs?.[at] ?? nowMs) - nowMs - burstMs);
+  waitMs(at: number, budget: RateBudget, nowMs: number): number {
+    return Math.max(0, (this.#paidMs?.[budget * this.rules.length + at] ?? nowMs) - nowMs - burstMs);
   }
 
   /** Charges admitted bytes or requests to every rate. */
-  charge(amount: number, nowMs: number): void {
+  charge(amount: number, budget: RateBudget, nowMs: number): void {
     this.#paidMs ??= this.rules.map(() => nowMs);
     for (let at = 0; at < this.rules.length; at++) {
       const rule = this.rules[at] as Rule;
       // Such a rule stops nothing, so its debt would outlast the excess.
-      if (rule.warnOnly && this.waitMs(at, nowMs) > 0) continue;
-      this.#paidMs[at] = Math.max(this.#paidMs[at] as number, nowMs) + (1000 * amount) / rateOf(rule);
+      if (rule.warnOnly && this.waitMs(at, budget, nowMs) > 0) continue;
+      const perSecond = budget === budgets.usual ? rateOf(rule) : reserveOf(rule);
+      const place = budget * this.rules.length + at;
+      this.#paidMs[place] = Math.max(this.#paidMs[place] ?? nowMs, nowMs) + (1000 * amount) / perSecond;
     }
   }
 

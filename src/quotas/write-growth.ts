@@ -1,8 +1,5 @@
-/**
- * What a write can add to each tenant, whichever branches of a transaction run. Deletions earn no credit, because another
- * write may have deleted the same keys by then.
- */
-import { type Bytes, equalBytes, utf8 } from '../base/bytes.js';
+/** What a write can add to each tenant, whichever branches of a transaction run. */
+import { type Bytes, equalBytes, noBytes, utf8 } from '../base/bytes.js';
 import { noLease } from '../base/ids.js';
 import { type KeyIndex, KeyState } from '../mvcc/key-index.js';
 import { KeyValue } from '../wire/messages/key-value.js';
@@ -13,10 +10,11 @@ import {
   compareResult,
   compareTarget,
   type RequestOp,
+  type TxnRequest,
 } from '../wire/messages/txn-request.js';
 import { highOf, lowOf } from '../wire/proto/int64.js';
 import type { PrefixUsage } from './prefix-usage.js';
-import { type Growth, smallBytes, type Tenant } from './tenant.js';
+import { budgets, type Growth, type RateBudget, smallBytes, type Tenant } from './tenant.js';
 
 type Growths = Map<Tenant, Growth>;
 
@@ -24,6 +22,9 @@ type Growths = Map<Tenant, Growth>;
 export const compactionMarker = utf8('compact_rev_key');
 /** The operand that belongs to each target that is a number. */
 const numberOperands = [compareOperand.version, compareOperand.create, compareOperand.mod];
+/** Nearly every Kubernetes object is smaller than this. */
+const reservedBytesMax = 64 << 10;
+const nothing: Growth = { keys: 0, liveBytes: 0, stepBytes: 0, writtenBytes: 0, createsKey: false, takesKey: false };
 const state = new KeyState();
 const kv = new KeyValue();
 
@@ -31,7 +32,12 @@ export class WriteGrowth {
   readonly byTenant: Growths = new Map();
   readonly #store: { readonly index: KeyIndex; readonly revision: number };
   readonly #usage: PrefixUsage;
-  #firstKey: Bytes | undefined = undefined;
+  /** The first key that it puts. */
+  firstKey: Bytes = noBytes;
+  /** The revisions of the keys that it deletes, so that none counts twice. */
+  #deleted: Set<string> | undefined = undefined;
+  #compares = false;
+  #grownBytes = 0;
   #createsKey = false;
   #writtenBytes = 0;
 
@@ -46,23 +52,46 @@ export class WriteGrowth {
     return this.#writtenBytes <= smallBytes;
   }
 
-  /** The first key that it puts, if it only updates existing keys and is small. */
-  get smallUpdate(): Bytes | undefined {
-    return this.#createsKey || !this.isSmall ? undefined : this.#firstKey;
+  /** The reserve that it may use above a rate, if it only updates existing keys. */
+  get reserve(): RateBudget | undefined {
+    if (this.#createsKey || this.#grownBytes > smallBytes) return undefined;
+    if (this.isSmall) return this.#compares ? budgets.smallCompareAndSwap : budgets.smallPut;
+    return this.#compares && this.#writtenBytes <= reservedBytesMax ? budgets.compareAndSwap : undefined;
   }
 
   #add(op: RequestOp, guards: readonly Compare[], sums: Growths): void {
     if (op.kind === 'put') {
       const { key } = op;
-      const growth = this.#ofPut(op, key, guards);
-      for (const tenant of this.#usage.tenantsOf(key)) merge(sums, tenant, growth, sum);
-    } else if (op.kind === 'txn') {
-      const [either, otherwise]: [Growths, Growths] = [new Map(), new Map()];
-      for (const inner of op.success) this.#add(inner, op.compare, either);
-      for (const inner of op.failure) this.#add(inner, [], otherwise);
-      for (const [tenant, growth] of otherwise) merge(either, tenant, growth, Math.max);
-      for (const [tenant, growth] of either) merge(sums, tenant, growth, sum);
-    }
+      this.#addTo(sums, key, this.#ofPut(op, key, guards));
+    } else if (op.kind === 'deleteRange' && op.rangeEnd.length === 0) this.#addDeletion(op.key, sums);
+    else if (op.kind === 'txn') this.#addTxn(op, sums);
+  }
+
+  #addTo(sums: Growths, key: Bytes, growth: Growth): void {
+    for (const tenant of this.#usage.tenantsOf(key)) merge(sums, tenant, growth, sum);
+  }
+
+  #addDeletion(key: Bytes, sums: Growths): void {
+    if (!this.#store.index.find(key, state)) return;
+    const revision = `${state.main}.${state.sub}`;
+    this.#deleted ??= new Set();
+    if (this.#deleted.has(revision)) return;
+    this.#deleted.add(revision);
+    this.#addTo(sums, key, { ...nothing, keys: -1, liveBytes: -state.storedBytes, takesKey: true });
+  }
+
+  #addTxn({ compare, success, failure }: TxnRequest, sums: Growths): void {
+    this.#compares ||= compare.length > 0;
+    const [either, otherwise]: [Growths, Growths] = [new Map(), new Map()];
+    for (const inner of success) this.#add(inner, compare, either);
+    // A claim marks a key that must exist with a few small ones.
+    if (this.#createsKey && this.isSmall)
+      for (const guard of compare)
+        if (fails(guard, undefined)) this.#addTo(either, guard.key, { ...nothing, takesKey: true });
+    for (const inner of failure) this.#add(inner, [], otherwise);
+    for (const tenant of otherwise.keys()) if (!either.has(tenant)) either.set(tenant, nothing);
+    for (const tenant of either.keys()) merge(either, tenant, otherwise.get(tenant) ?? nothing, Math.max);
+    for (const [tenant, growth] of either) merge(sums, tenant, growth, sum);
   }
 
   #ofPut(put: PutRequest, key: Bytes, guards: readonly Compare[]): Growth {
@@ -75,10 +104,11 @@ export class WriteGrowth {
       (writtenBytes <= smallBytes && equalBytes(key, compactionMarker));
     const keys = Number(old === undefined && !isFree);
     const liveBytes = isFree ? 0 : Math.max(0, writtenBytes - (old?.storedBytes ?? 0));
-    this.#firstKey ??= key;
+    if (this.firstKey === noBytes) this.firstKey = key;
+    this.#grownBytes += liveBytes;
     this.#createsKey ||= keys > 0;
     this.#writtenBytes += writtenBytes;
-    return { keys, liveBytes, stepBytes: liveBytes, writtenBytes };
+    return { keys, liveBytes, stepBytes: liveBytes, writtenBytes, createsKey: keys > 0, takesKey: false };
   }
 
   /** An update is measured with its old revisions and lease, so that only a longer value counts as growth. */
@@ -115,5 +145,7 @@ function merge(into: Growths, tenant: Tenant, more: Growth, combine: (a: number,
     liveBytes: combine(known.liveBytes, more.liveBytes),
     stepBytes: Math.max(known.stepBytes, more.stepBytes),
     writtenBytes: combine(known.writtenBytes, more.writtenBytes),
+    createsKey: known.createsKey || more.createsKey,
+    takesKey: known.takesKey || more.takesKey,
   });
 }

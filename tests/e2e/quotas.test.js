@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { QuotaExceededError, retry } from '../../dist/client/index.js';
-import { whileLeading } from '../../dist/recipes/index.js';
+import { queue, whileLeading } from '../../dist/recipes/index.js';
 import { openBrowser, openContext } from '../harness/browser.js';
 import { createCluster } from '../harness/cluster.js';
 import { outputOf, run } from '../harness/processes.js';
@@ -13,7 +13,8 @@ import { defer, tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
 
 const scope = { after };
-const rulesWith = (keys) => `rules:\n  - eachChildOf: /tenants/\n    keys: ${keys}\n    liveBytes: 1MB\n`;
+const rulesWith = (keys) =>
+  `rules:\n  - eachChildOf: /tenants/\n    keys: ${keys}\n    liveBytes: 1MB\n  - { prefix: /slow/, bytesPerSecond: 400kB }\n  - { prefix: /jobs/, keys: 20 }\n`;
 const cluster = await createCluster(scope, { programs: ['quorate', 'quorate', 'etcd'] });
 const [first, second, go] = cluster.members;
 const files = [first, second].map((member) => {
@@ -82,6 +83,16 @@ test('a candidate outlasts a full quota', async () => {
   await etcd.delete('/tenants/c/1');
   await leading;
   ok(led.signal.aborted);
+});
+
+test('a full queue drains, and a copy slows down to a rate', async () => {
+  const jobs = queue(etcd, '/jobs/q');
+  for (let i = 0; i < 20; i++) await jobs.add('job');
+  await rejects(jobs.add('job'), QuotaExceededError);
+  for (let i = 0; i < 20; i++) await (await jobs.take({ timeoutMs: 30_000 })).done();
+  for (let i = 0; i < 20; i++) await etcd.put(`/fast/${i}`, 'v'.repeat(100_000));
+  await ctl('cp', '--prefix', '/fast/', '/slow/');
+  equal(await etcd.count({ prefix: '/slow/' }), 20);
 });
 
 test('a changed file applies, and an unusable one keeps the rules but not the member down', async () => {

@@ -57,7 +57,7 @@ export class StartRevisions {
     if (first === undefined) return;
     this.#batches.add(batch);
     // Read the first watch's key, which needs no permission beyond what the watch itself needs.
-    const request = { key: first.question.key, countOnly: true };
+    const request = { key: first.question.key, countOnly: true, limit: 1 };
     const { signal } = abandoned;
     try {
       const { header } = await retry(() => this.#caller.call(kvService.range, request, { signal }), signal);

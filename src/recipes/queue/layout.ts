@@ -173,7 +173,8 @@ export class QueueLayout {
       commits++;
       return txn.commit();
     };
-    const { succeeded } = await retryUntilRoom(commit, lease.signal);
+    // The caller's own operations may never fit.
+    const { succeeded } = await ('also' in ending ? retry : retryUntilRoom)(commit, lease.signal);
     if (succeeded) return;
     // No other client settles the item while our lease exists, so an earlier attempt must have succeeded.
     const isOurs = commits > 1 && (await this.#exists(lease));

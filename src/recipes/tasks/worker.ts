@@ -8,6 +8,7 @@ import {
   type Mirror,
   type Namespace,
   type Pair,
+  QuotaExceededError,
   retry,
   signalOf,
 } from '../../client/index.js';
@@ -153,7 +154,10 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
       const ended = anyOf(signal, signalOf(limits));
       const txn = keys.txn().if(claim.createRevision.equals(claimed.createRevision));
       const put = progress.put(JSON.stringify(value), { lease: claimed.lease });
-      await retry(() => txn.then(put).commit({ signal: ended }), ended);
+      await retry(() => txn.then(put).commit({ signal: ended }), ended).catch((cause: unknown) => {
+        // A report is not worth failing its task for.
+        if (!(cause instanceof QuotaExceededError)) throw cause;
+      });
     };
     const made = await this.#make({ id, input: inputOf<Input>(pair), attempt, signal, report });
     if (signal.aborted) return;
@@ -178,7 +182,8 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
         .txn()
         .if(isOurs)
         .then(...endTask(keys, { id, worker }, outcome, lease));
-      const { succeeded } = await retryUntilRoom(() => txn.commit({ signal }), signal);
+      // A result may never fit. The task then fails, which takes little room.
+      const { succeeded } = await (hasFailed ? retryUntilRoom : retry)(() => txn.commit({ signal }), signal);
       if (!succeeded && !hasFailed) await endTasks(keys, { id, submitted, outcome, lease }, signal);
     }, signal);
   }

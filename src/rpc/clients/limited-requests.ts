@@ -6,7 +6,7 @@ import { TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { CampaignRequestSchema, ProclaimRequestSchema } from '../../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema } from '../../gen/v3lockpb/v3lock_pb.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
-import { PutRequest } from '../../wire/messages/kv-requests.js';
+import { PutRequest, RangeRequest } from '../../wire/messages/kv-requests.js';
 import { type RequestOp, TxnRequest } from '../../wire/messages/txn-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import { createdAt, keyUnder, prefixOf } from '../acquisition.js';
@@ -27,6 +27,7 @@ const newLease = 2n ** 63n - 1n;
 export function limitedRequest(path: string, bytes: Bytes, limits: RequestLimits): Limited {
   switch (path) {
     case '/etcdserverpb.KV/Range':
+      return isForWatch(bytes) ? 'exempt' : 'counted';
     case '/etcdserverpb.KV/RangeStream':
     case '/etcdserverpb.Lease/LeaseGrant':
     case '/etcdserverpb.Lease/LeaseLeases':
@@ -56,7 +57,7 @@ export function limitedRequest(path: string, bytes: Bytes, limits: RequestLimits
       const decoded = decodeGenerated(ProclaimRequestSchema, bytes, 0, bytes.length);
       if (!decoded.ok || decoded.message.leader === undefined) return 'counted';
       const { key, rev, lease } = decoded.message.leader;
-      return guardedPut([createdAt(key, Number(rev))], { key, value: decoded.message.value, lease }, limits);
+      return guardedPut([createdAt(key, rev)], { key, value: decoded.message.value, lease }, limits);
     }
     default:
       return 'exempt';
@@ -65,6 +66,15 @@ export function limitedRequest(path: string, bytes: Bytes, limits: RequestLimits
 
 const isDecoded = (into: PutRequest | TxnRequest, bytes: Bytes, { maxRequestBytes }: RequestLimits): boolean =>
   bytes.length <= maxRequestBytes && into.decode(bytes, 0, bytes.length) === decodeFailure.none;
+
+const range = new RangeRequest();
+
+/** The gRPC proxies, etcd's and ours, check the permission for each watch with such a read. It returns no key. */
+const isForWatch = (bytes: Bytes): boolean =>
+  range.decode(bytes, 0, bytes.length) === decodeFailure.none &&
+  range.countOnly &&
+  range.limit === 1 &&
+  range.revision === 0;
 
 function txnIn(bytes: Bytes, limits: RequestLimits): Limited {
   const txn = new TxnRequest();

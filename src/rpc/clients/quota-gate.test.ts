@@ -166,3 +166,43 @@ test('a stop ends the waits', () => {
   member.server.stop();
   equal(waiting.status?.text, 'etcdserver: server stopped');
 });
+
+test('small puts to many keys stay within their reserve, and leave the others to claims and deletion marks', () => {
+  const { begin, end, put, setRules } = started();
+  for (const [key, bytes] of [
+    ['claim', 100],
+    ['pod', 5000],
+  ] as const)
+    put(key, bytes);
+  const flood = () => Array.from({ length: 200 }, (_, i) => begin(KV.method.put, pair(`k${i}`, 1900)));
+  flood().map(end);
+  setRules({ prefix: '', bytesPerSecond: '20kB' });
+  const puts = flood();
+  const swap = (key: string, at: bigint, bytes: number) =>
+    begin(KV.method.txn, { compare: [modified(key, at)], success: [putOp(key, bytes)] });
+  // Two standbys try to create the claim before its holder renews it.
+  const swaps = [swap('claim', 0n, 100), swap('claim', 0n, 100), swap('claim', 2n, 100), swap('pod', 3n, 5050)];
+  deepEqual(swaps.map(end), ['ok', 'ok', 'ok', 'ok']);
+  equal(puts.map(end).filter((answer) => answer === 'ok').length, 16 + 13);
+});
+
+test("a worker's claims and moves may use the margin, and a deletion counts once", () => {
+  const { ask, put, setRules } = started({ prefix: '', keys: '2' });
+  for (const key of ['a', 'b']) put(key);
+  const claim = (i: number) => ask(KV.method.txn, { compare: [modified('a', 2n)], success: [putOp(`claim${i}`)] });
+  equal(Array.from({ length: 20 }, (_, i) => claim(i)).filter((answer) => answer === 'ok').length, 16);
+  setRules({ prefix: '', keys: '1' });
+  match(ask(KV.method.txn, { success: [deleteOp('b'), deleteOp('b'), putOp('c'), putOp('d')] }), /quota exceeded/);
+  const maybe = { request: { case: 'requestTxn', value: { failure: [deleteOp('b')] } } };
+  match(ask(KV.method.txn, { success: [maybe, putOp('c')] }), /quota exceeded/);
+  equal(ask(KV.method.txn, { success: [deleteOp('b'), putOp('c')] }), 'ok');
+});
+
+test("a proxy's check for a watch is not limited, and any revision may be proclaimed", () => {
+  const { ask, begin, end } = started({ eachUser: 'true', requestsPerSecond: '1' });
+  const checks = Array.from({ length: 20 }, () =>
+    begin(KV.method.range, { key: utf8('a'), countOnly: true, limit: 1n }),
+  );
+  deepEqual([...new Set(checks.map(end))], ['ok']);
+  equal(ask(Election.method.proclaim, { leader: { key: utf8('a'), rev: 2n ** 63n - 1n } }), 'election: not leader');
+});

@@ -4,20 +4,23 @@
  *     above a size    this member catches up with the leader, judges again, and only then refuses
  *     above a rate    the request waits for its turn, or is refused after half a second if its turn would come later
  *
- * A small update passes after that half second instead, one at a time for each key, so that a flood cannot depose the
- * tenant's own leaders. A write that its caller may not make is not judged by any prefix, and fails as it always does. So
- * nobody learns another tenant's usage, or spends its rate.
+ * An update passes after that half second instead, while the reserve for its kind lasts, so that a flood neither deposes
+ * the tenant's leaders nor stops Kubernetes from deleting. A write that its caller may not make is not judged by any
+ * prefix, and fails as it always does. So nobody learns another tenant's usage, or spends its rate.
  */
 
 import type { Caller } from '../../auth/caller.js';
+import type { Guard } from '../../auth/guard.js';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { quotaText } from '../../diagnosis/quotas.js';
 import type { Verdicts } from '../../member/proposals/admission.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Quotas, TenantLimit } from '../../quotas/quotas.js';
-import type { Tenant } from '../../quotas/tenant.js';
+import { budgets, type Tenant } from '../../quotas/tenant.js';
+import type { WriteGrowth } from '../../quotas/write-growth.js';
 import { errors } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
+import type { RequestOp } from '../../wire/messages/txn-request.js';
 import { type Answers, refuse } from '../answers.js';
 import { hasOperation, limitedRequest, type RequestLimits } from './limited-requests.js';
 
@@ -45,8 +48,9 @@ export class QuotaGate {
   readonly #parts: QuotaGateParts;
   #waiting: Waiting[] = [];
   #heldBytes = 0;
-  /** The keys of the small updates that wait to pass above a rate. */
-  readonly #updatedKeys = new Set<string>();
+  /** The keys that plain puts have used their reserve for since `#forgottenMs`. One busy key must not spend it all. */
+  readonly #putKeys = new Set<string>();
+  #forgottenMs = 0;
 
   constructor(parts: QuotaGateParts) {
     this.#parts = parts;
@@ -61,9 +65,7 @@ export class QuotaGate {
     const caller = guard.identify(call);
     if (typeof caller === 'string') return true;
     const isJudged =
-      request !== 'counted' &&
-      (guard.isOpen ||
-        !hasOperation(request, (op) => op.kind === 'put' && guard.write(caller, op.key, noBytes) !== undefined));
+      request !== 'counted' && (guard.isOpen || !hasOperation(request, (op) => isForbidden(op, guard, caller)));
     const growth = isJudged ? quotas.growthOf(request) : undefined;
     const full = growth && quotas.exceededSize(growth);
     if (full !== undefined) {
@@ -72,10 +74,13 @@ export class QuotaGate {
       else this.#catchUp(call, bytes.slice(), resume);
       return false;
     }
-    const paced = quotas.pace(this.#userOf(call, caller), growth, this.#hasRoom(1) ? waitMsMax : 0);
+    const user = this.#userOf(call, caller);
+    const paced = quotas.pace(user, growth, this.#hasRoom(1) ? waitMsMax : 0);
     if (paced === 0) return true;
     if (typeof paced === 'number') this.#delay(call, bytes.slice(), paced, resume);
-    else if (!this.#passesAsUpdate(call, bytes, growth?.smallUpdate, resume)) this.#refuseSlowly(call, paced);
+    else if (growth !== undefined && this.#usesReserve(user, growth))
+      this.#delay(call, bytes.slice(), waitMsMax, resume);
+    else this.#refuseSlowly(call, paced);
     return false;
   }
 
@@ -114,15 +119,14 @@ export class QuotaGate {
     });
   }
 
-  #passesAsUpdate(call: Call, bytes: Bytes, key: Bytes | undefined, resume: Resume): boolean {
-    if (key === undefined || !this.#hasRoom(2)) return false;
-    const name = String.fromCharCode(...key);
-    if (this.#updatedKeys.has(name)) return false;
-    this.#updatedKeys.add(name);
-    this.#delay(call, bytes.slice(), waitMsMax, (_, kept) => {
-      this.#updatedKeys.delete(name);
-      resume(call, kept);
-    });
+  /** Charges an update to its reserve. Returns false if it has none, or if that is spent. */
+  #usesReserve(user: Tenant | undefined, growth: WriteGrowth): boolean {
+    const { reserve, firstKey } = growth;
+    if (reserve === undefined || !this.#hasRoom(2)) return false;
+    const name = reserve === budgets.smallPut ? String.fromCharCode(...firstKey) : undefined;
+    if (name !== undefined && this.#putKeys.has(name)) return false;
+    if (typeof this.#parts.quotas.pace(user, growth, waitMsMax, reserve) !== 'number') return false;
+    if (name !== undefined) this.#putKeys.add(name);
     return true;
   }
 
@@ -157,6 +161,10 @@ export class QuotaGate {
 
   tick(nowMs: number): void {
     this.#parts.quotas.tick(nowMs);
+    if (nowMs - this.#forgottenMs >= waitMsMax / 2) {
+      this.#putKeys.clear();
+      this.#forgottenMs = nowMs;
+    }
     const due = this.#waiting.filter(({ untilMs }) => untilMs <= nowMs);
     this.#waiting = this.#waiting.filter(({ untilMs }) => untilMs > nowMs);
     for (const { heldBytes, proceed } of due) {
@@ -168,4 +176,10 @@ export class QuotaGate {
   stop(): void {
     for (const { call } of this.#waiting.splice(0)) refuse(call, 'stopped');
   }
+}
+
+/** Covers the keys whose state a verdict can reveal. */
+function isForbidden(op: RequestOp, guard: Guard, caller: Caller): boolean {
+  if (op.kind === 'put') return guard.write(caller, op.key, noBytes) !== undefined;
+  return op.kind === 'deleteRange' && guard.write(caller, op.key, op.rangeEnd) !== undefined;
 }

@@ -9,6 +9,10 @@ export function repositoryMarkdown(md) {
   md.core.ruler.after('inline', 'repository-links', ({ tokens, env }) => {
     for (const { children } of tokens) rewriteLinks(children ?? [], env.relativePath);
   });
+  // The highlighter does not know PromQL, and would warn about every block.
+  md.core.ruler.push('plain-promql', ({ tokens }) => {
+    for (const token of tokens) if (token.info === 'promql') token.info = 'text';
+  });
   // Vue would evaluate `{{ ... }}`, which Helm and Prometheus use too.
   for (const name of ['text', 'code_inline']) {
     const render = md.renderer.rules[name];

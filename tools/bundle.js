@@ -7,9 +7,10 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { SourceMap } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
-import { buildSync } from 'esbuild';
+import { build, buildSync } from 'esbuild';
 import { compiledCodePath, openBundle } from '../dist/cli/bundle.js';
 import { renameNow } from '../dist/disk/platform.js';
+import { staticImports } from './bundle-imports.js';
 import { root } from './run.js';
 
 /** The name of each part and its entry module. */
@@ -48,7 +49,7 @@ const banner = { js: "const moduleUrl = require('node:url').pathToFileURL(__file
 if (parts.some((part) => openBundle(part) === undefined)) {
   rmSync(unfinished, { recursive: true, force: true });
   mkdirSync(unfinished);
-  for (const part of parts) bundle(part);
+  for (const part of parts) await bundle(part);
   const outfile = join(unfinished, 'open-bundle.cjs');
   const external = ['server', 'utl', 'ctl', 'ctl-v2'].map((program) => `../cli/${program}/*`);
   buildSync({ ...settings, entryPoints: ['dist/cli/programs.js'], external, outfile, banner });
@@ -66,9 +67,10 @@ if (!parts.every((part) => existsSync(compiledCodePath(part)))) {
   if (status !== 0) console.warn('could not store compiled code next to the programs: they start a little slower');
 }
 
-function bundle(part) {
-  const { outputFiles } = buildSync({
+async function bundle(part) {
+  const { outputFiles } = await build({
     ...settings,
+    plugins: part === 'server' ? [staticImports] : [],
     entryPoints: [join('dist', 'cli', `${entries[part]}.js`)],
     outfile: join(unfinished, `${part}.cjs`),
     write: false,

@@ -91,17 +91,18 @@ export function readUint32(bytes: Bytes, at: number): number {
   );
 }
 
+/** Big-endian. A `DataView` of a new, short array would cost far more, because V8 must first move that out of its heap. */
+export function writeUint32(into: Bytes, at: number, value: number): void {
+  into[at] = value >>> 24;
+  into[at + 1] = value >>> 16;
+  into[at + 2] = value >>> 8;
+  into[at + 3] = value;
+}
+
 /** Writes a safe integer, big-endian. */
 export function writeUint64(into: Bytes, at: number, value: number): void {
-  const high = Math.floor(value / 0x1_0000_0000);
-  into[at] = high >>> 24;
-  into[at + 1] = high >>> 16;
-  into[at + 2] = high >>> 8;
-  into[at + 3] = high;
-  into[at + 4] = value >>> 24;
-  into[at + 5] = value >>> 16;
-  into[at + 6] = value >>> 8;
-  into[at + 7] = value;
+  writeUint32(into, at, Math.floor(value / 0x1_0000_0000));
+  writeUint32(into, at + 4, value >>> 0);
 }
 
 /** Copies a column of numbers into a longer one, which it returns. */

@@ -38,17 +38,15 @@ export class ReadOnly {
   heartbeatContext(): Uint8Array | undefined {
     if (this.#waiting.length === 0) return undefined;
     const context = new Uint8Array(contextBytes);
-    const position = this.#confirmed + this.#waiting.length;
-    const view = new DataView(context.buffer);
-    view.setUint32(0, position >>> 0, true);
-    view.setUint32(4, Math.floor(position / 0x1_0000_0000), true);
+    let rest = this.#confirmed + this.#waiting.length;
+    for (let at = 0; rest > 0; rest = Math.floor(rest / 256)) context[at++] = rest % 256;
     return context;
   }
 
   acknowledge(from: MemberId, context: Uint8Array | undefined): void {
     if (context === undefined || context.length < contextBytes) return;
-    const view = new DataView(context.buffer, context.byteOffset, contextBytes);
-    const position = view.getUint32(0, true) + view.getUint32(4, true) * 0x1_0000_0000;
+    let position = 0;
+    for (let at = contextBytes - 1; at >= 0; at--) position = position * 256 + (context[at] as number);
     this.#acked.set(from, Math.max(position, this.#acked.get(from) ?? 0));
   }
 

@@ -2,7 +2,7 @@
  * Asks raft for read indexes at the end of a turn, and again if no answer arrives. `reads.ts` tracks which reads wait
  * for which round.
  */
-import type { Bytes } from '../../base/bytes.js';
+import { type Bytes, readUint32, writeUint32 } from '../../base/bytes.js';
 import type { ServerCounters } from '../../base/counters.js';
 import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
@@ -88,8 +88,7 @@ export class ReadIndexing {
 
   answered({ context, index }: ReadState): void {
     const { ids, log, counters } = this.#parts;
-    const view = new DataView(context.buffer, context.byteOffset, context.byteLength);
-    const id = ids.suffixOf(view.getUint32(0), view.getUint32(4));
+    const id = ids.suffixOf(readUint32(context, 0), readUint32(context, 4));
     if (this.#reads.answered(id, index)) return;
     log.warn(
       'ignored out-of-date read index response; local node read indexes queueing up and waiting to be in sync with leader',
@@ -117,9 +116,8 @@ export class ReadIndexing {
    */
   #nameOf(id: number): Bytes {
     const name = new Uint8Array(8);
-    const view = new DataView(name.buffer);
-    view.setUint32(0, this.#parts.ids.high(id));
-    view.setUint32(4, id % 0x1_0000_0000);
+    writeUint32(name, 0, this.#parts.ids.high(id));
+    writeUint32(name, 4, id % 0x1_0000_0000);
     return name;
   }
 }

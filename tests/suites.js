@@ -528,6 +528,13 @@ export const suites = [
     proves: `all unit tests pass on Node ${node}`,
   })),
   {
+    name: 'cost',
+    args: ['bench/cost/run.js', '--check'],
+    needs: ['valgrind', 'git'],
+    proves: 'no scenario takes 2 % more instructions than in the last release, unless the reason is recorded',
+    parallel: true,
+  },
+  {
     name: 'turns',
     // A garbage collection can bring a turn close to 20 ms. A request that is not sliced takes hundreds.
     args: ['tests/e2e/turns/run.js', '--kinds', 'quorate', '--judge', '--turn-ms', '50'],

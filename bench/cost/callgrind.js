@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
  * @typedef {object} Profile
  * @property {number} instructions Of all threads, outside the kernel.
  * @property {number} compiling The part that V8's optimizing compilers took.
- * @property {number} fullCollections The part that collections of the old generation took.
+ * @property {number} collecting The part that the garbage collector took.
  * @property {number} systemCalls
  * @property {Record<string, number>} functions Each function's own instructions, with those of the functions inlined into it.
  */
@@ -30,14 +30,14 @@ export function startCounting(/** @type {string} */ dir) {
 }
 
 const compilerEntry = /^v8::internal::Compiler::CompileOptimized(OSR)?\([^']*$/;
-const collectorEntry = /^v8::internal::(Heap::MarkCompact|IncrementalMarking::Step)\([^']*$/;
+const collectorEntry = /^v8::internal::(Heap::CollectGarbage|IncrementalMarking::Step)\([^')]*\)$/;
 const compilerPart = /v8::internal::(compiler::|maglev::|Zone|Assembler|MacroAssembler)/;
 
 /** @type {(path: string, codeMapPath: string) => Profile} */
 export function readProfile(path, codeMapPath) {
   const nameOf = codeNames(codeMapPath);
   /** @type {Profile} */
-  const profile = { instructions: 0, compiling: 0, fullCollections: 0, systemCalls: 0, functions: {} };
+  const profile = { instructions: 0, compiling: 0, collecting: 0, systemCalls: 0, functions: {} };
   let [name, callee, isCall] = ['', '', false];
   for (const line of readFileSync(path, 'utf8').split('\n')) {
     if (line.startsWith('fn=')) name = nameOf(line.slice(3));
@@ -50,7 +50,7 @@ export function readProfile(path, codeMapPath) {
         profile.systemCalls += systemCalls;
         profile.functions[name] = (profile.functions[name] ?? 0) + instructions;
       } else if (compilerEntry.test(callee)) profile.compiling += instructions;
-      else if (collectorEntry.test(callee)) profile.fullCollections += instructions;
+      else if (collectorEntry.test(callee)) profile.collecting += instructions;
       isCall = false;
     }
   }

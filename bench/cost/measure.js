@@ -39,13 +39,14 @@ export const runs = {
 };
 
 /**
- * The figure that builds are compared by. A warm member still compiles a function or collects its old generation now and
- * then, and any change moves those moments into another scenario, so they are left out.
+ * The figure that builds are compared by. A warm member still compiles a function or collects garbage now and
+ * then, and any change moves those moments into another scenario, so they are left out. The allocated bytes stand for
+ * the collector's work.
  *
  * @param {Cost} cost
  */
-export const instructionsOf = ({ instructions, compiling, fullCollections, isWarm, requests }) =>
-  (instructions - (isWarm ? compiling + fullCollections : 0)) / requests;
+export const instructionsOf = ({ instructions, compiling, collecting, isWarm, requests }) =>
+  (instructions - (isWarm ? compiling + collecting : 0)) / requests;
 
 /** @type {(build: string, run: string) => Promise<Costs>} */
 export async function measure(build, run) {
@@ -73,12 +74,13 @@ export function buildOf(/** @type {string} */ revision) {
 
 /** Returns a function that gives the cost since its last call. */
 function meterOf(/** @type {SteppedCluster} */ { measured }, /** @type {string} */ dir) {
-  let [dumps, lastBytes] = [0, 0];
+  let [marks, lastBytes] = [0, 0];
   return () => {
     const allocatedBytes = measured.step(-1) - lastBytes;
     lastBytes += allocatedBytes;
+    // Every second file holds only the cost of adding up those bytes.
     return {
-      ...readProfile(join(dir, `counts.${++dumps}`), join(dir, `perf-${measured.process.pid}.map`)),
+      ...readProfile(join(dir, `counts.${2 * marks++ + 1}`), join(dir, `perf-${measured.process.pid}.map`)),
       allocatedBytes,
     };
   };

@@ -78,8 +78,8 @@ function print(name, cost, old) {
   console.log(name);
   line('instructions', instructionsOf);
   line(
-    `${cost.isWarm ? 'more' : 'of them'} for compiling and full collections`,
-    (each) => (each.compiling + each.fullCollections) / each.requests,
+    `${cost.isWarm ? 'more' : 'of them'} for compiling and collecting garbage`,
+    (each) => (each.compiling + each.collecting) / each.requests,
   );
   line('system calls', (each) => each.systemCalls / each.requests);
   line('bytes allocated', (each) => each.allocatedBytes / each.requests);

@@ -105,12 +105,12 @@ export const loads = {
       return async () => equal((await stream.ask({ ID })).TTL, 600n);
     },
   },
-  /** 500 turns fill a value file, and end with a compaction that keeps most of that file, which is then compressed. */
+  /** 440 turns fill a value file and end with a compaction. A file is compressed once the next one is a quarter full. */
   overwrites: {
-    ...{ turns: 500, warmUp: 500, requests: 50 },
+    ...{ turns: 440, warmUp: 580, requests: 50 },
     prepare: async (cluster) => async (turn) => {
       const revision = await putBatch(cluster, 'pods', { turn, size: 50, bytes: 3000 });
-      if (turn % 500 === 499)
+      if (turn >= 579 && (turn - 579) % 440 === 0)
         await cluster.open(KV.method.compact).ask({ revision: revision - 20_000n, physical: true });
     },
   },

@@ -9,7 +9,7 @@
 const fs = require('node:fs');
 const { uptime } = require('node:os');
 const timerPromises = require('node:timers/promises');
-const { getHeapStatistics } = require('node:v8');
+const { GCProfiler, getHeapStatistics } = require('node:v8');
 const threads = require('node:worker_threads');
 const { advance } = require('./fixed-clock.cjs');
 
@@ -68,6 +68,18 @@ threads.Worker = class extends threads.Worker {
   }
 };
 
+const collections = new GCProfiler();
+collections.start();
+let freedBytes = 0;
+
+/** All that this thread has allocated in V8's heap so far. */
+function allocatedBytes() {
+  for (const { beforeGC, afterGC } of collections.stop().statistics)
+    freedBytes += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
+  collections.start();
+  return freedBytes + getHeapStatistics().used_heap_size;
+}
+
 const message = new Float64Array(1);
 
 function endStep() {
@@ -84,9 +96,10 @@ function endStep() {
       schedule(endStep);
       return advance(ms);
     }
-    // A negative time marks the start or the end of a scenario. Callgrind saves its counts at this call.
+    // A negative time marks the start or the end of a scenario. Callgrind saves its counts at each `uptime`.
     uptime();
-    message[0] = Reflect.get(getHeapStatistics(), 'total_allocated_bytes');
+    message[0] = allocatedBytes();
+    uptime();
   }
 }
 

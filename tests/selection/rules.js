@@ -108,6 +108,7 @@ export const rules = [
     'proxy grpc-proxy failover watch-framing limits guards certificates-in-programs etcd-e2e',
   ),
   rule('quotas', 'src/quotas/', 'quotas* alerts simulator*'),
+  rule('the cost of a request', 'bench/cost/ src/raft/ src/mvcc/ src/lease/ src/rpc/ src/disk/ src/net/', 'cost'),
   rule('backups', 'src/backup/', 'backup-* helm* vm-chart release'),
   rule(
     'the rules of doctor',

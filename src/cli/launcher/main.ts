@@ -1,6 +1,6 @@
 /**
  * The script inside the executable of a release, which is Node itself: see `tools/release/executable.js`. It runs one
- * of the programs from the folder `lib` next to the executable, in this same process.
+ * of the programs from the folder `lib` of its installation, in this same process.
  */
 
 import { subscribe } from 'node:diagnostics_channel';
@@ -10,6 +10,7 @@ import { basename, delimiter, dirname, isAbsolute, join, resolve, sep } from 'no
 import { followedMemoryLimit } from '../../host/process/memory-limit.js';
 import { readyChannel } from '../../host/process/ready-channel.js';
 import type { ImageDefaults } from '../server/sources/image-defaults.js';
+import { findInstallation } from './installation.js';
 import { healthCheckName, type Invocation, invocationOf, nameOf, programs } from './invocation.js';
 
 const imageDataDir = '/var/lib/quorate';
@@ -26,7 +27,12 @@ if (process.pid === 1) {
 
 const calledAs = onPath(process.argv0);
 // Without /proc, Node knows only the name that it was called by.
-process.execPath = realpathSync(isAbsolute(process.execPath) ? process.execPath : calledAs);
+const installation = findInstallation(realpathSync(isAbsolute(process.execPath) ? process.execPath : calledAs));
+if (!installation.ok) {
+  console.error(`Error: ${installation.error}`);
+  process.exit(1);
+}
+process.execPath = installation.executable;
 // `fork` would pass the executable's own flags to it again, as arguments.
 process.execArgv = [];
 const lib = join(dirname(process.execPath), 'lib');
@@ -36,14 +42,10 @@ void main(nameOf(calledAs, linkTarget), process.argv.slice(2));
 
 async function main(name: string, args: readonly string[]): Promise<void> {
   if (name === healthCheckName) return (await import('./health.js')).checkHealth();
-  if (!existsSync(join(lib, 'bin', 'quorate.js'))) {
-    console.error(`Error: ${process.execPath} needs the folder ${lib}, which is missing or incomplete.`);
-    console.error('Keep the unpacked archive together, and link to its programs instead of copying them.');
-    process.exit(1);
-  }
   const [script = ''] = args;
-  // Our code starts its child processes with `process.execPath` and a script, as it would with Node.
-  if (name === 'quorate' && resolve(script) === script && script.startsWith(join(lib, 'dist') + sep)) {
+  // Our code starts its child processes with `process.execPath` and a script, as it would with Node. In a worker
+  // thread, that is still the path of a copy, which may be named `etcd`.
+  if (programs.get(name) === 'quorate' && resolve(script) === script && script.startsWith(join(lib, 'dist') + sep)) {
     process.argv = [process.execPath, ...args];
     return void load('node:module').runMain(script);
   }

@@ -14,6 +14,7 @@ import { debianEtcdPackages, debianRoot, prepareRelease } from '../../harness/re
 /** @type {Record<string, (() => unknown)[]>} The test files, and what they need from the network. */
 const files = {
   archive: [debianRoot],
+  copies: [debianRoot],
   package: [debianRoot, debianEtcdPackages],
   image: [],
   kubeadm: [kubernetesPrograms, () => goProgram('etcd-3.5')],

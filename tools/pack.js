@@ -13,6 +13,7 @@ import { fileOf } from './pack/code.js';
 import { writeContents } from './pack/contents.js';
 import { writeDocuments } from './pack/documents.js';
 import { client, entriesOf, project, quorate } from './pack/packages.js';
+import { npmRepository } from './release/addresses.js';
 import { build, install, npmCommand, root } from './run.js';
 
 const output = resolve(process.argv[2] ?? join(root, 'dist'));
@@ -77,6 +78,7 @@ function writeManifest(wanted, folder) {
     description,
     keywords: ['etcd', 'raft', 'distributed', 'key-value', 'lock', 'configuration'],
     license,
+    repository: npmRepository,
     type,
     engines,
     sideEffects: false,

@@ -3,8 +3,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../run.js';
+import { imageName, repositoryUrl } from './addresses.js';
 import { ReleaseError } from './commands.js';
-import { copy, normalizeModes, writeTarball } from './files.js';
+import { copy, normalizeModes, writeFile, writeTarball } from './files.js';
 import { version } from './targets.js';
 
 const source = join(root, 'deploy', 'helm', 'quorate');
@@ -22,6 +23,21 @@ export function writeChart(output, work) {
   }
   const folder = join(work, 'chart', 'quorate');
   copy(source, folder);
+  // Helm turns this into the annotation by which a registry links the chart to its repository.
+  if (repositoryUrl !== undefined) writeFile(join(folder, 'Chart.yaml'), `${chart}sources: ["${repositoryUrl}"]\n`);
+  if (imageName !== undefined) for (const name of ['values.yaml', 'files/defaults.yaml']) setImage(join(folder, name));
   normalizeModes(folder);
   writeTarball(join(output, `quorate-chart-${version}.tgz`), folder);
+}
+
+/**
+ * Makes the published image the default, and drops the comment that asks for one.
+ *
+ * @param {string} file
+ */
+function setImage(file) {
+  const values = readFileSync(file, 'utf8');
+  const setting = /^image:\n(?: +#.*\n)* +repository: .*/m;
+  if (!setting.test(values)) throw new ReleaseError(`repository must be the first key of image in ${file}`);
+  writeFile(file, values.replace(setting, `image:\n  repository: ${imageName}`));
 }

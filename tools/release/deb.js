@@ -46,7 +46,8 @@ export async function writeDeb(installation, { output, work, quick }) {
   const env = { SOURCE_DATE_EPOCH: String(sourceSeconds()) };
   // dpkg-deb keeps times that are older than this one.
   command('find', [work, '-exec', 'touch', '--no-dereference', `--date=@${env.SOURCE_DATE_EPOCH}`, '{}', '+']);
-  const file = join(output, `quorate_${debVersion}_${arch}.deb`);
+  // GitHub would rename a file with a tilde, and SHA256SUMS would no longer match.
+  const file = join(output, `quorate_${version}_${arch}.deb`);
   command('dpkg-deb', ['--build', '--root-owner-group', '-Zgzip', `-z${levelOf({ quick })}`, work, file], { env });
 }
 

@@ -2,6 +2,7 @@
 /** The image as a tar file in the OCI layout. It also has the manifest that older versions of `docker load` need. */
 import { mkdirSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { repositoryUrl } from './addresses.js';
 import { imageSettings } from './dockerfile.js';
 import { compress, levelOf, normalizeModes, sha256Of, sourceDate, writeFile, writeTar } from './files.js';
 import { writeImageRoot } from './image-root.js';
@@ -69,7 +70,14 @@ export function writeImage(installation, { file, work, quick }) {
 /** @param {readonly string[]} tars */
 function configOf(tars) {
   const created = sourceDate().toISOString();
-  const about = { title: 'Quorate', description: project.description, version, licenses: project.license, created };
+  const about = {
+    title: 'Quorate',
+    description: project.description,
+    version,
+    licenses: project.license,
+    created,
+    source: repositoryUrl,
+  };
   const Labels = Object.fromEntries(
     Object.entries(about).map(([key, text]) => [`org.opencontainers.image.${key}`, text]),
   );

@@ -10,7 +10,7 @@ fullnameOverride: ""
 selectorLabels: {}
 
 image:
-  # No image is published. Push yours to a registry, and name it here.
+  # A published chart names the published image. Otherwise, push yours to a registry and name it here.
   repository: quorate
   # By default the chart's appVersion.
   tag: ""

@@ -20,6 +20,8 @@ const oneByOne = (...files) => ['--test', '--test-concurrency=1', '--test-report
 
 const clusterTools = ['go', 'micromamba', 'unshare', 'nsenter', 'ip', 'mount', 'curl', 'pgrep'];
 const releaseTools = ['npm', 'patchelf', 'umoci'];
+// dmsetup brings a library that the engine needs.
+const dockerTools = ['npm', 'patchelf', 'micromamba', 'unshare', 'ip', 'mount', 'iptables', 'dmsetup'];
 const vmTools = [...releaseTools, 'go', 'unshare', 'ip', 'debootstrap', 'mkfs.ext4', 'qemu-system-x86_64', 'qemu-img'];
 
 /** @type {Suite[]} */
@@ -377,6 +379,18 @@ export const suites = [
     args: ['tests/e2e/release/run.js'],
     needs: [...clusterTools, ...releaseTools, 'debootstrap', 'skopeo', 'systemd-analyze', 'groff', 'chromium'],
     proves: 'archive, Debian package and image run a member without Node, also for kubeadm, and build reproducibly',
+  },
+  {
+    name: 'docker',
+    args: ['tests/e2e/publish/run.js', 'docker'],
+    needs: dockerTools,
+    proves: "under a real Docker Engine, the manual's container works, and Compose's members survive the kill of one",
+  },
+  {
+    name: 'publish',
+    args: ['tests/e2e/publish/run.js', 'publish'],
+    needs: [...clusterTools, ...dockerTools, 'debootstrap', 'skopeo'],
+    proves: 'a release is published to real registries, resumes after a failure, is never replaced, and installs',
   },
   {
     name: 'kubernetes',

@@ -19,7 +19,7 @@
 /** @type {(subject: string, paths: string, suites: string) => Rule} Takes lists that are separated by spaces. */
 const rule = (subject, paths, suites) => ({ subject, paths: paths.split(/\s+/), suites: suites.match(/\S+/g) ?? [] });
 
-const deployed = 'release deploy kubernetes helm* vm-*';
+const deployed = 'release deploy docker publish kubernetes helm* vm-*';
 const packed = 'packages ecosystem examples opentelemetry platform wine';
 const dashboards = 'dashboard* backup-dashboard diagnosis kubernetes-objects';
 
@@ -146,11 +146,12 @@ export const rules = [
   rule(
     'the npm packages',
     'tools/pack.js tools/pack/ tools/prepare.js tools/start.js examples/',
-    `${packed} deploy release`,
+    `${packed} deploy release publish`,
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
   rule('the site', 'site/ tools/site/ docs/ README*.md', 'site'),
   rule('the runner of unit tests', 'tools/test.js tools/reporter.js', 'long node* wine'),
+  rule('publishing', 'tools/publish.js tools/publish/', 'publish'),
   rule('the workflow', '.github/workflows/', 'workflow'),
   { subject: 'the Go programs', paths: ['tests/go/'], suites: ({ needs }) => needs.includes('go') },
   { ...rule('the suite runs these unit tests', 'src/raft/', 'raft-mutants'), ofUnitTests: true },

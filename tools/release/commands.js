@@ -1,5 +1,5 @@
 // @ts-check
-/** Runs the programs that build a release. */
+/** Runs the programs that build and publish a release. */
 import { spawnSync } from 'node:child_process';
 
 /** A failure whose message says all that the user needs. */
@@ -23,6 +23,23 @@ export function command(program, args, { cwd, env } = {}) {
   if (error !== undefined) throw new ReleaseError(`${program}: ${error.message}`);
   if (status === 0) return stdout;
   throw new ReleaseError(`${program} ${args.join(' ')} ended with ${status ?? signal}:\n${stdout}${stderr}`);
+}
+
+/**
+ * Like `command`, but returns undefined if the program fails with a message that matches `notFound`. Other failures
+ * still throw, so that an outage is never taken for absence.
+ *
+ * @param {string} program
+ * @param {readonly string[]} args
+ * @param {RegExp} notFound
+ */
+export function lookUp(program, args, notFound) {
+  try {
+    return command(program, args);
+  } catch (error) {
+    if (error instanceof ReleaseError && notFound.test(error.message)) return undefined;
+    throw error;
+  }
 }
 
 /** @param {string} program */

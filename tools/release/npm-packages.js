@@ -6,7 +6,7 @@ import { writeCompiledCode } from './compiled-code.js';
 import { copy, normalizeModes, writeTarball } from './files.js';
 import { hostTarget, version } from './targets.js';
 
-const names = ['quorate', 'quorate-client'];
+export const npmNames = ['quorate', 'quorate-client'];
 
 /**
  * Builds the project. Returns the folder in which the content of each package is `NAME/package`, as in its tarball.
@@ -15,7 +15,7 @@ const names = ['quorate', 'quorate-client'];
  */
 export function stageNpmPackages(folder) {
   node(join(root, 'tools', 'pack.js'), [folder], { stdio: ['ignore', 'ignore', 'inherit'] });
-  for (const name of names) copy(join(folder, 'packages', name), join(folder, name, 'package'));
+  for (const name of npmNames) copy(join(folder, 'packages', name), join(folder, name, 'package'));
   writeCompiledCode(join(folder, 'quorate', 'package'), hostTarget());
   normalizeModes(folder);
   return folder;
@@ -26,5 +26,5 @@ export function stageNpmPackages(folder) {
  * @param {string} output
  */
 export function writeNpmPackages(staged, output) {
-  for (const name of names) writeTarball(join(output, `${name}-${version}.tgz`), join(staged, name, 'package'));
+  for (const name of npmNames) writeTarball(join(output, `${name}-${version}.tgz`), join(staged, name, 'package'));
 }

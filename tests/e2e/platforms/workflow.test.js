@@ -1,13 +1,14 @@
-// Proves: actionlint accepts the GitHub workflow, which names only scripts and files that exist. Docker Compose accepts
+// Proves: actionlint accepts the GitHub workflows, which name only scripts and files that exist. Docker Compose accepts
 // its file, in which one service builds the image. Neither is run.
 import { deepEqual, ok } from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { outputOf } from '../../harness/processes.js';
 import { root } from '../../harness/programs.js';
 
-const workflow = join(root, '.github', 'workflows', 'ci.yml');
+const folder = join(root, '.github', 'workflows');
+const workflows = readdirSync(folder).map((name) => join(folder, name));
 
 /** Installs a program from conda-forge into `tmp/`, once, and returns its path. */
 async function condaProgram(name) {
@@ -18,15 +19,15 @@ async function condaProgram(name) {
   return path;
 }
 
-test('actionlint accepts the workflow', async () => {
-  await outputOf([await condaProgram('actionlint'), workflow], { cwd: root });
+test('actionlint accepts the workflows', async () => {
+  await outputOf([await condaProgram('actionlint'), ...workflows], { cwd: root });
 });
 
-test("the workflow's scripts and files exist", () => {
-  const text = readFileSync(workflow, 'utf8');
+test("the workflows' scripts and files exist", () => {
+  const text = workflows.map((path) => readFileSync(path, 'utf8')).join('');
   const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   for (const [, name] of text.matchAll(/npm run (\S+)/g)) ok(name in scripts, name);
-  for (const [path] of text.matchAll(/(?:tests|\.ci)\/\S+/g)) ok(existsSync(join(root, path)), path);
+  for (const [path] of text.matchAll(/(?:tests|tools|\.ci)\/\S+/g)) ok(existsSync(join(root, path)), path);
 });
 
 test('Compose builds the image once', async () => {

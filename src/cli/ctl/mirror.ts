@@ -110,7 +110,7 @@ class Mirror {
   /** Copies all existing keys, and returns the revision at which they were read. */
   async #copyAll(): Promise<number> {
     let revision = 0;
-    for await (const page of pagesOf(await this.#session.channel(), this.#range, {})) {
+    for await (const page of pagesOf(paced(await this.#session.channel()), this.#range, {})) {
       revision = page.revision;
       for (const pair of page.kvs) await this.#writer.add(this.#put(pair));
     }

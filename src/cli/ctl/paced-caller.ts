@@ -3,11 +3,11 @@ import type { Caller } from '../../client/caller.js';
 import { EtcdError } from '../../client/errors.js';
 import { Backoff } from '../../client/retry.js';
 
-/** A call that a rate has refused had no effect, so it is repeated until it passes. */
-export function paced(caller: Pick<Caller, 'call'>): Pick<Caller, 'call'> {
+/** A call that a rate has refused had no effect, so it is repeated until it passes or the user interrupts. */
+export function paced(caller: Pick<Caller, 'call'>, interrupted?: AbortSignal): Pick<Caller, 'call'> {
   return {
     async call(method, request, options) {
-      for (const backoff = new Backoff(); ; await backoff.pause(options?.signal)) {
+      for (const backoff = new Backoff(); ; await backoff.pause(interrupted)) {
         try {
           return await caller.call(method, request, options);
         } catch (cause) {

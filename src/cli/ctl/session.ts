@@ -184,8 +184,8 @@ export class Session {
   }
 
   /** A caller without the default request size limit, for copying values of any size that the server accepts. It keeps to rate limits. */
-  get bulkCaller(): Pick<Channel, 'call'> {
-    return paced({ call: (method, request, options) => this.call(method, request, options, Infinity) });
+  bulkCaller(interrupted?: AbortSignal): Pick<Channel, 'call'> {
+    return paced({ call: (method, request, options) => this.call(method, request, options, Infinity) }, interrupted);
   }
 
   /** Makes a server-streaming call with `--command-timeout` as its deadline. */

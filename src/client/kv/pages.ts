@@ -13,7 +13,7 @@ const limitMax = 16_384;
 
 /** Reads all pages at the revision of the first. Fails with `compacted` if that revision is compacted meanwhile. */
 export async function* pagesOf(
-  caller: Caller,
+  caller: Pick<Caller, 'call'>,
   request: Init<RangeRequest>,
   options: CallOptions,
 ): AsyncGenerator<RangeResponse & { readonly revision: number }> {

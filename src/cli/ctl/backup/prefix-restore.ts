@@ -1,4 +1,5 @@
 /** Compares the keys of a backup with those of a running cluster, and writes or previews the difference. */
+
 import type { StoredPair } from '../../../backup/restore/restored-state.js';
 import { type Bytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import { visibleText } from '../../../base/visible-text.js';
@@ -8,6 +9,7 @@ import { type KeyValue, leaseService } from '../../../gen/api.js';
 import { joinByKey } from '../../key-pairs.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
 import { briefText } from '../data/plain-text.js';
+import { paced } from '../paced-caller.js';
 import type { Session } from '../session.js';
 
 /** The possible outcomes for a key, each with its dry-run label and its singular and plural summary lines. */
@@ -47,7 +49,7 @@ export class PrefixRestore {
 
   constructor(session: Session) {
     this.#session = session;
-    this.#writes = new BatchWriter(session.bulkCaller, (write, outcome) =>
+    this.#writes = new BatchWriter(session.bulkCaller(), (write, outcome) =>
       this.#count(outcome === 'written' ? actionOf(write) : outcome),
     );
   }
@@ -92,14 +94,15 @@ export class PrefixRestore {
 
   async #isAlive(id: bigint): Promise<boolean> {
     const isAlive =
-      this.#leases.get(id) ?? (await this.#session.call(leaseService.leaseTimeToLive, { ID: id })).TTL >= 0;
+      this.#leases.get(id) ??
+      (await this.#session.bulkCaller().call(leaseService.leaseTimeToLive, { ID: id })).TTL >= 0;
     this.#leases.set(id, isAlive);
     return isAlive;
   }
 
   async *#livePairs(prefix: Bytes): AsyncGenerator<KeyValue> {
     const options = { timeoutMs: this.#session.durationMs('command-timeout') };
-    for await (const { kvs } of pagesOf(await this.#session.channel(), spanOf({ prefix }, noBytes), options))
+    for await (const { kvs } of pagesOf(paced(await this.#session.channel()), spanOf({ prefix }, noBytes), options))
       yield* kvs;
   }
 

@@ -73,7 +73,7 @@ const failure = (text: string) => new Failure(text, exitCode.error);
 
 async function relocate(session: Session, job: Relocation): Promise<void> {
   const { verb, past } = words[job.kind];
-  const plan = await drive(planOf(job), (txn) => session.bulkCaller.call(kvService.txn, txn));
+  const plan = await drive(planOf(job), (txn) => session.bulkCaller().call(kvService.txn, txn));
   if (plan.keys === 0)
     throw failure(
       job.isPrefix
@@ -94,7 +94,7 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
   const signal = interruptSignal();
   const outcome = await drive(run.steps(session.isOn('atomic')), async (txn) => {
     signal.throwIfAborted();
-    return session.bulkCaller.call(kvService.txn, txn);
+    return session.bulkCaller(signal).call(kvService.txn, txn);
   }).catch((cause: unknown) => {
     throw withNote(cause, `It stopped after at least ${countText(run.done, 'key')}. It is safe to run it again.`);
   });

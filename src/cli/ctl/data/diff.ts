@@ -1,4 +1,5 @@
 /** `quoratectl diff`: what has changed between two revisions. */
+
 import { compareBytes, equalBytes } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
 import { visibleText } from '../../../base/visible-text.js';
@@ -11,6 +12,7 @@ import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { revisionOf } from '../ids.js';
 import { keyRange } from '../kv/key-range.js';
+import { paced } from '../paced-caller.js';
 import { inSession, type Session } from '../session.js';
 import { briefValue, fieldLines, showSecretsFlag } from './kubernetes.js';
 
@@ -43,7 +45,7 @@ Like diff, it exits with 1 if there are changes.`,
 const lineOf = (pair: KeyValue): string => `${visibleText(pair.key)}  ${briefValue(pair)}\n`;
 
 async function* pairsAt(session: Session, request: Init<RangeRequest>): Pairs {
-  for await (const { kvs } of pagesOf(await session.channel(), request, {})) yield* kvs;
+  for await (const { kvs } of pagesOf(paced(await session.channel()), request, {})) yield* kvs;
   return undefined;
 }
 

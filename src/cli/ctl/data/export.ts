@@ -1,9 +1,11 @@
 /** `quoratectl export`: prints keys and values as JSON lines. */
+
 import { pagesOf } from '../../../client/kv/pages.js';
 import type { Command } from '../../command-tree.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
+import { paced } from '../paced-caller.js';
 import { inSession } from '../session.js';
 import { pairLine } from './pair-line.js';
 
@@ -22,7 +24,7 @@ $ quoratectl export config/ > config.jsonl`,
   run: inSession(async (session) => {
     const [prefix = ''] = session.args;
     if (session.args.length > 1) throw badArguments('export takes at most one prefix');
-    for await (const { kvs } of pagesOf(await session.channel(), keyRange([prefix], true, false), {}))
+    for await (const { kvs } of pagesOf(paced(await session.channel()), keyRange([prefix], true, false), {}))
       for (let at = 0; at < kvs.length; at += linesPerWrite)
         session.print(kvs.slice(at, at + linesPerWrite).map(pairLine));
   }),

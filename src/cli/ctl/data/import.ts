@@ -70,7 +70,7 @@ async function writeAll(session: Session, pairs: AsyncIterable<ReadPair>): Promi
   const modRevision = session.isOn('keep-existing') ? 0 : undefined;
   const counts = { put: 0, kept: 0, leased: 0 };
   let pending: ReadPair[] = [];
-  const writer = new BatchWriter(session.bulkCaller, (_, outcome) => {
+  const writer = new BatchWriter(session.bulkCaller(signal), (_, outcome) => {
     counts[outcome === 'written' ? 'put' : 'kept']++;
     pending.shift();
   });

@@ -11,16 +11,13 @@ export interface Growth {
   stepBytes: number;
   writtenBytes: number;
   createsKey: boolean;
-  /** It deletes or claims a key of the tenant, as the worker of a queue does. */
-  takesKey: boolean;
+  /** The worker of a queue claims an existing key by creating small ones, and moves one by deleting it. */
+  claimsKey: boolean;
+  deletesKey: boolean;
 }
 
-/**
- * The budgets of a rate. Every request first uses `usual`. Updates that find it spent have a reserve for their kind, so a
- * flood holds back only the updates that look like it.
- */
-export const budgets = { usual: 0, smallPut: 1, smallCompareAndSwap: 2, compareAndSwap: 3 } as const;
-export type RateBudget = (typeof budgets)[keyof typeof budgets];
+/** The budget of a rate that every request uses first. Higher numbers are those of `reserves.ts`. */
+export const usualBudget = 0;
 
 /** A leader's claim is smaller than this, and so is what Kubernetes adds to an object in order to delete it. */
 export const smallBytes = 2048;
@@ -35,15 +32,18 @@ const averageMs = 2000;
 
 export const rateOf = (rule: Rule): number => Math.min(rule.bytesPerSecond, rule.requestsPerSecond);
 
-const reserveOf = (rule: Rule): number => Math.max(rateOf(rule) / 4, isForUsers(rule) ? 8 : 16 << 10);
+const reserveOf = (rule: Rule): number => Math.max(rateOf(rule) / 8, isForUsers(rule) ? 8 : 16 << 10);
 
 export abstract class Tenant {
   keys = 0;
   liveBytes = 0;
   /** The keys from this one on are not counted yet. Undefined once all are. */
   uncountedFrom: Bytes | undefined = undefined;
-  /** The part of `liveBytes` that small updates have added since anything else made the tenant grow. */
-  #smallGrowthBytes = 0;
+  /** The last transaction that changed its size, and `#smallGrowthBytes` before that. */
+  #lastRevision = 0;
+  #lastBytes = 0;
+  #wasLastSmall = true;
+  #earlierGrowthBytes = 0;
   /** For each budget and rule, the time at which its rate will have paid for everything that was admitted. */
   #paidMs: number[] | undefined = undefined;
   #perSecond = 0;
@@ -54,42 +54,60 @@ export abstract class Tenant {
   /** The prefix, or the user's name. */
   abstract get name(): Bytes;
 
-  /** A size of 0 means that the key does not exist. */
-  resized(beforeBytes: number, afterBytes: number): void {
+  /** A size of 0 means that the key does not exist. A transaction counts as a whole, so that a rename is no growth. */
+  resized(beforeBytes: number, afterBytes: number, revision: number): void {
+    if (revision !== this.#lastRevision) {
+      this.#earlierGrowthBytes = this.#smallGrowthBytes;
+      this.#lastRevision = revision;
+      this.#lastBytes = 0;
+      this.#wasLastSmall = true;
+    }
     const bytes = afterBytes - beforeBytes;
     this.keys += Math.sign(afterBytes) - Math.sign(beforeBytes);
     this.liveBytes += bytes;
-    const isSmall = beforeBytes > 0 && bytes <= smallBytes + headerBytesMax;
-    this.#smallGrowthBytes = isSmall ? Math.max(0, this.#smallGrowthBytes + bytes) : 0;
+    this.#lastBytes += bytes;
+    this.#wasLastSmall &&= beforeBytes > 0 && bytes <= smallBytes + headerBytesMax;
+  }
+
+  /** The part of `liveBytes` that small updates have added since anything else made the tenant grow. */
+  get #smallGrowthBytes(): number {
+    if (!this.#wasLastSmall && this.#lastBytes > headerBytesMax) return 0;
+    return Math.max(0, this.#earlierGrowthBytes + this.#lastBytes);
   }
 
   /**
    * The limit on size that this growth would exceed. Updates have a margin. Small ones have it on top of what the tenant
    * holds, because a new rule or writes in flight can leave it far above its limit, and it must still be able to clean up.
    */
-  exceeded(rule: Rule, { keys, liveBytes, stepBytes, createsKey, takesKey }: Growth): LimitName | undefined {
+  exceeded(
+    rule: Rule,
+    { keys, liveBytes, stepBytes, createsKey, claimsKey, deletesKey }: Growth,
+  ): LimitName | undefined {
     if (this.uncountedFrom !== undefined) return undefined;
-    if (keys > 0 && this.keys + keys > rule.keys + (takesKey ? Math.max(rule.keys / 10, marginKeysMin) : 0))
-      return 'keys';
-    const marginBytes = createsKey && !takesKey ? 0 : Math.max(rule.liveBytes / 10, marginBytesMin);
-    if (liveBytes <= 0 || this.liveBytes + liveBytes <= rule.liveBytes + marginBytes) return undefined;
+    const hasMargin = !createsKey || claimsKey || deletesKey;
+    // A queue that is full of items needs room for a small key beside each, such as its count of attempts.
+    const times = createsKey && deletesKey && keys <= 1 && liveBytes <= smallBytes ? 2 : 1;
+    const marginKeys = hasMargin ? Math.max(rule.keys / 10, marginKeysMin) : 0;
+    if (keys > 0 && this.keys + keys > times * (rule.keys + marginKeys)) return 'keys';
+    const marginBytes = hasMargin ? Math.max(rule.liveBytes / 10, marginBytesMin) : 0;
+    if (liveBytes <= 0 || this.liveBytes + liveBytes <= times * (rule.liveBytes + marginBytes)) return undefined;
     const isSmall = !createsKey && stepBytes <= smallBytes;
     return isSmall && this.#smallGrowthBytes + liveBytes <= marginBytes ? undefined : 'liveBytes';
   }
 
   /** How long a request must wait for the rate of `rules[at]`. Its own size does not matter, so none is too large. */
-  waitMs(at: number, budget: RateBudget, nowMs: number): number {
+  waitMs(at: number, budget: number, nowMs: number): number {
     return Math.max(0, (this.#paidMs?.[budget * this.rules.length + at] ?? nowMs) - nowMs - burstMs);
   }
 
   /** Charges admitted bytes or requests to every rate. */
-  charge(amount: number, budget: RateBudget, nowMs: number): void {
+  charge(amount: number, budget: number, nowMs: number): void {
     this.#paidMs ??= this.rules.map(() => nowMs);
     for (let at = 0; at < this.rules.length; at++) {
       const rule = this.rules[at] as Rule;
       // Such a rule stops nothing, so its debt would outlast the excess.
       if (rule.warnOnly && this.waitMs(at, budget, nowMs) > 0) continue;
-      const perSecond = budget === budgets.usual ? rateOf(rule) : reserveOf(rule);
+      const perSecond = budget === usualBudget ? rateOf(rule) : reserveOf(rule);
       const place = budget * this.rules.length + at;
       this.#paidMs[place] = Math.max(this.#paidMs[place] ?? nowMs, nowMs) + (1000 * amount) / perSecond;
     }

@@ -14,9 +14,12 @@ import {
 } from '../wire/messages/txn-request.js';
 import { highOf, lowOf } from '../wire/proto/int64.js';
 import type { PrefixUsage } from './prefix-usage.js';
-import { budgets, type Growth, type RateBudget, smallBytes, type Tenant } from './tenant.js';
+import { type Update, updateKinds } from './reserves.js';
+import { type Growth, smallBytes, type Tenant } from './tenant.js';
 
 type Growths = Map<Tenant, Growth>;
+/** The keys whose compare is sure to fail, with one character for each byte. Undefined if there are none. */
+type Conflicts = Set<string> | undefined;
 
 /** Kubernetes writes this key before it compacts. It does not exist before the first compaction. */
 export const compactionMarker = utf8('compact_rev_key');
@@ -24,16 +27,24 @@ export const compactionMarker = utf8('compact_rev_key');
 const numberOperands = [compareOperand.version, compareOperand.create, compareOperand.mod];
 /** Nearly every Kubernetes object is smaller than this. */
 const reservedBytesMax = 64 << 10;
-const nothing: Growth = { keys: 0, liveBytes: 0, stepBytes: 0, writtenBytes: 0, createsKey: false, takesKey: false };
+const nothing: Growth = {
+  keys: 0,
+  liveBytes: 0,
+  stepBytes: 0,
+  writtenBytes: 0,
+  createsKey: false,
+  claimsKey: false,
+  deletesKey: false,
+};
 const state = new KeyState();
+const latin1 = new TextDecoder('latin1');
 const kv = new KeyValue();
 
 export class WriteGrowth {
   readonly byTenant: Growths = new Map();
   readonly #store: { readonly index: KeyIndex; readonly revision: number };
   readonly #usage: PrefixUsage;
-  /** The first key that it puts. */
-  firstKey: Bytes = noBytes;
+  #firstKey: Bytes = noBytes;
   /** The revisions of the keys that it deletes, so that none counts twice. */
   #deleted: Set<string> | undefined = undefined;
   #compares = false;
@@ -45,24 +56,26 @@ export class WriteGrowth {
   constructor(write: RequestOp, store: { readonly index: KeyIndex; readonly revision: number }, usage: PrefixUsage) {
     this.#store = store;
     this.#usage = usage;
-    this.#add(write, [], this.byTenant);
+    this.#add(write, undefined, this.byTenant);
   }
 
   get isSmall(): boolean {
     return this.#writtenBytes <= smallBytes;
   }
 
-  /** The reserve that it may use above a rate, if it only updates existing keys. */
-  get reserve(): RateBudget | undefined {
+  /** Undefined unless it only updates existing keys, and may use a reserve above a rate. */
+  get update(): Update | undefined {
+    const [key, bytes] = [this.#firstKey, this.#writtenBytes];
     if (this.#createsKey || this.#grownBytes > smallBytes) return undefined;
-    if (this.isSmall) return this.#compares ? budgets.smallCompareAndSwap : budgets.smallPut;
-    return this.#compares && this.#writtenBytes <= reservedBytesMax ? budgets.compareAndSwap : undefined;
+    if (this.isSmall)
+      return { key, bytes, kind: this.#compares ? updateKinds.smallCompareAndSwap : updateKinds.smallPut };
+    return this.#compares && bytes <= reservedBytesMax ? { key, bytes, kind: updateKinds.compareAndSwap } : undefined;
   }
 
-  #add(op: RequestOp, guards: readonly Compare[], sums: Growths): void {
+  #add(op: RequestOp, conflicts: Conflicts, sums: Growths): void {
     if (op.kind === 'put') {
       const { key } = op;
-      this.#addTo(sums, key, this.#ofPut(op, key, guards));
+      this.#addTo(sums, key, this.#ofPut(op, key, conflicts));
     } else if (op.kind === 'deleteRange' && op.rangeEnd.length === 0) this.#addDeletion(op.key, sums);
     else if (op.kind === 'txn') this.#addTxn(op, sums);
   }
@@ -77,38 +90,55 @@ export class WriteGrowth {
     this.#deleted ??= new Set();
     if (this.#deleted.has(revision)) return;
     this.#deleted.add(revision);
-    this.#addTo(sums, key, { ...nothing, keys: -1, liveBytes: -state.storedBytes, takesKey: true });
+    this.#addTo(sums, key, { ...nothing, keys: -1, liveBytes: -state.storedBytes, deletesKey: true });
   }
 
   #addTxn({ compare, success, failure }: TxnRequest, sums: Growths): void {
     this.#compares ||= compare.length > 0;
     const [either, otherwise]: [Growths, Growths] = [new Map(), new Map()];
-    for (const inner of success) this.#add(inner, compare, either);
+    const conflicts = this.#conflictsOf(compare);
+    for (const inner of success) this.#add(inner, conflicts, either);
     // A claim marks a key that must exist with a few small ones.
     if (this.#createsKey && this.isSmall)
       for (const guard of compare)
-        if (fails(guard, undefined)) this.#addTo(either, guard.key, { ...nothing, takesKey: true });
-    for (const inner of failure) this.#add(inner, [], otherwise);
+        if (fails(guard, undefined)) this.#addTo(either, guard.key, { ...nothing, claimsKey: true });
+    for (const inner of failure) this.#add(inner, undefined, otherwise);
     for (const tenant of otherwise.keys()) if (!either.has(tenant)) either.set(tenant, nothing);
     for (const tenant of either.keys()) merge(either, tenant, otherwise.get(tenant) ?? nothing, Math.max);
     for (const [tenant, growth] of either) merge(sums, tenant, growth, sum);
   }
 
-  #ofPut(put: PutRequest, key: Bytes, guards: readonly Compare[]): Growth {
+  #conflictsOf(compares: readonly Compare[]): Conflicts {
+    const { index } = this.#store;
+    const failing = compares.filter(
+      (each) => each.rangeEnd.length === 0 && fails(each, index.find(each.key, state) ? state : undefined),
+    );
+    return failing.length === 0 ? undefined : new Set(failing.map(({ key }) => latin1.decode(key)));
+  }
+
+  #ofPut(put: PutRequest, key: Bytes, conflicts: Conflicts): Growth {
     const old = this.#store.index.find(key, state) ? state : undefined;
     const writtenBytes = old !== undefined && put.ignoreValue ? old.storedBytes : this.#storedBytes(put, old);
     // A put that cannot run must get its usual answer, such as a conflict, and not a refusal.
     const isFree =
       (old === undefined && (put.ignoreValue || put.ignoreLease)) ||
-      guards.some((guard) => fails(guard, old) && guard.rangeEnd.length === 0 && equalBytes(guard.key, key)) ||
+      conflicts?.has(latin1.decode(key)) ||
       (writtenBytes <= smallBytes && equalBytes(key, compactionMarker));
     const keys = Number(old === undefined && !isFree);
     const liveBytes = isFree ? 0 : Math.max(0, writtenBytes - (old?.storedBytes ?? 0));
-    if (this.firstKey === noBytes) this.firstKey = key;
+    if (this.#firstKey === noBytes) this.#firstKey = key;
     this.#grownBytes += liveBytes;
     this.#createsKey ||= keys > 0;
     this.#writtenBytes += writtenBytes;
-    return { keys, liveBytes, stepBytes: liveBytes, writtenBytes, createsKey: keys > 0, takesKey: false };
+    return {
+      keys,
+      liveBytes,
+      stepBytes: liveBytes,
+      writtenBytes,
+      createsKey: keys > 0,
+      claimsKey: false,
+      deletesKey: false,
+    };
   }
 
   /** An update is measured with its old revisions and lease, so that only a longer value counts as growth. */
@@ -146,6 +176,7 @@ function merge(into: Growths, tenant: Tenant, more: Growth, combine: (a: number,
     stepBytes: Math.max(known.stepBytes, more.stepBytes),
     writtenBytes: combine(known.writtenBytes, more.writtenBytes),
     createsKey: known.createsKey || more.createsKey,
-    takesKey: known.takesKey || more.takesKey,
+    claimsKey: known.claimsKey || more.claimsKey,
+    deletesKey: known.deletesKey || more.deletesKey,
   });
 }

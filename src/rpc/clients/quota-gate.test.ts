@@ -183,7 +183,7 @@ test('small puts to many keys stay within their reserve, and leave the others to
   // Two standbys try to create the claim before its holder renews it.
   const swaps = [swap('claim', 0n, 100), swap('claim', 0n, 100), swap('claim', 2n, 100), swap('pod', 3n, 5050)];
   deepEqual(swaps.map(end), ['ok', 'ok', 'ok', 'ok']);
-  equal(puts.map(end).filter((answer) => answer === 'ok').length, 16 + 13);
+  equal(puts.map(end).filter((answer) => answer === 'ok').length, 16 + 9);
 });
 
 test("a worker's claims and moves may use the margin, and a deletion counts once", () => {
@@ -191,6 +191,8 @@ test("a worker's claims and moves may use the margin, and a deletion counts once
   for (const key of ['a', 'b']) put(key);
   const claim = (i: number) => ask(KV.method.txn, { compare: [modified('a', 2n)], success: [putOp(`claim${i}`)] });
   equal(Array.from({ length: 20 }, (_, i) => claim(i)).filter((answer) => answer === 'ok').length, 16);
+  setRules();
+  for (let i = 0; i < 20; i++) put(`more${i}`);
   setRules({ prefix: '', keys: '1' });
   match(ask(KV.method.txn, { success: [deleteOp('b'), deleteOp('b'), putOp('c'), putOp('d')] }), /quota exceeded/);
   const maybe = { request: { case: 'requestTxn', value: { failure: [deleteOp('b')] } } };
@@ -205,4 +207,37 @@ test("a proxy's check for a watch is not limited, and any revision may be procla
   );
   deepEqual([...new Set(checks.map(end))], ['ok']);
   equal(ask(Election.method.proclaim, { leader: { key: utf8('a'), rev: 2n ** 63n - 1n } }), 'election: not leader');
+});
+
+test('a flood of swaps over many folders holds back no swap of another resource', () => {
+  const { few, begin, end, setRules } = started();
+  const keys = Array.from({ length: 100 }, (_, i) => `/planes/a/configmaps/${i}/c`);
+  const lease = '/planes/a/leases/kube-system/leader';
+  [...keys, lease].map((key) => begin(KV.method.put, pair(key, 1500))).map(end);
+  setRules({ eachChildOf: '/planes/', bytesPerSecond: '20kB' });
+  const swap = (key: string) => begin(KV.method.txn, { compare: [modified(key, 1n)], success: [putOp(key, 1500)] });
+  const beganMs = few.nowMs;
+  let passed = 0;
+  for (let round = 0; round < 10; round++) {
+    const flood = keys.map(swap);
+    equal(end(swap(lease)), 'ok');
+    passed += flood.map(end).filter((answer) => answer === 'ok').length;
+  }
+  ok(1500 * passed < 70 * (few.nowMs - beganMs), `${passed}`);
+});
+
+test('a rename does not renew the margin, and a full queue has room for its attempts', () => {
+  const { ask, put, setRules } = started({ prefix: '', liveBytes: '1kB' });
+  for (const key of ['log', 'n100']) put(key, 100);
+  let round = 100;
+  for (; round < 200 && put('log', 2000 * (round - 99)) === 'ok'; round++)
+    equal(ask(KV.method.txn, { success: [putOp(`n${round + 1}`, 100), deleteOp(`n${round}`)] }), 'ok');
+  equal(round, 133);
+  setRules({ prefix: 'q/', keys: '30' });
+  for (let i = 0; i < 30; i++) put(`q/ready/${i}`);
+  for (let i = 0; i < 30; i++)
+    equal(
+      ask(KV.method.txn, { success: [deleteOp(`q/ready/${i}`), putOp(`q/later/${i}`), putOp(`q/attempts/${i}`)] }),
+      'ok',
+    );
 });

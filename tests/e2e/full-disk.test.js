@@ -395,11 +395,13 @@ test('an embedded member that waits for space ends, and its program goes on', as
   full.left.catch((cause) => {
     ending = cause;
   });
+  // This uses up the reserve, and still fits the disk when the member returns.
+  let puts = 0;
   await waitFor(
     'its end',
     () =>
       etcd
-        .put('data', randomBytes(200_000))
+        .put('data', randomBytes(puts++ < 40 ? 200_000 : 100))
         .catch(() => {})
         .then(() => ending),
     timeoutMs,

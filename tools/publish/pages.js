@@ -5,7 +5,7 @@
  * workflow runs this on its own checkout, so that the packages and the site show the published addresses instead.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { imageName, repositoryUrl } from '../release/addresses.js';
+import { chartName, imageName, repositoryUrl } from '../release/addresses.js';
 import { installCommands, installInstructions } from './instructions.js';
 
 /** @type {(command: string) => string} */
@@ -18,6 +18,9 @@ const edits = [
   ['docs/how-to/install.md', /Nothing is published yet, so you build/, `${installInstructions}\n\nYou can also build`],
   ['docs/how-to/client.md', / It is not on npm yet, .*\n\n```sh\n.*\n/, `\n\n${block(installCommands['Client only'])}`],
   ['docs/how-to/helm.md', /No image is published, .*\n\n```sh\n.*\n/, block(installCommands.Helm)],
+  ['docs/how-to/helm.md', /^helm install quorate deploy\S+/gm, installCommands.Helm],
+  // With this release's version, a command that only scales an older cluster would also upgrade it.
+  ['docs/how-to/helm.md', /(?<=^helm upgrade quorate )deploy\S+/gm, `oci://${chartName} --version INSTALLED_VERSION`],
 ];
 
 if (repositoryUrl === undefined || imageName === undefined) {

@@ -43,6 +43,11 @@ test('a copy serves, keeps a member in another network out of its data, and star
   await checkBackups(member, '/tmp/saved');
 });
 
+test('an installer can extract one program alone', async () => {
+  const script = `cd $(mktemp -d); tar -xzf /${etcdArchive}.tar.gz ${etcdArchive}/etcdctl; ${etcdArchive}/etcdctl version`;
+  match(await outputOf(sandboxed(system, ['sh', '-ec', script])), /ctl version: /);
+});
+
 test('a copy refuses a file or folder that another user owns or can write', async () => {
   for (const path of ['/opt', folder, `${folder}/quorate`, `${folder}/lib/node_modules/yaml/package.json`]) {
     const place = join(root, path);

@@ -42,6 +42,7 @@ test('a mistake is named', () => {
     ['rules: [{ prefix: /a/, liveBytes: 0 }]', /above 0/],
     ['rules: [{ eachChildOf: /a, keys: 1 }]', /must end with/],
     ['rules: [{ user: a, keys: 1 }]', /but not keys/],
+    ['rules: [{ prefix: /a/, keys: 1, exemptUpdates: [/a/b/] }]', /what follows/],
     ['rules: []\n---\nrules: []', /more than one/],
   ] as const)
     match(JSON.stringify(finish(parseRules(text))), expected);

@@ -12,7 +12,7 @@ import type { Store } from '../mvcc/store.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
 import { PrefixUsage, type PrefixUsageParts } from './prefix-usage.js';
 import { checksumOf, isForUsers, type Rule, type RulesSource } from './rules.js';
-import { NamedTenant, rateOf, type Tenant, usualBudget } from './tenant.js';
+import { budgets, NamedTenant, type RateBudget, rateOf, type Tenant } from './tenant.js';
 import { WriteGrowth } from './write-growth.js';
 
 export interface QuotasParts extends Omit<PrefixUsageParts, 'index'> {
@@ -121,14 +121,14 @@ export class Quotas {
     user: Tenant | undefined,
     growth: WriteGrowth | undefined,
     waitMsMax: number,
-    budget = usualBudget,
+    budget: RateBudget = budgets.usual,
   ): number | TenantLimit {
     const charges: [Tenant, number][] = user === undefined ? [] : [[user, 1]];
     for (const [tenant, { writtenBytes }] of growth?.byTenant ?? [])
       if (writtenBytes > 0 && tenant.rules.some(hasRate)) charges.push([tenant, writtenBytes]);
     if (charges.length === 0) return 0;
     const nowMs = this.#parts.nowMs();
-    if (budget === usualBudget) for (const [tenant, amount] of charges) tenant.asked(amount, nowMs);
+    if (budget === budgets.usual) for (const [tenant, amount] of charges) tenant.asked(amount, nowMs);
     let longestMs = 0;
     for (const [tenant] of charges)
       for (let at = 0; at < tenant.rules.length; at++) {

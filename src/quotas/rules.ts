@@ -1,5 +1,5 @@
 /** The rules of `--quotas-file`, and how they are read from the parsed YAML. Nothing here is replicated or stored. */
-import { readUint32, utf8 } from '../base/bytes.js';
+import { type Bytes, readUint32, utf8 } from '../base/bytes.js';
 import { sha1 } from '../base/digest.js';
 import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
 import { type LimitName, limitNames } from '../diagnosis/quotas.js';
@@ -14,6 +14,8 @@ export interface Rule extends Readonly<Record<LimitName, number>> {
   /** The prefix or the user. Empty for `eachUser`. */
   readonly name: string;
   readonly warnOnly: boolean;
+  /** Prefixes whose updates no rate holds back. In a rule for prefixes, they follow the tenant's own. */
+  readonly exemptUpdates: readonly Bytes[];
 }
 
 /** The host's view of the file. `rules` is a new array after each change. */
@@ -24,8 +26,9 @@ export interface RulesSource {
 }
 
 const rulesMax = 1000;
+const exemptMax = 16;
 const nameBytesMax = 1024;
-const fields: readonly string[] = [...subjects, ...limitNames, 'warnOnly'];
+const fields: readonly string[] = [...subjects, ...limitNames, 'warnOnly', 'exemptUpdates'];
 
 export const isForUsers = ({ subject }: Pick<Rule, 'subject'>): boolean => subject === 'user' || subject === 'eachUser';
 
@@ -60,7 +63,8 @@ const isTable = (value: unknown): value is Readonly<Record<string, unknown>> =>
 function ruleOf(entry: unknown, number: number): Rule | string {
   if (!isTable(entry)) return 'expected fields such as "prefix" and "liveBytes"';
   const given = new Map<string, string>();
-  for (const [field, value] of Object.entries(entry)) {
+  const { exemptUpdates: exempt = [], ...scalars } = entry;
+  for (const [field, value] of Object.entries(scalars)) {
     if (!fields.includes(field)) return `unknown field ${quote(field)}; the fields are ${fields.join(', ')}`;
     if (typeof value !== 'string') return `${field} needs a single value`;
     given.set(field, value);
@@ -72,7 +76,21 @@ function ruleOf(entry: unknown, number: number): Rule | string {
   if (warnOnly === undefined) return 'warnOnly must be true or false';
   const limits = nameFault(subject, name) ?? limitsOf(subject, given);
   if (typeof limits === 'string') return limits;
-  return { number, subject, name: subject === 'eachUser' ? '' : name, warnOnly, ...limits };
+  const exemptUpdates = exemptPrefixesOf(exempt, isForUsers({ subject }) ? '' : name);
+  if (typeof exemptUpdates === 'string') return exemptUpdates;
+  return { exemptUpdates, number, subject, name: subject === 'eachUser' ? '' : name, warnOnly, ...limits };
+}
+
+function exemptPrefixesOf(list: unknown, tenant: string): Bytes[] | string {
+  const isPrefix = (each: unknown) =>
+    typeof each === 'string' && each !== '' && nameFault('prefix', each) === undefined;
+  if (!Array.isArray(list) || list.length > exemptMax || !list.every(isPrefix))
+    return `exemptUpdates must be a list of up to ${exemptMax} prefixes without wildcards, such as [leases/]`;
+  const prefixes = list.map(String).sort();
+  const isWhole = (each: string) => each.startsWith(tenant) || (tenant.endsWith('/') && each.startsWith('/'));
+  if (tenant !== '' && prefixes.some(isWhole))
+    return "exemptUpdates takes what follows the tenant's prefix, such as leases/";
+  return prefixes.map(utf8);
 }
 
 function nameFault(subject: Rule['subject'], name: string): string | undefined {

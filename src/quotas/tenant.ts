@@ -1,5 +1,5 @@
 /** What one prefix or user holds and sends, and whether a rule leaves room for more. */
-import type { Bytes } from '../base/bytes.js';
+import { type Bytes, startsWith } from '../base/bytes.js';
 import { type LimitName, limitNames } from '../diagnosis/quotas.js';
 import { isForUsers, type Rule } from './rules.js';
 
@@ -16,8 +16,12 @@ export interface Growth {
   deletesKey: boolean;
 }
 
-/** The budget of a rate that every request uses first. Higher numbers are those of `reserves.ts`. */
-export const usualBudget = 0;
+/**
+ * The budgets of a rate. Every request first uses `usual`. Updates that find it spent have a reserve for their kind, so a
+ * flood holds back only the updates that look like it.
+ */
+export const budgets = { usual: 0, smallPut: 1, smallCompareAndSwap: 2, compareAndSwap: 3 } as const;
+export type RateBudget = (typeof budgets)[keyof typeof budgets];
 
 /** A leader's claim is smaller than this, and so is what Kubernetes adds to an object in order to delete it. */
 export const smallBytes = 2048;
@@ -32,7 +36,7 @@ const averageMs = 2000;
 
 export const rateOf = (rule: Rule): number => Math.min(rule.bytesPerSecond, rule.requestsPerSecond);
 
-const reserveOf = (rule: Rule): number => Math.max(rateOf(rule) / 8, isForUsers(rule) ? 8 : 16 << 10);
+const reserveOf = (rule: Rule): number => Math.max(rateOf(rule) / 4, isForUsers(rule) ? 8 : 16 << 10);
 
 export abstract class Tenant {
   keys = 0;
@@ -95,19 +99,26 @@ export abstract class Tenant {
     return isSmall && this.#smallGrowthBytes + liveBytes <= marginBytes ? undefined : 'liveBytes';
   }
 
+  /** Whether one of its rules lists the key under `exemptUpdates`. */
+  exempts(key: Bytes): boolean {
+    return this.rules.some((rule) =>
+      rule.exemptUpdates.some((prefix) => startsWith(key.subarray(isForUsers(rule) ? 0 : this.name.length), prefix)),
+    );
+  }
+
   /** How long a request must wait for the rate of `rules[at]`. Its own size does not matter, so none is too large. */
-  waitMs(at: number, budget: number, nowMs: number): number {
+  waitMs(at: number, budget: RateBudget, nowMs: number): number {
     return Math.max(0, (this.#paidMs?.[budget * this.rules.length + at] ?? nowMs) - nowMs - burstMs);
   }
 
   /** Charges admitted bytes or requests to every rate. */
-  charge(amount: number, budget: number, nowMs: number): void {
+  charge(amount: number, budget: RateBudget, nowMs: number): void {
     this.#paidMs ??= this.rules.map(() => nowMs);
     for (let at = 0; at < this.rules.length; at++) {
       const rule = this.rules[at] as Rule;
       // Such a rule stops nothing, so its debt would outlast the excess.
       if (rule.warnOnly && this.waitMs(at, budget, nowMs) > 0) continue;
-      const perSecond = budget === usualBudget ? rateOf(rule) : reserveOf(rule);
+      const perSecond = budget === budgets.usual ? rateOf(rule) : reserveOf(rule);
       const place = budget * this.rules.length + at;
       this.#paidMs[place] = Math.max(this.#paidMs[place] ?? nowMs, nowMs) + (1000 * amount) / perSecond;
     }

@@ -14,8 +14,7 @@ import {
 } from '../wire/messages/txn-request.js';
 import { highOf, lowOf } from '../wire/proto/int64.js';
 import type { PrefixUsage } from './prefix-usage.js';
-import { type Update, updateKinds } from './reserves.js';
-import { type Growth, smallBytes, type Tenant } from './tenant.js';
+import { budgets, type Growth, type RateBudget, smallBytes, type Tenant } from './tenant.js';
 
 type Growths = Map<Tenant, Growth>;
 /** The keys whose compare is sure to fail, with one character for each byte. Undefined if there are none. */
@@ -44,10 +43,12 @@ export class WriteGrowth {
   readonly byTenant: Growths = new Map();
   readonly #store: { readonly index: KeyIndex; readonly revision: number };
   readonly #usage: PrefixUsage;
-  #firstKey: Bytes = noBytes;
+  /** The first key that it puts. */
+  firstKey: Bytes = noBytes;
   /** The revisions of the keys that it deletes, so that none counts twice. */
   #deleted: Set<string> | undefined = undefined;
   #compares = false;
+  #puts = 0;
   #grownBytes = 0;
   #createsKey = false;
   #writtenBytes = 0;
@@ -63,13 +64,20 @@ export class WriteGrowth {
     return this.#writtenBytes <= smallBytes;
   }
 
-  /** Undefined unless it only updates existing keys, and may use a reserve above a rate. */
-  get update(): Update | undefined {
-    const [key, bytes] = [this.#firstKey, this.#writtenBytes];
+  /** The reserve that it may use above a rate, if it only updates existing keys. */
+  get reserve(): RateBudget | undefined {
     if (this.#createsKey || this.#grownBytes > smallBytes) return undefined;
-    if (this.isSmall)
-      return { key, bytes, kind: this.#compares ? updateKinds.smallCompareAndSwap : updateKinds.smallPut };
-    return this.#compares && bytes <= reservedBytesMax ? { key, bytes, kind: updateKinds.compareAndSwap } : undefined;
+    if (this.isSmall) return this.#compares ? budgets.smallCompareAndSwap : budgets.smallPut;
+    return this.#compares && this.#writtenBytes <= reservedBytesMax ? budgets.compareAndSwap : undefined;
+  }
+
+  /** Whether it is such an update of one key, which no rate applies to. */
+  isExempt(user: Tenant | undefined): boolean {
+    const key = this.firstKey;
+    if (this.#puts !== 1 || this.reserve === undefined) return false;
+    if ((this.isSmall && equalBytes(key, compactionMarker)) || user?.exempts(key)) return true;
+    for (const [tenant, { writtenBytes }] of this.byTenant) if (writtenBytes > 0 && tenant.exempts(key)) return true;
+    return false;
   }
 
   #add(op: RequestOp, conflicts: Conflicts, sums: Growths): void {
@@ -126,7 +134,7 @@ export class WriteGrowth {
       (writtenBytes <= smallBytes && equalBytes(key, compactionMarker));
     const keys = Number(old === undefined && !isFree);
     const liveBytes = isFree ? 0 : Math.max(0, writtenBytes - (old?.storedBytes ?? 0));
-    if (this.#firstKey === noBytes) this.#firstKey = key;
+    if (this.#puts++ === 0) this.firstKey = key;
     this.#grownBytes += liveBytes;
     this.#createsKey ||= keys > 0;
     this.#writtenBytes += writtenBytes;

@@ -89,6 +89,8 @@ test('a full queue drains, and a copy slows down to a rate', async () => {
   const jobs = queue(etcd, '/jobs/q');
   for (let i = 0; i < 20; i++) await jobs.add('job');
   await rejects(jobs.add('job'), QuotaExceededError);
+  // The counts of attempts leave no room for the key of an idle worker.
+  for (let i = 0; i < 20; i++) await (await jobs.take({ timeoutMs: 30_000 })).release({ delayMs: 5000 });
   for (let i = 0; i < 20; i++) await (await jobs.take({ timeoutMs: 30_000 })).done();
   for (let i = 0; i < 20; i++) await etcd.put(`/fast/${i}`, 'v'.repeat(100_000));
   await ctl('cp', '--prefix', '/fast/', '/slow/');

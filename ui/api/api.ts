@@ -25,7 +25,7 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
   if (response.ok) return response;
   const reason = reasonIn(await response.text());
   // Such a request had no effect, and an import or a rename must not stop half-way.
-  if (reason.startsWith('quorate: rate limit exceeded') && /kv\/(txn|put)$/.test(path)) {
+  if (reason.startsWith('quorate: rate limit exceeded') && /kv\/(txn|put|range)$/.test(path)) {
     await new Promise((resolve) => setTimeout(resolve, 500));
     return send(path, body, signal, more);
   }

@@ -10,9 +10,9 @@ import {
   type LockOptions,
   type Namespace,
   type Pair,
+  QuotaExceededError,
   WaitQueue,
 } from '../../client/index.js';
-import { retryUntilRoom } from '../retry-until-room.js';
 import { Item, type Taken } from './item.js';
 import type { QueueLayout } from './layout.js';
 import type { QueueMonitor, Window } from './monitor.js';
@@ -87,7 +87,10 @@ export class Worker<Value> {
     const { lease } = this.#workerLease;
     const idle = `${name}/idle`;
     const line = new WaitQueue(keys, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
-    const turn = await retryUntilRoom(() => line.wait('', { lease, signal }), signal);
+    const turn = await line.wait('', { lease, signal }).catch((cause: unknown) => {
+      // Without room for a place in the line, the worker watches the queue by itself.
+      if (!(cause instanceof QuotaExceededError)) throw cause;
+    });
     try {
       if (!this.#hasStarted) await start.waitUntilOpen(signal);
       this.#hasStarted = true;
@@ -97,7 +100,7 @@ export class Worker<Value> {
         await monitor.untilNews(found, signal);
       }
     } finally {
-      turn.leave().catch(() => {});
+      turn?.leave().catch(() => {});
     }
   }
 

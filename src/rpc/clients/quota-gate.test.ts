@@ -183,7 +183,7 @@ test('small puts to many keys stay within their reserve, and leave the others to
   // Two standbys try to create the claim before its holder renews it.
   const swaps = [swap('claim', 0n, 100), swap('claim', 0n, 100), swap('claim', 2n, 100), swap('pod', 3n, 5050)];
   deepEqual(swaps.map(end), ['ok', 'ok', 'ok', 'ok']);
-  equal(puts.map(end).filter((answer) => answer === 'ok').length, 16 + 9);
+  equal(puts.map(end).filter((answer) => answer === 'ok').length, 16 + 13);
 });
 
 test("a worker's claims and moves may use the margin, and a deletion counts once", () => {
@@ -209,12 +209,12 @@ test("a proxy's check for a watch is not limited, and any revision may be procla
   equal(ask(Election.method.proclaim, { leader: { key: utf8('a'), rev: 2n ** 63n - 1n } }), 'election: not leader');
 });
 
-test('a flood of swaps over many folders holds back no swap of another resource', () => {
+test('a flood of swaps stays bounded, and holds back no exempt update', () => {
   const { few, begin, end, setRules } = started();
   const keys = Array.from({ length: 100 }, (_, i) => `/planes/a/configmaps/${i}/c`);
   const lease = '/planes/a/leases/kube-system/leader';
   [...keys, lease].map((key) => begin(KV.method.put, pair(key, 1500))).map(end);
-  setRules({ eachChildOf: '/planes/', bytesPerSecond: '20kB' });
+  setRules({ eachChildOf: '/planes/', bytesPerSecond: '20kB', exemptUpdates: ['leases/'] });
   const swap = (key: string) => begin(KV.method.txn, { compare: [modified(key, 1n)], success: [putOp(key, 1500)] });
   const beganMs = few.nowMs;
   let passed = 0;
@@ -223,7 +223,7 @@ test('a flood of swaps over many folders holds back no swap of another resource'
     equal(end(swap(lease)), 'ok');
     passed += flood.map(end).filter((answer) => answer === 'ok').length;
   }
-  ok(1500 * passed < 70 * (few.nowMs - beganMs), `${passed}`);
+  ok(1500 * passed < 50 * (few.nowMs - beganMs), `${passed}`);
 });
 
 test('a rename does not renew the margin, and a full queue has room for its attempts', () => {

@@ -4,9 +4,9 @@
  *     above a size    this member catches up with the leader, judges again, and only then refuses
  *     above a rate    the request waits for its turn, or is refused after half a second if its turn would come later
  *
- * An update passes after that half second instead, while one of its reserves lasts, so that a flood neither deposes
- * the tenant's leaders nor stops Kubernetes from deleting. A write that its caller may not make is not judged by any
- * prefix, and fails as it always does. So nobody learns another tenant's usage, or spends its rate.
+ * An update passes after that half second instead, while the reserve for its kind lasts. A member cannot tell a leader's
+ * claim from a flood of the same kind, so the operator can also exempt keys. A write that its caller may not make is not
+ * judged by any prefix, and fails as it always does. So nobody learns another tenant's usage, or spends its rate.
  */
 
 import type { Caller } from '../../auth/caller.js';
@@ -16,8 +16,7 @@ import { quotaText } from '../../diagnosis/quotas.js';
 import type { Verdicts } from '../../member/proposals/admission.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Quotas, TenantLimit } from '../../quotas/quotas.js';
-import { Reserves } from '../../quotas/reserves.js';
-import type { Tenant } from '../../quotas/tenant.js';
+import { budgets, type Tenant } from '../../quotas/tenant.js';
 import type { WriteGrowth } from '../../quotas/write-growth.js';
 import { errors } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
@@ -49,7 +48,9 @@ export class QuotaGate {
   readonly #parts: QuotaGateParts;
   #waiting: Waiting[] = [];
   #heldBytes = 0;
-  readonly #reserves = new Reserves();
+  /** The keys that plain puts have used their reserve for since `#forgottenMs`. One busy key must not spend it all. */
+  readonly #putKeys = new Set<string>();
+  #forgottenMs = 0;
 
   constructor(parts: QuotaGateParts) {
     this.#parts = parts;
@@ -74,6 +75,7 @@ export class QuotaGate {
       return false;
     }
     const user = this.#userOf(call, caller);
+    if (growth?.isExempt(user)) return true;
     const paced = quotas.pace(user, growth, this.#hasRoom(1) ? waitMsMax : 0);
     if (paced === 0) return true;
     if (typeof paced === 'number') this.#delay(call, bytes.slice(), paced, resume);
@@ -118,11 +120,15 @@ export class QuotaGate {
     });
   }
 
-  /** Charges an update to one of its reserves. Returns false if it has none that is not spent. */
+  /** Charges an update to its reserve. Returns false if it has none, or if that is spent. */
   #usesReserve(user: Tenant | undefined, growth: WriteGrowth): boolean {
-    const { update } = growth;
-    if (update === undefined || !this.#hasRoom(2)) return false;
-    return this.#reserves.of(update).some((reserve) => this.#parts.quotas.pace(user, growth, 0, reserve) === 0);
+    const { reserve, firstKey } = growth;
+    if (reserve === undefined || !this.#hasRoom(2)) return false;
+    const name = reserve === budgets.smallPut ? String.fromCharCode(...firstKey) : undefined;
+    if (name !== undefined && this.#putKeys.has(name)) return false;
+    if (typeof this.#parts.quotas.pace(user, growth, waitMsMax, reserve) !== 'number') return false;
+    if (name !== undefined) this.#putKeys.add(name);
+    return true;
   }
 
   #delay(call: Call, kept: Bytes, waitMs: number, resume: Resume): void {
@@ -156,7 +162,10 @@ export class QuotaGate {
 
   tick(nowMs: number): void {
     this.#parts.quotas.tick(nowMs);
-    this.#reserves.tick(nowMs);
+    if (nowMs - this.#forgottenMs >= waitMsMax / 2) {
+      this.#putKeys.clear();
+      this.#forgottenMs = nowMs;
+    }
     const due = this.#waiting.filter(({ untilMs }) => untilMs <= nowMs);
     this.#waiting = this.#waiting.filter(({ untilMs }) => untilMs > nowMs);
     for (const { heldBytes, proceed } of due) {

@@ -11,7 +11,14 @@ import { same } from './checker.js';
 
 export const hasQuotas = (seed: number): boolean => seed % 2 === 0;
 
-const limits = { liveBytes: 1000, keys: 3, bytesPerSecond: 1000, requestsPerSecond: Infinity, warnOnly: true };
+const limits = {
+  liveBytes: 1000,
+  keys: 3,
+  bytesPerSecond: 1000,
+  requestsPerSecond: Infinity,
+  warnOnly: true,
+  exemptUpdates: [],
+};
 const parents = ['/', '/registry/', '/registry/pods/', 'users/', 'blobs/', 'long/', '/städte/'];
 const rules = ['', 'a', 'd', ...parents].map(
   (name, at): Rule => ({ ...limits, number: at + 1, subject: parents.includes(name) ? 'eachChildOf' : 'prefix', name }),

@@ -59,7 +59,7 @@ async function restorePrefix(session: Session): Promise<void> {
   const prefix = argumentBytes(session.text('prefix'));
   // Read from the cluster first, so that an unreachable cluster is detected before the download.
   const key = prefix.length > 0 ? prefix : Uint8Array.of(0);
-  const headerNow = async () => (await session.call(kvService.range, { key, countOnly: true })).header;
+  const headerNow = async () => (await session.bulkCaller().call(kvService.range, { key, countOnly: true })).header;
   const header = await headerNow();
   const chains = choice.value.chain ? [] : await new BackupApi(session).chains();
   const wanted = { ...choice.value, cluster: { id: idToHex(header?.clusterId ?? 0n), chains: chains ?? [] } };

@@ -1,5 +1,6 @@
 // Proves: only the highest stable version becomes the latest.
-import { equal } from 'node:assert/strict';
+import { equal, match } from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { npmTagOf } from './versions.js';
 
@@ -13,3 +14,8 @@ for (const [version, latest, tag] of [
   ['1.0.0-rc.1', undefined, 'next'],
 ])
   test(`${version} after ${latest ?? 'nothing'} is tagged ${tag}`, () => equal(npmTagOf(version, latest), tag));
+
+test("the manual's npm publish names a tag, because npm 10 makes any version the latest", () => {
+  const page = readFileSync(new URL('../../docs/internals/publishing.md', import.meta.url), 'utf8');
+  for (const [command] of page.matchAll(/npm publish[^`\n]*/g)) match(command, / --tag /);
+});

@@ -43,6 +43,7 @@ test('a mistake is named', () => {
     ['rules: [{ eachChildOf: /a, keys: 1 }]', /must end with/],
     ['rules: [{ user: a, keys: 1 }]', /but not keys/],
     ['rules: [{ prefix: /a/, keys: 1, exemptUpdates: [/a/b/] }]', /what follows/],
+    ['rules: [{ prefix: /a, keys: 1, exemptUpdates: [b/] }]', /must end with/],
     ['rules: []\n---\nrules: []', /more than one/],
   ] as const)
     match(JSON.stringify(finish(parseRules(text))), expected);

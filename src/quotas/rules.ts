@@ -83,10 +83,12 @@ function ruleOf(entry: unknown, number: number): Rule | string {
 
 function exemptPrefixesOf(list: unknown, tenant: string): Bytes[] | string {
   const isPrefix = (each: unknown) =>
-    typeof each === 'string' && each !== '' && nameFault('prefix', each) === undefined;
+    typeof each === 'string' && /^[^*]+$/.test(each) && nameFault('prefix', each) === undefined;
   if (!Array.isArray(list) || list.length > exemptMax || !list.every(isPrefix))
     return `exemptUpdates must be a list of up to ${exemptMax} prefixes without wildcards, such as [leases/]`;
   const prefixes = list.map(String).sort();
+  if (prefixes.length > 0 && !/(^|[/:])$/.test(tenant))
+    return 'with exemptUpdates, the prefix must end with "/" or ":"';
   const isWhole = (each: string) => each.startsWith(tenant) || (tenant.endsWith('/') && each.startsWith('/'));
   if (tenant !== '' && prefixes.some(isWhole))
     return "exemptUpdates takes what follows the tenant's prefix, such as leases/";

@@ -99,10 +99,12 @@ export abstract class Tenant {
     return isSmall && this.#smallGrowthBytes + liveBytes <= marginBytes ? undefined : 'liveBytes';
   }
 
-  /** Whether one of its rules lists the key under `exemptUpdates`. */
+  /** Whether one of its enforced rules lists the key under `exemptUpdates`. */
   exempts(key: Bytes): boolean {
-    return this.rules.some((rule) =>
-      rule.exemptUpdates.some((prefix) => startsWith(key.subarray(isForUsers(rule) ? 0 : this.name.length), prefix)),
+    return this.rules.some(
+      (rule) =>
+        !rule.warnOnly &&
+        rule.exemptUpdates.some((prefix) => startsWith(key.subarray(isForUsers(rule) ? 0 : this.name.length), prefix)),
     );
   }
 

@@ -17,8 +17,9 @@ import type { PrefixUsage } from './prefix-usage.js';
 import { budgets, type Growth, type RateBudget, smallBytes, type Tenant } from './tenant.js';
 
 type Growths = Map<Tenant, Growth>;
-/** The keys whose compare is sure to fail, with one character for each byte. Undefined if there are none. */
-type Conflicts = Set<string> | undefined;
+/** The keys that a branch is sure not to put, with one character for each byte. Undefined if there are none. */
+type Conflicts = { has(key: string): boolean } | undefined;
+const everyKey: Conflicts = { has: () => true };
 
 /** Kubernetes writes this key before it compacts. It does not exist before the first compaction. */
 export const compactionMarker = utf8('compact_rev_key');
@@ -48,7 +49,7 @@ export class WriteGrowth {
   /** The revisions of the keys that it deletes, so that none counts twice. */
   #deleted: Set<string> | undefined = undefined;
   #compares = false;
-  #puts = 0;
+  #putsOtherKeys = false;
   #grownBytes = 0;
   #createsKey = false;
   #writtenBytes = 0;
@@ -74,7 +75,7 @@ export class WriteGrowth {
   /** Whether it is such an update of one key, which no rate applies to. */
   isExempt(user: Tenant | undefined): boolean {
     const key = this.firstKey;
-    if (this.#puts !== 1 || this.reserve === undefined) return false;
+    if (this.#putsOtherKeys || this.reserve === undefined) return false;
     if ((this.isSmall && equalBytes(key, compactionMarker)) || user?.exempts(key)) return true;
     for (const [tenant, { writtenBytes }] of this.byTenant) if (writtenBytes > 0 && tenant.exempts(key)) return true;
     return false;
@@ -108,8 +109,7 @@ export class WriteGrowth {
     for (const inner of success) this.#add(inner, conflicts, either);
     // A claim marks a key that must exist with a few small ones.
     if (this.#createsKey && this.isSmall)
-      for (const guard of compare)
-        if (fails(guard, undefined)) this.#addTo(either, guard.key, { ...nothing, claimsKey: true });
+      for (const guard of compare) if (needsKey(guard)) this.#addTo(either, guard.key, { ...nothing, claimsKey: true });
     for (const inner of failure) this.#add(inner, undefined, otherwise);
     for (const tenant of otherwise.keys()) if (!either.has(tenant)) either.set(tenant, nothing);
     for (const tenant of either.keys()) merge(either, tenant, otherwise.get(tenant) ?? nothing, Math.max);
@@ -117,9 +117,10 @@ export class WriteGrowth {
   }
 
   #conflictsOf(compares: readonly Compare[]): Conflicts {
-    const { index } = this.#store;
+    const { index, revision } = this.#store;
+    if (compares.some((each) => isOutdated(each, index, revision))) return everyKey;
     const failing = compares.filter(
-      (each) => each.rangeEnd.length === 0 && fails(each, index.find(each.key, state) ? state : undefined),
+      (each) => each.rangeEnd.length === 0 && needsKey(each) && !index.find(each.key, state),
     );
     return failing.length === 0 ? undefined : new Set(failing.map(({ key }) => latin1.decode(key)));
   }
@@ -134,7 +135,8 @@ export class WriteGrowth {
       (writtenBytes <= smallBytes && equalBytes(key, compactionMarker));
     const keys = Number(old === undefined && !isFree);
     const liveBytes = isFree ? 0 : Math.max(0, writtenBytes - (old?.storedBytes ?? 0));
-    if (this.#puts++ === 0) this.firstKey = key;
+    if (this.firstKey === noBytes) this.firstKey = key;
+    else this.#putsOtherKeys ||= !equalBytes(key, this.firstKey);
     this.#grownBytes += liveBytes;
     this.#createsKey ||= keys > 0;
     this.#writtenBytes += writtenBytes;
@@ -163,12 +165,21 @@ export class WriteGrowth {
   }
 }
 
-/** Whether a compare asks for a key that is missing, or for a revision of it that is past. */
-function fails({ target, result, operand, number }: Compare, key: KeyState | undefined): boolean {
-  if (target === compareTarget.value) return key === undefined;
+/** Whether a compare asks for a past revision that its key does not have, and so can never hold again. */
+function isOutdated(
+  { key, rangeEnd, target, result, operand, number }: Compare,
+  index: KeyIndex,
+  revision: number,
+): boolean {
+  const isOfRevision = target !== compareTarget.version && operand === numberOperands[target] && rangeEnd.length === 0;
+  if (!isOfRevision || result !== compareResult.equal || number <= 0 || number > revision) return false;
+  return !index.find(key, state) || number !== (target === compareTarget.mod ? state.main : state.create);
+}
+
+/** Whether a compare fails while its key is missing. */
+function needsKey({ target, result, operand, number }: Compare): boolean {
+  if (target === compareTarget.value) return true;
   if (operand !== numberOperands[target]) return false;
-  if (key !== undefined)
-    return target === compareTarget.mod && result === compareResult.equal && number > 0 && number < key.main;
   if (result === compareResult.equal) return number > 0;
   return result === compareResult.greater ? number >= 0 : result === compareResult.notEqual && number === 0;
 }

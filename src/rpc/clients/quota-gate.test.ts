@@ -241,3 +241,27 @@ test('a rename does not renew the margin, and a full queue has room for its atte
       'ok',
     );
 });
+
+test('a worker that has lost its item gets a conflict, also at the limit', () => {
+  const { ask, put, member } = started({ prefix: '', keys: '1' });
+  put('item');
+  ask(KV.method.txn, { success: [deleteOp('item'), putOp('done')] });
+  const take = (at: bigint) =>
+    ask(KV.method.txn, { compare: [modified('item', at)], success: [putOp('taken', 5000), deleteOp('item')] });
+  deepEqual([take(2n), member.parts.store.index.liveKeys], ['ok', 1]);
+  match(take(4n), /quota exceeded/);
+});
+
+test('an exemption covers one key in both branches, and a rule that only warns exempts nothing', () => {
+  const enforced = { prefix: '/t/', bytesPerSecond: '1kB', exemptUpdates: ['leader'] };
+  const { begin, end, put } = started(enforced, { ...enforced, warnOnly: 'true', exemptUpdates: ['pod'] });
+  const refusals = (key: string) => {
+    const txn = { success: [putOp(key, 900)], failure: [putOp(key, 900)] };
+    return Array.from({ length: 20 }, () => begin(KV.method.txn, txn))
+      .map(end)
+      .filter((answer) => answer !== 'ok').length;
+  };
+  for (const key of ['/t/leader', '/t/pod']) put(key);
+  equal(refusals('/t/leader'), 0);
+  ok(refusals('/t/pod') > 10);
+});

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { QuotaExceededError, retry } from '../../dist/client/index.js';
-import { queue, whileLeading } from '../../dist/recipes/index.js';
+import { queue, tasks, whileLeading } from '../../dist/recipes/index.js';
 import { openBrowser, openContext } from '../harness/browser.js';
 import { createCluster } from '../harness/cluster.js';
 import { outputOf, run } from '../harness/processes.js';
@@ -14,7 +14,7 @@ import { waitFor } from '../harness/wait.js';
 
 const scope = { after };
 const rulesWith = (keys) =>
-  `rules:\n  - eachChildOf: /tenants/\n    keys: ${keys}\n    liveBytes: 1MB\n  - { prefix: /slow/, bytesPerSecond: 400kB }\n  - { prefix: /jobs/, keys: 20 }\n`;
+  `rules:\n  - eachChildOf: /tenants/\n    keys: ${keys}\n    liveBytes: 1MB\n  - { prefix: /slow/, bytesPerSecond: 400kB }\n  - { prefix: /jobs/, keys: 20, liveBytes: 100kB }\n`;
 const cluster = await createCluster(scope, { programs: ['quorate', 'quorate', 'etcd'] });
 const [first, second, go] = cluster.members;
 const files = [first, second].map((member) => {
@@ -95,6 +95,13 @@ test('a full queue drains, and a copy slows down to a rate', async () => {
   for (let i = 0; i < 20; i++) await etcd.put(`/fast/${i}`, 'v'.repeat(100_000));
   await ctl('cp', '--prefix', '/fast/', '/slow/');
   equal(await etcd.count({ prefix: '/slow/' }), 20);
+});
+
+test('a task whose error does not fit fails with a shorter one', async () => {
+  const pool = tasks(etcd, '/jobs/pool');
+  const worker = await pool.work(() => Promise.reject(new Error('x'.repeat(300_000))));
+  await rejects((await pool.submit()).result({ timeoutMs: 30_000 }), /cannot be stored/);
+  await worker.leave();
 });
 
 test('a changed file applies, and an unusable one keeps the rules but not the member down', async () => {

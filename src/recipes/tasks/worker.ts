@@ -161,9 +161,12 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     };
     const made = await this.#make({ id, input: inputOf<Input>(pair), attempt, signal, report });
     if (signal.aborted) return;
-    const store = (made: HandlerResult) =>
-      this.#store(made, pair.createRevision, { id, claimed: claimed.createRevision });
-    const storing = store(made).catch((cause: Error) => store(failed(`its result cannot be stored: ${cause.message}`)));
+    const store = (made: HandlerResult, repeat: typeof retryUntilRoom) =>
+      this.#store(made, pair.createRevision, { id, claimed: claimed.createRevision }, repeat);
+    // A result or an error may never fit. The task then fails with a short message, which waits for room.
+    const storing = store(made, retry).catch((cause: Error) =>
+      store(failed(`its result cannot be stored: ${cause.message}`), retryUntilRoom),
+    );
     const over = storing.catch(() => {}).then(() => void this.#storing.delete(id));
     this.#storing.set(id, over);
     await storing;
@@ -173,7 +176,12 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
    * Stores a result. A CPU-bound handler can block lease renewal, so the task may have been reassigned. A successful
    * result still counts, and ends the other worker's attempt.
    */
-  #store({ outcome, hasFailed }: HandlerResult, submitted: number, { id, claimed }: { id: string; claimed: number }) {
+  #store(
+    { outcome, hasFailed }: HandlerResult,
+    submitted: number,
+    { id, claimed }: { id: string; claimed: number },
+    repeat: typeof retryUntilRoom,
+  ) {
     const { keys, name: worker, resultLease } = this.#parts;
     const { signal } = this.#gone;
     return resultLease.use(async (lease) => {
@@ -182,8 +190,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
         .txn()
         .if(isOurs)
         .then(...endTask(keys, { id, worker }, outcome, lease));
-      // A result may never fit. The task then fails, which takes little room.
-      const { succeeded } = await (hasFailed ? retryUntilRoom : retry)(() => txn.commit({ signal }), signal);
+      const { succeeded } = await repeat(() => txn.commit({ signal }), signal);
       if (!succeeded && !hasFailed) await endTasks(keys, { id, submitted, outcome, lease }, signal);
     }, signal);
   }

@@ -96,5 +96,5 @@ function guardedPut(
 export function hasOperation(op: RequestOp, matches: (op: RequestOp) => boolean): boolean {
   if (op.kind !== 'txn') return matches(op);
   const has = (inner: RequestOp) => hasOperation(inner, matches);
-  return op.success.some(has) || op.failure.some(has);
+  return matches(op) || op.success.some(has) || op.failure.some(has);
 }

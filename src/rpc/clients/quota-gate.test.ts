@@ -12,12 +12,13 @@ import { rulesOf } from '../../quotas/rules.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
 
-/** A token is its user's name, and `eve` may write only below `/eve/`. */
+/** A token is its user's name, and `eve` may read and write only below `/eve/`. */
 const guard: Guard = {
   ...allowAllGuard,
   isOpen: false,
   identify: (call) => callerOf(call, call.metadata('token') ?? '', 0),
   root: ({ username }) => (['root', ''].includes(username) ? undefined : 'permissionDenied'),
+  read: (caller, key, end) => guard.write(caller, key, end),
   write: ({ username }, key) => (username === 'eve' && !text(key).startsWith('/eve/') ? 'permissionDenied' : undefined),
 };
 
@@ -264,4 +265,14 @@ test('an exemption covers one key in both branches, and a rule that only warns e
   for (const key of ['/t/leader', '/t/pod']) put(key);
   equal(refusals('/t/leader'), 0);
   ok(refusals('/t/pod') > 10);
+});
+
+test('a refusal says nothing about a compared key that the caller may not read', () => {
+  const { ask, put } = started({ prefix: '/eve/', liveBytes: '1kB' });
+  for (const key of ['/t/secret', '/t/other']) put(key);
+  for (const at of [2n, 3n])
+    equal(
+      ask(KV.method.txn, { compare: [modified('/t/secret', at)], success: [putOp('/eve/a', 5000)] }, 'eve'),
+      'etcdserver: permission denied',
+    );
 });

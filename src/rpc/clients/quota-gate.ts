@@ -181,6 +181,7 @@ export class QuotaGate {
 
 /** Covers the keys whose state a verdict can reveal. */
 function isForbidden(op: RequestOp, guard: Guard, caller: Caller): boolean {
+  if (op.kind === 'txn') return op.compare.some(({ key, rangeEnd }) => guard.read(caller, key, rangeEnd) !== undefined);
   if (op.kind === 'put') return guard.write(caller, op.key, noBytes) !== undefined;
   return op.kind === 'deleteRange' && guard.write(caller, op.key, op.rangeEnd) !== undefined;
 }

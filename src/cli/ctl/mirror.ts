@@ -6,6 +6,7 @@ import { faultText } from '../../base/fault.js';
 import { Channel } from '../../client/channel/channel.js';
 import { type Span, spanOf } from '../../client/kv/keys.js';
 import { pagesOf } from '../../client/kv/pages.js';
+import { paced } from '../../client/paced-caller.js';
 import { type Event, EventEventType, type KeyValue } from '../../gen/api.js';
 import type { Command } from '../command-tree.js';
 import { int, on, text, uint } from '../flags.js';
@@ -14,7 +15,6 @@ import { BatchWriter, type Write } from './batch-writer.js';
 import { userAndPassword } from './connect.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 import { groups } from './groups.js';
-import { paced } from './paced-caller.js';
 import { inSession, type Session } from './session.js';
 import { cancellationOf, ResponseWatch } from './watch/response-watch.js';
 

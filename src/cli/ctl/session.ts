@@ -10,6 +10,7 @@ import type { Channel } from '../../client/channel/channel.js';
 import { traitsOf } from '../../client/channel/method-traits.js';
 import { EtcdError } from '../../client/errors.js';
 import { Etcd } from '../../client/etcd.js';
+import { paced } from '../../client/paced-caller.js';
 import { responsesTo } from '../../client/responses.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
@@ -20,7 +21,6 @@ import { readVariables, variablesText } from './environment.js';
 import { badArguments, badFeature, errorText, exitCodeOf, isExpected, isUnanswered } from './failure.js';
 import { isAnsweredLocally, MemberCalls } from './member-calls.js';
 import { type Text, textBytes } from './output-text.js';
-import { paced } from './paced-caller.js';
 import { formatted, type Printable } from './printable.js';
 import { closeInput } from './stdin.js';
 

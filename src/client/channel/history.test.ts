@@ -1,23 +1,24 @@
 // Proves: what counts as a history that has gone back, and what does not.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as settled } from 'node:timers/promises';
+import { setImmediate as settled, setTimeout as sleep } from 'node:timers/promises';
 import { utf8 } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
 import { kvService, type ResponseHeader } from '../../gen/api.js';
 import { encode } from '../../wire/proto/table-codec.js';
+import { EtcdError } from '../errors.js';
 import { History } from './history.js';
 
 const key = utf8('a');
 const headerOf = (own: Partial<ResponseHeader>) => ({ clusterId: 1n, memberId: 1n, revision: 10, raftTerm: 5, ...own });
 
 /** A client that has seen revision 10. `current` is how the cluster answers checks. */
-function observed(current: Partial<ResponseHeader> = {}) {
+function observed(current: Partial<ResponseHeader> = {}, refusals = 0) {
   const resets: string[] = [];
   let checks = 0;
   const history = new History({
     call: async <Request, Response>(_: Method<Request, Response>) => {
-      checks++;
+      if (checks++ < refusals) throw EtcdError.of('rateExceeded');
       return { header: headerOf(current), kvs: [] } as Response;
     },
     reset: ({ detail }) => resets.push(detail),
@@ -82,4 +83,14 @@ test('a lower term counts only from the same member', async () => {
   await settled();
   deepEqual([other.resets, other.history.isHolding], [[], false]);
   match(same.resets.join(), /term has gone back from 5 to 2/);
+});
+
+test('a check that a rate refuses goes on by itself, and holds no other call back', async () => {
+  const { history, resets } = observed({ revision: 4 }, 1);
+  history.connected(true);
+  await settled();
+  equal(history.isHolding, false);
+  // Timers fire in order, and the first backoff is shorter than this.
+  await sleep(100);
+  deepEqual(resets, ['its revision has gone back from 10 to 4']);
 });

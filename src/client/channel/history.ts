@@ -6,12 +6,15 @@
  * responses, a lower revision may come from a lagging member, so it only triggers a check, as does each new connection.
  * The check compares a linearizable read with what the client had seen before.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
 import { kvService, RangeRequest, type RequestOp, type ResponseHeader, TxnRequest } from '../../gen/api.js';
 import { decode } from '../../wire/proto/table-codec.js';
 import { EtcdError } from '../errors.js';
 import { HistoryResetError } from '../history-reset-error.js';
+import { isAboveRate } from '../paced-caller.js';
+import { backoffMs } from './backoff.js';
 import { isResultOf, LastWrite, type Write } from './last-write.js';
 
 /** The minimum interval between checks triggered by a lagging member. */
@@ -140,23 +143,38 @@ export class History {
 
   async #currentHeader(write: Write | undefined): Promise<ResponseHeader | undefined> {
     try {
-      return (await this.#host.call(kvService.range, { ...spanOf(write?.key ?? anyKey), countOnly: true })).header;
+      // No quota holds back a count with this limit.
+      return (await this.#call(kvService.range, { ...spanOf(write?.key ?? anyKey), countOnly: true, limit: 1 })).header;
     } catch (cause) {
       if (!isDenied(cause)) throw cause;
       // An empty nested transaction changes nothing and needs no permission, but goes through the Raft log.
-      return (await this.#host.call(kvService.txn, { success: [{ requestTxn: {} }] })).header;
+      return (await this.#call(kvService.txn, { success: [{ requestTxn: {} }] })).header;
     }
   }
 
   async #hasLost(write: Write): Promise<boolean> {
     const { key, modRevision: revision } = write;
     try {
-      return !isResultOf(write, (await this.#host.call(kvService.range, { key, revision })).kvs[0]);
+      return !isResultOf(write, (await this.#call(kvService.range, { key, revision })).kvs[0]);
     } catch (cause) {
       if (isDenied(cause)) return false;
       if (!(cause instanceof EtcdError && cause.is('compacted'))) throw cause;
-      const [pair] = (await this.#host.call(kvService.range, { key, keysOnly: true })).kvs;
+      const [pair] = (await this.#call(kvService.range, { key, keysOnly: true })).kvs;
       return pair !== undefined && pair.modRevision < revision;
+    }
+  }
+
+  /** Repeats a call that a rate has refused. Other calls go on meanwhile, because leases must not expire over it. */
+  async #call<Request, Response>(method: Method<Request, Response>, request: Init<Request>): Promise<Response> {
+    for (let failures = 0; ; failures++) {
+      try {
+        return await this.#host.call(method, request);
+      } catch (cause) {
+        if (!isAboveRate(cause)) throw cause;
+        this.isHolding = false;
+        this.#host.released();
+        await sleep(backoffMs(failures), undefined, { ref: false });
+      }
     }
   }
 

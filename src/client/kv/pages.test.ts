@@ -23,3 +23,31 @@ async function readKeys(pairsPerResponseMax: number): Promise<unknown[]> {
 test('pages shrink until they fit', async () => deepEqual(await readKeys(1), [1, 2, 3]));
 
 test('a single pair that does not fit is an error', () => rejects(readKeys(0), /larger than max/));
+
+/** Reads three pages from a cluster whose rate refuses some of the calls, which count from 1. */
+async function readAtRate(isRefused: (call: number) => boolean, options = {}): Promise<unknown[]> {
+  let [calls, pages] = [0, 0];
+  const call = async () => {
+    if (isRefused(++calls)) throw EtcdError.of('rateExceeded');
+    return { kvs: [{ key: Uint8Array.of(++pages), value: new Uint8Array() }], more: pages < 3 };
+  };
+  const keys = [];
+  for await (const { kvs } of pagesOf({ call } as unknown as Caller, {}, options)) keys.push(kvs[0]?.key[0]);
+  return keys;
+}
+
+test('a listing that has begun slows down to a rate, until its limits end it', async () => {
+  deepEqual(await readAtRate((call) => call % 2 === 0), [1, 2, 3]);
+  await rejects(
+    readAtRate((call) => call === 1),
+    /rate limit/,
+  );
+  await rejects(
+    readAtRate((call) => call > 1, { timeoutMs: 1 }),
+    /rate limit/,
+  );
+  await rejects(
+    readAtRate((call) => call > 1, { signal: AbortSignal.timeout(1) }),
+    { name: 'TimeoutError' },
+  );
+});

@@ -5,6 +5,7 @@ import type { Init } from '../../base/message-table.js';
 import { type KeyValue, kvService, type RangeRequest, type RangeResponse } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
 import { isTooLarge } from '../errors.js';
+import { paced } from '../paced-caller.js';
 
 /** The target size of a page. The number of keys per page adapts to the size of the values. */
 const pageBytes = 1 << 20;
@@ -19,10 +20,11 @@ export async function* pagesOf(
 ): AsyncGenerator<RangeResponse & { readonly revision: number }> {
   let { key, revision = 0 } = request;
   let limit = firstLimit;
-  for (;;) {
+  // If a rate could refuse a later page, many readers that start over would use it up, and none of them would finish.
+  for (let reader = caller; ; ) {
     let page: RangeResponse;
     try {
-      page = await caller.call(kvService.range, { ...request, key, revision, limit }, options);
+      page = await reader.call(kvService.range, { ...request, key, revision, limit }, options);
     } catch (cause) {
       if (limit === 1 || !isTooLarge(cause)) throw cause;
       // These values are much larger than the previous page's.
@@ -33,6 +35,7 @@ export async function* pagesOf(
     yield { ...page, revision };
     const last = page.kvs.at(-1);
     if (!page.more || last === undefined) return;
+    reader = paced(caller);
     key = after(last.key);
     limit = nextLimit(page.kvs);
   }

@@ -9,7 +9,6 @@ import { type KeyValue, leaseService } from '../../../gen/api.js';
 import { joinByKey } from '../../key-pairs.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
 import { briefText } from '../data/plain-text.js';
-import { paced } from '../paced-caller.js';
 import type { Session } from '../session.js';
 
 /** The possible outcomes for a key, each with its dry-run label and its singular and plural summary lines. */
@@ -101,9 +100,7 @@ export class PrefixRestore {
   }
 
   async *#livePairs(prefix: Bytes): AsyncGenerator<KeyValue> {
-    const options = { timeoutMs: this.#session.durationMs('command-timeout') };
-    for await (const { kvs } of pagesOf(paced(await this.#session.channel()), spanOf({ prefix }, noBytes), options))
-      yield* kvs;
+    for await (const { kvs } of pagesOf(this.#session.bulkCaller(), spanOf({ prefix }, noBytes), {})) yield* kvs;
   }
 
   #count(action: Action): void {

@@ -4,6 +4,7 @@ import { compareBytes, equalBytes } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { pagesOf } from '../../../client/kv/pages.js';
+import { paced } from '../../../client/paced-caller.js';
 import type { KeyValue, RangeRequest } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { text } from '../../flags.js';
@@ -12,7 +13,6 @@ import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { revisionOf } from '../ids.js';
 import { keyRange } from '../kv/key-range.js';
-import { paced } from '../paced-caller.js';
 import { inSession, type Session } from '../session.js';
 import { briefValue, fieldLines, showSecretsFlag } from './kubernetes.js';
 

@@ -1,11 +1,11 @@
 /** `quoratectl export`: prints keys and values as JSON lines. */
 
 import { pagesOf } from '../../../client/kv/pages.js';
+import { paced } from '../../../client/paced-caller.js';
 import type { Command } from '../../command-tree.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
-import { paced } from '../paced-caller.js';
 import { inSession } from '../session.js';
 import { pairLine } from './pair-line.js';
 

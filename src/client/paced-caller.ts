@@ -1,0 +1,22 @@
+/** Lets work that takes many requests slow down to a rate limit, instead of stopping half-way. */
+import type { Caller } from './caller.js';
+import { EtcdError } from './errors.js';
+import { Backoff } from './retry.js';
+
+export const isAboveRate = (cause: unknown): boolean => cause instanceof EtcdError && cause.is('rateExceeded');
+
+/** A call that a rate has refused had no effect, so it is repeated until it passes, or until its signal or `timeoutMs` ends it. */
+export function paced(caller: Pick<Caller, 'call'>, interrupted?: AbortSignal): Pick<Caller, 'call'> {
+  return {
+    async call(method, request, options) {
+      const deadlineMs = performance.now() + (options?.timeoutMs || Number.POSITIVE_INFINITY);
+      for (const backoff = new Backoff(); ; await backoff.pause(interrupted ?? options?.signal)) {
+        try {
+          return await caller.call(method, request, options);
+        } catch (cause) {
+          if (!isAboveRate(cause) || performance.now() >= deadlineMs) throw cause;
+        }
+      }
+    },
+  };
+}

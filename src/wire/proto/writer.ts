@@ -71,10 +71,9 @@ export class Writer {
 
   /** Writes a 64-bit integer given as two halves. */
   varint64(lo: number, hi: number): void {
-    this.reserve(varint64Size(lo >>> 0, hi >>> 0));
+    this.reserve(varint64Size(lo, hi));
     const bytes = this.bytes;
     let at = this.at;
-    // The halves stay signed. With unsigned ones, V8 compiles and discards this function again and again.
     let low = lo | 0;
     let high = hi | 0;
     while (high !== 0 || (low & ~0x7f) !== 0) {
@@ -197,8 +196,8 @@ export function varintSize(value: number): number {
 }
 
 export function varint64Size(lo: number, hi: number): number {
-  if (hi === 0) return varintSize(lo);
-  const bits = 64 - Math.clz32(hi);
+  // `clz32` gets signed halves. With unsigned ones, V8 compiles and discards every caller again and again.
+  const bits = hi === 0 ? 32 - Math.clz32(lo | 1) : 64 - Math.clz32(hi | 0);
   return Math.ceil(bits / 7);
 }
 

@@ -88,7 +88,7 @@ export class WalEncoder {
     bytes[writer.at++] = 0x08;
     bytes[writer.at++] = type;
     bytes[writer.at++] = 0x10;
-    writer.varint(this.sum);
+    writer.varint64(this.sum, 0);
   }
 }
 

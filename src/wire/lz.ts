@@ -12,7 +12,11 @@
  * Slices do not change it, because they end only between two steps of the search.
  */
 import type { Bytes } from '../base/bytes.js';
+import { check } from '../base/check.js';
 import type { Work } from '../base/work.js';
+
+/** Its positions fit into 16 bits, which keeps the tables in the processor's cache. */
+export const dictionaryBytesMax = 64 << 10;
 
 const matchMin = 4;
 const literalsMask = 15;
@@ -52,11 +56,12 @@ export class Compressor {
   /** The dictionary, followed by the input. */
   #window = viewed(new Uint8Array(0));
   #start = 0;
-  /** For each hash, a position in the window. Those of the input are offset by `#base`, which outdates earlier inputs. */
-  readonly #inDictionary = new Int32Array(1 << dictionaryHashBits).fill(-1);
+  /** For each hash, a position in the dictionary plus 1, or 0. */
+  readonly #inDictionary = new Uint16Array(1 << dictionaryHashBits);
+  /** For each hash, a position in the input plus `#base`, which outdates earlier inputs. */
   readonly #inInput = new Int32Array(1 << inputHashBits);
-  /** For each position of the dictionary, the previous one with its hash. */
-  readonly #earlier: Int32Array;
+  /** For each position of the dictionary, the previous one with its hash plus 1, or 0. */
+  readonly #earlier: Uint16Array;
   #base = 1;
   #output = viewed(new Uint8Array(0));
   #at = 0;
@@ -66,12 +71,13 @@ export class Compressor {
   #distance = 0;
 
   constructor(dictionary: Bytes) {
+    check(dictionary.length <= dictionaryBytesMax, 'a dictionary has at most 64 KiB');
     this.#start = this.#place(dictionary);
-    this.#earlier = new Int32Array(this.#start);
+    this.#earlier = new Uint16Array(this.#start);
     for (let at = 0; at + hashedBytes <= this.#start; at++) {
       const hash = hashAt(this.#window.view, at) >>> (32 - dictionaryHashBits);
       this.#earlier[at] = this.#inDictionary[hash] as number;
-      this.#inDictionary[hash] = at;
+      this.#inDictionary[hash] = at + 1;
     }
   }
 
@@ -129,10 +135,10 @@ export class Compressor {
     for (const last = Math.min(end - hashedBytes, at + sliceBytes - 1); at <= last; ) {
       const hash = hashAt(view, at);
       const own = (this.#inInput[hash >>> (32 - inputHashBits)] as number) - offset;
-      const preset = this.#inDictionary[hash >>> (32 - dictionaryHashBits)] as number;
+      const preset = (this.#inDictionary[hash >>> (32 - dictionaryHashBits)] as number) - 1;
       this.#inInput[hash >>> (32 - inputHashBits)] = at + offset;
       let from = at - distance;
-      let length = distance > 0 ? this.#lengthOf(from, at, end) : 0;
+      let length = distance > 0 && bytes[from] === bytes[at] ? this.#lengthOf(from, at, end) : 0;
       // A new distance takes up to three bytes.
       let beaten = Math.max(length, 2) + 3;
       let other = own >= start ? own : preset;
@@ -143,7 +149,7 @@ export class Compressor {
           from = other;
           length = beaten = found;
         }
-        other = other >= start ? preset : (this.#earlier[other] as number);
+        other = other >= start ? preset : (this.#earlier[other] as number) - 1;
       }
       // Where a single byte differs, it is cheaper to go on at the same distance than to jump away and back.
       const isDetour = distance > 0 && at - from !== distance && length < goodLength;
@@ -179,7 +185,8 @@ export class Compressor {
   }
 
   #writeLiterals(from: number, to: number, matchBits: number): void {
-    const [{ bytes }, output] = [this.#window, this.#output.bytes];
+    const { bytes } = this.#window;
+    const output = this.#output.bytes;
     let at = from;
     output[this.#at++] = (Math.min(to - from, literalsMask) << 4) | matchBits;
     if (to - from >= literalsMask) {

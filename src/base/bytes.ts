@@ -99,6 +99,12 @@ export function writeUint32(into: Bytes, at: number, value: number): void {
   into[at + 3] = value;
 }
 
+/**
+ * Joins two 32-bit words. V8 takes the product for a float even if it is 0, and then stores every offset and revision
+ * that is computed from it as a float too.
+ */
+export const wide = (low: number, high: number): number => (high === 0 ? low : high * 0x1_0000_0000 + low);
+
 /** Writes a safe integer, big-endian. */
 export function writeUint64(into: Bytes, at: number, value: number): void {
   writeUint32(into, at, Math.floor(value / 0x1_0000_0000));

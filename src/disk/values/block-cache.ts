@@ -62,7 +62,7 @@ export class BlockCache {
   read(source: BlockSource, offset: number, end: number, block: Block): void {
     if (this.#large !== undefined && this.#missValueFile === source.number && this.#missOffset === offset)
       return block.open(this.#large.bytes, this.#large.view, 0, this.#large.end);
-    const slot = ((offset >>> 6) ^ Math.imul(source.number, 0x9e3779b1)) >>> 0;
+    const slot = ((offset >>> 6) ^ Math.imul(source.number, 0x9e3779b1)) & 0x7fff_ffff;
     const at = slot % this.#slots;
     const isHit = this.#valueFiles[at] === source.number && this.#offsets[at] === offset;
     if (!isHit) this.#load(source, offset, end, block);

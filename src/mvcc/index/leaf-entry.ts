@@ -13,6 +13,8 @@
  * milestone of the key's history, or slightly more. A dead entry keeps creation revision and version of the generation
  * that it ended, for reads of the past.
  */
+
+import { wide } from '../../base/bytes.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
 import type { KeyState } from '../key-index.js';
 import { noRecord, type OlderRevisions } from './older-revisions.js';
@@ -26,7 +28,7 @@ import {
   tailBytes,
   tailsOf,
 } from './slotted-page.js';
-import { highBits, highMask, highWord, joinLease, lowWord, splitLease, wide } from './wide-numbers.js';
+import { highBits, highMask, highWord, joinLease, lowWord, splitLease } from './wide-numbers.js';
 
 const absent = -1;
 const runMask = 0x7fe0_0000;

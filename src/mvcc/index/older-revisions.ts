@@ -26,9 +26,10 @@
  * clears all links into that part.
  */
 import type { Bytes } from '../../base/bytes.js';
+import { wide } from '../../base/bytes.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
 import type { PoolMarks } from './pages.js';
-import { highBits, highMask, highWord, joinLease, lowWord, splitLease, wide } from './wide-numbers.js';
+import { highBits, highMask, highWord, joinLease, lowWord, splitLease } from './wide-numbers.js';
 
 export const recordWords = 7;
 export const noRecord = 0;

@@ -11,7 +11,6 @@ export const highMask = 0x1f_ffff;
 
 export const lowWord = (value: number): number => value >>> 0;
 export const highWord = (value: number): number => Math.floor(value / wordSize);
-export const wide = (low: number, high: number): number => high * wordSize + low;
 
 const leaseScratch = new BigInt64Array(1);
 const leaseWords = new Uint32Array(leaseScratch.buffer);

@@ -4,7 +4,7 @@
  * A piece that lies within one chunk is returned in place, as an offset in that chunk. Only a piece that spans several
  * chunks is copied. Memory grows with the bytes received, not with the length that was announced.
  */
-import { type Bytes, noBytes, readUint32 } from '../../base/bytes.js';
+import { type Bytes, noBytes, readUint32, wide } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 
 const firstHeldBytes = 256;
@@ -90,5 +90,5 @@ export class ChunkReader {
 export function readUint64(bytes: Bytes, at: number): number {
   const high = readUint32(bytes, at);
   if (high >= 0x20_0000) return Number.MAX_SAFE_INTEGER;
-  return high * 0x1_0000_0000 + readUint32(bytes, at + 4);
+  return wide(readUint32(bytes, at + 4), high);
 }

@@ -1,7 +1,9 @@
 /** 64-bit integers as two unsigned halves or as a bigint. Hot code uses the halves and avoids creating bigints. */
-const wide = new BigUint64Array(1);
-const signed = new BigInt64Array(wide.buffer);
-const halves = new Uint32Array(wide.buffer);
+import { wide } from '../../base/bytes.js';
+
+const unsigned = new BigUint64Array(1);
+const signed = new BigInt64Array(unsigned.buffer);
+const halves = new Uint32Array(unsigned.buffer);
 const low = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1 ? 0 : 1;
 const high = 1 - low;
 
@@ -11,7 +13,7 @@ export type Int64 = number | bigint;
 export function unsignedOf(lo: number, hi: number): bigint {
   halves[low] = lo;
   halves[high] = hi;
-  return wide[0] as bigint;
+  return unsigned[0] as bigint;
 }
 
 export function signedOf(lo: number, hi: number): bigint {
@@ -22,19 +24,19 @@ export function signedOf(lo: number, hi: number): bigint {
 
 /** The low 32 bits, unsigned, of a signed or an unsigned 64-bit integer. */
 export function lowOf(value: bigint): number {
-  wide[0] = value;
+  unsigned[0] = value;
   return halves[low] as number;
 }
 
 /** The high 32 bits, unsigned. */
 export function highOf(value: bigint): number {
-  wide[0] = value;
+  unsigned[0] = value;
   return halves[high] as number;
 }
 
 /** Combines two halves into a signed number, or into a bigint if a number would lose digits. */
 export function int64Of(lo: number, hi: number): Int64 {
   const top = hi | 0;
-  if (top >= -0x20_0000 && top < 0x20_0000 && (top !== -0x20_0000 || lo !== 0)) return top * 0x1_0000_0000 + lo;
+  if (top >= -0x20_0000 && top < 0x20_0000 && (top !== -0x20_0000 || lo !== 0)) return wide(lo, top);
   return signedOf(lo, hi);
 }

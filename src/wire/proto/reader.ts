@@ -12,7 +12,7 @@
  *         default: reader.skip(tag);
  *       }
  */
-import { type Bytes, noBytes, text } from '../../base/bytes.js';
+import { type Bytes, noBytes, text, wide } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure, messageDepthMax } from './failure.js';
 import { type Int64, int64Of, signedOf, unsignedOf } from './int64.js';
 import { isUtf8 } from './utf8.js';
@@ -30,9 +30,21 @@ export class Reader {
   failure: DecodeFailure = decodeFailure.none;
   /** Offset at which the content of the last length-delimited field begins. */
   fieldStart = 0;
-  /** The unsigned halves of the varint that `varint` read last. */
-  lo = 0;
-  hi = 0;
+  /**
+   * The halves are stored signed. One unsigned half would make V8 store them as floats, and with them every length and
+   * offset that is computed from them.
+   */
+  #lo = 0;
+  #hi = 0;
+
+  /** The unsigned low half of the varint that `varint` read last. */
+  get lo(): number {
+    return this.#lo >>> 0;
+  }
+
+  get hi(): number {
+    return this.#hi >>> 0;
+  }
 
   open(bytes: Bytes, start: number, end: number): void {
     this.bytes = bytes;
@@ -88,8 +100,8 @@ export class Reader {
       }
     }
     this.at = at;
-    this.lo = lo >>> 0;
-    this.hi = hi >>> 0;
+    this.#lo = lo;
+    this.#hi = hi;
     return true;
   }
 
@@ -113,7 +125,7 @@ export class Reader {
       }
     }
     if (!this.varint()) return 0;
-    const high = this.hi | 0;
+    const high = this.#hi;
     if (high === 0) return this.lo;
     if (high >= 0x20_0000) return Number.MAX_SAFE_INTEGER;
     return Math.max(high * 0x1_0000_0000 + this.lo, Number.MIN_SAFE_INTEGER);
@@ -122,7 +134,7 @@ export class Reader {
   /** Reads an unsigned 64-bit integer as a number, clamped to the largest safe integer. */
   uint64(): number {
     if (!this.varint()) return 0;
-    return Math.min(this.hi * 0x1_0000_0000 + this.lo, Number.MAX_SAFE_INTEGER);
+    return Math.min(wide(this.lo, this.hi), Number.MAX_SAFE_INTEGER);
   }
 
   /** Reads a signed 64-bit integer exactly. */
@@ -140,11 +152,11 @@ export class Reader {
 
   /** Reads an enum or int32: the low 32 bits, signed. */
   int32(): number {
-    return this.varint() ? this.lo | 0 : 0;
+    return this.varint() ? this.#lo : 0;
   }
 
   bool(): boolean {
-    return this.varint() && (this.lo | this.hi) !== 0;
+    return this.varint() && (this.#lo | this.#hi) !== 0;
   }
 
   /** Reads a length, and returns the offset at which the content that begins at `at` ends. */

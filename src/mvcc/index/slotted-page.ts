@@ -161,6 +161,9 @@ export class SlottedPage {
     const slots = (this.base + headerBytes) >>> 2;
     let low = first;
     let high = this.count;
+    // How many bytes the key shares with the entries on either side. All entries between share the lower number.
+    let sameBelow = 0;
+    let sameAbove = 0;
     this.found = false;
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -169,32 +172,41 @@ export class SlottedPage {
       if (headHere < head) low = middle + 1;
       else if (headHere > head) high = middle;
       else {
-        const order = this.#compare(key, prefixLength, this.base + ((slot & suffixMask) << 2));
-        if (order > 0) low = middle + 1;
-        else {
-          if (order === 0) this.found = true;
+        const order = this.#compare(key, this.base + ((slot & suffixMask) << 2), Math.min(sameBelow, sameAbove));
+        if (order > 0) {
+          low = middle + 1;
+          sameBelow = order - 1;
+        } else if (order < 0) {
           high = middle;
+          sameAbove = -order - 1;
+        } else {
+          this.found = true;
+          return middle;
         }
       }
     }
     return low;
   }
 
-  /** Compares `key` with an entry that has the same first 22 bits. */
-  #compare(key: Bytes, prefixLength: number, entry: number): number {
+  /**
+   * Compares `key` with an entry whose suffix has the same first 22 bits, and the same first `same` bytes. If they
+   * differ, the result's magnitude is one more than the number of bytes that are now known to be the same.
+   */
+  #compare(key: Bytes, entry: number, same: number): number {
     const { bytes } = this.chunk;
+    const { prefixLength } = this;
     const shape = this.shapeOf(entry);
-    if (tailsOf(shape) & longTail) return this.#compareLong(key, entry, shape);
+    if (tailsOf(shape) & longTail) return Math.sign(this.#compareLong(key, entry, shape));
     const suffixLength = shape & suffixMask;
     const keyLength = key.length - prefixLength;
     const shared = Math.min(keyLength, suffixLength);
     const suffix = entry + this.shapeAt + 2;
     // The first two bytes are covered by those 22 bits, so they are equal.
-    for (let i = 2; i < shared; i++) {
+    for (let i = Math.max(2, same); i < shared; i++) {
       const difference = (key[prefixLength + i] as number) - (bytes[suffix + i] as number);
-      if (difference !== 0) return difference;
+      if (difference !== 0) return Math.sign(difference) * (i + 1);
     }
-    return keyLength - suffixLength;
+    return Math.sign(keyLength - suffixLength) * (shared + 1);
   }
 
   #compareLong(key: Bytes, entry: number, shape: number): number {

@@ -20,5 +20,5 @@ function loadNative(): typeof import('@node-rs/crc32').crc32c | undefined {
 
 export function checksum(bytes: Uint8Array, start: number, end: number, previous: number): number {
   if (end - start < nativeBytesMin || nativeCrc32c === undefined) return crc32c(bytes, start, end, previous);
-  return nativeCrc32c(Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start), previous);
+  return nativeCrc32c(bytes.subarray(start, end), previous);
 }

@@ -46,7 +46,7 @@ export function confirmReads(raft: Raft, from: MemberId, context: Uint8Array): v
 
 function answerRead(raft: Raft, request: Message, index: number): void {
   if (request.from === noMember || request.from === raft.id) {
-    const [entry] = request.entries;
+    const entry = request.entries[0];
     if (entry !== undefined) raft.readStates.push({ index, context: entry.data });
     return;
   }

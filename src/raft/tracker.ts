@@ -17,6 +17,8 @@ export interface Tally {
   readonly result: VoteResult;
 }
 
+const matchOf = ({ match }: Progress): number => match;
+
 export class Tracker {
   configuration: Configuration = noConfiguration;
   progresses: readonly Progress[] = [];
@@ -24,8 +26,6 @@ export class Tracker {
   #incoming: readonly Progress[] = [];
   #outgoing: readonly Progress[] = [];
   readonly #votes = new Map<MemberId, boolean>();
-  readonly #ackedIncoming: number[] = [];
-  readonly #ackedOutgoing: number[] = [];
 
   constructor(
     readonly maxInflightMessages: number,
@@ -79,11 +79,7 @@ export class Tracker {
 
   /** Returns the highest index that a quorum of voters has acknowledged. */
   committed(): number {
-    this.#ackedIncoming.length = 0;
-    this.#ackedOutgoing.length = 0;
-    for (const progress of this.#incoming) this.#ackedIncoming.push(progress.match);
-    for (const progress of this.#outgoing) this.#ackedOutgoing.push(progress.match);
-    return joint.committedIndex(this.#ackedIncoming, this.#ackedOutgoing);
+    return joint.committedIndex(this.#incoming.map(matchOf), this.#outgoing.map(matchOf));
   }
 
   /** Applies the quorum rule to any acknowledgement. `acked` returns what a voter has acknowledged, or 0 if nothing. */

@@ -60,11 +60,11 @@ export class WriteReply implements ProposalWaiter {
       case 'txn': {
         const writer = answers.begin(outcome.revision);
         answers.header.write(writer);
-        const [body = noBytes, ...rest] = outcome.body;
-        if (rest.length > 0) {
+        const body = outcome.body[0] ?? noBytes;
+        if (outcome.body.length > 1) {
           call.observer?.replied(writer.bytes, 0, writer.at);
           call.observer?.replied(body, 0, body.length);
-          return sendLargeAnswer(call, [writer.copy(), body, ...rest], this.parts, permission);
+          return sendLargeAnswer(call, [writer.copy(), ...outcome.body], this.parts, permission);
         }
         writer.raw(body, 0, body.length);
         return call.reply(writer.bytes, 0, writer.at);

@@ -118,7 +118,9 @@ export class CommitNotices {
   }
 
   #followerOf(id: MemberId): Follower {
-    const follower = this.#followers.get(id) ?? new Follower();
+    const known = this.#followers.get(id);
+    if (known !== undefined) return known;
+    const follower = new Follower();
     this.#followers.set(id, follower);
     return follower;
   }

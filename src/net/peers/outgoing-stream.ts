@@ -26,7 +26,7 @@ const socketBytesMax = 1024 * 1024;
 const bufferBytesMax = 1024 * 1024;
 /** How long the peer may take to read the end of a stream that we have closed. */
 const lingerMs = 1000;
-/** Room for the chunk's length, `0000002a\r\n`, which is filled in once it is known. */
+/** Room for the chunk's length, up to eight hex digits and `\r\n`, which is filled in once it is known. */
 const sizeLineBytes = 10;
 
 export class OutgoingStream implements Flushable {
@@ -145,11 +145,11 @@ export class OutgoingStream implements Flushable {
     const length = writer.at - sizeLineBytes;
     writer.byte(0x0d);
     writer.byte(0x0a);
-    writeSizeLine(writer, length);
+    const start = writeSizeLine(writer, length);
     // TLS copies the bytes while encrypting them, so the buffer can be reused.
     const isCopied = socket.writableLength === 0 && isEncrypted(socket);
     if (socket.writableLength === 0) this.#movedMs = performance.now();
-    writeChunk(socket, writer.bytes.subarray(0, writer.at));
+    writeChunk(socket, writer.bytes.subarray(start, writer.at));
     this.#status.count.sentBytes += length;
     // The socket still references the buffer until the kernel has accepted all of it.
     const isRead = socket.writableLength > 0 && !isCopied;
@@ -219,13 +219,14 @@ function repeats(message: Message, before: Message): boolean {
   );
 }
 
-/** Writes `length` as eight hex digits. */
-function writeSizeLine(writer: Writer, length: number): void {
-  const { bytes } = writer;
-  for (let i = 0; i < 8; i++) {
-    const digit = (length >>> (28 - 4 * i)) & 15;
-    bytes[i] = digit < 10 ? 0x30 + digit : 0x57 + digit;
+/** Writes `length`, which is not 0, at the end of the room for it. Returns where the line begins. */
+function writeSizeLine({ bytes }: Writer, length: number): number {
+  let at = sizeLineBytes;
+  bytes[--at] = 0x0a;
+  bytes[--at] = 0x0d;
+  for (let rest = length; rest > 0; rest >>>= 4) {
+    const digit = rest & 15;
+    bytes[--at] = digit < 10 ? 0x30 + digit : 0x57 + digit;
   }
-  bytes[8] = 0x0d;
-  bytes[9] = 0x0a;
+  return at;
 }

@@ -34,6 +34,7 @@ export class Output {
   length = 0;
   #full: Bytes[] = [];
   #fullBytes = 0;
+  /** The whole chunks, as the pool takes them back. */
   #taken: Bytes[] = [];
   #takenBytes = 0;
 
@@ -79,12 +80,12 @@ export class Output {
   /** Takes everything written since the last call, in order. The chunks stay in use until `written` is called. */
   take(): Bytes[] {
     const chunks = this.#full;
-    if (this.length > 0) chunks.push(this.bytes.subarray(0, this.length));
-    else if (this.bytes.length > 0) this.pool.free(this.bytes);
-    for (const chunk of chunks) {
-      this.#taken.push(chunk);
-      this.#takenBytes += chunk.length;
-    }
+    for (const { buffer } of chunks) this.#taken.push(new Uint8Array(buffer));
+    if (this.length > 0) {
+      chunks.push(this.bytes.subarray(0, this.length));
+      this.#taken.push(this.bytes);
+    } else if (this.bytes.length > 0) this.pool.free(this.bytes);
+    this.#takenBytes += this.pendingBytes;
     this.#full = [];
     this.#fullBytes = 0;
     this.bytes = noBytes;
@@ -95,8 +96,8 @@ export class Output {
   /** All taken chunks have been sent, so their memory can be reused. */
   written(): void {
     if (this.#taken.length === 0) return;
-    for (const chunk of this.#taken) this.pool.free(new Uint8Array(chunk.buffer));
-    this.#taken.length = 0;
+    for (const chunk of this.#taken) this.pool.free(chunk);
+    this.#taken = [];
     this.#takenBytes = 0;
   }
 

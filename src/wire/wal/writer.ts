@@ -311,7 +311,8 @@ export class WalWriter {
     this.#writtenTo = region.offset + writer.at;
     if (this.#spare.length < spareRegionsMax && writer.bytes.length <= 3 * regionBytesMax) this.#spare.push(region);
     // Start the next write before the batches of this one are processed.
-    const [end, bytes] = [this.#writtenTo, writer.at];
+    const end = this.#writtenTo;
+    const bytes = writer.at;
     this.#pump();
     this.#supply.keepAhead(end, bytes);
     if (batches > 0 && !this.#hasFailed()) this.#options.persisted(batches);

@@ -44,6 +44,7 @@ async function start(scope, { members, cloud, secured, load }, command) {
   const [clientPorts, peerPorts, metricsPorts] = [await ports(), await ports(), await ports()];
   const reached = cloud ? await slowLinks(scope, [...clientPorts, ...peerPorts]) : [...clientPorts, ...peerPorts];
   const certificates = secured && new Certificates(tempDir(scope));
+  const ca = certificates?.path('authority.crt');
   /** @param {number | undefined} port */
   const url = (port) => `${secured ? 'https' : 'http'}://127.0.0.1:${port}`;
   const cluster = reached.slice(members).map((port, i) => `m${i}=${url(port)}`);
@@ -65,6 +66,7 @@ async function start(scope, { members, cloud, secured, load }, command) {
       `--initial-cluster=${cluster.join()}`,
       ...commonFlags,
       ...(certificates ? tlsFlags(certificates, `m${i}`) : []),
+      ...(secured === 'certificate' ? ['--client-cert-auth', `--trusted-ca-file=${ca}`] : []),
     ]);
     defer(scope, () => child.stop('SIGKILL'));
     processes.push(child);
@@ -89,7 +91,8 @@ async function start(scope, { members, cloud, secured, load }, command) {
     addLearner: () => addLearner(scope, command, url(clientPorts[0]), cluster),
   };
   if (!certificates) return { endpoints, processes, flags: [], backlogBytes, first };
-  const ca = certificates.path('authority.crt');
+  if (secured === 'certificate')
+    return { endpoints, processes, flags: [`--ca=${ca}`, `--identity=${certificates.issue('bench')}`], backlogBytes };
   await enableUsers(`--endpoints=${url(clientPorts[0])}`, `--cacert=${ca}`);
   return { endpoints, processes, flags: [`--ca=${ca}`, `--user=${login}`], backlogBytes };
 }

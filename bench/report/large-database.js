@@ -1,17 +1,14 @@
 // @ts-check
 /** Measures a member that has just been filled: how long a new member takes to join it, and the size of its files. */
 import { spawnSync } from 'node:child_process';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { outputOf } from '../../tests/harness/processes.js';
 import { commandOf } from '../../tests/harness/programs.js';
 import { waitFor } from '../../tests/harness/wait.js';
-import { cpuMicrosOf, numberIn } from './processes.js';
+import { numberIn, waitUntilIdle } from './processes.js';
 
 /** @import { Figures, Running } from './measure.js' */
 
 const patience = { timeoutMs: 600_000 };
-/** A member that uses less CPU than this in two seconds has finished its background work. */
-const idleMicros = 200_000;
 
 /** @type {(running: Running) => Promise<Figures>} */
 export async function afterFilling({ endpoints, processes, first }) {
@@ -42,8 +39,7 @@ export async function afterFilling({ endpoints, processes, first }) {
   const joinSeconds = (performance.now() - beganMs) / 1000;
 
   const settledMiB = async () => {
-    for (let before = -idleMicros; cpuMicrosOf(processes) - before >= idleMicros; await sleep(2000))
-      before = cpuMicrosOf(processes);
+    await waitUntilIdle(processes);
     return numberIn(spawnSync('du', ['-sm', first.dataDir], { encoding: 'utf8' }).stdout, /^(\d+)/);
   };
   const historyMiB = await settledMiB();

@@ -10,7 +10,7 @@ import { waitFor } from '../../tests/harness/wait.js';
 import { generate } from '../load.js';
 import { runApiServerBenchmark } from './apiserver.js';
 import { afterFilling } from './large-database.js';
-import { cpuMicrosOf, memoryOf, numberIn } from './processes.js';
+import { cpuMicrosOf, memoryOf, numberIn, waitUntilIdle } from './processes.js';
 import { measureStart } from './starts.js';
 
 /** @import { Command } from '../../tests/harness/programs.js' */
@@ -97,6 +97,7 @@ export async function measure(system, scenario, timing) {
     }
     const { load, warmupTotal: total, busy } = scenario;
     if (load === undefined) return await idle(running, { seconds, warmup });
+    if (scenario.untilIdle) return await fromIdleToIdle(system, running, load, timing);
     if (scenario.thenJoin) {
       await underLoad(system, running, load, timing);
       return await afterFilling(running);
@@ -182,6 +183,16 @@ async function underLoad(system, { endpoints, processes, flags }, load, { second
     ...(emulators.length > 0 && { emulatorMicros: result.emulatorCpuMicrosPerOperation }),
     ...(['put', 'kubernetes'].includes(load.work) && { diskBytes: result.diskBytesPerOperation / length }),
   };
+}
+
+/** @type {typeof underLoad} */
+async function fromIdleToIdle(system, running, load, timing) {
+  const { processes } = running;
+  await waitUntilIdle(processes);
+  const before = cpuMicrosOf(processes);
+  await underLoad(system, running, load, timing);
+  await waitUntilIdle(processes);
+  return { cpuMicros: (cpuMicrosOf(processes) - before) / (load.total ?? 1), ...memoryOf(processes) };
 }
 
 /** The processes of `tests/go/cloud` that this one has started. */

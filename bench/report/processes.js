@@ -1,8 +1,12 @@
 // @ts-check
 /** Reads the CPU time and the memory of running processes from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** @import { TestProcess } from '../../tests/harness/processes.js' */
+
+/** A member that uses less CPU than this in two seconds has finished its background work. */
+const idleMicros = 200_000;
 
 /** @param {readonly TestProcess[]} processes */
 export function cpuMicrosOf(processes) {
@@ -11,6 +15,12 @@ export function cpuMicrosOf(processes) {
     (sum, { pid }) => sum + Math.max(scheduledMicrosOf(`${pid}`), statMicrosOf(`${pid}`, 'own')),
     0,
   );
+}
+
+/** @param {readonly TestProcess[]} processes */
+export async function waitUntilIdle(processes) {
+  for (let before = -idleMicros; cpuMicrosOf(processes) - before >= idleMicros; await sleep(2000))
+    before = cpuMicrosOf(processes);
 }
 
 /** @param {string} pid */

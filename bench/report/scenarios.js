@@ -3,7 +3,7 @@
  * What the report measures. Every scenario runs on etcd and on Quorate, with Go's client.
  *
  * @typedef {object} Load The flags of `tests/go/load`.
- * @property {'put' | 'get' | 'range' | 'watch' | 'fill' | 'kubernetes' | 'node-leases'} work
+ * @property {'put' | 'get' | 'range' | 'watch' | 'fill' | 'connect' | 'kubernetes' | 'node-leases'} work
  * @property {'json' | 'v2'} [system] An HTTP API instead of gRPC. Only etcd 3.4 has v2.
  * @property {number} [pace] Operations a second. Latency then counts from when each was due.
  * @property {string} [interval] Between Kubernetes' lists and compactions.
@@ -13,6 +13,7 @@
  * @property {number} [valueBytes]
  * @property {number} [keys]
  * @property {number} [total] The number of operations to measure, instead of a time. There is no timed warm-up then.
+ * @property {number} [history] Puts compact after each this many revisions, and keep as many.
  * @property {true} [balanced] Every client has all endpoints, and takes them in turn.
  * @property {number} [writesPerSecond] Puts of 3 KB beside the measured work.
  *
@@ -25,13 +26,14 @@
  * @property {string} [apiServer] Selects one of the benchmarks in `bench/apiserver`, which makes the load instead.
  * @property {'restart' | 'version'} [start] Measures how a program of the release starts.
  * @property {true} [thenJoin] Measures a new member that joins after the load, and then the first member's disk.
+ * @property {true} [untilIdle] Measures the CPU time of `load.total` operations and of all the work that follows them.
  * @property {number} [secondsMin] So that the measurement includes what happens at intervals.
  * @property {number} [warmupSecondsMin]
  * @property {number} [warmupTotal] The number of operations before those of `load.total`.
  * @property {true} [onRequest] Runs only if it is named, and is not in the report.
  * @property {true} [atFollower] The first connection goes to a follower instead of the leader.
  * @property {true} [busy] After the warm-up, four busy loops share the cores.
- * @property {true} [secured] Clients use TLS and log in as a user, and peers use mutual TLS.
+ * @property {'password' | 'certificate'} [secured] How clients identify themselves over TLS. Peers use mutual TLS.
  * @property {true} [cloud] A sync takes 1 ms, and so does a round trip between any two processes.
  * @property {true} [rivals] ZooKeeper and Consul run it too.
  */
@@ -109,7 +111,7 @@ export const scenarios = [
     load: kubernetes,
     ...headline,
   },
-  { id: '3-secured', members: 3, title: 'put 3 KB, with TLS and a user', load: put3k, secured: true },
+  { id: '3-secured', members: 3, title: 'put 3 KB, with TLS and a user', load: put3k, secured: 'password' },
   { id: '3-cloud', members: 3, title: 'put 3 KB, 1 ms disk and network', load: put3k, cloud: true },
   {
     id: '3-cloud-one',
@@ -203,6 +205,12 @@ export const scenarios = [
   onRequest('1-v2-put', { ...gets, system: 'v2', work: 'put' }),
   onRequest('1-v2-get', { ...gets, system: 'v2' }),
   onRequest('1-million', { ...manyPuts, work: 'fill', valueBytes: 1024, keys: 1e6, total: 1e6 }),
+  { ...onRequest('1-overwrites', { ...put3k, keys: 10_000, history: 20_000, total: 120_000 }), untilIdle: true },
+  {
+    ...onRequest('1-connect', { work: 'connect', clients: 800, connections: 800, total: 800 }),
+    secured: 'certificate',
+    untilIdle: true,
+  },
 ];
 
 export const reported = scenarios.filter(({ onRequest }) => !onRequest);

@@ -23,7 +23,7 @@ import (
 
 var (
 	endpoint  = flag.String("endpoint", "127.0.0.1:2379", "endpoint, or several separated by commas: connections are spread over them")
-	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | kubernetes | node-leases")
+	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | connect | kubernetes | node-leases")
 	system    = flag.String("system", "etcd", "etcd; or consul, json or v2, which can only put, fill and get")
 	clients   = flag.Int("clients", 100, "concurrent callers")
 	conns     = flag.Int("connections", 10, "connections they share")
@@ -37,6 +37,8 @@ var (
 	rangeKeys = flag.Int("range-keys", 1000, "number of keys that a range returns")
 	warmup    = flag.Float64("warmup", 1, "seconds before counting starts")
 	ca        = flag.String("ca", "", "certificate of the authority that signed the server's certificate: connect over TLS")
+	identity  = flag.String("identity", "", "path of the client's certificate and key, without .crt and .key")
+	history   = flag.Int64("history", 0, "puts compact after each this many revisions, and keep as many")
 	user      = flag.String("user", "", "name:password")
 	writeRate = flag.Int("writes-per-second", 0, "puts of other keys that run beside the measured work")
 	arrivals  = flag.Float64("pace", 0, "operations a second; latency then counts from when an operation was due")
@@ -65,8 +67,7 @@ func main() {
 	}
 	secure := trusting(*ca)
 	name, password, _ := strings.Cut(*user, ":")
-	pool := make([]*clientv3.Client, *conns)
-	for i := range pool {
+	connect := func(i int) *clientv3.Client {
 		own := endpoints[i%len(endpoints):][:1]
 		if *balanced {
 			own = endpoints
@@ -75,10 +76,21 @@ func main() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		pool[i] = c
 		if _, err := c.Get(context.Background(), "connect"); err != nil {
 			log.Fatal(err)
 		}
+		return c
+	}
+	if *work == "connect" {
+		print(drive(func(client int, _ *rand.Rand, _ int64) error {
+			connect(client)
+			return nil
+		}))
+		return
+	}
+	pool := make([]*clientv3.Client, *conns)
+	for i := range pool {
+		pool[i] = connect(i)
 	}
 	if *writeRate > 0 {
 		go writeBeside(pool[0])
@@ -130,7 +142,13 @@ func trusting(ca string) *tls.Config {
 	if !roots.AppendCertsFromPEM(pem) {
 		log.Fatalf("no certificate in %s", ca)
 	}
-	return &tls.Config{RootCAs: roots}
+	config := &tls.Config{RootCAs: roots}
+	if *identity != "" {
+		own, err := tls.LoadX509KeyPair(*identity+".crt", *identity+".key")
+		must(err)
+		config.Certificates = []tls.Certificate{own}
+	}
+	return config
 }
 
 func print(r result) {
@@ -146,7 +164,10 @@ func operation() func(c *clientv3.Client, r *rand.Rand, n int64) error {
 	switch *work {
 	case "put":
 		return func(c *clientv3.Client, r *rand.Rand, _ int64) error {
-			_, err := c.Put(ctx, key(r.Intn(*keys)), nextValue(r))
+			put, err := c.Put(ctx, key(r.Intn(*keys)), nextValue(r))
+			if err == nil && *history > 0 && put.Header.Revision%*history == 0 {
+				_, err = c.Compact(ctx, put.Header.Revision-*history+1)
+			}
 			return err
 		}
 	case "fill":

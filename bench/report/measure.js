@@ -22,7 +22,7 @@ import { measureStart } from './starts.js';
  * @property {string} name
  * @property {string} [version]
  * @property {number} [warmupSeconds] Replaces the scenario's, for a system without background work to wait for.
- * @property {(name: 'etcd' | 'etcdctl') => Command} [released] The program as users install it.
+ * @property {(name: 'etcd' | 'etcdctl') => Command} [program] For the scenarios that measure a start.
  * @property {() => Command} generator
  * @property {(scope: Scope, scenario: Scenario) => Promise<Running>} start
  *

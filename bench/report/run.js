@@ -154,16 +154,25 @@ function readOptions() {
 
 /** @returns {Promise<System[]>} */
 async function chosenSystems() {
+  // Only this clone is built into a release, so a comparison starts both builds from their bundles instead.
+  const startsRelease = options.before === undefined || options.write;
   /** @type {(name: string, clone: string) => System} */
-  const build = (name, clone) => etcdLike(name, () => [...node, join(clone, 'bin', 'quorate.js')]);
+  const build = (name, clone) => {
+    /** @type {NonNullable<System['program']>} */
+    const bundled = (program) => [...node, join(clone, 'bin', `${program.replace('etcd', 'quorate')}.js`)];
+    return { ...etcdLike(name, () => bundled('etcd')), ...(!startsRelease && { program: bundled }) };
+  };
   const hasRivals = chosen.some(({ rivals }) => rivals);
   /** @type {Record<string, () => System | Promise<System> | undefined>} */
   const known = {
     etcd: () => ({
       ...etcdLike('etcd', ({ load }) => commandOf(load?.system === 'v2' ? 'etcd-3.4' : 'etcd')),
-      released: commandOf,
+      program: commandOf,
     }),
-    quorate: () => ({ ...build('quorate', root), released: (name) => [join(archiveFolder, name)] }),
+    quorate: () => ({
+      ...build('quorate', root),
+      ...(startsRelease && { program: (name) => [join(archiveFolder, name)] }),
+    }),
     before: () => (options.before === undefined ? undefined : build('before', resolve(options.before))),
     zookeeper: () => (hasRivals ? zooKeeper() : undefined),
     consul: () => (hasRivals ? consul() : undefined),
@@ -173,7 +182,8 @@ async function chosenSystems() {
   if (!systems.some(Boolean)) refuse('none of these systems can run these scenarios');
   // A build must not run during a measurement.
   goProgram('load');
-  if (chosen.some(({ start }) => start) && systems.some((system) => system?.name === 'quorate')) prepareRelease();
+  if (startsRelease && chosen.some(({ start }) => start) && systems.some((system) => system?.name === 'quorate'))
+    prepareRelease();
   if (chosen.some(({ tool }) => tool)) goProgram('benchmark');
   if (chosen.some(({ apiServer }) => apiServer)) await buildApiServerBenchmarks();
   return systems.filter((system) => system !== undefined);
@@ -192,7 +202,7 @@ async function measureAll(systems) {
     for (const scenario of chosen) {
       for (const system of round % 2 === 0 ? systems : [...systems].reverse()) {
         if (['zookeeper', 'consul'].includes(system.name) && !scenario.rivals) continue;
-        if (scenario.start !== undefined && system.released === undefined) continue;
+        if (scenario.start !== undefined && system.program === undefined) continue;
         if ((samples[scenario.id]?.[system.name]?.length ?? 0) > round) continue;
         const label = `${scenario.id.padEnd(15)} ${system.name.padEnd(10)}`;
         try {

@@ -24,7 +24,7 @@
  * @property {Load} [load] Without one, `tool`, `apiServer` or `start`, the members are idle.
  * @property {readonly string[]} [tool] The arguments of etcd's own `benchmark` program, which makes the load instead.
  * @property {string} [apiServer] Selects one of the benchmarks in `bench/apiserver`, which makes the load instead.
- * @property {'restart' | 'version'} [start] Measures how a program of the release starts.
+ * @property {'restart' | 'version'} [start] Measures how a program starts.
  * @property {true} [thenJoin] Measures a new member that joins after the load, and then the first member's disk.
  * @property {true} [untilIdle] Measures the CPU time of `load.total` operations and of all the work that follows them.
  * @property {number} [secondsMin] So that the measurement includes what happens at intervals.

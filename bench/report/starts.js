@@ -1,5 +1,5 @@
 // @ts-check
-/** Measures what it costs to start the programs, as users install them. */
+/** Measures what it costs to start the programs. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,9 +21,9 @@ const versionRuns = 50;
 const env = { NODE_EXTRA_CA_CERTS: undefined };
 
 /** @type {(scope: Scope, system: System, kind: 'restart' | 'version') => Promise<Figures>} */
-export async function measureStart(scope, { name, released }, kind) {
-  if (released === undefined) throw new Error(`${name} has no release`);
-  return kind === 'restart' ? restart(scope, released('etcd')) : version(released('etcdctl'));
+export async function measureStart(scope, { name, program }, kind) {
+  if (program === undefined) throw new Error(`${name} has no program to start`);
+  return kind === 'restart' ? restart(scope, program('etcd')) : version(program('etcdctl'));
 }
 
 /** @type {(scope: Scope, server: Command) => Promise<Figures>} */

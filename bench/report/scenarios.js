@@ -24,7 +24,7 @@
  * @property {Load} [load] Without one, `tool`, `apiServer` or `start`, the members are idle.
  * @property {readonly string[]} [tool] The arguments of etcd's own `benchmark` program, which makes the load instead.
  * @property {string} [apiServer] Selects one of the benchmarks in `bench/apiserver`, which makes the load instead.
- * @property {'restart' | 'version'} [start] Measures how a program starts.
+ * @property {'restart' | 'login' | 'version'} [start] Measures how a program starts.
  * @property {true} [thenJoin] Measures a new member that joins after the load, and then the first member's disk.
  * @property {true} [untilIdle] Measures the CPU time of `load.total` operations and of all the work that follows them.
  * @property {number} [secondsMin] So that the measurement includes what happens at intervals.
@@ -205,6 +205,7 @@ export const scenarios = [
   onRequest('1-v2-put', { ...gets, system: 'v2', work: 'put' }),
   onRequest('1-v2-get', { ...gets, system: 'v2' }),
   onRequest('1-million', { ...manyPuts, work: 'fill', valueBytes: 1024, keys: 1e6, total: 1e6 }),
+  { id: '1-login', members: 1, title: 'the first login after a restart', start: 'login', onRequest: true },
   { ...onRequest('1-overwrites', { ...put3k, keys: 10_000, history: 20_000, total: 120_000 }), untilIdle: true },
   {
     ...onRequest('1-connect', { work: 'connect', clients: 800, connections: 800, total: 800 }),

@@ -5,10 +5,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../../tests/harness/member.js';
 import { pageOf } from '../../tests/harness/page.js';
-import { TestProcess } from '../../tests/harness/processes.js';
+import { outputOf, TestProcess } from '../../tests/harness/processes.js';
+import { commandOf } from '../../tests/harness/programs.js';
 import { defer, tempDir } from '../../tests/harness/scope.js';
 import { waitFor } from '../../tests/harness/wait.js';
 import { median } from '../load.js';
+import { enableUsers, login } from './etcd.js';
 import { cpuMicrosOf, memoryOf, statMicrosOf } from './processes.js';
 
 /** @import { Command } from '../../tests/harness/programs.js' */
@@ -16,19 +18,22 @@ import { cpuMicrosOf, memoryOf, statMicrosOf } from './processes.js';
 /** @import { Figures, System } from './measure.js' */
 
 const restarts = 5;
+/** A measurement goes on for this long, to include work that a member leaves until just after it answers. */
+const settleMs = 500;
 const versionRuns = 50;
 /** Node reads the certificates that this variable names at every start, and Go does not. */
 const env = { NODE_EXTRA_CA_CERTS: undefined };
 
-/** @type {(scope: Scope, system: System, kind: 'restart' | 'version') => Promise<Figures>} */
+/** @type {(scope: Scope, system: System, kind: 'restart' | 'login' | 'version') => Promise<Figures>} */
 export async function measureStart(scope, { name, program }, kind) {
   if (program === undefined) throw new Error(`${name} has no program to start`);
-  return kind === 'restart' ? restart(scope, program('etcd')) : version(program('etcdctl'));
+  return kind === 'version' ? version(program('etcdctl')) : restart(scope, program('etcd'), kind);
 }
 
-/** @type {(scope: Scope, server: Command) => Promise<Figures>} */
-async function restart(scope, server) {
+/** @type {(scope: Scope, server: Command, kind: 'restart' | 'login') => Promise<Figures>} */
+async function restart(scope, server, kind) {
   const port = await freePort();
+  const endpoint = `--endpoints=127.0.0.1:${port}`;
   const flags = [
     `--data-dir=${join(tempDir(scope), 'data')}`,
     `--listen-client-urls=http://127.0.0.1:${port}`,
@@ -42,13 +47,23 @@ async function restart(scope, server) {
     defer(scope, () => member.stop('SIGKILL'));
     await waitFor('a member that serves', () => member.tail.includes('serving client traffic'));
     await pageOf(port, '/health', 5000);
-    // This includes work that a member leaves until just after it serves.
-    await sleep(500);
-    if (i > 0) samples.push({ cpuMicros: cpuMicrosOf([member]), ...memoryOf([member]) });
+    await sleep(settleMs);
+    if (i > 0) {
+      const cpuMicros = kind === 'login' ? await loginMicros(member, endpoint) : cpuMicrosOf([member]);
+      samples.push({ cpuMicros, ...memoryOf([member]) });
+    } else if (kind === 'login') await enableUsers(endpoint);
     await member.stop();
   }
   const cpuMicros = median(samples.map((sample) => sample.cpuMicros));
   return { ...samples.at(-1), cpuMicros };
+}
+
+/** @type {(member: TestProcess, endpoint: string) => Promise<number>} */
+async function loginMicros(member, endpoint) {
+  const before = cpuMicrosOf([member]);
+  await outputOf(commandOf('etcdctl', endpoint, `--user=${login}`, 'get', '/'));
+  await sleep(settleMs);
+  return cpuMicrosOf([member]) - before;
 }
 
 /** @type {(ctl: Command) => Figures} */

@@ -7,8 +7,8 @@ import { openSslCiphers } from './cipher-suites.js';
 import { systemBundle, systemCas } from './system-cas.js';
 import { contextErrorText } from './tls-errors.js';
 import type { TlsSettings } from './tls-settings.js';
-import type { Certificate } from './x509/parse.js';
-import { writePem } from './x509/pem.js';
+import { type Certificate, parseCertificate } from './x509/parse.js';
+import { readPem, writePem } from './x509/pem.js';
 import { CertificatePool } from './x509/verify.js';
 
 export interface ContextFiles {
@@ -53,9 +53,10 @@ export function followedContext(
     ([certificate, privateKey, bundle]) => {
       const own = certificate && privateKey && readKeyPair(named(cert, certificate), named(key, privateKey));
       const cas = usesSystem ? systemCas(bundle) : bundle ? readCas(named(ca, bundle)) : [];
+      const trusted = new CertificatePool(cas);
       try {
         const secureContext = createSecureContext({
-          ...own,
+          ...(own && { key: own.key, cert: withRoot(own.cert, trusted) }),
           ...versions,
           // OpenSSL advertises these CAs to clients and completes our own chain with them. We verify peers ourselves.
           ca: withoutLoops(cas).map(({ raw }) => writePem({ label: 'CERTIFICATE', bytes: raw })),
@@ -63,13 +64,27 @@ export function followedContext(
           honorCipherOrder: true,
           allowPartialTrustChain: true,
         });
-        return { secureContext, trusted: new CertificatePool(cas) };
+        return { secureContext, trusted };
       } catch (cause) {
         throw new Error(contextErrorText(cause), { cause });
       }
     },
     failed,
   );
+}
+
+/**
+ * Appends the root CA that has issued a lone certificate. OpenSSL would send that CA anyway, but it would search for it
+ * and verify our own certificate in every handshake. Other chains are left to OpenSSL, which chooses among several
+ * issuers by the current time.
+ */
+export function withRoot(cert: string, trusted: CertificatePool): string {
+  if (readPem(Buffer.from(cert)).blocks.length > 1) return cert;
+  const leaf = new X509Certificate(cert);
+  const [issuer, ...others] = trusted.issuersOf(parseCertificate(leaf.raw));
+  if (issuer === undefined || others.length > 0 || issuer.key.fault !== undefined) return cert;
+  const root = new X509Certificate(issuer.raw);
+  return root.checkIssued(root) && leaf.checkIssued(root) && !leaf.checkIssued(leaf) ? cert + root.toString() : cert;
 }
 
 /**

@@ -25,27 +25,26 @@ export const nestedField = (number: number): number => 0xa0 | number;
 export interface Element {
   readonly tag: number;
   readonly content: Buffer;
-  /** The full encoding, including the tag and length. */
-  readonly whole: Buffer;
 }
 
 /** Each method takes the next element, and throws `x509: malformed <what>` if it is not of the expected kind. */
 export class DerReader {
-  #rest: Buffer;
+  readonly #bytes: Buffer;
+  #at = 0;
 
   constructor(
     bytes: Buffer,
     readonly what: string,
   ) {
-    this.#rest = bytes;
+    this.#bytes = bytes;
   }
 
   get isEmpty(): boolean {
-    return this.#rest.length === 0;
+    return this.#at === this.#bytes.length;
   }
 
   has(expected: number): boolean {
-    return this.#rest[0] === expected;
+    return this.#bytes[this.#at] === expected;
   }
 
   malformed(): Error {
@@ -53,28 +52,44 @@ export class DerReader {
   }
 
   next(expected?: number): Element {
-    const element = this.peek(expected);
-    this.#rest = this.#rest.subarray(element.whole.length);
-    return element;
+    const found = this.#byte();
+    if ((found & 0x1f) === 0x1f || found !== (expected ?? found)) throw this.malformed();
+    const length = this.#length();
+    const start = this.#at;
+    this.#at += length;
+    if (this.#at > this.#bytes.length) throw this.malformed();
+    return { tag: found, content: this.#bytes.subarray(start, this.#at) };
   }
 
-  /** Returns the next element without taking it. */
-  peek(expected?: number): Element {
-    const rest = this.#rest;
-    const [found, short] = [rest[0], rest[1]];
-    if (found === undefined || short === undefined) throw this.malformed();
-    if ((found & 0x1f) === 0x1f || found !== (expected ?? found)) throw this.malformed();
-    let [start, length] = [2, short];
-    if (short >= 0x80) {
-      const lengthBytes = short & 0x7f;
-      start += lengthBytes;
-      if (lengthBytes === 0 || lengthBytes > 4 || start > rest.length || rest[2] === 0) throw this.malformed();
-      length = rest.readUIntBE(2, lengthBytes);
-      if (length < 0x80) throw this.malformed();
-    }
-    const end = start + length;
-    if (end > rest.length) throw this.malformed();
-    return { tag: found, content: rest.subarray(start, end), whole: rest.subarray(0, end) };
+  /** Takes the next element, and returns its full encoding, including the tag and length. */
+  encoded(): Buffer {
+    const start = this.#at;
+    this.next();
+    return this.#bytes.subarray(start, this.#at);
+  }
+
+  /** Like `encoded`, but does not take the element. */
+  peekEncoded(): Buffer {
+    const encoded = this.encoded();
+    this.#at -= encoded.length;
+    return encoded;
+  }
+
+  #length(): number {
+    const short = this.#byte();
+    if (short < 0x80) return short;
+    const lengthBytes = short & 0x7f;
+    if (lengthBytes > 4 || this.#bytes[this.#at] === 0) throw this.malformed();
+    let length = 0;
+    for (let i = 0; i < lengthBytes; i++) length = length * 256 + this.#byte();
+    if (length < 0x80) throw this.malformed();
+    return length;
+  }
+
+  #byte(): number {
+    const byte = this.#bytes[this.#at++];
+    if (byte === undefined) throw this.malformed();
+    return byte;
   }
 
   /** Returns a reader of the elements inside the next one. */
@@ -114,21 +129,18 @@ export class DerReader {
 
   /** Reads an object identifier, such as `2.5.4.3`. */
   objectId(): string {
-    const numbers: number[] = [];
-    let [number, isOpen] = [0, false];
+    let text = '';
+    let number = 0;
     for (const byte of this.next(tag.objectId).content) {
-      if (!isOpen && byte === 0x80) throw this.malformed();
+      if (number === 0 && byte === 0x80) throw this.malformed();
       number = number * 128 + (byte & 0x7f);
       if (number >= 2 ** 31) throw this.malformed();
-      isOpen = byte >= 0x80;
-      if (isOpen) continue;
-      numbers.push(number);
+      if (byte >= 0x80) continue;
+      text += text === '' ? firstArcs(number) : `.${number}`;
       number = 0;
     }
-    const [both, ...others] = numbers;
-    if (both === undefined || isOpen) throw this.malformed();
-    const first = Math.min(2, Math.floor(both / 40));
-    return [first, both - first * 40, ...others].join('.');
+    if (text === '' || number !== 0) throw this.malformed();
+    return text;
   }
 
   bitString(): { readonly bytes: Buffer; readonly unusedBits: number } {
@@ -151,6 +163,12 @@ export class DerReader {
     if (Number.isNaN(ms) || !new Date(`${local}Z`).toISOString().startsWith(local)) throw this.malformed();
     return ms;
   }
+}
+
+/** The first number of an encoded object identifier holds two arcs. */
+function firstArcs(both: number): string {
+  const first = Math.min(2, Math.floor(both / 40));
+  return `${first}.${both - first * 40}`;
 }
 
 const timeText = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(Z|[+-](?!0000)\d{4})$/;

@@ -66,7 +66,7 @@ const known: Readonly<Record<string, Known>> = {
   '2.5.29.17': {
     name: 'subject alternative names',
     read(value, isCritical) {
-      const id = value.peek().whole.toString('latin1');
+      const id = value.peekEncoded().toString('latin1');
       const names = readAlternativeNames(value);
       return { alternativeNames: { ...names, id }, ...(names.known === 0 && unknown(value, isCritical)) };
     },

@@ -11,7 +11,7 @@ export interface Name {
 }
 
 export function readName(reader: DerReader): Name {
-  const id = reader.peek().whole.toString('latin1');
+  const id = reader.peekEncoded().toString('latin1');
   let commonName = '';
   for (const set of reader.enter().all((sets) => sets.enter(tag.set))) {
     for (const attribute of set.all((attributes) => attributes.enter())) {

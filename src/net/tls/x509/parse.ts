@@ -22,12 +22,12 @@ export function parseCertificate(raw: Buffer): Certificate {
   const input = new DerReader(raw, 'certificate');
   const outer = input.enter();
   if (!input.isEmpty) throw new Error('x509: trailing data');
-  const signed = outer.peek().whole;
+  const signed = outer.peekEncoded();
   const fields = outer.enter();
   const version = 1 + (fields.has(nestedField(0)) ? readVersion(fields.enter(nestedField(0), 'version')) : 0);
   const serial = fields.integer();
   if (serial < 0n) throw new Error('x509: negative serial number');
-  if (!fields.peek().whole.equals(outer.next().whole))
+  if (!fields.peekEncoded().equals(outer.encoded()))
     throw new Error("x509: inner and outer signature algorithm identifiers don't match");
   const algorithm = readSignatureAlgorithm(fields.enter());
   const issuer = readName(fields);
@@ -40,7 +40,7 @@ export function parseCertificate(raw: Buffer): Certificate {
   const extensions = hasExtensions ? readExtensions(fields.enter(nestedField(3), 'extensions').enter()) : {};
   const { bytes, unusedBits } = outer.bitString();
   const signature = { algorithm: unusedBits === 0 ? algorithm : undefined, signed, value: bytes };
-  return { ...extensions, raw, version, serial, issuer, subject, notBeforeMs, notAfterMs, key, signature };
+  return { raw, version, serial, issuer, subject, notBeforeMs, notAfterMs, key, signature, ...extensions };
 }
 
 function readVersion(reader: DerReader): number {

@@ -31,7 +31,7 @@ export class PublicKey {
 
   /** Reads a `SubjectPublicKeyInfo`. Throws if Go would reject it. */
   constructor(reader: DerReader) {
-    this.encoded = reader.peek().whole;
+    this.encoded = reader.peekEncoded();
     const info = reader.enter(tag.sequence, 'public key');
     const algorithm = info.enter();
     const { bytes, unusedBits } = info.bitString();
@@ -150,4 +150,4 @@ function hashId(reader: DerReader): string {
   return fields.isEmpty || isNull(fields) ? id : '';
 }
 
-const isNull = (reader: DerReader): boolean => reader.next().whole.toString('hex') === '0500';
+const isNull = (reader: DerReader): boolean => reader.encoded().toString('hex') === '0500';

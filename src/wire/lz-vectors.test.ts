@@ -61,6 +61,21 @@ for (const [name, dictionary, vectors] of [
       '78 fccd2537021a7e98',
     ],
   ],
+  // These are from 0.4.0.
+  [
+    'with the largest dictionary of a value file',
+    times(500, pod).subarray(0, 64 << 10),
+    [
+      '0 e3b0c44298fc1c14',
+      '6 58d2ad9ad456bc7c',
+      '6 333911ab8cf3fac8',
+      '52 d1843c49568c614b',
+      '139618 025f89dec578e78a',
+      '9604 9c3c05d056fd66a3',
+      '2309 69fde100d32fef64',
+      '78 fccd2537021a7e98',
+    ],
+  ],
 ] as const) {
   test(`the output ${name} is as recorded, whatever was compressed before`, () => {
     const used = new Compressor(dictionary);

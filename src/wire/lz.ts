@@ -12,11 +12,7 @@
  * Slices do not change it, because they end only between two steps of the search.
  */
 import type { Bytes } from '../base/bytes.js';
-import { check } from '../base/check.js';
 import type { Work } from '../base/work.js';
-
-/** Its positions fit into 16 bits, which keeps the tables in the processor's cache. */
-export const dictionaryBytesMax = 64 << 10;
 
 const matchMin = 4;
 const literalsMask = 15;
@@ -57,11 +53,11 @@ export class Compressor {
   #window = viewed(new Uint8Array(0));
   #start = 0;
   /** For each hash, a position in the dictionary plus 1, or 0. */
-  readonly #inDictionary = new Uint16Array(1 << dictionaryHashBits);
+  readonly #inDictionary: Uint16Array | Int32Array;
   /** For each hash, a position in the input plus `#base`, which outdates earlier inputs. */
   readonly #inInput = new Int32Array(1 << inputHashBits);
   /** For each position of the dictionary, the previous one with its hash plus 1, or 0. */
-  readonly #earlier: Uint16Array;
+  readonly #earlier: Uint16Array | Int32Array;
   #base = 1;
   #output = viewed(new Uint8Array(0));
   #at = 0;
@@ -71,9 +67,11 @@ export class Compressor {
   #distance = 0;
 
   constructor(dictionary: Bytes) {
-    check(dictionary.length <= dictionaryBytesMax, 'a dictionary has at most 64 KiB');
+    // The smaller tables stay in the processor's cache, and suffice for the dictionaries of value files.
+    const Table = dictionary.length <= 1 << 16 ? Uint16Array : Int32Array;
+    this.#inDictionary = new Table(1 << dictionaryHashBits);
     this.#start = this.#place(dictionary);
-    this.#earlier = new Uint16Array(this.#start);
+    this.#earlier = new Table(this.#start);
     for (let at = 0; at + hashedBytes <= this.#start; at++) {
       const hash = hashAt(this.#window.view, at) >>> (32 - dictionaryHashBits);
       this.#earlier[at] = this.#inDictionary[hash] as number;

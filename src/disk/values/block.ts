@@ -18,7 +18,7 @@
 import { type Bytes, concatBytes, noBytes, wide } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { Work } from '../../base/work.js';
-import { Compressor, Decompressor, dictionaryBytesMax, type Viewed, viewed } from '../../wire/lz.js';
+import { Compressor, Decompressor, type Viewed, viewed } from '../../wire/lz.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { checksum } from '../checksum.js';
 import type { Io, OpenFile } from '../io.js';
@@ -135,7 +135,7 @@ export function dictionaryIn(head: Bytes): Viewed | undefined {
   const [stored, half] = [viewed(head), head.length >>> 1];
   const start = [0, half].find((at) => isIntact(stored, at, at + half));
   const length = start === undefined ? -1 : unpackedBytesAt(stored, start);
-  if (start === undefined || length < 0 || length > dictionaryBytesMax) return undefined;
+  if (start === undefined || length < 0 || length > blockBytesLimit) return undefined;
   const dictionary = viewed(new Uint8Array(length));
   return decompressor.open(stored, start + packedHeaderBytes, start + half).fill(dictionary, 0, length, nothing)
     ? dictionary

@@ -4,7 +4,7 @@
  */
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import type { Work } from '../../base/work.js';
-import { Compressor, dictionaryBytesMax, type Viewed, viewed } from '../../wire/lz.js';
+import { Compressor, type Viewed, viewed } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import { type Io, type OpenFile, withFileNow } from '../io.js';
 import {
@@ -19,6 +19,7 @@ import {
 } from './block.js';
 import { BlockIndex, hasBit } from './block-index.js';
 
+const dictionaryBytesMax = 64 << 10;
 const sampleBytesMax = 16 << 10;
 /** Data is left uncompressed if it is smaller than this, or if compression does not shrink it below this ratio. */
 const compressedBytesMin = 64 << 10;

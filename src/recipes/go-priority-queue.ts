@@ -13,7 +13,7 @@ import { checkedName, numbered } from './names.js';
 export interface GoPriorityQueue {
   /** Adds an item. Priorities range from 0 to 65,535, and lower numbers come first. */
   add(value: string | Uint8Array, priority: number, limits?: Limits): Promise<void>;
-  /** Removes and returns the first item, waiting if the queue is empty. */
+  /** Removes and returns the first item, waiting if the queue is empty. Failures and aborts are as in `GoQueue`. */
   take(options?: LockOptions): Promise<Pair>;
 }
 

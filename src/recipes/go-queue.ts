@@ -7,6 +7,7 @@ import { anyOf } from '../base/any-of.js';
 import { childOf } from '../base/lock-keys.js';
 import {
   abortable,
+  EtcdError,
   LeaseEndedError,
   type Limits,
   type LockOptions,
@@ -19,6 +20,7 @@ import {
 } from '../client/index.js';
 import { withErrorContext } from './error-context.js';
 import { checkedName, firstOwn } from './names.js';
+import { retryUntilRoom } from './retry-until-room.js';
 
 /** A queue that you can share with Go clients, as returned by `goQueue`. */
 export interface GoQueue {
@@ -29,13 +31,16 @@ export interface GoQueue {
   add(value: string | Uint8Array, limits?: Limits): Promise<void>;
   /**
    * Removes and returns the first item, waiting if the queue is empty. If the call rejects because the connection
-   * failed, an item may be lost: the cluster may have removed it, although you never received it.
+   * failed, an item may be lost: the cluster may have removed it, although you never received it. If you abort
+   * the call just as it removes an item, it takes up to a second to put that back, and returns it if there is no room.
    */
   take(options?: LockOptions): Promise<Pair>;
 }
 
 /** Under contention, a worker picks from up to this many items. */
 const choiceMax = 32;
+/** How long an aborted caller waits for its item to be put back. A rate takes half a second to refuse that. */
+const putBackMsMax = 1000;
 
 /**
  * Returns a queue that is compatible with Go's `recipe.NewQueue`. Items are ordered by the time at which they were
@@ -122,14 +127,22 @@ async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | unde
 
 /**
  * Deletes an item, or resolves to false if another worker took it first. If the caller aborts meanwhile, the item is
- * put back.
+ * put back. If there is no room for that, the caller gets it after all, because its process may be about to end.
  */
 async function remove(etcd: Namespace, pair: Pair, signal: AbortSignal | undefined): Promise<boolean> {
   const item = etcd.at(pair.keyBytes);
   // Do not retry, because after a lost response we cannot tell which worker deleted the item.
   const removal = etcd.txn().if(item.modRevision.equals(pair.modRevision)).then(item.delete()).commit();
-  const putBack = async ({ succeeded }: { readonly succeeded: boolean }) => {
-    if (succeeded) await etcd.txn().if(item.version.equals(0)).then(item.put(pair.valueBytes)).commit();
-  };
-  return (await abortable(removal, signal, putBack)).succeeded;
+  try {
+    return (await abortable(removal, signal)).succeeded;
+  } catch (cause) {
+    const putBack = () => etcd.txn().if(item.version.equals(0)).then(item.put(pair.valueBytes)).commit();
+    const refusal = removal.then(({ succeeded }) => succeeded && putBack().then(() => false, lacksRoom));
+    const putBackLater = (isRefused: boolean) => isRefused && retryUntilRoom(putBack, undefined);
+    if (await abortable(refusal, signalOf({ timeoutMs: putBackMsMax }), putBackLater).catch(() => false)) return true;
+    throw cause;
+  }
 }
+
+const lacksRoom = (cause: unknown) =>
+  cause instanceof EtcdError && cause.is('quotaExceeded', 'rateExceeded', 'noSpace');

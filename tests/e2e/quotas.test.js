@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { QuotaExceededError, retry } from '../../dist/client/index.js';
-import { queue, tasks, whileLeading } from '../../dist/recipes/index.js';
+import { goQueue, queue, tasks, whileLeading } from '../../dist/recipes/index.js';
 import { openBrowser, openContext } from '../harness/browser.js';
 import { createCluster } from '../harness/cluster.js';
 import { outputOf, run } from '../harness/processes.js';
@@ -14,7 +14,7 @@ import { waitFor } from '../harness/wait.js';
 
 const scope = { after };
 const rulesWith = (keys) =>
-  `rules:\n  - eachChildOf: /tenants/\n    keys: ${keys}\n    liveBytes: 1MB\n  - { prefix: /slow/, bytesPerSecond: 400kB }\n  - { prefix: /jobs/, keys: 20, liveBytes: 100kB }\n`;
+  `rules:\n  - eachChildOf: /tenants/\n    keys: ${keys}\n    liveBytes: 1MB\n  - { prefix: /slow/, bytesPerSecond: 400kB }\n  - { prefix: /jobs/, keys: 20, liveBytes: 100kB }\n  - { eachChildOf: /full/, keys: 3 }\n`;
 const cluster = await createCluster(scope, { programs: ['quorate', 'quorate', 'etcd'] });
 const [first, second, go] = cluster.members;
 const files = [first, second].map((member) => {
@@ -95,6 +95,40 @@ test('a full queue drains, and a copy slows down to a rate', async () => {
   for (let i = 0; i < 20; i++) await etcd.put(`/fast/${i}`, 'v'.repeat(100_000));
   await ctl('cp', '--prefix', '/fast/', '/slow/');
   equal(await etcd.count({ prefix: '/slow/' }), 20);
+});
+
+test('a full queue can start', async () => {
+  for (const [name, startsWhen] of Object.entries({ manual: 'manual', sized: { size: 2 } })) {
+    const jobs = queue(etcd, `/full/${name}/q`, { startsWhen });
+    for (let i = 0; i < 3; i++) await jobs.add('job');
+    if (startsWhen === 'manual') await jobs.start();
+    await (await jobs.take({ timeoutMs: 30_000 })).done();
+    equal(await jobs.size(), 2);
+  }
+  await etcd.delete({ prefix: '/full/' });
+});
+
+test('an aborted take loses no item that there is no room to put back', async () => {
+  for (let i = 0; i < 4; i++) await goQueue(go.connect(), '/full/go/q').add(`${i}`);
+  const controller = new AbortController();
+  let refusal;
+  const abortAtRemoval = (next) => (call) => {
+    if (call.method === 'Txn') controller.abort();
+    return next(call).catch((error) => {
+      refusal = error;
+      throw error;
+    });
+  };
+  const jobs = goQueue(first.connect({ interceptors: [abortAtRemoval] }), '/full/go/q');
+  // On a busy machine the refusal may come late, and the item is then put back once there is room.
+  const taken = await jobs.take({ signal: controller.signal }).catch(async () => {
+    await waitFor('the refusal', () => refusal);
+    await etcd.delete({ prefix: '/full/' });
+    return jobs.take({ timeoutMs: 30_000 });
+  });
+  ok(refusal instanceof QuotaExceededError);
+  equal(taken.text(), '0');
+  await etcd.delete({ prefix: '/full/' });
 });
 
 test('a task whose error does not fit fails with a shorter one', async () => {

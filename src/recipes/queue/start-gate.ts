@@ -1,5 +1,6 @@
 /** Holds back the items of a queue until its start condition is met. */
-import { type Namespace, retry } from '../../client/index.js';
+import { type Namespace, QuotaExceededError, retry } from '../../client/index.js';
+import { retryUntilRoom } from '../retry-until-room.js';
 import type { QueueLayout } from './layout.js';
 
 /** @deprecated Use `'manual'`. */
@@ -15,6 +16,7 @@ export type StartCondition = 'manual' | { readonly size: number } | { readonly i
 
 export class StartGate {
   readonly #keys: Namespace;
+  readonly #prefix: string;
   readonly #key: string;
   readonly #layout: QueueLayout;
   readonly #condition: StartCondition | undefined;
@@ -23,6 +25,7 @@ export class StartGate {
     if (condition !== undefined && !isCondition(condition))
       throw new TypeError(`startsWhen must be 'manual', { size } or { item }, not ${JSON.stringify(condition)}`);
     this.#keys = keys;
+    this.#prefix = `${name}/`;
     this.#key = `${name}/started`;
     this.#layout = layout;
     this.#condition = condition;
@@ -34,14 +37,24 @@ export class StartGate {
   }
 
   async open(signal?: AbortSignal): Promise<void> {
-    await retry(() => this.#keys.put(this.#key, '', { signal }), signal);
+    await retry(() => this.#keys.put(this.#key, '', { signal }), signal).catch(async (cause: unknown) => {
+      if (!(cause instanceof QuotaExceededError)) throw cause;
+      // Only the start can make room in a full queue. A put that depends on one of its keys may use the quota's margin.
+      const first = { limit: 1, keysOnly: true, signal };
+      const [own] = (await retry(() => this.#keys.list({ prefix: this.#prefix }, first), signal)).pairs;
+      if (own === undefined) throw cause;
+      const put = this.#keys.at(this.#key).put('');
+      const txn = this.#keys.txn().if(this.#keys.at(own.keyBytes).version.greaterThan(0)).then(put);
+      if (!(await retry(() => txn.commit({ signal }), signal)).succeeded) await this.open(signal);
+    });
   }
 
   /**
    * Resolves when the queue has started. Only one worker waits here, and it starts the queue once the condition is met.
    */
   async waitUntilOpen(signal: AbortSignal): Promise<void> {
-    while (!(await this.isOpen(signal))) if (await this.#isReached(signal)) await this.open(signal);
+    while (!(await this.isOpen(signal)))
+      if (await this.#isReached(signal)) await retryUntilRoom(() => this.open(signal), signal);
   }
 
   /** Resolves to true when the condition holds, or to false when somebody else has started the queue. */

@@ -2,7 +2,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { LeaseId } from '../../base/ids.js';
-import { TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { LeaseTimeToLiveRequestSchema, TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { CampaignRequestSchema, ProclaimRequestSchema } from '../../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema } from '../../gen/v3lockpb/v3lock_pb.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
@@ -31,9 +31,13 @@ export function limitedRequest(path: string, bytes: Bytes, limits: RequestLimits
     case '/etcdserverpb.KV/RangeStream':
     case '/etcdserverpb.Lease/LeaseGrant':
     case '/etcdserverpb.Lease/LeaseLeases':
-    case '/etcdserverpb.Lease/LeaseTimeToLive':
     case '/v3electionpb.Election/Leader':
       return 'counted';
+    case '/etcdserverpb.Lease/LeaseTimeToLive': {
+      // Clients ask for the remaining time before they begin to renew a lease.
+      const decoded = decodeGenerated(LeaseTimeToLiveRequestSchema, bytes, 0, bytes.length);
+      return decoded.ok && !decoded.message.keys ? 'exempt' : 'counted';
+    }
     case '/etcdserverpb.KV/Put': {
       const put = new PutRequest();
       return isDecoded(put, bytes, limits) && validatePut(put) === undefined ? put : 'counted';

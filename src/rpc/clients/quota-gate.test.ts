@@ -11,6 +11,7 @@ import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
 import { rulesOf } from '../../quotas/rules.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
+import { limitedRequest } from './limited-requests.js';
 
 /** A token is its user's name, and `eve` may read and write only below `/eve/`. */
 const guard: Guard = {
@@ -275,4 +276,12 @@ test('a refusal says nothing about a compared key that the caller may not read',
       ask(KV.method.txn, { compare: [modified('/t/secret', at)], success: [putOp('/eve/a', 5000)] }, 'eve'),
       'etcdserver: permission denied',
     );
+});
+
+test("a lease's remaining time is not limited, but the list of its keys is", () => {
+  const { input } = Lease.method.leaseTimeToLive;
+  const limits = { maxTxnOps: 128, maxRequestBytes: 1000 };
+  const kindOf = (keys: boolean) =>
+    limitedRequest('/etcdserverpb.Lease/LeaseTimeToLive', toBinary(input, create(input, { ID: 1n, keys })), limits);
+  deepEqual([kindOf(false), kindOf(true)], ['exempt', 'counted']);
 });

@@ -744,6 +744,14 @@ export const suites = [
     proves: 'members start and form clusters as the files for systemd and Compose say',
   },
   {
+    name: 'installs',
+    args: nodeTest('tests/e2e/install.test.js'),
+    env: { TEST_ALL_INSTALLS: '1' },
+    needs: ['npm', 'git'],
+    parallel: true,
+    proves: "`npm pack` and a git URL give the same working package as the README's commands",
+  },
+  {
     name: 'packages',
     args: oneByOne('tests/e2e/packages/tour/run.js', 'tests/e2e/packages/runtimes.test.js'),
     needs: ['npm'],

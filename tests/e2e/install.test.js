@@ -82,26 +82,33 @@ test('npm run pack, as the README has it', async (t) => {
   await checkInstall(t, '--ignore-scripts', join(cwd, 'dist', 'quorate.tgz'));
 });
 
-test('npm pack', async (t) => {
-  const cwd = await freshClone('pack');
-  const printed = await outputOf(['npm', 'pack'], { cwd, env: production });
-  match(printed, /^quorate-\S+\.tgz\n$/);
-  equal(await git(cwd, 'status', '--porcelain'), '');
-  await checkInstall(t, '--ignore-scripts', join(cwd, printed.trim()));
-});
-
-test('a git URL', (t) => checkInstall(t, '--omit=dev', `git+file://${repository}`));
-
-test('all ways give the same files, without tests, simulator or sources', () => {
-  ok(fileLists.size >= 2, 'fewer than two ways have installed a package');
+test('the package has no tests, simulator or sources', () => {
   const [first] = fileLists.values();
-  for (const files of fileLists.values()) deepEqual(files, first);
   const unwanted = /\.test\.(d\.ts|[cm]?js)$|\.map$|(^|\/)(src|sim|tests|tools)\/|(?<!\.d)\.ts$/;
   deepEqual(
     first.filter((file) => unwanted.test(file)),
     [],
   );
 });
+
+// Each way builds the whole project, which takes too long for the gate. The suite `installs` sets this.
+if (process.env.TEST_ALL_INSTALLS) {
+  test('npm pack', async (t) => {
+    const cwd = await freshClone('pack');
+    const printed = await outputOf(['npm', 'pack'], { cwd, env: production });
+    match(printed, /^quorate-\S+\.tgz\n$/);
+    equal(await git(cwd, 'status', '--porcelain'), '');
+    await checkInstall(t, '--ignore-scripts', join(cwd, printed.trim()));
+  });
+
+  test('a git URL', (t) => checkInstall(t, '--omit=dev', `git+file://${repository}`));
+
+  test('all ways give the same files', () => {
+    ok(fileLists.size >= 2, 'fewer than two ways have installed a package');
+    const [first] = fileLists.values();
+    for (const files of fileLists.values()) deepEqual(files, first);
+  });
+}
 
 function git(cwd, ...args) {
   return outputOf(['git', ...args], { cwd });

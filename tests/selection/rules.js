@@ -146,7 +146,7 @@ export const rules = [
   rule(
     'the npm packages',
     'tools/pack.js tools/pack/ tools/prepare.js tools/start.js examples/',
-    `${packed} deploy release publish`,
+    `${packed} installs deploy release publish`,
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
   rule('the site', 'site/ tools/site/ docs/ README*.md', 'site'),

@@ -188,8 +188,24 @@ export const scenarios = [
     title: "Kubernetes' list benchmark, in objects",
     apiServer: 'List/RV=$/Cluster/Paginate=1000',
   },
+  {
+    id: '1-overwrites',
+    members: 1,
+    title: '120,000 overwrites of 3 KB, fresh',
+    load: { ...put3k, keys: 10_000, history: 20_000, total: 120_000 },
+    untilIdle: true,
+  },
+  {
+    id: '1-connect',
+    members: 1,
+    title: '800 clients connect over TLS, fresh',
+    load: { work: 'connect', clients: 800, connections: 800, total: 800 },
+    secured: 'certificate',
+    untilIdle: true,
+  },
   { id: '1-idle', members: 1, title: 'idle', ...settled },
   { id: '1-restart', members: 1, title: 'restart with an empty database', start: 'restart' },
+  { id: '1-login', members: 1, title: 'the first login after a restart', start: 'login' },
   { id: '1-version', members: 1, title: '`etcdctl version`', start: 'version' },
   {
     id: '1-join',
@@ -205,13 +221,6 @@ export const scenarios = [
   onRequest('1-v2-put', { ...gets, system: 'v2', work: 'put' }),
   onRequest('1-v2-get', { ...gets, system: 'v2' }),
   onRequest('1-million', { ...manyPuts, work: 'fill', valueBytes: 1024, keys: 1e6, total: 1e6 }),
-  { id: '1-login', members: 1, title: 'the first login after a restart', start: 'login', onRequest: true },
-  { ...onRequest('1-overwrites', { ...put3k, keys: 10_000, history: 20_000, total: 120_000 }), untilIdle: true },
-  {
-    ...onRequest('1-connect', { work: 'connect', clients: 800, connections: 800, total: 800 }),
-    secured: 'certificate',
-    untilIdle: true,
-  },
 ];
 
 export const reported = scenarios.filter(({ onRequest }) => !onRequest);

@@ -2,9 +2,10 @@
 // does not exist costs as much work as a wrong password.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 import { isSamePassword } from '../auth/passwords.js';
-import { BcryptPasswords, PoolThread } from './bcrypt-passwords.js';
-import { recordPasswordTasks } from './fixtures/password-tasks.js';
+import { BcryptPasswords } from './bcrypt-passwords.js';
+import type { PasswordTask } from './password-task.js';
 
 const cost = 4;
 const from = (peer: string) => ({ peer, ended: false });
@@ -67,28 +68,28 @@ test('our hashes have the version of Go, and a new salt each time', async () => 
 });
 
 test('a user who does not exist, or has no valid hash, costs as much work as a wrong password', async (t) => {
-  const sent = recordPasswordTasks(t);
+  const sent = t.mock.method(Worker.prototype, 'postMessage');
   for (const hashed of [hashesOfGo[2]?.[1], undefined, '', 'garbage', '$2a$04$short'])
     equal(await check('wrong', hashed), false);
-  const tasks = sent();
+  const tasks = sent.mock.calls.map(({ arguments: [task] }) => task as PasswordTask);
   equal(tasks.length, 5);
   for (const task of tasks)
     match(task.kind === 'check' ? task.hash : '', /^\$2a\$04\$[./A-Za-z0-9]{21}[.Oeu][./A-Za-z0-9]{31}$/);
 });
 
 test('programs that log in together cost one check for each thread, but guesses cost one each', async (t) => {
-  const sent = recordPasswordTasks(t);
+  const sent = t.mock.method(Worker.prototype, 'postMessage');
   const [password = '', hashed] = hashesOfGo[2] ?? [];
   const answers = await Promise.all(Array.from({ length: 250 }, () => check(password, hashed)));
-  deepEqual([[...new Set(answers)], sent().length], [[true], 2]);
+  deepEqual([[...new Set(answers)], sent.mock.callCount()], [[true], 2]);
   await Promise.all([password, 'a', password].map((guess) => check(guess, hashed)));
-  equal(sent().length, 5);
+  equal(sent.mock.callCount(), 5);
 });
 
 test('a host that sends wrong passwords gets all threads, because honest clients may share its address', async (t) => {
-  const sent = recordPasswordTasks(t);
+  const sent = t.mock.method(Worker.prototype, 'postMessage');
   const guesses = Array.from({ length: 10 }, () => check('wrong', undefined));
-  equal(sent().length, 2);
+  equal(sent.mock.callCount(), 2);
   await Promise.all(guesses);
 });
 
@@ -131,13 +132,14 @@ test('each result begins a turn of the server, and nothing comes after the end',
   equal(told.length, 2);
 });
 
-test("single passwords start no worker, and a flood leaves Node's pool to the disk", async (t) => {
-  const pooled = t.mock.method(PoolThread.prototype, 'postMessage');
-  const own = passwordsFor();
-  const guess = () => new Promise((resolve) => own.check(client, 'wrong', undefined, resolve));
-  for (let i = 0; i < 3; i++) await guess();
-  equal(pooled.mock.callCount(), 3);
-  await Promise.all(Array.from({ length: 30 }, guess));
-  await guess();
-  equal(pooled.mock.callCount(), 4);
+test('with a spare thread, only passwords that overlap need a worker', async (t) => {
+  const sent = t.mock.method(Worker.prototype, 'postMessage');
+  const own = new BcryptPasswords(cost, () => {}, 1, true);
+  t.after(() => own.close());
+  const hashed = await new Promise<string | undefined>((resolve) => own.hash(client, 'right', resolve));
+  const guess = (password: string) => new Promise((resolve) => own.check(client, password, hashed, resolve));
+  deepEqual([await guess('right'), await guess('wrong'), sent.mock.callCount()], [true, false, 0]);
+  const overlapping = Promise.all([guess('wrong'), guess('right')]);
+  equal(sent.mock.callCount(), 1);
+  deepEqual([await overlapping, await guess('wrong'), sent.mock.callCount()], [[false, true], false, 1]);
 });

@@ -6,7 +6,6 @@
  */
 
 import { createHash } from 'node:crypto';
-import { EventEmitter } from 'node:events';
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
@@ -42,45 +41,36 @@ interface Host {
   running: number;
 }
 
-type Thread = EventEmitter & { postMessage(task: PasswordTask): void; terminate(): unknown };
-
-/**
- * Stands in for the first worker, whose start would cost more than a password and take 10 MB. It borrows one thread of
- * Node's pool. The disk needs that pool, so workers replace it for good once passwords queue up.
- */
-export class PoolThread extends EventEmitter implements Thread {
-  readonly #bcrypt: Bcrypt = createRequire(import.meta.url)('@node-rs/bcrypt');
-
-  postMessage(task: PasswordTask): void {
-    void resultOf(task, this.#bcrypt).then((result) => this.emit('message', result));
-  }
-
-  terminate(): void {}
-}
-
 export class BcryptPasswords implements Passwords {
+  readonly #bcrypt: Bcrypt;
   readonly #cost: number;
   readonly #threadsMax: number;
   /** Called after each result, so that the server can act on it. */
   readonly #onResult: () => void;
   /** Hosts with queued or running requests, in round-robin order. */
   readonly #hosts = new Map<string, Host>();
-  readonly #threads = new Set<Thread>();
-  #idle: Thread | undefined;
+  readonly #threads = new Set<Worker>();
+  #idle: Worker | undefined;
+  /**
+   * Whether the one thread that is borrowed from Node's pool is free. A worker's start costs more than a password, and takes 10 MB, so
+   * the first one starts only when two passwords overlap.
+   */
+  #canBorrow: boolean;
+  #isClosed = false;
   #weight = 0;
   /** A hash that matches no password. It is used for unknown users and for users without a valid hash. */
   readonly #decoy: string;
 
   /** Throws if bcrypt cannot be loaded. Otherwise the worker would crash the member at the first password. */
-  constructor(cost: number, onResult: () => void, threadsMax = fullPlan.passwordThreads) {
+  constructor(cost: number, onResult: () => void, threadsMax = fullPlan.passwordThreads, hasSpareThread = false) {
     const fault = nativeFault('@node-rs/bcrypt');
     if (fault !== undefined) throw new Error(fault);
+    this.#bcrypt = createRequire(import.meta.url)('@node-rs/bcrypt');
     this.#cost = cost;
-    this.#threadsMax = Math.max(2, Math.min(threadsMax, availableParallelism() - 1));
+    this.#canBorrow = hasSpareThread;
+    this.#threadsMax = Math.max(2, Math.min(threadsMax, availableParallelism() - 1)) - Number(hasSpareThread);
     this.#decoy = `$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`;
     this.#onResult = onResult;
-    this.#idle = new PoolThread();
-    this.#threads.add(this.#idle);
   }
 
   /** The number of passwords that are queued, or are being hashed or checked. */
@@ -102,6 +92,7 @@ export class BcryptPasswords implements Passwords {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     this.#hosts.clear();
     await Promise.all([...this.#threads].map((thread) => thread.removeAllListeners('message').terminate()));
   }
@@ -134,26 +125,42 @@ export class BcryptPasswords implements Passwords {
   #startWaiting(): void {
     for (const host of this.#hosts.values()) {
       const { size } = this.#threads;
-      if (this.#idle === undefined && (size >= this.#threadsMax || this.#weight < size * waitingPerThread)) return;
+      const isBusy = !this.#canBorrow && this.#idle === undefined;
+      if (isBusy && (size >= this.#threadsMax || this.#weight < size * waitingPerThread)) return;
       const next = host.queue.shift();
       if (next === undefined) continue;
       this.#addWeight(host, -next.weight);
       host.running++;
       this.#hosts.delete(host.name);
       this.#hosts.set(host.name, host);
-      const thread = this.#idle ?? this.#startThread();
-      this.#idle = undefined;
-      thread.once('message', (result) => this.#finished(thread, host, next, result)).postMessage(next.task);
+      const done: Waiting['done'] = (result) => this.#finished(host, next, result);
+      if (this.#canBorrow) void this.#runInPool(next.task, done);
+      else this.#runInWorker(next.task, done);
     }
   }
 
-  #finished(thread: Thread, host: Host, checked: Waiting, result: string | boolean): void {
+  async #runInPool(task: PasswordTask, done: Waiting['done']): Promise<void> {
+    this.#canBorrow = false;
+    const result = await resultOf(task, this.#bcrypt);
+    this.#canBorrow = true;
+    if (!this.#isClosed) done(result);
+  }
+
+  #runInWorker(task: PasswordTask, done: Waiting['done']): void {
+    const thread = this.#idle ?? this.#startThread();
+    this.#idle = undefined;
+    thread.once('message', (result) => {
+      if (this.#idle === undefined) this.#idle = thread;
+      else if (this.#threads.delete(thread)) void thread.terminate();
+      done(result);
+    });
+    thread.postMessage(task);
+  }
+
+  #finished(host: Host, checked: Waiting, result: string | boolean): void {
     host.running--;
     // Failed checks are not shared: all unknown users have the same hash, so the timing would reveal which users exist.
     const alike = this.#take(result === true ? checked : undefined);
-    const isReplaced = thread instanceof PoolThread && this.#threads.size > 1;
-    if (this.#idle === undefined && !isReplaced) this.#idle = thread;
-    else if (this.#threads.delete(thread)) void thread.terminate();
     this.#startWaiting();
     checked.done(result);
     for (const { call, done } of alike) if (!call.ended) done(result);

@@ -52,7 +52,13 @@ export class HostParts {
     this.dialing = new SecureDialing(options.tls.peer ?? {}, log, options.localAddress);
     const limits = http1Limits(member.maxRequestBytes);
     this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
-    this.passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin(), memoryPlanOf(member).passwordThreads);
+    const { passwordThreads } = memoryPlanOf(member);
+    this.passwords = new BcryptPasswords(
+      options.bcryptCost,
+      () => turn.begin(),
+      passwordThreads,
+      options.hasSpareThread,
+    );
     this.watch = new ProcessWatch({
       clientConnections: () => shares.clients.count,
       waitingPasswords: () => this.passwords.waiting,

@@ -2,6 +2,7 @@
 // tries it on a running member.
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 import type { DescMethod, MessageInitShape } from '@bufbuild/protobuf';
 import { noBytes, text, utf8 } from '../../base/bytes.js';
 import { UnaryClient } from '../../client/unary.js';
@@ -18,8 +19,8 @@ import {
   Watch,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { type EmbeddedMember, startMember } from '../embed.js';
-import { recordPasswordTasks } from '../fixtures/password-tasks.js';
 import { UserClient } from '../fixtures/user-client.js';
+import type { PasswordTask } from '../password-task.js';
 
 const nobody = 'etcdserver: user name is empty';
 const denied = 'etcdserver: permission denied';
@@ -189,10 +190,10 @@ test('etcd#22386', async () => {
 const wrongPassword = 'etcdserver: authentication failed, invalid user ID or password';
 
 test('an unknown user costs an attacker as much work as a wrong password', async (t) => {
-  const sent = recordPasswordTasks(t);
+  const sent = t.mock.method(Worker.prototype, 'postMessage');
   for (const name of ['root', 'nobody'])
     equal(await refused(stranger, Auth.method.authenticate, { name, password: 'x' }), wrongPassword);
-  const work = sent();
+  const work = sent.mock.calls.map(({ arguments: [task] }) => task as PasswordTask);
   const costs = work.map((task) => task.kind === 'check' && Number(task.hash.split('$')[2]));
   deepEqual(costs, [10, 10]);
 });

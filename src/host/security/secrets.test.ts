@@ -97,7 +97,7 @@ test('CVE-2021-28235', async () => {
 test('a crash during a login', () => {
   const url = (path: string) => jsonText(new URL(path, import.meta.url).href);
   const script = `
-    import { PoolThread } from ${url('../bcrypt-passwords.js')};
+    import { Worker } from 'node:worker_threads';
     import { Auth } from ${url('../../gen/etcdserverpb/rpc_pb.js')};
     import { exitOnUncaughtError } from ${url('../process/crash.js')};
     import { startMember } from ${url('../embed.js')};
@@ -111,7 +111,7 @@ test('a crash during a login', () => {
     await client.call(userAdd, { name: 'root', password: '${first}' }).refusal;
     await client.call(userGrantRole, { user: 'root', role: 'root' }).refusal;
     await client.call(authEnable, {}).refusal;
-    PoolThread.prototype.postMessage = (task) => { throw new Error('no thread for ' + task.kind); };
+    Worker.prototype.postMessage = (task) => { throw new Error('no thread for ' + task.kind); };
     client.call(authenticate, { name: 'root', password: '${first}' });`;
   const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8' });
   equal(status, 2, stderr);

@@ -66,6 +66,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     memoryLimitBytes: config.memoryLimitBytes === 0 ? limit : undefined,
     tokens: tokensOf(config.authToken, log),
     bcryptCost: bcryptCostOf(config.bcryptCost, log),
+    hasSpareThread: Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '4', 10) >= 4,
     cluster: () => ({
       initialCluster: config.initialCluster,
       token: config.initialClusterToken,

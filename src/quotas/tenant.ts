@@ -90,11 +90,14 @@ export abstract class Tenant {
     if (this.uncountedFrom !== undefined) return undefined;
     const hasMargin = !createsKey || claimsKey || deletesKey;
     // A queue that is full of items needs room for a small key beside each, such as its count of attempts.
-    const times = createsKey && deletesKey && keys <= 1 && liveBytes <= smallBytes ? 2 : 1;
+    const isMove = createsKey && deletesKey && keys <= 1 && liveBytes <= smallBytes;
+    // Writes in flight may all count on deleting the same key, so even one that adds nothing on balance has a bound.
+    const times = (balance: number) => (isMove || balance <= 0 ? 2 : 1);
     const marginKeys = hasMargin ? Math.max(rule.keys / 10, marginKeysMin) : 0;
-    if (keys > 0 && this.keys + keys > times * (rule.keys + marginKeys)) return 'keys';
+    if (createsKey && this.keys + keys > times(keys) * (rule.keys + marginKeys)) return 'keys';
     const marginBytes = hasMargin ? Math.max(rule.liveBytes / 10, marginBytesMin) : 0;
-    if (liveBytes <= 0 || this.liveBytes + liveBytes <= times * (rule.liveBytes + marginBytes)) return undefined;
+    if (stepBytes === 0 || this.liveBytes + liveBytes <= times(liveBytes) * (rule.liveBytes + marginBytes))
+      return undefined;
     const isSmall = !createsKey && stepBytes <= smallBytes;
     return isSmall && this.#smallGrowthBytes + liveBytes <= marginBytes ? undefined : 'liveBytes';
   }

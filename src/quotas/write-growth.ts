@@ -108,7 +108,7 @@ export class WriteGrowth {
     const conflicts = this.#conflictsOf(compare);
     for (const inner of success) this.#add(inner, conflicts, either);
     // A claim marks a key that must exist with a few small ones.
-    if (this.#createsKey && this.isSmall)
+    if (this.#createsKey && this.isSmall && [...either.values()].some(({ createsKey }) => createsKey))
       for (const guard of compare) if (needsKey(guard)) this.#addTo(either, guard.key, { ...nothing, claimsKey: true });
     for (const inner of failure) this.#add(inner, undefined, otherwise);
     for (const tenant of otherwise.keys()) if (!either.has(tenant)) either.set(tenant, nothing);

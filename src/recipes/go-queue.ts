@@ -13,6 +13,7 @@ import {
   type LockOptions,
   type Namespace,
   type Pair,
+  QuotaExceededError,
   retry,
   signalOf,
   untilChanged,
@@ -32,15 +33,15 @@ export interface GoQueue {
   /**
    * Removes and returns the first item, waiting if the queue is empty. If the call rejects because the connection
    * failed, an item may be lost: the cluster may have removed it, although you never received it. If you abort
-   * the call just as it removes an item, it takes up to a second to put that back, and returns it if there is no room.
+   * the call just as it removes an item, it first puts that back, and returns it if there is no room.
    */
   take(options?: LockOptions): Promise<Pair>;
 }
 
 /** Under contention, a worker picks from up to this many items. */
 const choiceMax = 32;
-/** How long an aborted caller waits for its item to be put back. A rate takes half a second to refuse that. */
-const putBackMsMax = 1000;
+/** How long an aborted caller waits to learn whether it has removed an item, so that an outage does not hold it. */
+const removalMsMax = 1000;
 
 /**
  * Returns a queue that is compatible with Go's `recipe.NewQueue`. Items are ordered by the time at which they were
@@ -93,8 +94,12 @@ async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): 
   // Keep this key outside the queue's prefix, because Go clients treat every key there as an item.
   const idle = `__${name}/idle`;
   const waiters = new WaitQueue(etcd, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
-  const { entry, leave } = await waiters.wait('', options);
-  const signal = anyOf(entry.lease.signal, options.signal);
+  const turn = await waiters.wait('', options).catch((cause: unknown) => {
+    // Without room for a place in the line, the worker watches the queue by itself.
+    if (!(cause instanceof QuotaExceededError)) throw cause;
+  });
+  const lease = turn?.entry.lease ?? options.lease;
+  const signal = lease === undefined ? options.signal : anyOf(lease.signal, options.signal);
   try {
     for (;;) {
       const found = await takeNow(etcd, name, signal);
@@ -102,7 +107,7 @@ async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): 
       await untilChanged(etcd, { prefix: `${name}/` }, { revision: found + 1, only: 'put', signal });
     }
   } finally {
-    leave().catch(() => {});
+    turn?.leave().catch(() => {});
   }
 }
 
@@ -137,9 +142,12 @@ async function remove(etcd: Namespace, pair: Pair, signal: AbortSignal | undefin
     return (await abortable(removal, signal)).succeeded;
   } catch (cause) {
     const putBack = () => etcd.txn().if(item.version.equals(0)).then(item.put(pair.valueBytes)).commit();
-    const refusal = removal.then(({ succeeded }) => succeeded && putBack().then(() => false, lacksRoom));
-    const putBackLater = (isRefused: boolean) => isRefused && retryUntilRoom(putBack, undefined);
-    if (await abortable(refusal, signalOf({ timeoutMs: putBackMsMax }), putBackLater).catch(() => false)) return true;
+    const late = await abortable(
+      removal,
+      signalOf({ timeoutMs: removalMsMax }),
+      ({ succeeded }) => succeeded && retryUntilRoom(putBack, undefined),
+    ).catch(() => undefined);
+    if (late?.succeeded && (await putBack().then(() => false, lacksRoom))) return true;
     throw cause;
   }
 }

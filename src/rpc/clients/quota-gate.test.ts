@@ -195,7 +195,7 @@ test("a worker's claims and moves may use the margin, and a deletion counts once
   equal(Array.from({ length: 20 }, (_, i) => claim(i)).filter((answer) => answer === 'ok').length, 16);
   setRules();
   for (let i = 0; i < 20; i++) put(`more${i}`);
-  setRules({ prefix: '', keys: '1' });
+  setRules({ prefix: '', keys: '3' });
   match(ask(KV.method.txn, { success: [deleteOp('b'), deleteOp('b'), putOp('c'), putOp('d')] }), /quota exceeded/);
   const maybe = { request: { case: 'requestTxn', value: { failure: [deleteOp('b')] } } };
   match(ask(KV.method.txn, { success: [maybe, putOp('c')] }), /quota exceeded/);
@@ -284,4 +284,25 @@ test("a lease's remaining time is not limited, but the list of its keys is", () 
   const kindOf = (keys: boolean) =>
     limitedRequest('/etcdserverpb.Lease/LeaseTimeToLive', toBinary(input, create(input, { ID: 1n, keys })), limits);
   deepEqual([kindOf(false), kindOf(true)], ['exempt', 'counted']);
+});
+
+for (const limit of [{ keys: '4' }, { liveBytes: '130kB' }])
+  test(`moves in flight that count on the same deletion cannot outgrow ${Object.keys(limit)} for ever`, () => {
+    const { begin, end, put, member } = started({ prefix: '', ...limit });
+    put('100.0', 10_000);
+    for (let round = 100; round < 130; round++)
+      [0, 1, 2, 3]
+        .map((i) =>
+          begin(KV.method.txn, { success: [deleteOp(`${round}.0`), putOp(`${round + 1}.${i}`, 9900 - 9 * round)] }),
+        )
+        .map(end);
+    const { liveKeys } = member.parts.store.index;
+    ok(liveKeys >= 40 && liveKeys <= 47, `${liveKeys}`);
+  });
+
+test('a compare opens the margin only for the keys that depend on it', () => {
+  const { ask, put } = started({ prefix: '', keys: '1' });
+  put('a');
+  const inner = { request: { case: 'requestTxn', value: { compare: [modified('a', 2n)] } } };
+  match(ask(KV.method.txn, { success: [putOp('b')], failure: [inner] }), /quota exceeded/);
 });

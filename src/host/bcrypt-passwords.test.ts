@@ -143,3 +143,14 @@ test('with a spare thread, only passwords that overlap need a worker', async (t)
   equal(sent.mock.callCount(), 1);
   deepEqual([await overlapping, await guess('wrong'), sent.mock.callCount()], [[false, true], false, 1]);
 });
+
+test('passwords are checked although no worker can start', async (t) => {
+  const hashed = await hash('right');
+  t.mock.method(Worker.prototype, 'postMessage', function (this: Worker) {
+    void this.terminate();
+    this.emit('error', new Error('Cannot find module'));
+  });
+  const own = passwordsFor();
+  const guess = (password: string) => new Promise((resolve) => own.check(client, password, hashed, resolve));
+  deepEqual(await Promise.all(['wrong', 'right', 'other'].map(guess)), [false, true, false]);
+});

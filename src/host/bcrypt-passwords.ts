@@ -149,7 +149,14 @@ export class BcryptPasswords implements Passwords {
   #runInWorker(task: PasswordTask, done: Waiting['done']): void {
     const thread = this.#idle ?? this.#startThread();
     this.#idle = undefined;
-    thread.once('message', (result) => {
+    // A worker cannot start while an upgrade replaces its files, but this thread has loaded bcrypt already.
+    const failed = async () => {
+      const result = await resultOf(task, this.#bcrypt);
+      this.#threads.delete(thread);
+      if (!this.#isClosed) done(result);
+    };
+    thread.once('error', failed).once('message', (result) => {
+      thread.off('error', failed);
       if (this.#idle === undefined) this.#idle = thread;
       else if (this.#threads.delete(thread)) void thread.terminate();
       done(result);

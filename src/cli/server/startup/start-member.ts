@@ -33,7 +33,7 @@ import { replacementOf } from '../settings/replacement.js';
 import { logTls, tlsOf } from '../settings/tls.js';
 import { tracingOf } from '../settings/tracing.js';
 import { startFaults } from '../validation/start-fault.js';
-import { tuneCollector } from './engine-tuning.js';
+import { hasSpareThread, tuneCollector } from './engine-tuning.js';
 import { startFields } from './start-fields.js';
 
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
@@ -66,7 +66,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     memoryLimitBytes: config.memoryLimitBytes === 0 ? limit : undefined,
     tokens: tokensOf(config.authToken, log),
     bcryptCost: bcryptCostOf(config.bcryptCost, log),
-    hasSpareThread: Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '4', 10) >= 4,
+    hasSpareThread: hasSpareThread(),
     cluster: () => ({
       initialCluster: config.initialCluster,
       token: config.initialClusterToken,

@@ -25,7 +25,7 @@ export interface ChangeListener {
 /** Follows the stored size of each live key. */
 export interface SizeListener {
   /** The index already has the change. A size of 0 means that the key does not exist. */
-  resized(key: Bytes, beforeBytes: number, afterBytes: number, revision: number): void;
+  resized(key: Bytes, beforeBytes: number, afterBytes: number): void;
 }
 
 /** The part of the store that a follower may use. */

@@ -79,7 +79,7 @@ export class WriteTxn {
       else store.leases.attach(lease, key);
     }
     store.listener?.changed(main, sub, false, key, stored);
-    store.sizes?.resized(key, beforeBytes, stored.length, main);
+    store.sizes?.resized(key, beforeBytes, stored.length);
   }
 
   /** The key's stored size. It takes a lookup, so it is 0 while nothing follows sizes. */
@@ -184,7 +184,7 @@ export class WriteTxn {
     store.compactor.wrote(stored.length);
     if (leased) store.leases.detach(key);
     store.listener?.changed(this.#main, sub, true, key, stored);
-    store.sizes?.resized(key, beforeBytes, 0, this.#main);
+    store.sizes?.resized(key, beforeBytes, 0);
   }
 
   /** Ends the transaction. Returns the store's revision, which is one higher than before if anything changed. */

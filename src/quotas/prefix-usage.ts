@@ -113,14 +113,14 @@ export class PrefixUsage implements SizeListener {
     return tenants;
   }
 
-  resized(key: Bytes, beforeBytes: number, afterBytes: number, revision: number): void {
+  resized(key: Bytes, beforeBytes: number, afterBytes: number): void {
     if (beforeBytes === afterBytes) return;
     for (let scope = this.#innermost(key); scope !== undefined; scope = scope.outer) {
-      if (scope.own !== undefined && hasCounted(scope.own, key)) scope.own.resized(beforeBytes, afterBytes, revision);
+      if (scope.own !== undefined && hasCounted(scope.own, key)) scope.own.resized(beforeBytes, afterBytes);
       const suffix = childSuffix(scope, key);
       if (suffix === undefined) continue;
       const child = scope.children.get(suffix);
-      if (child !== undefined && hasCounted(child, key)) child.resized(beforeBytes, afterBytes, revision);
+      if (child !== undefined && hasCounted(child, key)) child.resized(beforeBytes, afterBytes);
       // A new child finds this change in the index.
       else if (child === undefined && afterBytes > 0) this.#addChild(scope, suffix);
     }

@@ -16,6 +16,22 @@ export interface Growth {
   deletesKey: boolean;
 }
 
+type SizeLimit = 'keys' | 'liveBytes';
+
+/**
+ * A new rule or writes in flight can leave a tenant far above its limit, and it must still be able to clean up. So small
+ * updates, and writes that add nothing on balance, get a second margin. It is granted once, until the tenant is back within
+ * its limit.
+ */
+interface Excess {
+  readonly rule: Rule;
+  readonly limit: SizeLimit;
+  /** The usage when the first of these writes needed it. */
+  readonly from: number;
+  /** What they have asked for since. This keeps their margin from writes that were still in flight then. */
+  asked: number;
+}
+
 /**
  * The budgets of a rate. Every request first uses `usual`. Updates that find it spent have a reserve for their kind, so a
  * flood holds back only the updates that look like it.
@@ -25,10 +41,7 @@ export type RateBudget = (typeof budgets)[keyof typeof budgets];
 
 /** A leader's claim is smaller than this, and so is what Kubernetes adds to an object in order to delete it. */
 export const smallBytes = 2048;
-/** The revisions and the lease of a stored pair can grow by this much, although its value does not. */
-const headerBytesMax = 32;
-const marginBytesMin = 64 << 10;
-const marginKeysMin = 16;
+const marginsMin = { keys: 16, liveBytes: 64 << 10 };
 /** A tenant that has been idle may use this much of its rate at once. */
 const burstMs = 1000;
 /** The time over which the reported rate is averaged. */
@@ -43,11 +56,7 @@ export abstract class Tenant {
   liveBytes = 0;
   /** The keys from this one on are not counted yet. Undefined once all are. */
   uncountedFrom: Bytes | undefined = undefined;
-  /** The last transaction that changed its size, and `#smallGrowthBytes` before that. */
-  #lastRevision = 0;
-  #lastBytes = 0;
-  #wasLastSmall = true;
-  #earlierGrowthBytes = 0;
+  #excesses: readonly Excess[] | undefined = undefined;
   /** For each budget and rule, the time at which its rate will have paid for everything that was admitted. */
   #paidMs: number[] | undefined = undefined;
   #perSecond = 0;
@@ -58,48 +67,42 @@ export abstract class Tenant {
   /** The prefix, or the user's name. */
   abstract get name(): Bytes;
 
-  /** A size of 0 means that the key does not exist. A transaction counts as a whole, so that a rename is no growth. */
-  resized(beforeBytes: number, afterBytes: number, revision: number): void {
-    if (revision !== this.#lastRevision) {
-      this.#earlierGrowthBytes = this.#smallGrowthBytes;
-      this.#lastRevision = revision;
-      this.#lastBytes = 0;
-      this.#wasLastSmall = true;
-    }
-    const bytes = afterBytes - beforeBytes;
+  /** A size of 0 means that the key does not exist. */
+  resized(beforeBytes: number, afterBytes: number): void {
     this.keys += Math.sign(afterBytes) - Math.sign(beforeBytes);
-    this.liveBytes += bytes;
-    this.#lastBytes += bytes;
-    this.#wasLastSmall &&= beforeBytes > 0 && bytes <= smallBytes + headerBytesMax;
+    this.liveBytes += afterBytes - beforeBytes;
+    if (afterBytes < beforeBytes)
+      this.#excesses &&= this.#excesses.filter(({ rule, limit }) => this[limit] > rule[limit]);
   }
 
-  /** The part of `liveBytes` that small updates have added since anything else made the tenant grow. */
-  get #smallGrowthBytes(): number {
-    if (!this.#wasLastSmall && this.#lastBytes > headerBytesMax) return 0;
-    return Math.max(0, this.#earlierGrowthBytes + this.#lastBytes);
-  }
-
-  /**
-   * The limit on size that this growth would exceed. Updates have a margin. Small ones have it on top of what the tenant
-   * holds, because a new rule or writes in flight can leave it far above its limit, and it must still be able to clean up.
-   */
-  exceeded(
-    rule: Rule,
-    { keys, liveBytes, stepBytes, createsKey, claimsKey, deletesKey }: Growth,
-  ): LimitName | undefined {
+  /** The limit on size that this growth would exceed. */
+  exceeded(rule: Rule, growth: Growth): LimitName | undefined {
     if (this.uncountedFrom !== undefined) return undefined;
-    const hasMargin = !createsKey || claimsKey || deletesKey;
+    if (growth.createsKey && !this.#fits(rule, 'keys', growth)) return 'keys';
+    return growth.stepBytes === 0 || this.#fits(rule, 'liveBytes', growth) ? undefined : 'liveBytes';
+  }
+
+  #fits(rule: Rule, limit: SizeLimit, growth: Growth): boolean {
+    const { keys, liveBytes, stepBytes, createsKey, claimsKey, deletesKey } = growth;
+    const after = this[limit] + growth[limit];
+    if (createsKey && !claimsKey && !deletesKey) return after <= rule[limit];
     // A queue that is full of items needs room for a small key beside each, such as its count of attempts.
-    const isMove = createsKey && deletesKey && keys <= 1 && liveBytes <= smallBytes;
-    // Writes in flight may all count on deleting the same key, so even one that adds nothing on balance has a bound.
-    const times = (balance: number) => (isMove || balance <= 0 ? 2 : 1);
-    const marginKeys = hasMargin ? Math.max(rule.keys / 10, marginKeysMin) : 0;
-    if (createsKey && this.keys + keys > times(keys) * (rule.keys + marginKeys)) return 'keys';
-    const marginBytes = hasMargin ? Math.max(rule.liveBytes / 10, marginBytesMin) : 0;
-    if (stepBytes === 0 || this.liveBytes + liveBytes <= times(liveBytes) * (rule.liveBytes + marginBytes))
-      return undefined;
-    const isSmall = !createsKey && stepBytes <= smallBytes;
-    return isSmall && this.#smallGrowthBytes + liveBytes <= marginBytes ? undefined : 'liveBytes';
+    const times = createsKey && deletesKey && keys <= 1 && liveBytes <= smallBytes ? 2 : 1;
+    const margin = Math.max(rule[limit] / 10, marginsMin[limit]);
+    if (after <= times * (rule[limit] + margin)) return true;
+    if (growth[limit] > 0 && (createsKey || stepBytes > smallBytes)) return false;
+    const excess = this.#excessOf(rule, limit);
+    // Deletions earn nothing here, because writes in flight may all count on the same one.
+    excess.asked += limit === 'keys' ? 1 : Math.max(liveBytes, stepBytes);
+    return after <= excess.from + margin || excess.asked <= margin;
+  }
+
+  #excessOf(rule: Rule, limit: SizeLimit): Excess {
+    const known = this.#excesses?.find((each) => each.rule === rule && each.limit === limit);
+    if (known !== undefined) return known;
+    const excess = { rule, limit, from: this[limit], asked: 0 };
+    this.#excesses = [...(this.#excesses ?? []), excess];
+    return excess;
   }
 
   /** Whether one of its enforced rules lists the key under `exemptUpdates`. */

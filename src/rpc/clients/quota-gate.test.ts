@@ -234,7 +234,8 @@ test('a rename does not renew the margin, and a full queue has room for its atte
   let round = 100;
   for (; round < 200 && put('log', 2000 * (round - 99)) === 'ok'; round++)
     equal(ask(KV.method.txn, { success: [putOp(`n${round + 1}`, 100), deleteOp(`n${round}`)] }), 'ok');
-  equal(round, 133);
+  // Two margins of 64 KiB, in steps of 2,000 bytes.
+  equal(round, 165);
   setRules({ prefix: 'q/', keys: '30' });
   for (let i = 0; i < 30; i++) put(`q/ready/${i}`);
   for (let i = 0; i < 30; i++)
@@ -297,7 +298,8 @@ for (const limit of [{ keys: '4' }, { liveBytes: '130kB' }])
         )
         .map(end);
     const { liveKeys } = member.parts.store.index;
-    ok(liveKeys >= 40 && liveKeys <= 47, `${liveKeys}`);
+    // Twice the limit and its margin, the second margin, and an overshoot of three at each.
+    ok(liveKeys >= 40 && liveKeys <= 40 + 16 + 6, `${liveKeys}`);
   });
 
 test('a compare opens the margin only for the keys that depend on it', () => {
@@ -305,4 +307,21 @@ test('a compare opens the margin only for the keys that depend on it', () => {
   put('a');
   const inner = { request: { case: 'requestTxn', value: { compare: [modified('a', 2n)] } } };
   match(ask(KV.method.txn, { success: [putOp('b')], failure: [inner] }), /quota exceeded/);
+});
+
+test('a deletion and a put that are sent together do not renew the margin', () => {
+  const { begin, end, put } = started({ prefix: '', liveBytes: '10kB' });
+  for (const key of ['log', 'state']) put(key, 4000);
+  let bytes = 4000;
+  for (; bytes < 300_000 && put('log', bytes + 2000) === 'ok'; bytes += 2000)
+    [begin(KV.method.deleteRange, { key: utf8('state') }), begin(KV.method.put, pair('state', 4000))].map(end);
+  ok(bytes > 130_000 && bytes < 140_000, `${bytes}`);
+});
+
+test('far above its limits, a tenant can replace each key by a smaller one', () => {
+  const { ask, put, setRules } = started();
+  for (let i = 0; i < 100; i++) put(`task${i}`, 9000);
+  setRules({ prefix: '', keys: '1', liveBytes: '1kB' });
+  for (let i = 0; i < 100; i++)
+    equal(ask(KV.method.txn, { success: [putOp(`end${i}`, 3000), deleteOp(`task${i}`)] }), 'ok');
 });

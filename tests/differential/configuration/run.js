@@ -23,7 +23,7 @@ const quorate = commandOf('quorate');
  * Values in the log that are not compared: about the runtime, about discovery, which has its own tests, and what etcd
  * logs wrongly ("initial-corrupt-check" is false even if the feature gate is on).
  */
-const ownValues = /^(go-|node-|git-sha|discovery-|initial-corrupt-check$|auto-compaction-interval$)/;
+const ownValues = /^(go-|node-|quorate-version$|git-sha|discovery-|initial-corrupt-check$|auto-compaction-interval$)/;
 
 const cases = [...Object.values(tables), flagSweep(), variableSweep(), fileSweep()]
   .flat()

@@ -16,6 +16,8 @@ const own = new Set([
   'snapshotSendRateMegabytes',
   'auditLogPath',
   'quotasFile',
+  'leaderPriority',
+  'readReplica',
   'servesV2',
   'ui',
 ]);

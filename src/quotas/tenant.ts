@@ -28,8 +28,8 @@ interface Excess {
   readonly limit: SizeLimit;
   /** The usage when the first of these writes needed it. */
   readonly from: number;
-  /** What they have asked for since. This keeps their margin from writes that were still in flight then. */
-  asked: number;
+  /** What they were granted since. This keeps their margin from writes that were still in flight then. */
+  granted: number;
 }
 
 /**
@@ -87,22 +87,18 @@ export abstract class Tenant {
     const after = this[limit] + growth[limit];
     if (createsKey && !claimsKey && !deletesKey) return after <= rule[limit];
     // A queue that is full of items needs room for a small key beside each, such as its count of attempts.
-    const times = createsKey && deletesKey && keys <= 1 && liveBytes <= smallBytes ? 2 : 1;
+    const times = deletesKey && keys <= 1 && liveBytes <= smallBytes ? 2 : 1;
     const margin = Math.max(rule[limit] / 10, marginsMin[limit]);
     if (after <= times * (rule[limit] + margin)) return true;
     if (growth[limit] > 0 && (createsKey || stepBytes > smallBytes)) return false;
-    const excess = this.#excessOf(rule, limit);
-    // Deletions earn nothing here, because writes in flight may all count on the same one.
-    excess.asked += limit === 'keys' ? 1 : Math.max(liveBytes, stepBytes);
-    return after <= excess.from + margin || excess.asked <= margin;
-  }
-
-  #excessOf(rule: Rule, limit: SizeLimit): Excess {
     const known = this.#excesses?.find((each) => each.rule === rule && each.limit === limit);
-    if (known !== undefined) return known;
-    const excess = { rule, limit, from: this[limit], asked: 0 };
-    this.#excesses = [...(this.#excesses ?? []), excess];
-    return excess;
+    const excess = known ?? { rule, limit, from: Math.max(this[limit], rule[limit] + margin), granted: 0 };
+    // Deletions earn nothing here, because writes in flight may all count on the same one.
+    const granted = excess.granted + (limit === 'keys' ? 1 : Math.max(liveBytes, stepBytes));
+    if (after > excess.from + margin && granted > margin) return false;
+    excess.granted = granted;
+    if (known === undefined) this.#excesses = [...(this.#excesses ?? []), excess];
+    return true;
   }
 
   /** Whether one of its enforced rules lists the key under `exemptUpdates`. */

@@ -325,3 +325,16 @@ test('far above its limits, a tenant can replace each key by a smaller one', () 
   for (let i = 0; i < 100; i++)
     equal(ask(KV.method.txn, { success: [putOp(`end${i}`, 3000), deleteOp(`task${i}`)] }), 'ok');
 });
+
+test('a refusal spends no margin, and a spent margin holds back no transaction that makes room', () => {
+  const { ask, begin, end, put } = started({ prefix: '', liveBytes: '50kB' });
+  const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
+  const growAll = (bytes: number) => keys.map((key) => begin(KV.method.put, pair(key, bytes))).map(end);
+  growAll(1);
+  match(ask(KV.method.txn, { success: keys.map((key) => putOp(key, 2000)) }), /quota exceeded/);
+  growAll(1200);
+  equal(put('k0', 1201), 'ok');
+  growAll(2000);
+  match(put('k0', 2001), /quota exceeded/);
+  equal(ask(KV.method.txn, { success: [deleteOp('k1'), putOp('k0', 2001)] }), 'ok');
+});

@@ -5,7 +5,7 @@ import { after, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { isSamePassword } from '../auth/passwords.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
-import type { PasswordTask } from './password-task.js';
+import type { PasswordTask } from './password-worker.js';
 
 const cost = 4;
 const from = (peer: string) => ({ peer, ended: false });
@@ -130,27 +130,4 @@ test('each result begins a turn of the server, and nothing comes after the end',
   await own.close();
   await new Promise(setImmediate);
   equal(told.length, 2);
-});
-
-test('with a spare thread, only passwords that overlap need a worker', async (t) => {
-  const sent = t.mock.method(Worker.prototype, 'postMessage');
-  const own = new BcryptPasswords(cost, () => {}, 1, true);
-  t.after(() => own.close());
-  const hashed = await new Promise<string | undefined>((resolve) => own.hash(client, 'right', resolve));
-  const guess = (password: string) => new Promise((resolve) => own.check(client, password, hashed, resolve));
-  deepEqual([await guess('right'), await guess('wrong'), sent.mock.callCount()], [true, false, 0]);
-  const overlapping = Promise.all([guess('wrong'), guess('right')]);
-  equal(sent.mock.callCount(), 1);
-  deepEqual([await overlapping, await guess('wrong'), sent.mock.callCount()], [[false, true], false, 1]);
-});
-
-test('passwords are checked although no worker can start', async (t) => {
-  const hashed = await hash('right');
-  t.mock.method(Worker.prototype, 'postMessage', function (this: Worker) {
-    void this.terminate();
-    this.emit('error', new Error('Cannot find module'));
-  });
-  const own = passwordsFor();
-  const guess = (password: string) => new Promise((resolve) => own.check(client, password, hashed, resolve));
-  deepEqual(await Promise.all(['wrong', 'right', 'other'].map(guess)), [false, true, false]);
 });

@@ -1,19 +1,18 @@
 /**
- * Runs bcrypt on other threads. Client hosts are served round-robin, so a host that floods the member with wrong
+ * Runs bcrypt in worker threads. Client hosts are served round-robin, so a host that floods the member with wrong
  * passwords delays the others by about one check.
  *
  * Instances of a program usually start together with the same password. One successful check admits them all.
  */
 
 import { createHash } from 'node:crypto';
-import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import type { PasswordCall, Passwords } from '../auth/passwords.js';
 import { hostOfPeer } from '../base/usage.js';
 import { nativeFault } from '../disk/native-packages.js';
 import { fullPlan } from '../member/config/memory-plan.js';
-import { type Bcrypt, type PasswordTask, resultOf } from './password-task.js';
+import type { PasswordTask } from './password-worker.js';
 
 /** Source: bcrypt in Go. A cost of 10 takes about 50 ms. */
 export const bcryptCosts = { min: 4, max: 31, default: 10 };
@@ -42,7 +41,6 @@ interface Host {
 }
 
 export class BcryptPasswords implements Passwords {
-  readonly #bcrypt: Bcrypt;
   readonly #cost: number;
   readonly #threadsMax: number;
   /** Called after each result, so that the server can act on it. */
@@ -51,24 +49,16 @@ export class BcryptPasswords implements Passwords {
   readonly #hosts = new Map<string, Host>();
   readonly #threads = new Set<Worker>();
   #idle: Worker | undefined;
-  /**
-   * Whether the one thread that is borrowed from Node's pool is free. A worker's start costs more than a password, and takes 10 MB, so
-   * the first one starts only when two passwords overlap.
-   */
-  #canBorrow: boolean;
-  #isClosed = false;
   #weight = 0;
   /** A hash that matches no password. It is used for unknown users and for users without a valid hash. */
   readonly #decoy: string;
 
   /** Throws if bcrypt cannot be loaded. Otherwise the worker would crash the member at the first password. */
-  constructor(cost: number, onResult: () => void, threadsMax = fullPlan.passwordThreads, hasSpareThread = false) {
+  constructor(cost: number, onResult: () => void, threadsMax = fullPlan.passwordThreads) {
     const fault = nativeFault('@node-rs/bcrypt');
     if (fault !== undefined) throw new Error(fault);
-    this.#bcrypt = createRequire(import.meta.url)('@node-rs/bcrypt');
     this.#cost = cost;
-    this.#canBorrow = hasSpareThread;
-    this.#threadsMax = Math.max(2, Math.min(threadsMax, availableParallelism() - 1)) - Number(hasSpareThread);
+    this.#threadsMax = Math.max(2, Math.min(threadsMax, availableParallelism() - 1));
     this.#decoy = `$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`;
     this.#onResult = onResult;
   }
@@ -92,7 +82,6 @@ export class BcryptPasswords implements Passwords {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
     this.#hosts.clear();
     await Promise.all([...this.#threads].map((thread) => thread.removeAllListeners('message').terminate()));
   }
@@ -125,49 +114,25 @@ export class BcryptPasswords implements Passwords {
   #startWaiting(): void {
     for (const host of this.#hosts.values()) {
       const { size } = this.#threads;
-      const isBusy = !this.#canBorrow && this.#idle === undefined;
-      if (isBusy && (size >= this.#threadsMax || this.#weight < size * waitingPerThread)) return;
+      if (this.#idle === undefined && (size >= this.#threadsMax || this.#weight < size * waitingPerThread)) return;
       const next = host.queue.shift();
       if (next === undefined) continue;
       this.#addWeight(host, -next.weight);
       host.running++;
       this.#hosts.delete(host.name);
       this.#hosts.set(host.name, host);
-      const done: Waiting['done'] = (result) => this.#finished(host, next, result);
-      if (this.#canBorrow) void this.#runInPool(next.task, done);
-      else this.#runInWorker(next.task, done);
+      const thread = this.#idle ?? this.#startThread();
+      this.#idle = undefined;
+      thread.once('message', (result) => this.#finished(thread, host, next, result)).postMessage(next.task);
     }
   }
 
-  async #runInPool(task: PasswordTask, done: Waiting['done']): Promise<void> {
-    this.#canBorrow = false;
-    const result = await resultOf(task, this.#bcrypt);
-    this.#canBorrow = true;
-    if (!this.#isClosed) done(result);
-  }
-
-  #runInWorker(task: PasswordTask, done: Waiting['done']): void {
-    const thread = this.#idle ?? this.#startThread();
-    this.#idle = undefined;
-    // A worker cannot start while an upgrade replaces its files, but this thread has loaded bcrypt already.
-    const failed = async () => {
-      const result = await resultOf(task, this.#bcrypt);
-      this.#threads.delete(thread);
-      if (!this.#isClosed) done(result);
-    };
-    thread.once('error', failed).once('message', (result) => {
-      thread.off('error', failed);
-      if (this.#idle === undefined) this.#idle = thread;
-      else if (this.#threads.delete(thread)) void thread.terminate();
-      done(result);
-    });
-    thread.postMessage(task);
-  }
-
-  #finished(host: Host, checked: Waiting, result: string | boolean): void {
+  #finished(thread: Worker, host: Host, checked: Waiting, result: string | boolean): void {
     host.running--;
     // Failed checks are not shared: all unknown users have the same hash, so the timing would reveal which users exist.
     const alike = this.#take(result === true ? checked : undefined);
+    if (this.#idle === undefined) this.#idle = thread;
+    else if (this.#threads.delete(thread)) void thread.terminate();
     this.#startWaiting();
     checked.done(result);
     for (const { call, done } of alike) if (!call.ended) done(result);

@@ -18,8 +18,6 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly memoryLimitBytes?: (() => number) | undefined;
   /** The bcrypt cost, from 4 to 31. Each increment doubles the time of a password check. */
   readonly bcryptCost: number;
-  /** Node's thread pool belongs to this member alone, and has a thread that its disk does not need. */
-  readonly hasSpareThread?: boolean;
   /** Default: simple tokens. */
   readonly tokens?: Tokens | undefined;
   /** Feature gate SetMemberLocalAddr: the address that connections to other members come from. */

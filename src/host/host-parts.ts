@@ -52,13 +52,7 @@ export class HostParts {
     this.dialing = new SecureDialing(options.tls.peer ?? {}, log, options.localAddress);
     const limits = http1Limits(member.maxRequestBytes);
     this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
-    const { passwordThreads } = memoryPlanOf(member);
-    this.passwords = new BcryptPasswords(
-      options.bcryptCost,
-      () => turn.begin(),
-      passwordThreads,
-      options.hasSpareThread,
-    );
+    this.passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin(), memoryPlanOf(member).passwordThreads);
     this.watch = new ProcessWatch({
       clientConnections: () => shares.clients.count,
       waitingPasswords: () => this.passwords.waiting,

@@ -1,11 +1,7 @@
 /** Starts the server. This module is loaded only after the options have been parsed. */
 import { launch } from './launch.js';
-import { enlargeThreadPool } from './startup/engine-tuning.js';
 import { startConfigured } from './startup/start-member.js';
 import { startProxy } from './startup/start-proxy.js';
 import type { StartDecision } from './validation/server-config.js';
 
-export function serve(start: StartDecision): Promise<void> {
-  enlargeThreadPool();
-  return launch(start, startConfigured, startProxy);
-}
+export const serve = (start: StartDecision): Promise<void> => launch(start, startConfigured, startProxy);

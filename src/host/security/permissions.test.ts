@@ -20,7 +20,7 @@ import {
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { type EmbeddedMember, startMember } from '../embed.js';
 import { UserClient } from '../fixtures/user-client.js';
-import type { PasswordTask } from '../password-task.js';
+import type { PasswordTask } from '../password-worker.js';
 
 const nobody = 'etcdserver: user name is empty';
 const denied = 'etcdserver: permission denied';

@@ -1,7 +1,4 @@
-/**
- * Tunes V8 and Node's thread pool for a server. V8 reads these flags each time that it collects or compiles, so they can
- * be set at run time.
- */
+/** Tunes V8 for a server. V8 reads these flags each time that it collects or compiles, so they can be set at run time. */
 
 import { availableParallelism } from 'node:os';
 import { PerformanceObserver } from 'node:perf_hooks';
@@ -12,15 +9,6 @@ import { limitGarbage } from '../../../host/process/garbage-limit.js';
 const coresForHelpers = 4;
 /** The target size of the young generation, counting both semi-spaces. */
 const youngBytesMax = 8 << 20;
-/** Name lookups can take half of the pool. With a password in it too, the disk keeps two threads, as it does of Node's four. */
-const poolThreads = 6;
-
-/** Node reads the size when the pool is first used, so this must come before any asynchronous file call. */
-export function enlargeThreadPool(): void {
-  process.env.UV_THREADPOOL_SIZE ??= String(poolThreads);
-}
-
-export const hasSpareThread = (): boolean => Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '', 10) >= poolThreads;
 
 /**
  * A member's heap holds about 20 MB of code, pages and sessions. By default V8 marks it again after every 2 MB that

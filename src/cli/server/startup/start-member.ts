@@ -33,7 +33,7 @@ import { replacementOf } from '../settings/replacement.js';
 import { logTls, tlsOf } from '../settings/tls.js';
 import { tracingOf } from '../settings/tracing.js';
 import { startFaults } from '../validation/start-fault.js';
-import { hasSpareThread, tuneCollector } from './engine-tuning.js';
+import { tuneCollector } from './engine-tuning.js';
 import { startFields } from './start-fields.js';
 
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
@@ -66,7 +66,6 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     memoryLimitBytes: config.memoryLimitBytes === 0 ? limit : undefined,
     tokens: tokensOf(config.authToken, log),
     bcryptCost: bcryptCostOf(config.bcryptCost, log),
-    hasSpareThread: hasSpareThread(),
     cluster: () => ({
       initialCluster: config.initialCluster,
       token: config.initialClusterToken,

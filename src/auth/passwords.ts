@@ -14,6 +14,8 @@ export interface PasswordCall {
 }
 
 export interface Passwords {
+  /** Gets ready, so that the first password takes no longer than the others. Only the first call does anything. */
+  prepare?(): void;
   /**
    * `done` gets the hash, or undefined if too many requests of this client are waiting. If `present` is a hash of the
    * same password, `isSamePassword` holds for the two.

@@ -131,3 +131,17 @@ test('each result begins a turn of the server, and nothing comes after the end',
   await new Promise(setImmediate);
   equal(told.length, 2);
 });
+
+for (const fails of [false, true])
+  test(`the first password ${fails ? 'replaces a prepared thread that has failed' : 'uses the prepared thread'}`, async (t) => {
+    const started = t.mock.method(Worker.prototype, 'unref').mock;
+    const own = passwordsFor();
+    own.prepare();
+    const thread = started.calls[0]?.this as Worker;
+    if (fails) thread.emit('error', new Error('Cannot find module'));
+    own.prepare();
+    equal(started.callCount(), 1);
+    equal(await new Promise((resolve) => own.check(client, 'wrong', undefined, resolve)), false);
+    equal(started.callCount(), fails ? 2 : 1);
+    await thread.terminate();
+  });

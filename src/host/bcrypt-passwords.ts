@@ -49,6 +49,7 @@ export class BcryptPasswords implements Passwords {
   readonly #hosts = new Map<string, Host>();
   readonly #threads = new Set<Worker>();
   #idle: Worker | undefined;
+  #isPrepared = false;
   #weight = 0;
   /** A hash that matches no password. It is used for unknown users and for users without a valid hash. */
   readonly #decoy: string;
@@ -68,6 +69,23 @@ export class BcryptPasswords implements Passwords {
     return [...this.#hosts.values()].reduce((count, { queue, running }) => count + queue.length + running, 0);
   }
 
+  /** A failure is ignored, because the member may never see a password. The first one then starts a thread itself. */
+  prepare(): void {
+    if (this.#isPrepared || this.#threads.size > 0) return;
+    this.#isPrepared = true;
+    try {
+      const thread = this.#startThread();
+      const forget = () => {
+        if (this.#idle !== thread) return;
+        this.#idle = undefined;
+        this.#threads.delete(thread);
+      };
+      this.#idle = thread.once('error', forget).once('exit', forget);
+    } catch {
+      // The system has no thread to spare.
+    }
+  }
+
   hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, present = ''): void {
     // A client may have stored a hash of any cost, and checking that could take hours.
     const isCheckable =
@@ -82,6 +100,7 @@ export class BcryptPasswords implements Passwords {
   }
 
   async close(): Promise<void> {
+    this.#isPrepared = true;
     this.#hosts.clear();
     await Promise.all([...this.#threads].map((thread) => thread.removeAllListeners('message').terminate()));
   }
@@ -121,7 +140,7 @@ export class BcryptPasswords implements Passwords {
       host.running++;
       this.#hosts.delete(host.name);
       this.#hosts.set(host.name, host);
-      const thread = this.#idle ?? this.#startThread();
+      const thread = this.#idle?.removeAllListeners('error') ?? this.#startThread();
       this.#idle = undefined;
       thread.once('message', (result) => this.#finished(thread, host, next, result)).postMessage(next.task);
     }

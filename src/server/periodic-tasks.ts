@@ -123,6 +123,8 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
 
     // Forgets the simple tokens that were not used for --auth-token-ttl (5 min).
     { run: (nowMs) => tokens.tick(nowMs) },
+    // Starts the thread for passwords, once the cluster has had a user or a role.
+    { needs: ['store'], run: () => parts.auth.revision > 1 && services.passwords.prepare?.() },
     // Ends the calls through the JSON gateway whose deadline has passed.
     { run: (nowMs) => http.gateway.tick(nowMs) },
     // Sends progress notifications to the quiet watchers that asked for them, every --watch-progress-notify-interval (10 min).

@@ -57,6 +57,7 @@ export interface QuotaOptions {
 }
 
 export interface MemberServices {
+  readonly passwords: Passwords;
   readonly methods: Services;
   readonly watch: WatchMethod;
   readonly health: Health;
@@ -174,6 +175,7 @@ export function memberServices(
     ] as const;
   });
   return {
+    passwords,
     methods: new Map(served),
     watch,
     health,

@@ -1,6 +1,7 @@
 // Proves: passwords are hashed as by Go's bcrypt. Clients take turns, no client can queue without limit, and a name that
 // does not exist costs as much work as a wrong password.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { after, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { isSamePassword } from '../auth/passwords.js';
@@ -145,3 +146,11 @@ for (const fails of [false, true])
     equal(started.callCount(), fails ? 2 : 1);
     await thread.terminate();
   });
+
+test('no thread is prepared in a limited address space', { skip: process.platform !== 'linux' }, () => {
+  const script = `
+    process.on('worker', () => console.log('started'));
+    import(${JSON.stringify(new URL('bcrypt-passwords.js', import.meta.url))}).then((m) => new m.BcryptPasswords(4, () => {}).prepare());`;
+  const limited = ['-c', 'ulimit -v 100000000 && exec "$@"', 'sh', process.execPath, '--eval', script];
+  equal(execFileSync('sh', limited, { encoding: 'utf8' }), '');
+});

@@ -102,6 +102,8 @@ export function fdLimit(): number {
   return softLimit('Max open files');
 }
 
+export const hasAddressSpaceLimit = (): boolean => ![0, unlimited].includes(softLimit('Max address space'));
+
 function softLimit(name: string): number {
   const [, limit = '0'] = new RegExp(`^${name}\\s+(\\S+)`, 'm').exec(proc('limits')) ?? [];
   return limit === 'unlimited' ? unlimited : Number(limit) || 0;

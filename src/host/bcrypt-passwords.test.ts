@@ -7,6 +7,7 @@ import { Worker } from 'node:worker_threads';
 import { isSamePassword } from '../auth/passwords.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import type { PasswordTask } from './password-worker.js';
+import { canReserveFreely } from './process/process-stats.js';
 
 const cost = 4;
 const from = (peer: string) => ({ peer, ended: false });
@@ -134,7 +135,9 @@ test('each result begins a turn of the server, and nothing comes after the end',
 });
 
 for (const fails of [false, true])
-  test(`the first password ${fails ? 'replaces a prepared thread that has failed' : 'uses the prepared thread'}`, async (t) => {
+  test(`the first password ${fails ? 'replaces a prepared thread that has failed' : 'uses the prepared thread'}`, {
+    skip: !canReserveFreely(),
+  }, async (t) => {
     const started = t.mock.method(Worker.prototype, 'unref').mock;
     const own = passwordsFor();
     own.prepare();
@@ -147,10 +150,12 @@ for (const fails of [false, true])
     await thread.terminate();
   });
 
-test('no thread is prepared in a limited address space', { skip: process.platform !== 'linux' }, () => {
+test('no thread is prepared where reserved memory is limited', { skip: process.platform !== 'linux' }, () => {
   const script = `
     process.on('worker', () => console.log('started'));
     import(${JSON.stringify(new URL('bcrypt-passwords.js', import.meta.url))}).then((m) => new m.BcryptPasswords(4, () => {}).prepare());`;
-  const limited = ['-c', 'ulimit -v 100000000 && exec "$@"', 'sh', process.execPath, '--eval', script];
-  equal(execFileSync('sh', limited, { encoding: 'utf8' }), '');
+  for (const limit of ['-v', '-d']) {
+    const limited = ['-c', `ulimit ${limit} 100000000 && exec "$@"`, 'sh', process.execPath, '--eval', script];
+    equal(execFileSync('sh', limited, { encoding: 'utf8' }), '');
+  }
 });

@@ -13,7 +13,7 @@ import { hostOfPeer } from '../base/usage.js';
 import { nativeFault } from '../disk/native-packages.js';
 import { fullPlan } from '../member/config/memory-plan.js';
 import type { PasswordTask } from './password-worker.js';
-import { hasAddressSpaceLimit } from './process/process-stats.js';
+import { canReserveFreely } from './process/process-stats.js';
 
 /** Source: bcrypt in Go. A cost of 10 takes about 50 ms. */
 export const bcryptCosts = { min: 4, max: 31, default: 10 };
@@ -75,7 +75,7 @@ export class BcryptPasswords implements Passwords {
     if (this.#isPrepared || this.#threads.size > 0) return;
     this.#isPrepared = true;
     // V8 ends the process if it cannot reserve the thread's memory.
-    if (hasAddressSpaceLimit()) return;
+    if (!canReserveFreely()) return;
     try {
       const thread = this.#startThread();
       const forget = () => {

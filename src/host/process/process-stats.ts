@@ -102,7 +102,10 @@ export function fdLimit(): number {
   return softLimit('Max open files');
 }
 
-export const hasAddressSpaceLimit = (): boolean => ![0, unlimited].includes(softLimit('Max address space'));
+/** Whether memory that is reserved, but not used, is known to count against no limit. */
+export const canReserveFreely = (): boolean =>
+  ['Max address space', 'Max data size'].every((name) => softLimit(name) === unlimited) &&
+  /^[01]/.test(proc('../sys/vm/overcommit_memory'));
 
 function softLimit(name: string): number {
   const [, limit = '0'] = new RegExp(`^${name}\\s+(\\S+)`, 'm').exec(proc('limits')) ?? [];

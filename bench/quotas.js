@@ -35,18 +35,18 @@ for (const tenants of counts) {
   }
   for (let round = 0; round <= rounds; round++)
     for (const { member, etcd, micros } of runs) {
-      const before = cpuSeconds([member.process?.pid]);
+      const before = cpuSeconds(`${member.process?.pid}`);
       let next = 0;
       const write = async () => {
         for (let i = next++; i < puts; i = next++) await etcd.put(`/tenants/tenant-${i % tenants}/key-${i}`, value);
       };
       await Promise.all(Array.from({ length: callers }, write));
-      if (round > 0) micros.push((1e6 * (cpuSeconds([member.process?.pid]) - before)) / puts);
+      if (round > 0) micros.push((1e6 * (cpuSeconds(`${member.process?.pid}`) - before)) / puts);
     }
   for (const { name, member, micros } of runs) {
     const median = micros.sort((a, b) => a - b)[rounds >> 1]?.toFixed(1);
     console.log(
-      `${tenants} tenants, ${name}: ${median} µs of CPU for a put, ${residentMiB([member.process?.pid]).toFixed(0)} MiB resident`,
+      `${tenants} tenants, ${name}: ${median} µs of CPU for a put, ${residentMiB(`${member.process?.pid}`).toFixed(0)} MiB resident`,
     );
     await member.stop();
   }

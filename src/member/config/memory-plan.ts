@@ -50,7 +50,7 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
     appliedLogBytes: Math.min(limitBytes / 64, 32 * mib),
     /** Entries that etcd may leave for the first start to apply. */
     unappliedLogBytes: limitBytes / 8,
-    /** The children of prefixes whose usage is kept for `--quotas-file`. Each takes about 300 bytes. */
+    /** The children of prefixes whose usage is kept for `--quotas-file`. */
     quotaChildren: Math.ceil(Math.min(limitBytes / 16_384, 50_000)),
 
     /** This member's unanswered writes. */

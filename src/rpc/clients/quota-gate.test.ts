@@ -195,7 +195,7 @@ test("a worker's claims and moves may use the margin, and a deletion counts once
   equal(Array.from({ length: 20 }, (_, i) => claim(i)).filter((answer) => answer === 'ok').length, 16);
   setRules();
   for (let i = 0; i < 20; i++) put(`more${i}`);
-  setRules({ prefix: '', keys: '3' });
+  setRules({ prefix: '', keys: '1' });
   match(ask(KV.method.txn, { success: [deleteOp('b'), deleteOp('b'), putOp('c'), putOp('d')] }), /quota exceeded/);
   const maybe = { request: { case: 'requestTxn', value: { failure: [deleteOp('b')] } } };
   match(ask(KV.method.txn, { success: [maybe, putOp('c')] }), /quota exceeded/);

@@ -143,6 +143,7 @@ export class BcryptPasswords implements Passwords {
       host.running++;
       this.#hosts.delete(host.name);
       this.#hosts.set(host.name, host);
+      // A prepared thread's failure must not be ignored once a password waits for it.
       const thread = this.#idle?.removeAllListeners('error') ?? this.#startThread();
       this.#idle = undefined;
       thread.once('message', (result) => this.#finished(thread, host, next, result)).postMessage(next.task);

@@ -25,8 +25,7 @@
  * spans either one earlier milestone, or two that span equally many. A compaction cuts off the end of a history, and
  * clears all links into that part.
  */
-import type { Bytes } from '../../base/bytes.js';
-import { wide } from '../../base/bytes.js';
+import { type Bytes, wide } from '../../base/bytes.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
 import type { PoolMarks } from './pages.js';
 import { highBits, highMask, highWord, joinLease, lowWord, splitLease } from './wide-numbers.js';

@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * Records one cell of the matrix. Its clusters suffer the fault at the same moment, so they see the same machine.
- * `run.js` starts this script in network and mount namespaces of its own.
+ * Records one cell of the matrix. Its clusters suffer the fault at the same moment, so they see the same machine,
+ * unless each needs it to itself. `run.js` starts this script in network and mount namespaces of its own.
  */
 import { deepEqual, ok } from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -29,18 +29,26 @@ void test(cell.name, async (t) => {
   const disks = tempDir(t);
   await outputOf(['mount', '-t', 'tmpfs', 'tmpfs', disks]);
   defer(t, () => outputOf(['umount', '--lazy', disks]));
-  const starts = Object.entries(clustersOf(cell.role)).map(async ([kind, programs]) => {
+  const starts = Object.entries(clustersOf(cell.role)).map(([kind, programs]) => async () => {
     return { kind, trial: await Trial.start(t, cell, { programs, disks, logs: join(folder, kind) }) };
   });
-  const trials = await allEnded(starts);
+  const recordings = [];
+  for (const together of cell.fault.needsMachine ? starts.map((start) => [start]) : [starts])
+    recordings.push(...(await record(await allEnded(together.map((start) => start())))));
+  writeFileSync(join(folder, recordingsFile), JSON.stringify(Object.fromEntries(recordings)));
+});
+
+/** @param {{ kind: string, trial: Trial }[]} trials */
+async function record(trials) {
   const delays = monitorEventLoopDelay({ resolution: 50 });
   delays.enable();
   const suffering = await allEnded(trials.map(async ({ kind, trial }) => ({ kind, end: await trial.suffer() })));
   const recordings = await allEnded(suffering.map(async ({ kind, end }) => [kind, await end()]));
+  delays.disable();
   const stallMs = Math.round(delays.max / 1e6);
   ok(stallMs < stallMsMax, `the machine is too busy for a verdict: this process stalled for ${stallMs} ms`);
-  writeFileSync(join(folder, recordingsFile), JSON.stringify(Object.fromEntries(recordings)));
-});
+  return recordings;
+}
 
 /**
  * Unlike `Promise.all`, it leaves nothing running that could start a process after the cleanup.

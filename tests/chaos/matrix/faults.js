@@ -31,6 +31,7 @@ import { Firewall } from './firewall.js';
  * @property {true} [isSilent] Requests to the victim hang. A Go follower then loses leases or not, by chance.
  * @property {true} [stopsLast] The last member is down too, so it is not judged.
  * @property {number} [electionMs] The longest election timeout of any member, if that is not the default.
+ * @property {true} [needsMachine] The outcome depends on the CPU that the victim gets, so the clusters take turns.
  * @property {true} [faultyDevice]
  * @property {true} [faultyLinks]
  * @property {string[]} [memberFlags]
@@ -40,7 +41,7 @@ import { Firewall } from './firewall.js';
 /** @type {Record<string, Fault>} */
 const faults = {
   'disk-frozen': { title: 'disk frozen', prepare: onDisk((disk) => disk.freeze()) },
-  'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: onDisk((disk) => disk.delaySyncs(200)) },
+  'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: slowDisk },
   'disk-very-slow': {
     title: 'disk very slow',
     roles: ['leader'],
@@ -56,14 +57,19 @@ const faults = {
     userFlags: ['-value-bytes=16000'],
     prepare: onDisk((disk) => disk.fill()),
   },
-  'disk-failing': { title: 'one sync fails', faultyDevice: true, prepare: onDisk((disk) => disk.failOneSync()) },
+  'disk-failing': {
+    title: 'one sync fails',
+    needsMachine: true,
+    faultyDevice: true,
+    prepare: onDisk((disk) => disk.failOneSync()),
+  },
   'disk-read-only': { title: 'disk read-only', prepare: readOnly },
   // etcd renews leases for some seconds while it stops.
   stopped: { title: 'stopped cleanly', seconds: 18, isPlanned: true, prepare: stopped('SIGTERM') },
   killed: { title: 'killed', prepare: stopped('SIGKILL') },
   paused: { title: 'paused', isSilent: true, prepare: paused },
-  starved: { title: 'starved of CPU', prepare: starved },
-  'no-memory': { title: 'out of memory', prepare: outOfMemory },
+  starved: { title: 'starved of CPU', needsMachine: true, prepare: starved },
+  'no-memory': { title: 'out of memory', needsMachine: true, prepare: outOfMemory },
   'no-descriptors': { title: 'out of descriptors', prepare: outOfDescriptors },
   'links-cut': { title: 'links cut', isSilent: true, prepare: dropping('all') },
   // A sender notices these only after its socket's buffer has filled.
@@ -101,8 +107,8 @@ const faults = {
 
 /** @type {Record<string, Fault>} */
 const faultsOfAll = {
-  killed: { title: 'killed', prepare: crashed },
-  'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: onDisk((disk) => disk.delaySyncs(200)) },
+  killed: { title: 'killed', needsMachine: true, prepare: crashed },
+  'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: slowDisk },
 };
 
 /** @typedef {{ name: string, role: string, fault: Fault }} Cell */
@@ -121,6 +127,20 @@ export const cells = [...cellsOf(faults, ['leader', 'follower']), ...cellsOf(fau
  */
 function onDisk(begin) {
   return (victim) => () => begin(victim.disk);
+}
+
+/**
+ * An etcd leader whose database is this slow refuses renewals at random moments, so two clusters that it leads would
+ * differ by chance. In the mixed cluster, only its WAL is therefore slow. In `disk-very-slow`, its database is too.
+ *
+ * @param {Victim} victim
+ */
+function slowDisk({ cluster, member, disk }) {
+  if (member.program === 'etcd' && cluster.members.some(({ program }) => program === 'quorate')) {
+    member.flags = [...member.flags, `--wal-dir=${member.dataDir}`];
+    member.dataDir = `${disk.path}.data`;
+  }
+  return () => disk.delaySyncs(200);
 }
 
 /**

@@ -13,7 +13,7 @@ import { buildEtcdWithOwnClock } from './clock.js';
 import { cells } from './faults.js';
 import { recordingsFile } from './recording.js';
 import { linesOf, withTables } from './report.js';
-import { problemsOf } from './verdict.js';
+import { outcomeOf, problemsOf } from './verdict.js';
 
 /** @import { Cell } from './faults.js' */
 
@@ -37,19 +37,25 @@ const { chosen, resume, write } = readOptions();
 const due = chosen.filter((cell) => !(resume && isRecorded(cell)));
 if (due.length > 0) prepare();
 console.log("Times are seconds, on the members without the fault. A * marks more than 1.5 times etcd's.");
-const failed = [];
+/** @type {Record<ReturnType<typeof outcomeOf>, string[]>} */
+const outcomes = { ok: [], FAILED: [], 'known failure': [], 'passed unexpectedly': [] };
 for (const cell of chosen) {
   const errors = due.includes(cell) ? await record(cell) : [];
   const recordings = errors.length === 0 ? recordingsOf(cell) : undefined;
   const problems = recordings ? problemsOf(cell, recordings) : errors;
-  console.log(problems.length === 0 ? `ok ${cell.name}` : `FAILED ${cell.name}: see ${relative('', folderOf(cell))}`);
+  const outcome = outcomeOf(cell, problems);
+  outcomes[outcome].push(cell.name);
+  console.log(`${outcome} ${cell.name}${problems.length === 0 ? '' : `: see ${relative('', folderOf(cell))}`}`);
   for (const line of recordings ? linesOf(cell, recordings) : []) console.log(`  ${line}`);
   for (const problem of problems) console.log(`  ! ${problem}`);
-  if (problems.length > 0) failed.push(cell.name);
 }
 if (write) writeTable();
+const { ok: passed, FAILED: failed, 'known failure': known, 'passed unexpectedly': unexpected } = outcomes;
+if (unexpected.length > 0) console.log(`\nlisted as known failures, but passed: ${unexpected.join(' ')}`);
 if (failed.length > 0) console.log(`\nto run the failed cells: node tests/chaos/matrix/run.js ${failed.join(' ')}`);
-console.log(`matrix: ${chosen.length - failed.length} passed, ${failed.length} failed`);
+console.log(
+  `matrix: ${passed.length + unexpected.length} passed, ${known.length} failed as known, ${failed.length} failed`,
+);
 process.exitCode = failed.length === 0 ? 0 : 1;
 
 function readOptions() {

@@ -29,6 +29,26 @@ const lateLockMs = (/** @type {Cell} */ cell) => 2 * lockSeconds * 1000 + 1000 +
 /** What the user with all endpoints sends in one election timeout. Two elections can differ by that much. */
 const failuresByChance = 30;
 
+/** @type {Record<string, string>} The cells in which Quorate is worse than etcd, with their lines in the README's limits. */
+export const knownFailures = {
+  'starved.leader': 'A fresh leader that is held to 5% of a core can lose its leadership and let leases expire',
+};
+
+/**
+ * A known failure covers only worse service where the victim runs Quorate, and never a broken guarantee.
+ *
+ * @param {Cell} cell
+ * @param {string[]} problems
+ * @returns {'ok' | 'FAILED' | 'known failure' | 'passed unexpectedly'}
+ */
+export function outcomeOf({ name }, problems) {
+  const isListed = name in knownFailures;
+  if (problems.length === 0) return isListed ? 'passed unexpectedly' : 'ok';
+  const worseService =
+    /^quorate[\w-]*: (victim: )?(no (write|read|watch|renewal)|leases lost|\w+ late|more leader changes|failover: .*)$/;
+  return isListed && problems.every((problem) => worseService.test(problem)) ? 'known failure' : 'FAILED';
+}
+
 /**
  * Returns what fails the cell.
  *

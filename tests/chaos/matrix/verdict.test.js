@@ -1,10 +1,11 @@
 // Proves: the matrix fails each bad outcome that etcd does not share, and lost data or a wrong probe in any case.
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { cells } from './faults.js';
 import { everyone, failover, requests } from './recording.js';
 import { withTables } from './report.js';
-import { problemsOf } from './verdict.js';
+import { knownFailures, outcomeOf, problemsOf } from './verdict.js';
 
 const event = (kind, member, atMs, error) => ({ kind, member, atMs, tookMs: 1, ...(error && { error }) });
 
@@ -62,6 +63,22 @@ test('a member that stays down unnoticed fails, although etcd does the same', ()
     problemsOf(cell, { etcd: quorate, quorate }).map((text) => text.slice('quorate: '.length)),
     ['victim: /readyz wrong', 'no recovery', 'doctor missed the fault', 'doctor was wrong after the fault'],
   );
+});
+
+test('a known failure covers worse service, but no broken guarantee and no other cell', () => {
+  const [listed, late] = [{ name: 'starved.leader' }, 'quorate-leads-etcd: expiry late'];
+  equal(outcomeOf(listed, [late, 'quorate: victim: leases lost']), 'known failure');
+  equal(outcomeOf(listed, []), 'passed unexpectedly');
+  equal(outcomeOf({ name: 'killed.leader' }, [late]), 'FAILED');
+  equal(outcomeOf(listed, ['etcd-leads-quorate: expiry late']), 'FAILED');
+  for (const problem of ['m1: lost', 'a lock had two holders', 'no recovery', 'victim: exits', 'no recording'])
+    equal(outcomeOf(listed, [late, `quorate: ${problem}`]), 'FAILED', problem);
+});
+
+test("each known failure is a cell, and has its line in the README's limits", () => {
+  const [, limits] = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8').split('## Limits');
+  for (const [name, line] of Object.entries(knownFailures))
+    ok(cells.some((each) => each.name === name) && limits.includes(line), name);
 });
 
 test("each of the manual's tables is replaced with the results", () => {

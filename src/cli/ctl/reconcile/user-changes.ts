@@ -1,6 +1,6 @@
 /** Decides which changes make a cluster's roles and users match a file. There are none if they match already. */
 import { type Bytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
-import type { PermissionType } from '../../../gen/api.js';
+import { PermissionType } from '../../../gen/api.js';
 
 /** A permission as the server stores it. Ranges are compared as bytes, because text would not tell all of them apart. */
 export interface Grant {
@@ -56,19 +56,42 @@ export function unchangeableUsers({ users }: Desired, observed: Observed): reado
   );
 }
 
+/**
+ * No step gives a user access that it has neither before nor after: it leaves a role before that gains a permission, and
+ * joins one after that has lost its old ones. Apart from that, gains come before losses, so that clients keep their access.
+ */
 export function changesFor({ roles, users }: Desired, observed: Observed): Change[] {
   const missing = ['root', ...roles.map(({ name }) => name)].filter((role) => !observed.roles.has(role));
+  const edits = roles.map((role) => roleEdit(role, observed.roles.get(role.name) ?? []));
+  const ofUsers = users.flatMap((user) => userChanges(user, observed));
+  const joins = ofUsers.filter((change) => 'role' in change).filter(({ kind }) => kind === 'grantRole');
+  const leaves = ofUsers.filter((change) => 'role' in change).filter(({ kind }) => kind === 'revokeRole');
+  const rolesIn = (some: readonly { role: string }[]) => new Set(some.map(({ role }) => role));
+  const left = rolesIn(leaves);
+  const growing = rolesIn(edits.filter(({ gains, swaps }) => gains.length + swaps.length > 0));
+  const shrinking = rolesIn(edits.filter(({ swaps, losses }) => swaps.length + losses.length > 0));
+  const joined = rolesIn(joins);
   return [
     ...missing.map((role): Change => ({ kind: 'addRole', role })),
-    ...roles.flatMap((role) => roleChanges(role, observed.roles.get(role.name) ?? [])),
-    ...users.flatMap((user) => userChanges(user, observed)),
+    ...ofUsers.filter((change) => !('role' in change)),
+    ...edits.flatMap(({ role, gains }) => (left.has(role) ? [] : gains)),
+    ...joins.filter(({ role }) => !shrinking.has(role)),
+    ...leaves.filter(({ role }) => growing.has(role)),
+    ...edits.flatMap(({ role, gains }) => (left.has(role) ? gains : [])),
+    ...edits.flatMap(({ swaps }) => swaps),
+    ...edits.flatMap(({ role, losses }) => (joined.has(role) ? losses : [])),
+    ...joins.filter(({ role }) => shrinking.has(role)),
+    ...edits.flatMap(({ role, losses }) => (joined.has(role) ? [] : losses)),
+    ...leaves.filter(({ role }) => !growing.has(role)),
     ...(observed.isEnabled ? [] : [{ kind: 'enable' } as const]),
   ];
 }
 
-/** Grants come before revocations, so that clients do not briefly lose access. */
-function roleChanges({ name: role, grants }: DesiredRole, held: readonly Grant[]): Change[] {
-  const granting = grants.flatMap((grant): Change[] => {
+/** A swap gives a range another kind of access, and takes some away. */
+function roleEdit({ name: role, grants }: DesiredRole, held: readonly Grant[]) {
+  const isSwap = (grant: Grant) =>
+    grant.permType !== PermissionType.READWRITE && held.some((each) => isSameRange(each, grant));
+  const granting = (grant: Grant): Change[] => {
     const [same, ...copies] = held.filter((each) => isSameRange(each, grant));
     if (copies.length === 0 && same?.permType === grant.permType) return [];
     // etcd replaces only the first of the permissions that start at one key. For any other, it adds a second entry.
@@ -77,12 +100,17 @@ function roleChanges({ name: role, grants }: DesiredRole, held: readonly Grant[]
     if (same === undefined || isReplaced) return all('grant', [grant]);
     const bridge = piecesOf(grant).filter((piece) => ![...held, ...grants].some((each) => isSameRange(each, piece)));
     return [...all('grant', bridge), ...all('revoke', [grant]), ...all('grant', [grant]), ...all('revoke', bridge)];
-  });
+  };
   // One revocation removes all entries of a range.
   const surplus = held.filter(
     (grant, at) => ![...grants, ...held.slice(0, at)].some((each) => isSameRange(each, grant)),
   );
-  return [...granting, ...surplus.map((grant): Change => ({ kind: 'revoke', role, grant }))];
+  return {
+    role,
+    gains: grants.filter((grant) => !isSwap(grant)).flatMap(granting),
+    swaps: grants.filter(isSwap).flatMap(granting),
+    losses: surplus.map((grant): Change => ({ kind: 'revoke', role, grant })),
+  };
 }
 
 /** Other ranges that together have the same keys. They keep the access while the range itself is revoked and granted again. */

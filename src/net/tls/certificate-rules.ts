@@ -4,7 +4,7 @@ import { faultText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
 import { FileBacked } from '../file-backed.js';
 import type { Chain } from './presented-chain.js';
-import { revokedSerials, serialText } from './revocation-list.js';
+import { type RevokedSerials, revokedSerials, serialText } from './revocation-list.js';
 import type { Alert } from './tls-alert.js';
 import type { TlsSettings } from './tls-settings.js';
 import { hostFault } from './x509/hosts.js';
@@ -55,7 +55,9 @@ export function checkChain(chain: Chain, { trusted, host, isAllowed, revocations
     );
   if (leaf.key.fault !== undefined)
     return refusal(`tls: ${owner} certificate cannot be used: ${leaf.key.fault}`, 'unsupportedCertificate');
-  const unwanted = isAllowed(leaf) ? revocations?.refusalOf(certificates) : 'client certificate authentication failed';
+  const unwanted = isAllowed(leaf)
+    ? revocations?.refusalOf(certificates, trusted)
+    : 'client certificate authentication failed';
   return unwanted === undefined ? { ok: true, leaf } : { ...refusal(unwanted), leaf };
 }
 
@@ -75,9 +77,12 @@ export function allowanceOf({ allowedCommonNames: names = [], allowedHosts: host
   };
 }
 
+const isRoot = ({ issuer, subject, keyId, issuerKeyId = keyId }: Certificate): boolean =>
+  issuer.id === subject.id && issuerKeyId === keyId;
+
 /** A certificate revocation list, reloaded when its file changes. */
 export class Revocations {
-  readonly #serials: FileBacked<ReadonlySet<string>> | undefined;
+  readonly #serials: FileBacked<RevokedSerials> | undefined;
 
   /** Throws if the file cannot be read. Later errors go to `failed`, and the previous list stays in use. */
   constructor({ crl }: TlsSettings, failed: (cause: unknown) => void) {
@@ -85,11 +90,21 @@ export class Revocations {
     this.#serials = new FileBacked([crl], ([list]) => revokedSerials(list as Bytes), failed);
   }
 
-  /** Checks all certificates that a client has sent. Returns etcd's error, or undefined. */
-  refusalOf(certificates: readonly Certificate[]): string | undefined {
+  /**
+   * Checks all certificates that a client has sent. Returns etcd's error, or undefined.
+   *
+   * As in etcd, a serial number matches whoever has issued it. But OpenSSL also sends CAs from its CA file, and their
+   * numbers often equal a leaf's. So a trusted CA is revoked only by the CA above it, and a root never is.
+   */
+  refusalOf(certificates: readonly Certificate[], trusted: CertificatePool): string | undefined {
     const serials = this.#serials?.value;
-    const sent = certificates.map(({ serial }) => serial.toString(16));
-    const revoked = sent.find((hex) => serials?.has(serialText(hex)));
+    const isRevoked = (certificate: Certificate, at: number) => {
+      const { serial, issuer } = certificate;
+      const revokers = serials?.get(serialText(serial.toString(16)));
+      if (revokers === undefined || (at > 0 && isRoot(certificate))) return false;
+      return at === 0 || !trusted.has(certificate) || revokers.some((name) => issuer.id.endsWith(name));
+    };
+    const revoked = certificates.find(isRevoked)?.serial.toString(16);
     if (revoked === undefined) return undefined;
     return `transport: certificate serial ${revoked.length % 2 === 0 ? '' : '0'}${revoked} revoked`;
   }

@@ -120,6 +120,19 @@ test('a revoked intermediate CA revokes its certificates', async () => {
   match(await get(trustsBetween, certified({ key, cert })), /carol$/);
 });
 
+test('a trusted CA that a client sends along is revoked only by the CA above it', async () => {
+  const between = testCa.issue({ commonName: 'between', isCa: true, ...validity });
+  const { key, cert } = between.issue({ commonName: 'carol', ...validity });
+  const [ca, since] = [between.cert + testCa.cert, new Date('2024-01-01')];
+  const connectWith = async (crl: Uint8Array) =>
+    get(await served({ ca, requestCert: true, crl }), certified({ key, cert: cert + ca }));
+  // These stand for leaves whose serial numbers equal those of the CAs.
+  match(await connectWith(between.revoke([between, testCa], since)), /carol$/);
+  match(await connectWith(testCa.revoke([testCa], since)), /carol$/);
+  await rejects(connectWith(testCa.revoke([between], since)));
+  match(await rejection(), /revoked$/);
+});
+
 test('no alternative name of a certificate passes for two', () => {
   const hosts = (subjectAltName: string) => Object.values(hostsOf({ subjectAltName })).flat();
   deepEqual(hosts('DNS:a.example.com, IP Address:0:0:0:0:0:0:0:1, email:x@y, DNS:b'), ['::1', 'a.example.com', 'b']);

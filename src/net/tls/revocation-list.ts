@@ -15,14 +15,18 @@ interface Element {
   readonly content: Bytes;
 }
 
-/** Returns the serial numbers in upper-case hex. Accepts DER, and unlike etcd also PEM. */
-export function revokedSerials(file: Bytes): ReadonlySet<string> {
-  const serials = new Set<string>();
-  for (const list of listsIn(file)) {
-    for (const { content } of entriesOf(list)) {
+/** Serial numbers in upper-case hex, each with the issuers whose lists name it. An issuer is a `Name.id` without its header. */
+export type RevokedSerials = ReadonlyMap<string, readonly string[]>;
+
+/** Accepts DER, and unlike etcd also PEM. */
+export function revokedSerials(file: Bytes): RevokedSerials {
+  const serials = new Map<string, string[]>();
+  for (const { issuer, entries } of listsIn(file).map(partsOf)) {
+    for (const { content } of entries) {
       const [serial] = elementsOf(content);
       if (serial?.tag !== tag.integer) throw new Error(malformed);
-      serials.add(serialText(Buffer.from(serial.content).toString('hex')));
+      const hex = serialText(Buffer.from(serial.content).toString('hex'));
+      serials.set(hex, [...new Set(serials.get(hex)).add(issuer)]);
     }
   }
   return serials;
@@ -39,15 +43,17 @@ function listsIn(file: Bytes): readonly Bytes[] {
   return blocks.map(({ bytes }) => plainBytes(bytes));
 }
 
-/** Returns the list's revocation entries: the sequence that follows the dates, if there is one. */
-function entriesOf(list: Bytes): readonly Element[] {
+/** The issuer follows the algorithm. The entries are the sequence that follows the dates, if there is one. */
+function partsOf(list: Bytes): { issuer: string; entries: readonly Element[] } {
   const [outer] = elementsOf(list);
   const [toBeSigned] = elementsOf(outer?.content ?? list);
   const parts = elementsOf(toBeSigned?.content ?? list);
   const lastDate = parts.findLastIndex((part) => part.tag === tag.utcTime || part.tag === tag.generalizedTime);
   if (lastDate < 0) throw new Error(malformed);
   const revoked = parts[lastDate + 1];
-  return revoked?.tag === tag.sequence ? elementsOf(revoked.content) : [];
+  const [, name] = parts.filter((part) => part.tag === tag.sequence);
+  const issuer = Buffer.from(name?.content ?? []).toString('latin1');
+  return { issuer, entries: revoked?.tag === tag.sequence ? elementsOf(revoked.content) : [] };
 }
 
 /** Splits DER into its elements. Throws if the last one is incomplete, for example because the file is being written. */

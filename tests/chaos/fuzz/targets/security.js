@@ -101,7 +101,7 @@ const revocationLists = {
   refusal: ({ message }) => message === 'x509: malformed crl',
   parse(input) {
     const digits = Buffer.from(input).toString('hex').toUpperCase();
-    for (const serial of revokedSerials(input)) ok(digits.includes(serial), 'a serial number is in the file');
+    for (const serial of revokedSerials(input).keys()) ok(digits.includes(serial), 'a serial number is in the file');
     return true;
   },
 };

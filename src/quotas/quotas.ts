@@ -104,6 +104,14 @@ export class Quotas {
     return this.#usage && new WriteGrowth(write, this.#parts.store, this.#usage);
   }
 
+  /** Whether the write adds to a tenant whose size is limited. */
+  limitsSize({ byTenant }: WriteGrowth): boolean {
+    const limits = (rule: Rule) => !rule.warnOnly && Math.min(rule.keys, rule.liveBytes) < Infinity;
+    return [...byTenant].some(
+      ([{ rules }, growth]) => (growth.createsKey || growth.stepBytes > 0) && rules.some(limits),
+    );
+  }
+
   /** The first limit on size that refuses the write. */
   exceededSize({ byTenant }: WriteGrowth): TenantLimit | undefined {
     for (const [tenant, growth] of byTenant)

@@ -39,6 +39,7 @@ function told(
     stage: 'whole' as const,
   };
   logRequestStats(parts, { ...slow, tookMs: 299 });
+  logRequestStats(parts, { ...slow, tookMs: 500, error: 'quorate: rate limit exceeded: user a' });
   logRequestStats(parts, { ...slow, stage: 'begun', tookMs: 1500 });
   logRequestStats(parts, { ...slow, tookMs: 1500 });
   equal(lines.length, 1);

@@ -11,6 +11,7 @@ import { requestText } from '../apply/request-text.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import { printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
+import { errors } from '../wire/errors.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';
 import { decodeFailure } from '../wire/proto/failure.js';
@@ -55,7 +56,8 @@ const unknownCounts = { requestCount: -1, responseCount: -1, content: '' };
 export function logRequestStats(parts: RequestStatsParts, slow: SlowCall): void {
   const { call, tookMs, requestBytes, answerBytes } = slow;
   const { log, warningMs, timeAgo } = parts;
-  const isSlow = tookMs > warningMs;
+  // A refusal for a rate is slow on purpose.
+  const isSlow = tookMs > warningMs && !slow.error.startsWith(errors.rateExceeded.text);
   if (slow.stage === 'begun' || (!isSlow && !log.debugEnabled)) return;
   const kind = kinds[call.path];
   const counts = kind === undefined ? unknownCounts : countsOf(parts, kind, slow);

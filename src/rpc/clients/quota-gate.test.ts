@@ -11,6 +11,7 @@ import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
 import { rulesOf } from '../../quotas/rules.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
+import { messageType } from '../../wire/raftpb/types.js';
 import { limitedRequest } from './limited-requests.js';
 
 /** A token is its user's name, and `eve` may read and write only below `/eve/`. */
@@ -98,6 +99,18 @@ test('updates have a margin, and small ones have it even far above the limit', (
   for (const key of ['a', 'gone'])
     equal(ask(KV.method.txn, { compare: [modified(key, 2n)], success: [putOp(key, 1_300_000)] }), 'ok');
   deepEqual([ask(KV.method.deleteRange, { key: utf8('a') }), put('b')], ['ok', 'ok']);
+});
+
+test('a member that receives no entries soon stops forwarding new keys', () => {
+  const { few, leader, member, begin, put } = started({ eachChildOf: '/t/', keys: '3' });
+  few.lose = ({ type, to }) => type === messageType.app && to === member.id;
+  for (let i = 0; i < 30; i++) {
+    begin(KV.method.put, pair(`/t/a/${i}`));
+    few.pass(1000);
+  }
+  ok(leader.parts.store.index.liveKeys <= 3, String(leader.parts.store.index.liveKeys));
+  few.lose = () => false;
+  equal(put('/t/b/1'), 'ok');
 });
 
 test('an expired lease makes room', () => {

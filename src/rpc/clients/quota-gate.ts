@@ -2,6 +2,7 @@
  * Lets a request pass, wait or fail by the rules of `--quotas-file`, just before its method sees it.
  *
  *     above a size    this member catches up with the leader, judges again, and only then refuses
+ *     below a size    a member that lags catches up first, because its counts lack the writes that it has forwarded
  *     above a rate    the request waits for its turn, or is refused after half a second if its turn would come later
  *
  * An update passes after that half second instead, while the reserve for its kind lasts. A member cannot tell a leader's
@@ -51,6 +52,9 @@ export class QuotaGate {
   /** The keys that plain puts have used their reserve for since `#forgottenMs`. One busy key must not spend it all. */
   readonly #putKeys = new Set<string>();
   #forgottenMs = 0;
+  /** When this member last began to check that it is up to date, and whether it has caught up since. */
+  #checkedMs = -Infinity;
+  #isConfirmed = true;
 
   constructor(parts: QuotaGateParts) {
     this.#parts = parts;
@@ -74,6 +78,11 @@ export class QuotaGate {
       else this.#catchUp(call, bytes.slice(), resume);
       return false;
     }
+    if (growth !== undefined && !hasCaughtUp && this.#lags() && quotas.limitsSize(growth)) {
+      if (this.#hasRoom(growth.isSmall ? 1.5 : 1)) this.#catchUp(call, bytes.slice(), resume);
+      else refuse(call, this.#parts.verdicts.refuse('queueFull', call.usage));
+      return false;
+    }
     const user = this.#userOf(call, caller);
     if (growth?.isExempt(user)) return true;
     const paced = quotas.pace(user, growth, this.#hasRoom(1) ? waitMsMax : 0);
@@ -87,6 +96,22 @@ export class QuotaGate {
 
   #hasRoom(share: number): boolean {
     return this.#heldBytes < share * this.#parts.waitingBytesMax;
+  }
+
+  /** Checks in the background, so that the writes on a healthy member wait for nothing. */
+  #lags(): boolean {
+    const { member } = this.#parts.answers;
+    if (member.nowMs() - this.#checkedMs < waitMsMax) return false;
+    if (!this.#isConfirmed) return true;
+    this.#checkedMs = member.nowMs();
+    this.#isConfirmed = false;
+    member.readIndex({
+      confirmed: () => {
+        this.#isConfirmed = true;
+      },
+      failed() {},
+    });
+    return false;
   }
 
   /** Without authentication, a client is known by the name in its certificate. */
@@ -111,6 +136,7 @@ export class QuotaGate {
     answers.member.readIndex({
       confirmed: () => {
         this.#heldBytes -= heldBytes;
+        this.#isConfirmed = true;
         if (!call.ended && this.admits(call, kept, resume, true)) resume(call, kept);
       },
       failed: (error) => {

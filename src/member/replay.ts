@@ -18,6 +18,7 @@ import type { RecoveredLog } from './log/recovered-log.js';
 import type { DatabaseDump } from './ports/database-dump.js';
 import { noPeers } from './ports/peers.js';
 import type { World } from './ports/world.js';
+import { withoutRefusedLearners } from './records/trusted-members.js';
 
 export interface ReplayParts {
   readonly identity: { readonly memberId: MemberId; readonly clusterId: ClusterId };
@@ -42,7 +43,8 @@ export class Replay {
   /** Why an entry could not be applied. The state is then that before this entry. */
   fault: string | undefined;
 
-  constructor({ identity, values, recovered, log }: ReplayParts) {
+  constructor({ identity, values, recovered: stored, log }: ReplayParts) {
+    const recovered = { ...stored, entries: withoutRefusedLearners(stored.entries, values) };
     const options = {
       ...memberDefaults,
       ...identity,

@@ -47,8 +47,8 @@ export class RestoredState {
   constructor(values: ValueStore, settings: ApplySettings | undefined, timeMs: number) {
     const options = {
       ...memberDefaults,
-      learnersMax: Number.POSITIVE_INFINITY,
       ...settings,
+      learnersMax: Number.POSITIVE_INFINITY,
       quotaBytes: Number.POSITIVE_INFINITY,
       memberId: noMember,
       clusterId: 0n as ClusterId,
@@ -86,12 +86,17 @@ export class RestoredState {
     this.#term = entry.term;
   }
 
-  /** Track the membership even though the restore replaces it, because it determines whether v2 writes are accepted. */
+  /**
+   * Tracks the membership even though the restore replaces it, because the members that have started determine whether v2
+   * writes are accepted. The log does not say which additions `--max-learners` has refused, so all of them count, even
+   * with one URL. A member that was refused never starts.
+   */
   #changeMembers(entry: Entry): void {
     const { members } = this.parts;
     const change = decodeConfChange(entry);
     check(change !== undefined && !isV2(change), 'etcd changes one member at a time');
-    if (members.refusal(change) === undefined) recordMembership(this.#values, members.apply(change));
+    const refusal = members.refusal(change);
+    if (refusal === undefined || refusal === 'peerUrlExists') recordMembership(this.#values, members.apply(change));
   }
 
   /** Alarms are left out. They describe the disks of the old members, and would keep the new cluster from writing. */

@@ -22,7 +22,13 @@ import { storeLease } from '../../v2/marker-leases.js';
 import { isValidPath, Node, permanent, privateRoot } from '../../v2/node.js';
 import { isFault, V2Store } from '../../v2/store.js';
 import { confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
-import { applyChange, type History, oldRequestIn, requestIn } from '../records/trusted-members.js';
+import {
+  applyChange,
+  type History,
+  oldRequestIn,
+  requestIn,
+  withoutRefusedLearners,
+} from '../records/trusted-members.js';
 import type { RecoveredLog } from './recovered-log.js';
 
 /**
@@ -33,7 +39,7 @@ const timeScale = 1000;
 
 /** `history` ends at `last`, the last committed entry. The caller commits the values. */
 export function carryV2Store(values: ValueStore, history: History, last: number): void {
-  const old = rebuilt(history);
+  const old = rebuilt({ ...history, entries: withoutRefusedLearners(history.entries, values) });
   const store = new V2Store(values);
   // A database that was exported earlier still has the records of that time.
   store.close();

@@ -1,19 +1,19 @@
 // Proves: the members are taken from where the etcd that wrote them would take them, and raft's voters follow them.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { utf8 } from '../../base/bytes.js';
+import { uint64Bytes, utf8 } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { encodeContext, encodeMember, type Member } from '../../cluster/member.js';
 import { snapshotImage } from '../../cluster/snapshot-image.js';
 import { MembershipStore } from '../../cluster/store.js';
-import { buckets, confStateKey, storageVersionKey } from '../../mvcc/buckets.js';
+import { appliedKey, buckets, confStateKey, storageVersionKey } from '../../mvcc/buckets.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { encodeConfChange } from '../../raft/conf-change-codec.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
-import { confChangeType } from '../../wire/raftpb/types.js';
+import { type ConfChange, confChangeType } from '../../wire/raftpb/types.js';
 import { decodeConfState, encodeConfState } from './conf-state-record.js';
 import { loadMembers } from './recorded-members.js';
-import { repairConfState, trustMembers } from './trusted-members.js';
+import { repairConfState, trustMembers, withoutRefusedLearners } from './trusted-members.js';
 
 const member = (id: bigint, isLearner = false): Member => ({
   id: id as MemberId,
@@ -51,6 +51,29 @@ test('etcd 3.5 has its members in the snapshot and the log, whatever its databas
   const image = imageOf([member(1n), member(2n, true), member(3n, true)]);
   trustMembers(values, { image, entries: [{ ...promotion, term: 2, index: 8 }] });
   deepEqual(found(values), { members: [member(1n), member(2n), member(3n, true)], voters: [1n, 2n], learners: [3n] });
+});
+
+/** All of these learners have one URL. */
+function change(index: number, id: bigint, type: ConfChange['type'] = confChangeType.addLearnerNode) {
+  const context = encodeContext({ member: { ...member(3n, true), id: id as MemberId, name: '' }, isPromote: false });
+  return { ...encodeConfChange({ id: 0n, type, nodeId: id as MemberId, context }), term: 2, index };
+}
+
+test('of two additions of one learner, the one that the database has counts', () => {
+  for (const real of [3n, 4n]) {
+    const values = database([member(1n), member(real, true)], [1n]);
+    values.setRecord(buckets.meta, appliedKey, uint64Bytes(9));
+    trustMembers(values, { image: imageOf([member(1n)]), entries: [change(8, 3n), change(9, 4n)] });
+    deepEqual(found(values).learners, [real]);
+  }
+});
+
+test('without a database, an addition counts until the log shows that a later one got its URL', () => {
+  const entries = [change(8, 3n), change(9, 4n), change(10, 4n, confChangeType.removeNode)];
+  const kept = (count: number) =>
+    withoutRefusedLearners(entries.slice(0, count), new MemoryValues()).map(({ data }) => data.length > 0);
+  deepEqual(kept(2), [true, true]);
+  deepEqual(kept(3), [false, true, true]);
 });
 
 test('later versions have them in the database, except for promotions', () => {

@@ -14,16 +14,23 @@
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
-import { type Bytes, text, utf8 } from '../../base/bytes.js';
+import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
-import { encodeMember, type Member } from '../../cluster/member.js';
+import { decodeContext, encodeMember, type Member } from '../../cluster/member.js';
 import { applyOldRequest, changesClientData, readOldStore } from '../../cluster/old-store.js';
 import { MembershipStore } from '../../cluster/store.js';
 import {
   ClusterMemberAttrSetRequestSchema,
   ClusterVersionSetRequestSchema,
 } from '../../gen/membershippb/membership_pb.js';
-import { buckets, clusterVersionKey, confStateKey, storageVersionKey } from '../../mvcc/buckets.js';
+import {
+  appliedKey,
+  buckets,
+  clusterVersionKey,
+  confStateKey,
+  readRecordedNumber,
+  storageVersionKey,
+} from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { isV2 } from '../../raft/conf-change.js';
 import { decodeConfChange } from '../../raft/conf-change-codec.js';
@@ -31,7 +38,7 @@ import { emptyConfState } from '../../raft/memory-storage.js';
 import { InternalRaftRequest, v2Field } from '../../wire/messages/raft-request.js';
 import { decodeV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
-import { type ConfChange, type ConfState, type Entry, entryType } from '../../wire/raftpb/types.js';
+import { type ConfChange, type ConfState, confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
 import { decodeConfState, encodeConfState } from './conf-state-record.js';
 import { loadMembers } from './recorded-members.js';
 
@@ -44,7 +51,7 @@ export interface History {
 
 /** `history` must end at the entry that the values have applied. */
 export function trustMembers(values: ValueStore, history: History): void {
-  const replayed = replayedMembers(history);
+  const replayed = replayedMembers({ ...history, entries: withoutRefusedLearners(history.entries, values) });
   const version = values.getRecord(buckets.meta, storageVersionKey);
   const isOld = version === undefined || text(version).startsWith('3.5.');
   if (replayed !== undefined && isOld) replaceMembers(values, replayed);
@@ -130,6 +137,43 @@ function replayedMembers({ image, entries }: History): MembershipStore | undefin
   return store;
 }
 
+/**
+ * Empties the entries whose learner `--max-learners` has refused. etcd logs them like any other, and a tool that reads the
+ * log does not know the limit of that time. Nobody learns the id of a refused learner, so it leaves no trace.
+ */
+export function withoutRefusedLearners(entries: readonly Entry[], values: ValueStore): readonly Entry[] {
+  const changes = entries.flatMap((entry) => {
+    const change = changeIn(entry);
+    return change === undefined ? [] : { ...change, entry };
+  });
+  if (!changes.some(({ type }) => type === confChangeType.addLearnerNode)) return entries;
+  // This store takes every change, only to see which members publish their names.
+  const seen = new MembershipStore(Number.POSITIVE_INFINITY);
+  for (const change of changes) seen.apply(change);
+  for (const entry of entries) replayRequest(seen, requestIn(entry));
+  const hasTrace = (id: MemberId) =>
+    [buckets.members, buckets.membersRemoved].some((bucket) => values.getRecord(bucket, utf8(idToHex(id)))) ||
+    changes.some(({ nodeId, type }) => nodeId === id && type !== confChangeType.addLearnerNode) ||
+    Boolean(seen.member(id)?.name);
+  const urlsOf = ({ context }: ConfChange) => (context?.length ? decodeContext(context).member.peerUrls : []);
+  const applied = readRecordedNumber(values, appliedKey);
+  const refused = changes.filter((change, at) => {
+    if (change.type !== confChangeType.addLearnerNode || hasTrace(change.nodeId)) return false;
+    // The values know nothing of later entries. There, it is proof that a member with the same URL has started.
+    const isRepeated = (later: ConfChange) =>
+      urlsOf(later).some((url) => urlsOf(change).includes(url)) &&
+      (seen.isRemoved(later.nodeId) || Boolean(seen.member(later.nodeId)?.name));
+    return change.entry.index <= applied || changes.slice(at + 1).some(isRepeated);
+  });
+  const emptied = new Set(refused.map(({ entry }) => entry));
+  return entries.map((entry) => (emptied.has(entry) ? { ...entry, type: entryType.normal, data: noBytes } : entry));
+}
+
+function changeIn(entry: Entry): ConfChange | undefined {
+  const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
+  return change === undefined || isV2(change) ? undefined : change;
+}
+
 export function replayMembers(store: MembershipStore, entries: readonly Entry[]): void {
   for (const entry of entries) {
     if (entry.type === entryType.normal) replayRequest(store, requestIn(entry));
@@ -139,8 +183,8 @@ export function replayMembers(store: MembershipStore, entries: readonly Entry[])
 
 /** Returns the change, unless the store refuses it. It then has no effect, here as when the entry is applied. */
 export function applyChange(members: MembershipStore, entry: Entry): ConfChange | undefined {
-  const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
-  if (change === undefined || isV2(change) || members.refusal(change) !== undefined) return undefined;
+  const change = changeIn(entry);
+  if (change === undefined || members.refusal(change) !== undefined) return undefined;
   members.apply(change);
   return change;
 }

@@ -28,6 +28,7 @@ import {
   hasOldClientData,
   replayMembers,
   trustMembers,
+  withoutRefusedLearners,
 } from '../../../../member/records/trusted-members.js';
 import { buckets } from '../../../../mvcc/buckets.js';
 import { MemoryValues } from '../../../../mvcc/memory-values.js';
@@ -147,7 +148,7 @@ function membersOf(records: MemoryValues, history: History): MembershipStore {
   const store = new MembershipStore(Number.POSITIVE_INFINITY);
   trustMembers(records, history);
   loadMembers(records, store);
-  replayMembers(store, history.entries);
+  replayMembers(store, withoutRefusedLearners(history.entries, records));
   return store;
 }
 

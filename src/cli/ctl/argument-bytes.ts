@@ -7,8 +7,8 @@ import { type Bytes, concatBytes, plainBytes, text, utf8 } from '../../base/byte
 import { badArguments } from './failure.js';
 
 const replaced = '\ufffd';
-/** `unquote` represents the raw bytes 0x80 to 0xFF as U+DC80 to U+DCFF. */
-const byteMarks = /([\udc80-\udcff])/;
+/** `unquote` represents the raw bytes 0x80 to 0xFF as U+DC80 to U+DCFF. The flag `u` keeps surrogate pairs whole. */
+const byteMarks = /([\udc80-\udcff])/u;
 let unread: Bytes[] | undefined;
 
 /**

@@ -78,7 +78,8 @@ async function operationOf(line: string, output: Output): Promise<Init<RequestOp
   if (words.length === 0) throw invalidInput(`invalid txn compare request: ${line}`);
   const command = commands.find(({ use }) => use.startsWith(name));
   const flags = command === undefined ? '' : readFlags(words, flagsOf([command]));
-  if (typeof flags === 'string') throw invalidInput(`invalid txn request: ${line}`);
+  if (typeof flags === 'string' || flags.values.get('help') === 'true')
+    throw invalidInput(`invalid txn request: ${line}`);
   const { args, values } = flags;
   if (command === putCommand) return { requestPut: await putRequest(args, values) };
   if (command === getCommand) return { requestRange: getRequest(args, values) };

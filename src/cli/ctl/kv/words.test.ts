@@ -19,6 +19,19 @@ test('words and quotes', () => {
   throws(() => wordsOf('"\\q"'), /bad verb/);
 });
 
+test('every character above ASCII stays in its word, with its own bytes', () => {
+  for (const [from, to] of [
+    [0x80, 0xd800],
+    [0x1f000, 0x1f800],
+  ] as const) {
+    const all = String.fromCodePoint(...Array.from({ length: to - from }, (_, i) => from + i));
+    deepEqual(
+      wordsOf(all).map((word) => Buffer.from(all).equals(argumentBytes(word))),
+      [true],
+    );
+  }
+});
+
 test('conditions', () => {
   deepEqual(comparisonOf('mod("a b") >  "7"'), {
     key: argumentBytes('a b'),

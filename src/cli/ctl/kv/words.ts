@@ -4,7 +4,8 @@
  */
 import { invalidInput } from '../failure.js';
 
-const word = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*[^'"\s]?/g;
+/** As in Go, only ASCII spaces separate words. */
+const word = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'" \t\n\f\r][^ \t\n\f\r]*/g;
 const escapeForm = /\\(?:x([0-9a-fA-F]{2})|([0-7]{3})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|(.))/gs;
 const letters: Readonly<Record<string, string>> = {
   a: '\u0007',

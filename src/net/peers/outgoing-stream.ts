@@ -39,8 +39,9 @@ export class OutgoingStream implements Flushable {
   #writer = new Writer(16 * 1024);
   #heartbeatDue = false;
   #dirty = false;
-  /** Number of bytes that the kernel had taken at the last check, and when that number last changed. */
+  /** At the last check: the bytes of finished writes, and what was left of the present one. Then when either last changed. */
   #takenBytes = 0;
+  #restBytes = 0;
   #movedMs = 0;
 
   constructor(
@@ -113,8 +114,11 @@ export class OutgoingStream implements Flushable {
 
   #noteProgress(socket: Socket): void {
     const takenBytes = socket.bytesWritten - socket.writableLength;
-    if (socket.writableLength === 0 || takenBytes !== this.#takenBytes) this.#movedMs = performance.now();
+    const restBytes = restOfWrite(socket);
+    const hasMoved = takenBytes !== this.#takenBytes || restBytes !== this.#restBytes;
+    if (socket.writableLength === 0 || hasMoved) this.#movedMs = performance.now();
     this.#takenBytes = takenBytes;
+    this.#restBytes = restBytes;
   }
 
   #markDirty(): void {
@@ -200,6 +204,18 @@ export class OutgoingStream implements Flushable {
       'remote-peer-id': idToHex(this.#status.id),
     };
   }
+}
+
+interface Handle {
+  readonly writeQueueSize?: number;
+  /** With TLS, the handle of the TCP connection. */
+  readonly _parent?: Handle;
+}
+
+/** On a thin link, one write can outlast the timeout. Node has no public API for its progress. */
+function restOfWrite(socket: Socket): number {
+  const handle = Reflect.get(socket, '_handle') as Handle | null;
+  return (handle?._parent ?? handle)?.writeQueueSize ?? 0;
 }
 
 /**

@@ -444,6 +444,29 @@ test('both streams to a peer end once one of them has taken no bytes for the wri
   equal(streams('lost'), 2);
 });
 
+test('a stream lasts while one long write makes progress', async (context) => {
+  context.mock.timers.enable({ apis: ['setInterval'] });
+  const left = new Place(a);
+  left.timeouts = { readMs: 5000, writeMs: 5000 };
+  const one = await left.start();
+  one.add(b, ['http://127.0.0.1:1']);
+  const asked = httpRequest(`${left.url}/raft/stream/msgapp/${idToHex(b)}`, { headers: good }).end();
+  opened.push(() => asked.destroy());
+  const response = await new Promise<AsyncIterable<Buffer>>((resolve) => asked.on('response', resolve));
+  let [nowMs, readBytes, steps] = [performance.now(), 0, 0];
+  context.mock.method(performance, 'now', () => nowMs);
+  one.send(b, append(a, b, 0, new Uint8Array(100_000_000)));
+  for await (const { length } of response) {
+    readBytes += length;
+    // Each step is more than the kernel's buffers hold.
+    if (readBytes < (steps + 1) * 20_000_000) continue;
+    nowMs += 3000;
+    context.mock.timers.tick(linkHeartbeatMs);
+    equal(left.log.has('lost TCP streaming connection with remote peer'), false);
+    if (++steps === 4) break;
+  }
+});
+
 test('connections come from the chosen address', { skip: process.platform !== 'linux' }, async () => {
   const left = new Place(a);
   left.localAddress = '127.0.0.2';

@@ -15,14 +15,18 @@ export function groupedBy<Member>(
   return [...groups.values()].sort((a, b) => b.length - a.length);
 }
 
-export const clustersOf = <Member extends { readonly clusterId?: unknown }>(members: readonly Member[]) =>
-  groupedBy(members, ({ clusterId }) => clusterId);
+const votersIn = (group: readonly { readonly isLearner: boolean }[]) =>
+  group.filter(({ isLearner }) => !isLearner).length;
+
+/** The cluster with the most voters comes first. After a restore, the old replicas can outnumber it. */
+export const clustersOf = <Member extends { readonly clusterId?: unknown; readonly isLearner: boolean }>(
+  members: readonly Member[],
+) => groupedBy(members, ({ clusterId }) => clusterId).toSorted((a, b) => votersIn(b) - votersIn(a));
 
 /** With half of the voters or fewer, nobody can tell who is wrong, and so whose data may be deleted. */
 export function majorityOf<Member extends { readonly isLearner: boolean }>(
   groups: Groups<Member>,
   members: readonly Member[],
 ): readonly Member[] | undefined {
-  const votersIn = (group: readonly Member[]) => group.filter(({ isLearner }) => !isLearner).length;
   return groups.find((group) => 2 * votersIn(group) > votersIn(members));
 }

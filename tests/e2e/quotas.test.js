@@ -7,6 +7,7 @@ import { QuotaExceededError, retry } from '../../dist/client/index.js';
 import { goQueue, queue, tasks, whileLeading } from '../../dist/recipes/index.js';
 import { openBrowser, openContext } from '../harness/browser.js';
 import { createCluster } from '../harness/cluster.js';
+import { startMember } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf, root } from '../harness/programs.js';
 import { defer, tempDir } from '../harness/scope.js';
@@ -71,6 +72,23 @@ test('du, doctor and the dashboard name the tenant, and the metrics do not', asy
   await page.goto(`${first.url}/ui/#/usage`);
   await page.getByRole('row', { name: '/tenants/a/ Keys 3 / 2 150%' }).waitFor();
   if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, 'quotas.png') });
+});
+
+test('the editor shows a refusal for a rate, and does not repeat the write by itself', async (t) => {
+  const path = join(tempDir(t), 'quotas.yaml');
+  writeFileSync(path, 'rules: [{ prefix: t/, bytesPerSecond: 1000 }]');
+  const member = await startMember(t, { flags: ['--ui=on', `--quotas-file=${path}`] });
+  await member.connect().put('t/k', 'old');
+  await member.connect().put('t/large', 'v'.repeat(500_000));
+  const browser = await openBrowser();
+  defer(t, () => browser.close());
+  const page = await (await openContext(browser)).newPage();
+  await page.goto(`${member.url}/ui/#/keys/t/k`);
+  await page.getByRole('button', { name: 'Edit', exact: true }).click();
+  await page.fill('textarea', 'new'.repeat(1000));
+  await page.getByRole('button', { name: 'Save', exact: true }).click();
+  await page.getByText('rate limit exceeded').waitFor();
+  equal(await member.metric('quorate_tenant_exceeded_total{rule="1"}'), 1);
 });
 
 test('a candidate outlasts a full quota', async () => {

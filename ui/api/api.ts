@@ -24,9 +24,8 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
   });
   if (response.ok) return response;
   const reason = reasonIn(await response.text());
-  // Such a request had no effect, and an import or a rename must not stop half-way.
-  if (reason.startsWith('quorate: rate limit exceeded') && /kv\/(txn|put|range)$/.test(path)) {
-    await new Promise((resolve) => setTimeout(resolve, 500));
+  if (isAboveRate(reason) && path.endsWith('kv/range')) {
+    await pause();
     return send(path, body, signal, more);
   }
   // The user may have logged in since this request was sent.
@@ -38,6 +37,21 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
   const isLimited = sent.startsWith('local-') && !path.startsWith('quorate/cluster');
   if (!isOld && (isStranger || (isEnded && !isLimited))) mustLogIn.value = true;
   throw new ApiError(reason);
+}
+
+const isAboveRate = (reason: string) => reason.startsWith('quorate: rate limit exceeded');
+const pause = () => new Promise((resolve) => setTimeout(resolve, 500));
+
+/** Repeats a write that a rate has refused, until the user stops it. An import or a rename must not fail half-way. */
+export async function paced<Answer>(write: () => Promise<Answer>, stopped: AbortSignal): Promise<Answer> {
+  try {
+    return await write();
+  } catch (cause) {
+    if (!(cause instanceof ApiError && isAboveRate(cause.message))) throw cause;
+    await pause();
+    if (stopped.aborted) throw cause;
+    return paced(write, stopped);
+  }
 }
 
 /** Yields the messages of a newline-delimited JSON stream. */

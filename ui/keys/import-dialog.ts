@@ -1,6 +1,7 @@
 /** The dialog that imports a file of keys. */
 
 import { shellCommand } from '../../src/base/shell-word';
+import { paced } from '../api/api';
 import { t } from '../app/texts';
 import type { Confirmation } from '../components/confirmation';
 import { refresh } from './entries';
@@ -33,7 +34,9 @@ export function importDialog(): Confirmation {
       const file = form.get('file') as File;
       if (file.size > fileBytesMax) throw new Error(t('The file is too large for a browser. Use "quoratectl import".'));
       const pairs = pairsIn(new Uint8Array(await file.arrayBuffer()));
-      return new Import(pairs, (batch) => putAll(batch, keepsExisting(form)), running).run().finally(refresh);
+      return new Import(pairs, (batch) => paced(() => putAll(batch, keepsExisting(form)), running.stopped), running)
+        .run()
+        .finally(refresh);
     },
   };
 }

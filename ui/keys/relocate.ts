@@ -9,7 +9,7 @@ import {
   relocationFault,
 } from '../../src/cli/ctl/data/relocation';
 import { TxnRequest, TxnResponse } from '../../src/gen/api';
-import { fetchJson } from '../api/api';
+import { fetchJson, paced } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { errorMessage } from '../api/errors';
 import { type Json, jsonOf, messageIn } from '../api/gateway-json';
@@ -28,7 +28,7 @@ export async function reviewOf(job: Relocation, { stopped }: Operation, onChange
   if (relocationFault(job) !== undefined) throw new Error(t('The source and the destination must not overlap.'));
   const plan = await drive(planOf(job), async (txn) => {
     stopped.throwIfAborted();
-    return send(txn);
+    return paced(() => send(txn), stopped);
   });
   if (plan.keys === 0) throw new Error(t('No such key exists.'));
   const { keys, replaced, fitsOneTxn, locks } = plan;
@@ -61,7 +61,7 @@ async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: O
   const outcome = await drive(run.steps(plan.fitsOneTxn), async (txn) => {
     stopped.throwIfAborted();
     setProgress(`${whole(run.done)} / ${whole(plan.keys)}`);
-    return send(txn);
+    return paced(() => send(txn), stopped);
   }).catch((cause: unknown) => {
     throw new Error(
       `${stopped.aborted ? t('Stopped.') : errorMessage(cause)} ${done()} ${t('You can safely do it again.')}`,

@@ -184,6 +184,7 @@ function Adding() {
     const others = (cluster.value?.members ?? []).flatMap((each) =>
       each.peerUrls.map((peerUrl) => `${each.name}=${peerUrl}`),
     );
+    const learnersMax = Math.max(...(cluster.value?.members ?? []).map(({ view }) => view?.vitals?.learnersMax ?? 1));
     await fetchJson('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
     setAdded(
       shellCommand('quorate', {
@@ -192,6 +193,7 @@ function Adding() {
         'listen-peer-urls': url,
         'initial-cluster-state': 'existing',
         'initial-cluster': [...others, `${name}=${url}`].join(','),
+        ...(learnersMax > 1 && { 'max-learners': learnersMax }),
       }),
     );
   });

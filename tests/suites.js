@@ -180,6 +180,12 @@ export const suites = [
     proves: 'contexts, ls, cp, mv, locks, services, reconcile users and the bundle work, also against etcd',
   },
   {
+    name: 'unattended',
+    args: nodeTest('tests/e2e/unattended.test.js'),
+    needs: [],
+    proves: 'programs outlast a hangup, repeated signals and an outage, and report output that was cut short',
+  },
+  {
     name: 'usage',
     args: nodeTest('tests/e2e/usage.test.js'),
     needs: [],

@@ -17,6 +17,8 @@ let memoryBytesMax = 0;
 if (isMainThread) {
   // Without a listener, this signal would start Node's debugger.
   process.on('SIGUSR1', () => {});
+  // The member decides whether a hangup ends both.
+  process.on('SIGHUP', () => {});
   process.on('disconnect', end);
   process.on('message', (message: ToVerifier) => {
     ({ memoryBytesMax } = message);

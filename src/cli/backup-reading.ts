@@ -15,6 +15,7 @@ import type { RestoredState } from '../backup/restore/restored-state.js';
 import { requestSave, saveRequestPollMs } from '../backup/save-request.js';
 import { faultText } from '../base/fault.js';
 import { writeFailure } from '../disk/offline/tool-failure.js';
+import { outlivesHangup } from '../host/process/signals.js';
 import type { BackupSource } from './backup-flags.js';
 import type { Output } from './command-tree.js';
 import { ProgressLine } from './utl/progress-line.js';
@@ -37,7 +38,7 @@ export async function withTempDirectory<T>(parent: string, use: (folder: string)
     remove();
     process.exit(128 + constants.signals[signal]);
   };
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+  const signals = ['SIGINT', 'SIGTERM', ...(outlivesHangup() ? [] : ['SIGHUP'])];
   for (const signal of signals) process.on(signal, interrupted);
   process.on('exit', remove);
   try {

@@ -1,5 +1,6 @@
 /** Writes to stdout and stderr. The program exits quietly if a reader such as `head` closes the pipe. */
 
+import { fstatSync, writeFileSync } from 'node:fs';
 import { withoutCredentials } from '../base/redact.js';
 import { visibleLines } from '../base/visible-text.js';
 import type { Output } from './command-tree.js';
@@ -8,14 +9,25 @@ import type { Output } from './command-tree.js';
 const brokenPipe = 141;
 
 export function standardOutput(): Output {
-  process.stdout.on('error', ({ code }: NodeJS.ErrnoException) => {
-    if (code === 'EPIPE') process.exit(brokenPipe);
-    process.stderr.write(`Error: write stdout: ${code}\n`);
-    process.exit(1);
-  });
+  process.stdout.on('error', exitFor);
   return {
-    out: (text) => void process.stdout.write(text),
+    out: fstatSync(1).isFile() ? writeToFile : (text) => void process.stdout.write(text),
     // Sanitize errors, because they may quote stored data or credentials.
     err: (text) => void process.stderr.write(visibleLines(withoutCredentials(text))),
   };
+}
+
+/** Node's own stream ignores a short write, so the file would end early without an error when its disk fills up. */
+function writeToFile(text: string | Uint8Array): void {
+  try {
+    writeFileSync(1, text);
+  } catch (cause) {
+    exitFor(cause as NodeJS.ErrnoException);
+  }
+}
+
+function exitFor({ code }: NodeJS.ErrnoException): never {
+  if (code === 'EPIPE') process.exit(brokenPipe);
+  process.stderr.write(`Error: write stdout: ${code}\n`);
+  process.exit(1);
 }

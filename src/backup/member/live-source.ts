@@ -173,7 +173,7 @@ export class LiveSource implements MemberSource {
       }).catch((cause: unknown) => {
         // The hash reads all values, so it may be the first to find damage.
         boundary.caught(cause);
-        throw new BackupError(beingRepaired);
+        throw new BackupError(hasHalted);
       });
       return { ...mark, fingerprint };
     });
@@ -231,7 +231,7 @@ export class LiveSource implements MemberSource {
   /** Why the member's data must not be backed up now. */
   get #unsound(): string | undefined {
     const { alarms, member, mode } = this.#parts;
-    if (mode.current === 'halted') return beingRepaired;
+    if (mode.current === 'halted') return hasHalted;
     if (mode.current === 'restoring') return receiving;
     const isCorrupt = alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === member.memberId);
     return isCorrupt ? 'this member has a CORRUPT alarm, so its data is not backed up' : undefined;
@@ -250,4 +250,4 @@ export class LiveSource implements MemberSource {
 }
 
 const receiving = 'this member is receiving a snapshot from the leader';
-const beingRepaired = 'this member is being repaired';
+const hasHalted = 'this member has halted, for a repair or to exit';

@@ -3,6 +3,7 @@
  * flags, output and exit codes.
  */
 import { apiVersion } from '../../base/version.js';
+import { honorNohup } from '../../host/process/signals.js';
 import type { CommandFlag, Output } from '../command-tree.js';
 import { closeInput } from '../ctl/stdin.js';
 import { duration, on, text } from '../flags.js';
@@ -79,6 +80,7 @@ export const run = (argv: readonly string[], output: Output): Promise<number> =>
 export async function main(argv: readonly string[]): Promise<void> {
   // Programs started by `exec-watch` must not inherit the API version.
   delete process.env.ETCDCTL_API;
+  honorNohup();
   process.exitCode = await run(argv, standardOutput());
   closeInput();
 }

@@ -1,5 +1,6 @@
 /** Runs a program that the user has named on the command line. */
 import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { quote } from '../../base/go-text.js';
 
 export interface ChildFailure {
@@ -14,7 +15,13 @@ export function runChild(
   variables: Readonly<Record<string, string>>,
 ): Promise<ChildFailure | undefined> {
   const env = { ...process.env, ...variables };
-  const child = spawn(program, args, { env, stdio: ['ignore', 'inherit', 'inherit'] });
+  // Node does not pass an ignored SIGHUP on to its children. bash and zsh name the program that they have started in `_`.
+  const { _: starter = '' } = process.env;
+  const isNohup = starter.endsWith('/nohup') && existsSync(starter);
+  const child = spawn(isNohup ? starter : program, isNohup ? [program, ...args] : args, {
+    env,
+    stdio: ['ignore', 'inherit', 'inherit'],
+  });
   return new Promise((resolve) => {
     child.once('error', (cause) => resolve({ exitCode: 1, text: startFaultText(program, cause) }));
     child.once('exit', (code, signal) => {

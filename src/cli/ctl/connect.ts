@@ -68,7 +68,9 @@ export function securityOf(session: Session): Pick<ChannelOptions, 'tls' | 'serv
   };
   const [cert, key, ca] = [file('cert'), file('key'), file('cacert')];
   const isSelfSigned = session.isOn('insecure-skip-tls-verify');
-  const isPlain = session.isOn('insecure-transport') && [cert, key, ca].every((path) => path === undefined);
+  const skipsCheck = isSelfSigned && (usesDiscovery(session) || /(https|unixs):/.test(session.text('endpoints')));
+  const isPlain =
+    session.isOn('insecure-transport') && !skipsCheck && [cert, key, ca].every((path) => path === undefined);
   const domain = session.isOn('insecure-discovery') ? '' : session.text('discovery-srv');
   return {
     ...(!isPlain && { tls: { cert, key, ca, isSelfSigned } }),

@@ -3,6 +3,7 @@
  * commands, flags, output and exit codes.
  */
 
+import { honorNohup } from '../../host/process/signals.js';
 import { type Command, type Output, runCommand } from '../command-tree.js';
 import { completionCommand, handleCompletion } from '../completion.js';
 import { helpCommand } from '../help-command.js';
@@ -109,5 +110,6 @@ export async function run(argv: readonly string[], output: Output): Promise<numb
 export const forUtility = (argv: readonly string[]) => offlineArguments(quoratectl, argv);
 
 export async function main(argv: readonly string[]): Promise<void> {
+  honorNohup();
   process.exitCode = await run(argv, standardOutput());
 }

@@ -10,6 +10,7 @@ import { faultText } from '../../base/fault.js';
 import { silentLogger } from '../../base/logger.js';
 import { visibleText } from '../../base/visible-text.js';
 import { RegistryClient } from '../../host/bootstrap/discovery/registry-client.js';
+import { honorNohup } from '../../host/process/signals.js';
 import { type Command, type FlagValues, type Output, runCommand } from '../command-tree.js';
 import { uint } from '../flags.js';
 import { accessOf } from '../server/settings/discovery.js';
@@ -65,6 +66,7 @@ export const quorate: Command = {
 
 /** `argv` begins with `discovery`. */
 export async function runDiscovery(argv: readonly string[]): Promise<void> {
+  honorNohup();
   process.exitCode = await runCommand(quorate, argv, standardOutput());
 }
 

@@ -4,6 +4,8 @@
  * Exit codes: 0 after help, 1 for an invalid command line or if it cannot start. After SIGINT or SIGTERM it terminates
  * with that signal.
  */
+
+import { honorNohup } from '../../host/process/signals.js';
 import { type Command, runCommand } from '../command-tree.js';
 import { duration, int, on, text, texts, uint, uint32 } from '../flags.js';
 import { standardOutput } from '../standard-output.js';
@@ -83,6 +85,7 @@ export const grpcProxyCommand: Command = {
 
 /** `argv` begins with `grpc-proxy`. */
 export async function runGrpcProxy(argv: readonly string[]): Promise<void> {
+  honorNohup();
   process.exitCode = await runCommand(withGrpcProxy, argv, standardOutput());
 }
 

@@ -217,8 +217,7 @@ function warnAboutCluster(config: Config, log: LineLogger, error: string): void 
 function handleLogSignals(log: LineLogger): void {
   const usual = log.level === 'debug' ? 'info' : log.level;
   process.on('SIGUSR2', () => changeLevel(log, log.debugEnabled ? usual : 'debug', 'SIGUSR2'));
-  // SIGHUP still stops the server if there is no log file, or in a terminal, where it means that the terminal was
-  // closed.
+  // In a terminal, SIGHUP means that the terminal was closed, and still stops the server.
   if (log.writesFile && !isatty(0)) process.on('SIGHUP', () => log.reopen());
 }
 

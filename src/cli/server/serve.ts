@@ -1,7 +1,12 @@
 /** Starts the server. This module is loaded only after the options have been parsed. */
+
+import { honorNohup } from '../../host/process/signals.js';
 import { launch } from './launch.js';
 import { startConfigured } from './startup/start-member.js';
 import { startProxy } from './startup/start-proxy.js';
 import type { StartDecision } from './validation/server-config.js';
 
-export const serve = (start: StartDecision): Promise<void> => launch(start, startConfigured, startProxy);
+export function serve(start: StartDecision): Promise<void> {
+  honorNohup();
+  return launch(start, startConfigured, startProxy);
+}

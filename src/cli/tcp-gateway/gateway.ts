@@ -4,6 +4,8 @@
  * Exit codes: 0 after help, 1 for an invalid command line or if it cannot start. After SIGINT or SIGTERM it terminates
  * with that signal.
  */
+
+import { honorNohup } from '../../host/process/signals.js';
 import { type Command, runCommand } from '../command-tree.js';
 import { duration, on, text, texts } from '../flags.js';
 import { standardOutput } from '../standard-output.js';
@@ -44,5 +46,6 @@ export const quorate: Command = {
 
 /** `argv` begins with `gateway`. */
 export async function runGateway(argv: readonly string[]): Promise<void> {
+  honorNohup();
   process.exitCode = await runCommand(quorate, argv, standardOutput());
 }

@@ -6,6 +6,7 @@
  * wrong arguments.
  */
 
+import { honorNohup } from '../../host/process/signals.js';
 import { type Command, type CommandFlag, runCommand } from '../command-tree.js';
 import { completionCommand, handleCompletion } from '../completion.js';
 import { duration } from '../flags.js';
@@ -64,6 +65,7 @@ export const quorateutl: Command = {
 };
 
 export async function main(argv: readonly string[]): Promise<void> {
+  honorNohup();
   const output = standardOutput();
   process.exitCode = handleCompletion(quorateutl, argv, output) ?? (await runCommand(quorateutl, argv, output));
 }

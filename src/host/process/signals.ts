@@ -6,6 +6,7 @@
  * `process.kill` ends a process at once, whatever the signal.
  */
 import { constants } from 'node:os';
+import { isatty } from 'node:tty';
 import type { Logger } from '../../base/logger.js';
 
 /** Go's names for the signals, which appear in etcd's log. */
@@ -34,6 +35,16 @@ export function stopOnSignals(log: Logger, stop: () => Promise<void>): void {
     );
   };
   for (const signal of signals) process.on(signal, handle);
+}
+
+/**
+ * Node undoes `nohup` at its start, because it resets all signals. But `nohup` also detaches every standard stream from the
+ * terminal, so a program ignores SIGHUP in that state.
+ */
+export const outlivesHangup = (): boolean => !isWindows() && ![0, 1, 2].some((descriptor) => isatty(descriptor));
+
+export function honorNohup(): void {
+  if (outlivesHangup()) process.on('SIGHUP', () => {});
 }
 
 /** Sends a signal to this process. Its handlers run, even on Windows. Without any, the process ends. */

@@ -27,6 +27,8 @@ export const lockCommand: Command = {
     const lock = new Lock(await new WaitQueue(etcd, name, etcdctlRules).wait('', options));
     if (program.length > 0) {
       const variables = { ETCD_LOCK_KEY: lock.key, ETCD_LOCK_REV: String(lock.fencingToken) };
+      // If this process ended first, the lock would pass on while the command still runs.
+      for (const each of ['SIGINT', 'SIGTERM']) process.on(each, () => {});
       const failure = await runChild(program, variables);
       await lock.release();
       if (failure !== undefined) throw new Failure(failure.text, failure.exitCode);

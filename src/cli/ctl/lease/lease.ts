@@ -1,6 +1,7 @@
 /** `quoratectl lease` */
 
 import { setTimeout } from 'node:timers/promises';
+import type { CallOptions } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
@@ -17,6 +18,9 @@ import { headerJson } from './header-json.js';
 
 /** Renewing three times per TTL lets the lease survive two lost renewals. */
 const renewalsPerTtl = 3;
+/** Timers are limited to 24 days. */
+const intervalMsMax = 86_400_000;
+const retryMs = 200;
 
 /** `quoratectl lease keep-alive` */
 const keepAliveCommand: Command = {
@@ -35,19 +39,34 @@ const keepAliveCommand: Command = {
 };
 
 async function keepAlive(session: Session, id: bigint): Promise<void> {
-  const renew = async () => {
-    for await (const response of session.responses(leaseService.leaseKeepAlive, { ID: id })) return response;
-    throw EtcdError.of('leaseNotFound');
-  };
-  let response = await renew();
+  let response = await renew(session, id);
   if (session.isOn('once') && response.TTL <= 0) throw EtcdError.of('leaseNotFound');
   while (response.TTL > 0) {
     session.show(formatRenewal(response, session.isHex));
     if (session.isOn('once')) return;
-    await setTimeout((response.TTL * 1000) / renewalsPerTtl);
-    response = await renew();
+    response = await renewInTime(session, id, response.TTL * 1000);
   }
   if (session.format === 'simple') session.print(`lease ${hex16(id)} expired or revoked.\n`);
+}
+
+async function renew(session: Session, id: bigint, options?: CallOptions): Promise<LeaseKeepAliveResponse> {
+  for await (const response of session.responses(leaseService.leaseKeepAlive, { ID: id }, options)) return response;
+  throw EtcdError.of('leaseNotFound');
+}
+
+/** Waits until the next renewal is due, and then repeats it for as long as the lease can last. */
+async function renewInTime(session: Session, id: bigint, ttlMs: number): Promise<LeaseKeepAliveResponse> {
+  const endMs = performance.now() + ttlMs;
+  const intervalMs = Math.min(ttlMs / renewalsPerTtl, intervalMsMax);
+  const timeoutMs = Math.min(intervalMs, session.durationMs('command-timeout'));
+  for (let pauseMs = intervalMs; ; pauseMs = retryMs) {
+    await setTimeout(pauseMs);
+    try {
+      return await renew(session, id, { timeoutMs });
+    } catch (cause) {
+      if (!(cause instanceof EtcdError) || performance.now() >= endMs) throw cause;
+    }
+  }
 }
 
 function formatRenewal(response: LeaseKeepAliveResponse, isHex: boolean): Printable {

@@ -1,0 +1,60 @@
+// Proves: programs that run without a user outlast a hangup, repeated signals and an outage, and report a full disk.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Certificates } from '../harness/certificates.js';
+import { startMember } from '../harness/member.js';
+import { run, startProcess } from '../harness/processes.js';
+import { commandOf } from '../harness/programs.js';
+import { tempDir } from '../harness/scope.js';
+import { waitFor } from '../harness/wait.js';
+
+const ctl = ({ url }, ...words) => commandOf('quoratectl', `--endpoints=${url}`, ...words);
+
+test('under nohup, a member, a lock and its command outlast a hangup, and no signal frees the lock early', async (t) => {
+  const member = await startMember(t);
+  const done = join(tempDir(t), 'done');
+  const script = 'echo $$; until [ -e "$0" ]; do sleep 0.1; done';
+  const lock = ctl(member, 'lock', 'l', '--', 'sh', '-c', script, done);
+  const holder = startProcess(t, ['/usr/bin/nohup', ...lock], { env: { _: '/usr/bin/nohup' } });
+  const command = await waitFor('the command', () => Number(holder.stdout) || undefined);
+  try {
+    for (const pid of [member.process.pid, holder.pid, command]) process.kill(pid, 'SIGHUP');
+    for (const _ of [1, 2, 3]) {
+      holder.signal('SIGTERM');
+      await sleep(200);
+    }
+    ok(holder.isRunning && member.process.isRunning);
+  } finally {
+    writeFileSync(done, '');
+  }
+  equal(await holder.exited, 0);
+});
+
+test('lease keep-alive outlasts an outage that is shorter than the TTL', async (t) => {
+  const member = await startMember(t);
+  const [, id] = (await run(ctl(member, 'lease', 'grant', '30'))).stdout.split(' ');
+  const keeper = startProcess(t, ctl(member, '--command-timeout=2s', 'lease', 'keep-alive', id));
+  const first = await waitFor('a renewal', () => keeper.stdout || undefined);
+  await member.stop('SIGKILL');
+  await sleep(14_000);
+  ok(keeper.isRunning, keeper.stderr);
+  member.start();
+  await waitFor('another renewal', () => keeper.stdout === first + first);
+});
+
+test('an export whose last write is cut short fails', async (t) => {
+  const member = await startMember(t);
+  await member.connect().put('k', 'v'.repeat(5000));
+  const file = join(tempDir(t), 'export');
+  const { code, stderr } = await run(['sh', '-c', 'ulimit -f 2; exec "$@" > "$0"', file, ...ctl(member, 'export')]);
+  deepEqual([code, stderr], [1, 'Error: write stdout: EFBIG\n']);
+});
+
+test('--insecure-skip-tls-verify needs no other flag', async (t) => {
+  const certificates = new Certificates(tempDir(t));
+  const member = await startMember(t, { certificates, flags: ['--trusted-ca-file=', '--client-cert-auth=false'] });
+  match((await run(ctl(member, '--insecure-skip-tls-verify', 'put', 'k', 'v'))).stdout, /OK/);
+});

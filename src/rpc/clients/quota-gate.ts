@@ -52,9 +52,9 @@ export class QuotaGate {
   /** The keys that plain puts have used their reserve for since `#forgottenMs`. One busy key must not spend it all. */
   readonly #putKeys = new Set<string>();
   #forgottenMs = 0;
-  /** When this member last began to check that it is up to date, and whether it has caught up since. */
-  #checkedMs = -Infinity;
-  #isConfirmed = true;
+  #wroteMs = -Infinity;
+  /** Since when this member has waited to hear that it is up to date. */
+  #checkBeganMs = Infinity;
 
   constructor(parts: QuotaGateParts) {
     this.#parts = parts;
@@ -78,7 +78,9 @@ export class QuotaGate {
       else this.#catchUp(call, bytes.slice(), resume);
       return false;
     }
-    if (growth !== undefined && !hasCaughtUp && this.#lags() && quotas.limitsSize(growth)) {
+    if (growth !== undefined) this.#wroteMs = member.nowMs();
+    const lags = !hasCaughtUp && this.#wroteMs - this.#checkBeganMs >= waitMsMax;
+    if (growth !== undefined && lags && quotas.limitsSize(growth)) {
       if (this.#hasRoom(growth.isSmall ? 1.5 : 1)) this.#catchUp(call, bytes.slice(), resume);
       else refuse(call, this.#parts.verdicts.refuse('queueFull', call.usage));
       return false;
@@ -99,19 +101,16 @@ export class QuotaGate {
   }
 
   /** Checks in the background, so that the writes on a healthy member wait for nothing. */
-  #lags(): boolean {
-    const { member } = this.#parts.answers;
-    if (member.nowMs() - this.#checkedMs < waitMsMax) return false;
-    if (!this.#isConfirmed) return true;
-    this.#checkedMs = member.nowMs();
-    this.#isConfirmed = false;
-    member.readIndex({
+  #checkLag(nowMs: number): void {
+    // The checks go on after the last write, because one that overtook it would say nothing about it.
+    if (nowMs - this.#wroteMs > 2 * waitMsMax || this.#checkBeganMs < Infinity) return;
+    this.#checkBeganMs = nowMs;
+    this.#parts.answers.member.readIndex({
       confirmed: () => {
-        this.#isConfirmed = true;
+        this.#checkBeganMs = Infinity;
       },
       failed() {},
     });
-    return false;
   }
 
   /** Without authentication, a client is known by the name in its certificate. */
@@ -136,7 +135,7 @@ export class QuotaGate {
     answers.member.readIndex({
       confirmed: () => {
         this.#heldBytes -= heldBytes;
-        this.#isConfirmed = true;
+        this.#checkBeganMs = Infinity;
         if (!call.ended && this.admits(call, kept, resume, true)) resume(call, kept);
       },
       failed: (error) => {
@@ -188,6 +187,7 @@ export class QuotaGate {
 
   tick(nowMs: number): void {
     this.#parts.quotas.tick(nowMs);
+    this.#checkLag(nowMs);
     if (nowMs - this.#forgottenMs >= waitMsMax / 2) {
       this.#putKeys.clear();
       this.#forgottenMs = nowMs;

@@ -114,7 +114,7 @@ export class SimHost implements PeerProcess {
     this.invariants = new MemberInvariants(this.server);
     if (options.fault === 'votesTooEarly') this.assembled.member.node.abstains = false;
     if (options.fault === 'conflictIgnored') this.assembled.member.historyGuard = undefined;
-    if (options.fault === 'abstainerCounted') this.assembled.repair.survey = (done) => done(new Map());
+    if (options.fault === 'abstainerCounted') this.assembled.repair.surveyAll = (done) => done(new Map());
     this.#alive = this.assembled;
     this.#nextTickMs = world.nowMs + world.random.below(memberDefaults.heartbeatMs);
     watchStorage(storage, this.server, link, { io });

@@ -37,7 +37,7 @@ export async function chosenEndpoints(session: Session, changes = false): Promis
     return given.find((_, i) => headers[i]?.memberId === members[0]?.ID);
   };
   const sole = changes ? await soleEndpoint() : undefined;
-  if (sole !== undefined) return [sole];
+  if (sole !== undefined) return [members[0]?.clientURLs.find((url) => url.endsWith(`://${sole}`)) ?? sole];
   const checked = async (url: string): Promise<string> => {
     // A proxy's list of proxies has no cluster ID.
     if (!header?.clusterId || given.some((each) => hostOf(each) === hostOf(url))) return url;

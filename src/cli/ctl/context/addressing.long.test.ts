@@ -179,9 +179,16 @@ test('an advertised URL that leads to another cluster is neither examined nor de
   const alarm = { action: 'ACTIVATE', alarm: 'NOSPACE', memberID: '1' };
   await fetch(`${url}/v3/maintenance/alarm`, { method: 'POST', body: JSON.stringify(alarm) });
   doesNotMatch((await shell(`quoratectl --endpoints=${url} doctor`)).said, /All is well|another cluster/);
-  match((await shell(`quoratectl --endpoints=${url} defrag --cluster`)).said, /another cluster answers at this URL/);
-
   match((await shell(`quoratectl --endpoints=${url} endpoint health --cluster`)).said, /another cluster answers/);
+
+  // A single member is reached at the user's endpoint. With more, the advertised URLs are all that there is.
+  const defrag = async () => (await shell(`quoratectl --endpoints=${url} defrag --cluster`)).said;
+  deepEqual((await defrag()).match(/(?<=member\[)[^\]]+/g), [url]);
+  const hidden = connect(url);
+  t.after(() => hidden.close());
+  const second = await hidden.cluster.add(['http://127.0.0.1:2'], { isLearner: true });
+  match(await defrag(), /another cluster answers at this URL/);
+  await hidden.cluster.remove(second.id);
 
   // A longer list at the advertised URL does not make top change clusters.
   const ofProd = connect(prod.clientUrl);

@@ -45,6 +45,27 @@ test('lease keep-alive outlasts an outage that is shorter than the TTL', async (
   await waitFor('another renewal', () => keeper.stdout === first + first);
 });
 
+test('make-mirror waits for its destination, and copies a revision that changes a key twice', async (t) => {
+  const [from, to] = [await startMember(t), await startMember(t)];
+  for (const key of ['a', 'b']) await from.connect().put(key, 'old');
+  const mirror = startProcess(t, ctl(from, 'make-mirror', to.url));
+  const untilCopy = (text) =>
+    waitFor('the copy', async () => {
+      ok(mirror.isRunning, mirror.stderr);
+      return (await run(ctl(to, 'get', 'a', 'z'))).stdout === text;
+    });
+  await untilCopy('a\nold\nb\nold\n');
+  await to.stop();
+  const success = [
+    { request_delete_range: { key: btoa('\0'), range_end: btoa('\0') } },
+    { request_put: { key: btoa('a'), value: btoa('new') } },
+  ];
+  await fetch(`${from.url}/v3/kv/txn`, { method: 'POST', body: JSON.stringify({ success }) });
+  await waitFor('a warning', () => mirror.stderr !== '');
+  to.start();
+  await untilCopy('a\nnew\n');
+});
+
 test('an export whose last write is cut short fails', async (t) => {
   const member = await startMember(t);
   await member.connect().put('k', 'v'.repeat(5000));

@@ -4,9 +4,11 @@ import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { countText } from '../../base/count-text.js';
 import { faultText } from '../../base/fault.js';
 import { Channel } from '../../client/channel/channel.js';
+import { EtcdError } from '../../client/errors.js';
 import { type Span, spanOf } from '../../client/kv/keys.js';
 import { pagesOf } from '../../client/kv/pages.js';
 import { paced } from '../../client/paced-caller.js';
+import { Backoff } from '../../client/retry.js';
 import { type Event, EventEventType, type KeyValue } from '../../gen/api.js';
 import type { Command } from '../command-tree.js';
 import { int, on, text, uint } from '../flags.js';
@@ -80,11 +82,12 @@ class Mirror {
   readonly #targetPrefix: Bytes;
   /** The number of changes that were copied. */
   total = 0;
+  #isWatching = false;
 
   constructor(session: Session, target: Channel) {
     this.#session = session;
     this.#txnOpsMax = Math.max(1, session.number('max-txn-ops'));
-    this.#writer = new BatchWriter(paced(target), () => this.total++, this.#txnOpsMax);
+    this.#writer = new BatchWriter(this.#patient(target), () => this.total++, this.#txnOpsMax);
     this.#prefix = argumentBytes(session.text('prefix'));
     this.#range = spanOf({ prefix: this.#prefix }, noBytes);
     const given = session.text('dest-prefix');
@@ -92,9 +95,31 @@ class Mirror {
     this.#targetPrefix = isSame ? this.#prefix : argumentBytes(given);
   }
 
+  /**
+   * Once the mirror has begun, it waits for a cluster that is away, because a new start would miss the deletions until then.
+   * A write that may still be applied is not repeated, since it could overtake a later one.
+   */
+  #patient(channel: Channel): Pick<Channel, 'call'> {
+    return paced({
+      call: async (method, request, options) => {
+        for (const backoff = new Backoff(); ; await backoff.pause()) {
+          try {
+            return await channel.call(method, request, options);
+          } catch (cause) {
+            const isAway =
+              cause instanceof EtcdError && cause.is('unreachable', 'noLeader') && !cause.is('outcomeUnknown');
+            if (!isAway || (this.total === 0 && !this.#isWatching)) throw cause;
+            this.#session.warn('waiting for the cluster', { error: cause.message });
+          }
+        }
+      },
+    });
+  }
+
   async run(): Promise<never> {
     const given = this.#session.number('rev');
     const startRevision = given > 1 ? given : (await this.#copyAll()) + 1;
+    this.#isWatching = true;
     const watch = new ResponseWatch(await this.#session.channel(), { ...this.#range, startRevision });
     try {
       for (let response = await watch.next(); response !== undefined; response = await watch.next()) {
@@ -110,7 +135,7 @@ class Mirror {
   /** Copies all existing keys, and returns the revision at which they were read. */
   async #copyAll(): Promise<number> {
     let revision = 0;
-    for await (const page of pagesOf(paced(await this.#session.channel()), this.#range, {})) {
+    for await (const page of pagesOf(this.#patient(await this.#session.channel()), this.#range, {})) {
       revision = page.revision;
       for (const pair of page.kvs) await this.#writer.add(this.#put(pair));
     }
@@ -142,7 +167,11 @@ class Mirror {
     return concatBytes([this.#targetPrefix, key.subarray(this.#prefix.length)]);
   }
 
-  async #commit(operations: readonly Write[]): Promise<void> {
+  async #commit(changes: readonly Write[]): Promise<void> {
+    // One revision can change a key twice, which a transaction of single keys may not.
+    const operations = [
+      ...new Map(changes.map((change) => [Buffer.from(change.key).toString('latin1'), change])).values(),
+    ];
     for (let at = 0; at < operations.length; at += this.#txnOpsMax)
       await this.#writer.send(operations.slice(at, at + this.#txnOpsMax));
   }

@@ -14,6 +14,7 @@ test('the first known name along the links counts', () => {
   equal(named('/bin/e'), 'etcdctl');
   equal(named('/opt/etcdutl'), 'etcdutl');
   equal(named('/opt/renamed'), 'quorate');
+  equal(named('/opt/etcdctl-3.7'), 'etcdctl');
   equal(named('/bin/loop'), 'quorate');
 });
 

@@ -32,7 +32,8 @@ export function nameOf(path: string, readLink: (path: string) => string | undefi
     if (target === undefined) break;
     current = resolve(dirname(current), target);
   }
-  return 'quorate';
+  // A copy such as `etcdctl-3.7` has no link to follow.
+  return /^(etcd|quorate)[cu]tl/.exec(basename(current))?.[0] ?? 'quorate';
 }
 
 export interface Invocation {

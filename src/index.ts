@@ -16,10 +16,50 @@ export { type EmbeddedMember, startMember } from './host/embed.js';
 export type { EmbedOptions } from './host/embed-options.js';
 export type { TlsSettings } from './net/tls/tls-settings.js';
 
-type AddedOption = 'memoryLimitBytes' | 'commitShareMax';
+/** This list must not grow, because programs that name every option would no longer compile. */
+type RequiredOption =
+  | 'memberId'
+  | 'clusterId'
+  | 'name'
+  | 'clientUrls'
+  | 'heartbeatMs'
+  | 'electionMs'
+  | 'preVote'
+  | 'initialElectionTickAdvance'
+  | 'maxRequestBytes'
+  | 'warningApplyMs'
+  | 'learnersMax'
+  | 'strictReconfigCheck'
+  | 'downgradeCheckMs'
+  | 'sliceCost'
+  | 'tokenLifetimeMs'
+  | 'usersByCertificate'
+  | 'quotaBytes'
+  | 'snapshotCount'
+  | 'catchUpEntries'
+  | 'logBytesMax'
+  | 'bufferScale'
+  | 'commitIntervalMs'
+  | 'commitEntries'
+  | 'compactionBatchLimit'
+  | 'compactionSleepMs'
+  | 'autoCompaction'
+  | 'fastLeaseKeepAlive'
+  | 'priorityRequests'
+  | 'leaseCheckpointMs'
+  | 'leaseCheckpointPersist'
+  | 'corruptCheckMs'
+  | 'compactHashCheckMs'
+  | 'hashCheckMs'
+  | 'scrubIntervalMs'
+  | 'stopServingOnDefrag'
+  | 'plainIndex'
+  | 'autoRepair'
+  | 'servesV2'
+  | 'skippedEntries';
 
 /** The configuration of a member. Options that were added after 0.2.0 may be left out. */
-export interface MemberOptions extends Omit<AllOptions, AddedOption>, Partial<Pick<AllOptions, AddedOption>> {}
+export interface MemberOptions extends Pick<AllOptions, RequiredOption>, Partial<Omit<AllOptions, RequiredOption>> {}
 
 /** @deprecated Use `Logger`. */
 export type Log = Logger;

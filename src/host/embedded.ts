@@ -1,4 +1,5 @@
 /** Implements `startMember`. */
+import { faultText } from '../base/fault.js';
 import { defaultClusterToken } from '../cluster/initial.js';
 import { takeDataDir } from '../disk/data-dir.js';
 import type { DataDirLock } from '../disk/data-dir-lock.js';
@@ -83,6 +84,9 @@ export async function startEmbedded(
   // The directory is unlocked before `left` settles.
   const left = host.left.then(close, async (cause: unknown) => {
     await close();
+    // A program without a log that ignores `left` would otherwise lose its member without a word.
+    if (options.log === undefined)
+      process.emitWarning(`the embedded member has stopped: ${faultText(cause)}`, 'Quorate');
     throw cause;
   });
   // Callers may ignore `left`, so a rejection must not count as unhandled.

@@ -2,8 +2,10 @@
 import { check } from '../../base/check.js';
 import { appliedKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
+import { isV2 } from '../../raft/conf-change.js';
+import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
-import type { ConfState, Entry, HardState } from '../../wire/raftpb/types.js';
+import { type ConfState, confChangeType, type Entry, entryType, type HardState } from '../../wire/raftpb/types.js';
 import { decodeConfState } from '../records/conf-state-record.js';
 
 export interface RecoveredLog {
@@ -57,6 +59,21 @@ export function appliedPosition(values: ValueStore, { snapshot, entries }: Recov
 }
 
 /**
+ * The index of the last applied addition of a learner that was refused, or 0. A restart may have raised `--max-learners`, and
+ * a new member would then accept that entry. So it must get a snapshot instead.
+ */
+function lastRefusedLearner(entries: readonly Entry[], { index, confState }: Omit<AppliedPosition, 'term'>): number {
+  const added = new Set([...confState.voters, ...confState.learners]);
+  for (const entry of entries.filter((each) => each.type !== entryType.normal && each.index <= index).reverse()) {
+    const change = decodeConfChange(entry);
+    if (change === undefined || isV2(change)) continue;
+    if (change.type === confChangeType.removeNode) added.add(change.nodeId);
+    else if (change.type === confChangeType.addLearnerNode && !added.has(change.nodeId)) return entry.index;
+  }
+  return 0;
+}
+
+/**
  * The log as raft reads it. It has the membership as of the applied index, because raft applies only the entries after
  * that.
  */
@@ -65,7 +82,7 @@ export function raftStorage(
   applied: { readonly index: number; readonly confState: ConfState },
 ): MemoryStorage {
   const storage = new MemoryStorage();
-  const { omittedTo = 0 } = recovered;
+  const omittedTo = Math.max(recovered.omittedTo ?? 0, lastRefusedLearner(recovered.entries, applied));
   check(omittedTo <= applied.index, 'entries that are still to be applied have their data');
   const { index, term } = recovered.entries.find((entry) => entry.index === omittedTo) ?? recovered.snapshot;
   storage.applySnapshot({ data: new Uint8Array(0), metadata: { index, term, confState: applied.confState } });

@@ -38,6 +38,34 @@ test('only a replica is ready, and drops a silent leader within an election time
   }
 });
 
+test('a replica does not take up a learner that was refused before the limit was raised', () => {
+  const { few, leader, published } = withLearner({});
+  published();
+  const learnerOf = (n: bigint) => ({
+    id: n as MemberId,
+    peerUrls: [`http://${n}`],
+    isLearner: true,
+    name: '',
+    clientUrls: [],
+  });
+  leader.parts.reconfiguration.add(learnerOf(9n), ignored);
+  few.pass(2000);
+  for (const member of few.members) {
+    member.crash();
+    member.options = { ...member.options, learnersMax: 6 };
+    member.restart();
+  }
+  few.untilLed();
+  few.settle();
+  const replica = few.join(5n as MemberId, { learnersMax: 6, readReplica: true });
+  few.leader?.parts.reconfiguration.add(learnerOf(5n), ignored);
+  few.until(() => replica.parts.background.publication.done, 'a published replica');
+  deepEqual(
+    replica.parts.members.list().map((each) => each.id),
+    [1n, 2n, 3n, 4n, 5n],
+  );
+});
+
 test('a read sends no heartbeat to a learner', () => {
   const { few, leader, published } = withLearner({ readReplica: true });
   published();

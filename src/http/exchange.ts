@@ -63,6 +63,8 @@ export abstract class Exchange {
   protected common: ResponseHeaders = noHeaders;
   /** Called once, with the status of the response and the number in its counter header. */
   onStatus: ((status: number, count: number) => void) | undefined = undefined;
+  /** The size of a body that was gathered from pieces, whose head may not have announced it. */
+  gatheredBytes = 0;
   /** The v2 user whose password was sent, and whether it was right. */
   login: { readonly user: string; readonly isRight: boolean } | undefined = undefined;
 
@@ -200,6 +202,7 @@ export abstract class WholeBody implements Receiver {
     if (this.exchange.ended) return;
     const body = this.#pieces.length === 0 ? noBytes : concatBytes(this.#pieces);
     this.#pieces = [];
+    this.exchange.gatheredBytes = body.length;
     this.handle(body);
   }
 }

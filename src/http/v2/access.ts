@@ -3,6 +3,7 @@
  * users: then only their root may use it.
  */
 import { base64Decode } from '@bufbuild/protobuf/wire';
+import { lostStore } from '../../apply/v2-requests.js';
 import { Caller } from '../../auth/caller.js';
 import { isSamePassword, type PasswordCall, type Passwords } from '../../auth/passwords.js';
 import { text } from '../../base/bytes.js';
@@ -10,10 +11,11 @@ import { guestName, type KeyUse, permits, rootName, type User } from '../../v2/u
 import type { Exchange } from '../exchange.js';
 import { rootCaller } from '../root-refusal.js';
 import type { V2Parts } from './parts.js';
-import { messageResponse } from './responses.js';
+import { faultResponse, messageResponse } from './responses.js';
 import type { UserStore } from './user-store.js';
+import { failure, internalFault } from './writes.js';
 
-export interface AccessParts extends Pick<V2Parts, 'guard'> {
+export interface AccessParts extends Pick<V2Parts, 'guard' | 'mode' | 'v2'> {
   readonly store: UserStore;
   readonly passwords: Passwords;
   /** `--client-cert-auth`: without a password, the common name of a certificate is the user. */
@@ -29,6 +31,11 @@ type Decided = (caller: Caller | undefined, isAllowed: () => boolean) => void;
 /** Only whole groups of letters can be decoded. */
 const basic = /^basic ((?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?)$/i;
 
+const modeTexts = {
+  halted: 'etcdserver: server stopped',
+  restoring: 'etcdserver: this member is receiving a snapshot',
+};
+
 export class Access {
   readonly #parts: AccessParts;
 
@@ -38,6 +45,7 @@ export class Access {
 
   toKey(exchange: Exchange, use: KeyUse, decided: Decided): void {
     const { store, guard } = this.#parts;
+    if (this.refusedWithoutStore(exchange)) return;
     if (!store.isEnabled) {
       const caller = this.#openCaller(exchange);
       return decided(caller, () => this.#isStillAllowed(exchange, use, caller));
@@ -46,6 +54,14 @@ export class Access {
       const isAllowed = () => this.#isStillAllowed(exchange, use, user);
       decided(user !== undefined && this.#permits(user, use) ? guard.self : undefined, isAllowed);
     });
+  }
+
+  /** A store that is lost, or is being replaced, has no users and would look open. */
+  refusedWithoutStore(exchange: Exchange): boolean {
+    const { mode, v2 } = this.#parts;
+    const cause = mode.current === 'running' ? v2.state === 'lost' && lostStore : modeTexts[mode.current];
+    if (cause !== false) exchange.answer(faultResponse(internalFault(cause)));
+    return cause !== false;
   }
 
   #permits(user: User | 'guest', use: KeyUse): boolean {
@@ -82,6 +98,7 @@ export class Access {
 
   /** Serves a request that is not for keys, or refuses it. Only root may make it, unless etcd answers everybody. */
   whenPermitted(exchange: Exchange, isForAll: boolean, serve: () => void): void {
+    if (!isForAll && this.refusedWithoutStore(exchange)) return;
     const decided = (may: boolean) =>
       may ? serve() : exchange.answer(messageResponse(401, 'Insufficient credentials'));
     if (!this.#parts.store.isEnabled) return decided(this.#openCaller(exchange) !== undefined);
@@ -104,11 +121,13 @@ export class Access {
     if (name === undefined || password === undefined) return identified(undefined);
     const user = store.user(name);
     const checked = (isRight?: boolean) => {
+      if (isRight === undefined) return exchange.answer(faultResponse(failure('tooManyRequests')));
+      if (this.refusedWithoutStore(exchange)) return;
       // The user may have changed while the password was checked.
       const present = store.user(name);
       exchange.login = {
         user: name,
-        isRight: isRight === true && present !== undefined && isSamePassword(user?.password, present.password),
+        isRight: isRight && present !== undefined && isSamePassword(user?.password, present.password),
       };
       identified(exchange.login.isRight ? present : undefined);
     };
@@ -119,10 +138,8 @@ export class Access {
 export const passwordCall = (exchange: Exchange): PasswordCall => ({
   peer: exchange.head.peer ?? '',
   requestBytes:
-    Math.min(
-      exchange.bodyBytesMax,
-      exchange.head.headers['transfer-encoding'] ? Infinity : Math.max(0, exchange.announcedBytes),
-    ) + (exchange.head.headers.authorization?.length ?? 0),
+    Math.min(exchange.bodyBytesMax, Math.max(exchange.gatheredBytes, exchange.announcedBytes)) +
+    (exchange.head.headers.authorization?.length ?? 0),
   get ended() {
     return exchange.ended;
   },

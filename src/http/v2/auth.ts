@@ -48,6 +48,7 @@ export function authRoutes(
         const allowed = names.length === 1 && names[0] !== 'enable' ? ['GET'] : methods;
         if (names.length > 2) return respond(messageResponse(400, 'Invalid path'));
         if (!allowed.includes(method)) return respond(wrongMethod(...allowed));
+        if (access.refusedWithoutStore(exchange)) return;
         access.whenPermitted(exchange, isOpen && method === 'GET', () => {
           exchange.addHeaders({ 'X-Etcd-Cluster-Id': idToHex(parts.member.clusterId) });
           serve(request, exchange, respond);

@@ -72,6 +72,32 @@ test('a member that fell behind gets the store with a snapshot, and its history'
   equal(late.parts.v2.state, 'open');
 });
 
+test('a member that loads a snapshot lets nobody past the users', () => {
+  const few = cluster(3, { snapshotCount: 20, catchUpEntries: 5 });
+  const leader = few.leader as TestMember;
+  const headers = { 'content-type': 'application/json' };
+  for (const target of ['/auth/users/root', '/auth/enable']) {
+    const asked = askV2(serveV2(leader), 'PUT', target, { headers, body: '{"user":"root","password":"root"}' });
+    few.until(() => asked.status > 0, target);
+  }
+  few.settle();
+  const late = few.members.find((member) => member !== leader) as TestMember;
+  few.isolate(Number(late.id));
+  for (let i = 0; i < 60; i++) put(few, leader, `/many/${i}`);
+  few.pass(2000);
+  const statuses: number[] = [];
+  const { v2 } = late.parts;
+  const clear = v2.clear.bind(v2);
+  v2.clear = () => {
+    clear();
+    for (const target of ['/auth/users/root', '/members/1', '/keys/a'])
+      statuses.push(askV2(serveV2(late), 'DELETE', target).status);
+  };
+  few.heal();
+  few.until(() => statuses.length > 0, 'a snapshot');
+  deepEqual(statuses, [500, 500, 500]);
+});
+
 test('a member that has halted reads nothing', () => {
   const few = cluster(1);
   const member = few.member(1);

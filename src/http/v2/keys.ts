@@ -6,7 +6,6 @@
  *     PUT, POST, DELETE    -> `Writes`, through the log
  */
 
-import { lostStore } from '../../apply/v2-requests.js';
 import type { Caller } from '../../auth/caller.js';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
@@ -22,7 +21,7 @@ import { type KeyRequest, readKeyRequest, requestFault } from './key-request.js'
 import type { V2Parts } from './parts.js';
 import { Poll } from './poll.js';
 import { faultResponse, wrongMethod } from './responses.js';
-import { insufficient, internalFault, type Writes } from './writes.js';
+import { insufficient, type Writes } from './writes.js';
 
 const prefix = '/v2/keys';
 const indexHeader = 'X-Etcd-Index';
@@ -75,11 +74,6 @@ export class Keys {
     const { method } = exchange.head;
     const writes = method !== 'GET' && method !== 'HEAD';
     const refuse = (fault: Fault) => exchange.answer(faultResponse(fault));
-    // The member may have halted while the body arrived.
-    if (this.parts.mode.current === 'halted') return refuse(internalFault('etcdserver: server stopped'));
-    if (this.parts.mode.current === 'restoring')
-      return refuse(internalFault('etcdserver: this member is receiving a snapshot'));
-    if (this.parts.v2.state === 'lost') return refuse(internalFault(lostStore));
     const use = { path: exchange.head.path.slice(prefix.length), recursive, writes };
     this.#access.toKey(exchange, use, (caller, isAllowed) => {
       if (caller === undefined) refuse(insufficient);

@@ -52,6 +52,21 @@ test('a gap takes the time back, although no upload succeeds', async (t) => {
     ok(0 < timeMs && timeMs <= lost.timeMs, `${timeMs - lost.timeMs} ms too late`);
 });
 
+for (const size of [1, 3])
+  test(`a cluster of ${size} keeps its chain while the store lists files but serves none`, async () => {
+    const { world, original, chains, isBackedUp } = await stage(size);
+    const names = async () => (await chains()).map(({ name }) => name);
+    const before = await names();
+    original.isIdle = false;
+    world.store.unreadable.has = () => true;
+    await world.run(150_000);
+    world.store.unreadable.has = () => false;
+    original.isIdle = true;
+    await world.run(120_000);
+    deepEqual(await names(), before);
+    ok(isCurrent(original) && (await isBackedUp(original)));
+  });
+
 /** The uploader's next verification finds the only snapshot damaged. */
 async function damagedSnapshot(beforeDamage = () => {}) {
   const staged = await stage(3, 200_000);

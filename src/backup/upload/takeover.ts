@@ -15,9 +15,11 @@ import {
   forkText,
   hasForked,
   historiesOf,
+  noInfoText,
   readChain,
   strangerText,
   unprovenText,
+  unreadText,
 } from '../chain.js';
 import { BackupError } from '../errors.js';
 import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
@@ -136,7 +138,7 @@ async function judge(parts: UploadParts, candidate: Candidate, { broken, writer:
   const forced = forcedReason(parts);
   if (forced !== '' && !isKnown && chain.info?.reason.includes(forced) !== true)
     return verdict('it predates --force-new-cluster, and its cluster may still run', 'ancestor');
-  if (name === broken?.chain) return verdict(broken.reason, 'ours');
+  if (name === broken?.chain && broken.reason !== noInfoText) return verdict(broken.reason, 'ours');
   try {
     if (position.index > head.index) parts.readLog(head.index).read(position, head.index + 1, 1);
   } catch (cause) {
@@ -155,9 +157,9 @@ const forcedReason = ({ settings }: UploadParts): string => settings.forcedId &&
 const noLeader = () => new BackupError('no leader has confirmed that this member is up to date');
 
 function whyUnfit({ repository }: UploadParts, { info, isCoverageUnread }: Chain): string | undefined {
-  if (info === undefined) return 'its chain.json is missing or damaged';
+  if (info === undefined) return noInfoText;
   if (info.format !== backupFormat) return `it has backup format ${info.format}`;
-  if (isCoverageUnread) return 'its newest files cannot be read';
+  if (isCoverageUnread) return unreadText;
   return info.keyId === (repository.key?.id ?? '') ? undefined : 'the encryption key has changed';
 }
 
@@ -175,11 +177,21 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
   const { index, revision, timeMs } = position;
   const name = chainName(timeMs, settings.clusterId, parts.chainSuffix());
   const head = { first: index + 1, index, revision, timeMs, anchor: recentAnchor(parts, position), sequence: 0 };
+  const requireStillUnfit = async () => {
+    if (
+      [noInfoText, unreadText].includes(reason) &&
+      whyUnfit(parts, await readChain(repository, previous)) === undefined
+    )
+      throw new BackupError(`chain ${previous} can be read again, and will be continued`);
+  };
+  await requireStillUnfit();
   try {
     const info = await repository.beginChain(name, {
       follows: isOurs ? previous : '',
       reason: [previous && `${previous}: ${reason}`, forcedReason(parts)].filter(Boolean).join('; '),
     });
+    // Only now is it known that the store serves reads.
+    await requireStillUnfit();
     await repository.putChanges(name, head, { settings: settings.apply, entries: [], marks: [] }, []);
     return { end: undefined, writer: new ChangeWriter(parts, { name, info }, head, []) };
   } catch (cause) {

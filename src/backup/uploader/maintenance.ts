@@ -9,7 +9,7 @@
 
 import { check } from '../../base/check.js';
 import { printBytes, printDuration } from '../../base/go-text.js';
-import { type Chain, differsText, forkText, gapText } from '../chain.js';
+import { type Chain, differsText, forkText, gapText, noInfoText } from '../chain.js';
 import { clockStepMsMax } from '../coverage.js';
 import { differenceOf } from '../fingerprint.js';
 import { databaseBytesOf } from '../format/names.js';
@@ -298,7 +298,7 @@ function faultIn(
   hadSnapshot: boolean,
 ): string | undefined {
   if (unreadable !== undefined) return unreadable;
-  if (info === undefined) return 'its chain.json is missing or damaged';
+  if (info === undefined) return noInfoText;
   if (tail === undefined && hadSnapshot) return 'its snapshots are missing';
   // A listing can miss a file that was created meanwhile, so only gaps in saved entries count.
   if (tail?.gap !== undefined && tail.gap.first <= savedIndex) return gapText(tail.gap);

@@ -1,5 +1,6 @@
 /** The contents of a member's log at its start, and the position of its state in that log. */
 import { check } from '../../base/check.js';
+import { decodeContext } from '../../cluster/member.js';
 import { appliedKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { isV2 } from '../../raft/conf-change.js';
@@ -63,11 +64,13 @@ export function appliedPosition(values: ValueStore, { snapshot, entries }: Recov
  * a new member would then accept that entry. So it must get a snapshot instead.
  */
 function lastRefusedLearner(entries: readonly Entry[], { index, confState }: Omit<AppliedPosition, 'term'>): number {
-  const added = new Set([...confState.voters, ...confState.learners]);
+  const added = new Set(confState.learners);
   for (const entry of entries.filter((each) => each.type !== entryType.normal && each.index <= index).reverse()) {
     const change = decodeConfChange(entry);
     if (change === undefined || isV2(change)) continue;
-    if (change.type === confChangeType.removeNode) added.add(change.nodeId);
+    const isPromotion =
+      change.type === confChangeType.addNode && change.context !== undefined && decodeContext(change.context).isPromote;
+    if (isPromotion || change.type === confChangeType.removeNode) added.add(change.nodeId);
     else if (change.type === confChangeType.addLearnerNode && !added.has(change.nodeId)) return entry.index;
   }
   return 0;

@@ -55,7 +55,10 @@ test('etcd 3.5 has its members in the snapshot and the log, whatever its databas
 
 /** All of these learners have one URL. */
 function change(index: number, id: bigint, type: ConfChange['type'] = confChangeType.addLearnerNode) {
-  const context = encodeContext({ member: { ...member(3n, true), id: id as MemberId, name: '' }, isPromote: false });
+  const context = encodeContext({
+    member: { ...member(3n, type !== confChangeType.addNode), id: id as MemberId, name: '' },
+    isPromote: false,
+  });
   return { ...encodeConfChange({ id: 0n, type, nodeId: id as MemberId, context }), term: 2, index };
 }
 
@@ -66,6 +69,15 @@ test('of two additions of one learner, the one that the database has counts', ()
     trustMembers(values, { image: imageOf([member(1n)]), entries: [change(8, 3n), change(9, 4n)] });
     deepEqual(found(values).learners, [real]);
   }
+});
+
+test('a voter that got the id of a refused learner stays a voter', () => {
+  const values = database([member(1n), member(3n)], [1n, 3n]);
+  trustMembers(values, {
+    image: imageOf([member(1n)]),
+    entries: [change(8, 3n), change(9, 3n, confChangeType.addNode)],
+  });
+  deepEqual(found(values).voters, [1n, 3n]);
 });
 
 test('without a database, an addition counts until the log shows that a later one got its URL', () => {

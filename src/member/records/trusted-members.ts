@@ -157,8 +157,15 @@ export function withoutRefusedLearners(entries: readonly Entry[], values: ValueS
     Boolean(seen.member(id)?.name);
   const urlsOf = ({ context }: ConfChange) => (context?.length ? decodeContext(context).member.peerUrls : []);
   const applied = readRecordedNumber(values, appliedKey);
+  const { voters } = confStateOf(recordedMembers(values));
   const refused = changes.filter((change, at) => {
-    if (change.type !== confChangeType.addLearnerNode || hasTrace(change.nodeId)) return false;
+    if (change.type !== confChangeType.addLearnerNode) return false;
+    // Within one second, a URL gets the same id, so the trace may be that of a voter which was added instead.
+    const next = changes
+      .slice(at + 1)
+      .filter(({ nodeId, type }) => nodeId === change.nodeId && type === confChangeType.addNode);
+    if (next.length > 0 && next.every((each) => urlsOf(each).length > 0) && voters.includes(change.nodeId)) return true;
+    if (hasTrace(change.nodeId)) return false;
     // The values know nothing of later entries. There, it is proof that a member with the same URL has started.
     const isRepeated = (later: ConfChange) =>
       urlsOf(later).some((url) => urlsOf(change).includes(url)) &&

@@ -101,6 +101,8 @@ async function tokenFor(account: { readonly name: string; readonly password: str
 export async function logIn(name: string, password: string): Promise<void> {
   const found = await tokenFor({ name, password });
   const isOther = user.value === '' ? wantsLogin.value : user.value !== name;
+  // The next user must not be able to cancel the reload for the sake of a draft, and then read it.
+  if (isOther && user.value !== '') addEventListener('beforeunload', (event) => event.stopImmediatePropagation(), true);
   token.value = found;
   user.value = name;
   // Reload to clear the previous user's data.

@@ -186,6 +186,13 @@ export const suites = [
     proves: 'programs outlast a hangup, repeated signals and an outage, and report output that was cut short',
   },
   {
+    name: 'prompts',
+    args: nodeTest('tests/e2e/prompts.test.js'),
+    needs: ['script'],
+    parallel: true,
+    proves: 'a password that is asked for goes together with other input, in a terminal and through a pipe',
+  },
+  {
     name: 'usage',
     args: nodeTest('tests/e2e/usage.test.js'),
     needs: [],

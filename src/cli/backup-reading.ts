@@ -38,7 +38,7 @@ export async function withTempDirectory<T>(parent: string, use: (folder: string)
     remove();
     process.exit(128 + constants.signals[signal]);
   };
-  const signals = ['SIGINT', 'SIGTERM', ...(outlivesHangup() ? [] : ['SIGHUP'])];
+  const signals = ['SIGINT', 'SIGTERM', ...(outlivesHangup ? [] : ['SIGHUP'])];
   for (const signal of signals) process.on(signal, interrupted);
   process.on('exit', remove);
   try {

@@ -73,6 +73,8 @@ export interface CommandLine {
 export interface Output {
   out(text: string | Uint8Array): void;
   err(text: string): void;
+  /** From now on, the output only reports on the command's work, which goes on if a disk is full or a terminal is closed. */
+  becomeLog?(): void;
 }
 
 export async function runCommand(root: Command, argv: readonly string[], output: Output): Promise<number> {

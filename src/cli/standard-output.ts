@@ -7,11 +7,16 @@ import type { Output } from './command-tree.js';
 
 /** The exit code of a process killed by SIGPIPE. Node ignores that signal, so we emulate it. */
 const brokenPipe = 141;
+let isLog = false;
 
 export function standardOutput(): Output {
   process.stdout.on('error', exitFor);
   return {
     out: fstatSync(1).isFile() ? writeToFile : (text) => void process.stdout.write(text),
+    becomeLog() {
+      if (!isLog) process.stderr.on('error', exitFor);
+      isLog = true;
+    },
     // Sanitize errors, because they may quote stored data or credentials.
     err: (text) => void process.stderr.write(visibleLines(withoutCredentials(text))),
   };
@@ -26,8 +31,9 @@ function writeToFile(text: string | Uint8Array): void {
   }
 }
 
-function exitFor({ code }: NodeJS.ErrnoException): never {
+function exitFor({ code }: NodeJS.ErrnoException): void {
   if (code === 'EPIPE') process.exit(brokenPipe);
+  if (isLog) return;
   process.stderr.write(`Error: write stdout: ${code}\n`);
   process.exit(1);
 }

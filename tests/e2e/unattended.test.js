@@ -33,6 +33,30 @@ test('under nohup, a member, a lock and its command outlast a hangup, and no sig
   equal(await holder.exited, 0);
 });
 
+test('without nohup, a hangup ends the holder of a lock', async (t) => {
+  const lock = ctl(await startMember(t), 'lock', 'l');
+  const holder = startProcess(t, lock, { env: { _: lock[0] } });
+  await waitFor('the lock', () => holder.stdout !== '');
+  holder.signal('SIGHUP');
+  await waitFor('its end', () => !holder.isRunning, 10_000);
+});
+
+test('lease keep-alive goes on when it cannot print', async (t) => {
+  const member = await startMember(t);
+  const [, id] = (await run(ctl(member, 'lease', 'grant', '9'))).stdout.split(' ');
+  const keeper = startProcess(t, [
+    'sh',
+    '-c',
+    'exec "$@" > /dev/full',
+    'sh',
+    ...ctl(member, 'lease', 'keep-alive', id),
+  ]);
+  await waitFor('three renewals', async () => {
+    ok(keeper.isRunning, keeper.stderr);
+    return (await member.metric('etcd_debugging_lease_renewed_total')) >= 3;
+  });
+});
+
 test('lease keep-alive outlasts an outage that is shorter than the TTL', async (t) => {
   const member = await startMember(t);
   const [, id] = (await run(ctl(member, 'lease', 'grant', '30'))).stdout.split(' ');

@@ -80,7 +80,7 @@ export const run = (argv: readonly string[], output: Output): Promise<number> =>
 export async function main(argv: readonly string[]): Promise<void> {
   // Programs started by `exec-watch` must not inherit the API version.
   delete process.env.ETCDCTL_API;
-  honorNohup();
+  honorNohup('client');
   process.exitCode = await run(argv, standardOutput());
   closeInput();
 }

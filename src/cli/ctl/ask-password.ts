@@ -1,16 +1,24 @@
 /** Asks for a password without showing it. */
 import type { Output } from '../command-tree.js';
-import { readLine } from './stdin.js';
+import { badArguments } from './failure.js';
+import { hasReadInput, readLine } from './stdin.js';
 
 const enter = ['\r', '\n'];
 const erase = ['\u007f', '\b'];
+const eraseLine = '\u0015';
 const interrupt = '\u0003';
 const endOfInput = '\u0004';
 
 export async function askPassword(output: Output, prompt: string): Promise<string> {
-  output.out(prompt);
-  const password = process.stdin.isTTY ? await hiddenLine() : (await readLine()).trim();
-  output.out('\n');
+  if (process.stdin.isTTY && hasReadInput())
+    throw badArguments('cannot ask for a password after typed input: pass one of them as an argument');
+  // The prompt must reach the user, and stay out of a file such as an export.
+  const to = process.stdin.isTTY && !process.stdout.isTTY ? 'err' : 'out';
+  // The echo is off before the prompt shows.
+  const line = process.stdin.isTTY ? hiddenLine() : readLine();
+  output[to](prompt);
+  const password = (await line).trim();
+  output[to]('\n');
   return password;
 }
 
@@ -21,7 +29,7 @@ function hiddenLine(): Promise<string> {
     let typed: string[] = [];
     const end = () => {
       stdin.off('data', hear).setRawMode(false).pause();
-      resolve(typed.join('').trim());
+      resolve(typed.join(''));
     };
     const hear = (chunk: Buffer) => {
       for (const char of chunk.toString()) {
@@ -30,6 +38,7 @@ function hiddenLine(): Promise<string> {
           end();
           process.kill(process.pid, 'SIGINT');
         } else if (erase.includes(char)) typed = typed.slice(0, -1);
+        else if (char === eraseLine) typed = [];
         else typed.push(char);
       }
     };

@@ -2,6 +2,9 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { quote } from '../../base/go-text.js';
+import { outlivesHangup } from '../../host/process/signals.js';
+
+const nohup = '/usr/bin/nohup';
 
 export interface ChildFailure {
   readonly exitCode: number;
@@ -15,10 +18,9 @@ export function runChild(
   variables: Readonly<Record<string, string>>,
 ): Promise<ChildFailure | undefined> {
   const env = { ...process.env, ...variables };
-  // Node does not pass an ignored SIGHUP on to its children. bash and zsh name the program that they have started in `_`.
-  const { _: starter = '' } = process.env;
-  const isNohup = starter.endsWith('/nohup') && existsSync(starter);
-  const child = spawn(isNohup ? starter : program, isNohup ? [program, ...args] : args, {
+  // Node does not pass an ignored SIGHUP on to its children.
+  const isNohup = outlivesHangup && existsSync(nohup);
+  const child = spawn(isNohup ? nohup : program, isNohup ? [program, ...args] : args, {
     env,
     stdio: ['ignore', 'inherit', 'inherit'],
   });

@@ -48,6 +48,7 @@ export const makeMirrorCommand: Command = {
       throw badArguments('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
     const target = await openTarget(session, destination);
     const mirror = new Mirror(session, target);
+    session.output.becomeLog?.();
     const report = setInterval(() => session.print(`${mirror.total}\n`), reportMs);
     try {
       await mirror.run();

@@ -110,6 +110,6 @@ export async function run(argv: readonly string[], output: Output): Promise<numb
 export const forUtility = (argv: readonly string[]) => offlineArguments(quoratectl, argv);
 
 export async function main(argv: readonly string[]): Promise<void> {
-  honorNohup();
+  honorNohup('client');
   process.exitCode = await run(argv, standardOutput());
 }

@@ -22,7 +22,7 @@ import { badArguments, badFeature, errorText, exitCodeOf, isExpected, isUnanswer
 import { isAnsweredLocally, MemberCalls } from './member-calls.js';
 import { type Text, textBytes } from './output-text.js';
 import { formatted, type Printable } from './printable.js';
-import { closeInput } from './stdin.js';
+import { closeInput, promptBeforeTyping } from './stdin.js';
 
 /** The default request size limit of etcd's clients. Servers accept 1.5 MiB by default. */
 const requestBytesMax = 2 * 1024 * 1024;
@@ -231,6 +231,7 @@ type Act = (session: Session) => Promise<void>;
 export function inSession(act: Act): NonNullable<Command['run']> {
   return async (args, flags, output, line) => {
     const session = new Session(args, flags, output, line);
+    promptBeforeTyping(() => session.channel());
     try {
       await act(session);
       session.warnOfUnusedFormat();

@@ -6,18 +6,29 @@ import { invalidInput } from './failure.js';
 let input: AsyncIterator<Buffer> | undefined;
 let unread: Buffer = Buffer.alloc(0);
 let lineNumber = 0;
+let prompt = async (): Promise<unknown> => undefined;
+
+/** A terminal that is being read, or has sent Ctrl-D, cannot be asked for a password any more. So `ask` runs before that. */
+export function promptBeforeTyping(ask: () => Promise<unknown>): void {
+  prompt = ask;
+}
+
+export const hasReadInput = (): boolean => input !== undefined;
 
 /** Returns the next chunk, or undefined at the end of the input. */
 async function nextChunk(): Promise<Buffer | undefined> {
+  if (input === undefined && process.stdin.isTTY) await prompt();
   input ??= process.stdin[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
   const { value, done } = await input.next();
   return done ? undefined : value;
 }
 
-export async function readInput(): Promise<Buffer> {
-  const chunks: Buffer[] = [unread];
+export const readInput = async (): Promise<Buffer> => Buffer.concat(await readChunks());
+
+export async function readChunks(): Promise<Buffer[]> {
+  const chunks = unread.length > 0 ? [unread] : [];
   for (let chunk = await nextChunk(); chunk !== undefined; chunk = await nextChunk()) chunks.push(chunk);
-  return Buffer.concat(chunks);
+  return chunks;
 }
 
 /** Returns the next line, including its line break if it has one. Returns an empty string at the end of the input. */
@@ -35,6 +46,14 @@ export async function readLine(): Promise<string> {
     }
     unread = Buffer.concat([unread, chunk]);
   }
+}
+
+/** Returns what the next `readLine` will. */
+export async function peekLine(): Promise<string> {
+  const line = await readLine();
+  unread = Buffer.concat([Buffer.from(line), unread]);
+  lineNumber--;
+  return line;
 }
 
 function decode(bytes: Uint8Array): string {

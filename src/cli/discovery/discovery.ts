@@ -66,7 +66,7 @@ export const quorate: Command = {
 
 /** `argv` begins with `discovery`. */
 export async function runDiscovery(argv: readonly string[]): Promise<void> {
-  honorNohup();
+  honorNohup('server');
   process.exitCode = await runCommand(quorate, argv, standardOutput());
 }
 

@@ -85,7 +85,7 @@ export const grpcProxyCommand: Command = {
 
 /** `argv` begins with `grpc-proxy`. */
 export async function runGrpcProxy(argv: readonly string[]): Promise<void> {
-  honorNohup();
+  honorNohup('server');
   process.exitCode = await runCommand(withGrpcProxy, argv, standardOutput());
 }
 

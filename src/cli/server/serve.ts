@@ -7,6 +7,6 @@ import { startProxy } from './startup/start-proxy.js';
 import type { StartDecision } from './validation/server-config.js';
 
 export function serve(start: StartDecision): Promise<void> {
-  honorNohup();
+  honorNohup('server');
   return launch(start, startConfigured, startProxy);
 }

@@ -46,6 +46,6 @@ export const quorate: Command = {
 
 /** `argv` begins with `gateway`. */
 export async function runGateway(argv: readonly string[]): Promise<void> {
-  honorNohup();
+  honorNohup('server');
   process.exitCode = await runCommand(quorate, argv, standardOutput());
 }

@@ -65,7 +65,7 @@ export const quorateutl: Command = {
 };
 
 export async function main(argv: readonly string[]): Promise<void> {
-  honorNohup();
+  honorNohup('client');
   const output = standardOutput();
   process.exitCode = handleCompletion(quorateutl, argv, output) ?? (await runCommand(quorateutl, argv, output));
 }

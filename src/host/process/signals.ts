@@ -5,6 +5,7 @@
  * Windows has no signals. Node reports Ctrl-C, Ctrl-Break and a closed console as SIGINT, SIGBREAK and SIGHUP, but
  * `process.kill` ends a process at once, whatever the signal.
  */
+import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import type { Logger } from '../../base/logger.js';
@@ -37,14 +38,30 @@ export function stopOnSignals(log: Logger, stop: () => Promise<void>): void {
   for (const signal of signals) process.on(signal, handle);
 }
 
-/**
- * Node undoes `nohup` at its start, because it resets all signals. But `nohup` also detaches every standard stream from the
- * terminal, so a program ignores SIGHUP in that state.
- */
-export const outlivesHangup = (): boolean => !isWindows() && ![0, 1, 2].some((descriptor) => isatty(descriptor));
+const hasNoTerminal = (): boolean => !isWindows() && ![0, 1, 2].some((descriptor) => isatty(descriptor));
 
-export function honorNohup(): void {
-  if (outlivesHangup()) process.on('SIGHUP', () => {});
+/**
+ * Node undoes `nohup` at its start, because it resets all signals. But bash and zsh name the program that they have started
+ * in `_`, and a script that runs under `nohup` ignores SIGHUP itself.
+ */
+const isUnderNohup = (): boolean =>
+  hasNoTerminal() && (process.env._?.endsWith('/nohup') === true || parentIgnoresHangup());
+
+function parentIgnoresHangup(): boolean {
+  try {
+    return /^SigIgn:.*[13579bdf]$/m.test(readFileSync(`/proc/${process.ppid}/status`, 'latin1'));
+  } catch {
+    return false;
+  }
+}
+
+/** Decided once by `honorNohup`, because the terminal and the parent may be gone later. */
+export let outlivesHangup = false;
+
+/** In doubt, a server stays up. A client ends, because it may hold a lock for a script that has ended too. */
+export function honorNohup(role: 'server' | 'client'): void {
+  outlivesHangup = role === 'server' ? hasNoTerminal() : isUnderNohup();
+  if (outlivesHangup) process.on('SIGHUP', () => {});
 }
 
 /** Sends a signal to this process. Its handlers run, even on Windows. Without any, the process ends. */

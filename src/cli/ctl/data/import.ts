@@ -11,6 +11,7 @@ import { interruptSignal } from '../concurrency/interruption.js';
 import { badArguments, invalidInput, withNote } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
+import { readChunks } from '../stdin.js';
 import { batchesOf, InvalidRecord, PairReader, type ReadPair } from './pair-file.js';
 import { textLines } from './text-lines.js';
 
@@ -43,7 +44,7 @@ Keys that had a lease are skipped, because without it they would never expire.`,
 /** Returns a function that opens the input from its start. A pipe can be read only once, so it is buffered in memory. */
 async function rereadable(file: string): Promise<() => Readable> {
   if (file !== '-' && statSync(file, { throwIfNoEntry: false })?.isFile()) return () => createReadStream(file);
-  const chunks = await (file === '-' ? process.stdin : createReadStream(file)).toArray();
+  const chunks = file === '-' ? await readChunks() : await createReadStream(file).toArray();
   return () => Readable.from(chunks);
 }
 

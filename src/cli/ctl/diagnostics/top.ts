@@ -107,10 +107,13 @@ async function live(session: Session, view: View): Promise<void> {
   const signal = interruptSignal();
   const { stdin: keys, stdout } = process;
   if (keys.isTTY) {
-    keys.setRawMode(true).on('data', (typed: Buffer) => {
-      // In raw mode, Ctrl-C arrives as input instead of raising SIGINT.
-      if (['q', '\u0003'].includes(typed.toString())) raise('SIGINT');
-    });
+    keys
+      .setRawMode(true)
+      .resume()
+      .on('data', (typed: Buffer) => {
+        // In raw mode, Ctrl-C arrives as input instead of raising SIGINT.
+        if (['q', '\u0003'].includes(typed.toString())) raise('SIGINT');
+      });
   }
   const draw = () => {
     const frame = renderFrame(view.samples, stdout.columns || undefined, addressingOf(session));

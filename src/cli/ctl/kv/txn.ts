@@ -18,7 +18,7 @@ import { groups } from '../groups.js';
 import { messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { readLine } from '../stdin.js';
+import { peekLine, readLine } from '../stdin.js';
 import { comparisonOf } from './comparison.js';
 import { delCommand, deleteRequest, formatDelete } from './del.js';
 import { formatRange, getCommand, getRequest } from './get.js';
@@ -45,6 +45,8 @@ Conditions compare create, mod, ver, val or lease of a key by =, !=, < or >.`,
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('txn command does not accept argument');
     session.configure();
+    // etcdctl reads a missing password before the transaction. Scripts for 0.4.0 send it afterwards.
+    if (session.isOn('interactive') || !/^\s*($|\w+\(\s*")/.test(await peekLine())) await session.identity();
     const compare = await readPart<Compare>(session, 'compares:', async (line) => comparisonOf(line));
     const operation = (line: string) => operationOf(line, session.output);
     const success = await readPart<RequestOp>(session, 'success requests (get, put, del):', operation);

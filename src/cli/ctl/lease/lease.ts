@@ -41,6 +41,7 @@ const keepAliveCommand: Command = {
 async function keepAlive(session: Session, id: bigint): Promise<void> {
   let response = await renew(session, id);
   if (session.isOn('once') && response.TTL <= 0) throw EtcdError.of('leaseNotFound');
+  session.output.becomeLog?.();
   while (response.TTL > 0) {
     session.show(formatRenewal(response, session.isHex));
     if (session.isOn('once')) return;

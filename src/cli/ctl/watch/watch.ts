@@ -58,6 +58,7 @@ async function begin(session: Session, { keys }: WatchArguments, flags: FlagValu
 
 /** Prints responses until the server cancels the watch. */
 async function follow(session: Session, watch: ResponseWatch, program: readonly string[]): Promise<void> {
+  if (program.length > 0) session.output.becomeLog?.();
   try {
     const style = pairStyleOf(session);
     for (let response = await watch.next(); response !== undefined; response = await watch.next()) {

@@ -55,6 +55,7 @@ export class QuotaGate {
   #wroteMs = -Infinity;
   /** Since when this member has waited to hear that it is up to date. */
   #checkBeganMs = Infinity;
+  #isChecking = false;
 
   constructor(parts: QuotaGateParts) {
     this.#parts = parts;
@@ -103,14 +104,14 @@ export class QuotaGate {
   /** Checks in the background, so that the writes on a healthy member wait for nothing. */
   #checkLag(nowMs: number): void {
     // The checks go on after the last write, because one that overtook it would say nothing about it.
-    if (nowMs - this.#wroteMs > 2 * waitMsMax || this.#checkBeganMs < Infinity) return;
-    this.#checkBeganMs = nowMs;
-    this.#parts.answers.member.readIndex({
-      confirmed: () => {
-        this.#checkBeganMs = Infinity;
-      },
-      failed() {},
-    });
+    if (this.#isChecking || (nowMs - this.#wroteMs > 2 * waitMsMax && this.#checkBeganMs === Infinity)) return;
+    this.#isChecking = true;
+    this.#checkBeganMs = Math.min(this.#checkBeganMs, nowMs);
+    const ended = (isConfirmed: boolean) => {
+      this.#isChecking = false;
+      if (isConfirmed) this.#checkBeganMs = Infinity;
+    };
+    this.#parts.answers.member.readIndex({ confirmed: () => ended(true), failed: () => ended(false) });
   }
 
   /** Without authentication, a client is known by the name in its certificate. */
@@ -135,7 +136,6 @@ export class QuotaGate {
     answers.member.readIndex({
       confirmed: () => {
         this.#heldBytes -= heldBytes;
-        this.#checkBeganMs = Infinity;
         if (!call.ended && this.admits(call, kept, resume, true)) resume(call, kept);
       },
       failed: (error) => {

@@ -148,7 +148,7 @@ const faults = [
   ['raises the term for a pre-vote', 'step', 'type === messageType.preVote ||', 'false ||'],
   ['forgets to empty the window', 'progress', 'this.inflights.clear();', ''],
   ['never frees the window', 'leader', 'from.inflights.freeTo(index)', 'undefined'],
-  ['sends on into a full window', 'replication', "to.state !== 'replicate' || !to.inflights.full", 'true'],
+  ['sends on into a full window', 'replication', '? !to.inflights.full', '? true'],
   [
     'never reduces the count of uncommitted bytes',
     'step',
@@ -237,7 +237,7 @@ function catcher(copy) {
   if (simulated !== undefined) return `simulation (${/(seed .*)/.exec(simulated)?.[1] ?? 'it hangs'})`;
   const raft = join(copy, 'dist/raft');
   const tests = readdirSync(raft, { recursive: true }).filter((path) => path.endsWith('.test.js'));
-  const tested = fails('node', ['--test', ...tests.map((path) => join(raft, path))]);
+  const tested = fails('node', ['--test', '--test-reporter=tap', ...tests.map((path) => join(raft, path))]);
   if (tested !== undefined)
     return `tests (${[...tested.matchAll(/^not ok \d+ - (.*)/gm)]
       .map(([, test]) => test)

@@ -22,6 +22,7 @@ import {
   padded,
   parseChangesName,
   parseSnapshotName,
+  readCheckPath,
   restoresFolder,
   type StoredChanges,
   type StoredFile,
@@ -94,7 +95,7 @@ export class Repository {
     const names: string[] = [];
     for await (const { name, isFolder } of this.store.list('')) {
       if (isFolder && clusterOf(name) !== undefined) names.push(name);
-      else if (name !== restoresFolder) foreign?.(name);
+      else if (name !== restoresFolder && name !== readCheckPath) foreign?.(name);
     }
     return names.sort();
   }
@@ -107,6 +108,14 @@ export class Repository {
     // Read the file back. On a write-only store, every new chain would look broken and trigger yet another.
     await wholeOf(this.store.get(infoPath(chain)));
     return info;
+  }
+
+  /** Throws unless the store serves a new file. Only then does an unreadable file say something about its chain. */
+  async requireReads(): Promise<void> {
+    const read = () => wholeOf(this.store.get(readCheckPath));
+    // A store may refuse to overwrite the file of an earlier check.
+    await this.#putText(readCheckPath, '\n').catch((cause: unknown) => read().catch(() => Promise.reject(cause)));
+    await read().finally(() => this.store.remove(readCheckPath).catch(() => {}));
   }
 
   putInfo(chain: string, info: ChainInfo): Promise<void> {

@@ -53,11 +53,12 @@ test('a gap takes the time back, although no upload succeeds', async (t) => {
 });
 
 for (const size of [1, 3])
-  test(`a cluster of ${size} keeps its chain while the store lists files but serves none`, async () => {
+  test(`a cluster of ${size} keeps its chain while the store lists files but serves and deletes none`, async (t) => {
     const { world, original, chains, isBackedUp } = await stage(size);
     const names = async () => (await chains()).map(({ name }) => name);
     const before = await names();
     original.isIdle = false;
+    t.mock.method(world.store.files, 'delete', () => false);
     world.store.unreadable.has = () => true;
     await world.run(150_000);
     world.store.unreadable.has = () => false;
@@ -66,6 +67,22 @@ for (const size of [1, 3])
     deepEqual(await names(), before);
     ok(isCurrent(original) && (await isBackedUp(original)));
   });
+
+test('an outage of reads that begins during a verification breaks no chain', async () => {
+  const { world, original, chains } = await stage(1, 200_000);
+  const before = (await chains()).map(({ name }) => name);
+  let endMs: number | undefined;
+  world.store.unreadable.has = (path) => {
+    if (path.endsWith('.db')) endMs ??= world.nowMs + 40_000;
+    return world.nowMs < (endMs ?? 0);
+  };
+  await world.run(500_000);
+  ok(endMs !== undefined && isCurrent(original));
+  deepEqual(
+    (await chains()).map(({ name }) => name),
+    before,
+  );
+});
 
 /** The uploader's next verification finds the only snapshot damaged. */
 async function damagedSnapshot(beforeDamage = () => {}) {

@@ -141,3 +141,5 @@ const timeOf = (text: string): number => Date.parse(text.replace(/^(....)(..)(..
 
 /** The folder, next to the chains, that holds the records of `quorateutl backup restore-once`. */
 export const restoresFolder = 'restores';
+/** A file that exists only for a moment, unless the store forbids deletions. */
+export const readCheckPath = 'read-check';

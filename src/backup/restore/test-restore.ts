@@ -6,7 +6,7 @@ import { printBytes } from '../../base/go-text.js';
 import { usableVolumeOf } from '../../disk/free-space.js';
 import { blockBytesOf } from '../../disk/platform.js';
 import { readChain } from '../chain.js';
-import { BackupError, Damage } from '../errors.js';
+import { BackupError, Damage, Unreadable } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';
 import { databaseBytesOf } from '../format/names.js';
 import { openRepository } from '../repository.js';
@@ -20,6 +20,7 @@ export const testRestore = (request: VerifyRequest): Promise<VerifyResult> =>
   verify(request).catch((cause: unknown) => ({
     kind: cause instanceof Damage ? 'damaged' : 'failed',
     why: faultText(cause),
+    ...(cause instanceof Unreadable && { unreadablePath: cause.path }),
   }));
 
 async function verify(request: VerifyRequest): Promise<VerifyResult> {

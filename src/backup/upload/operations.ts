@@ -3,7 +3,7 @@ import type { BackupContents } from '../../base/backup-counters.js';
 import { check } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
 import { type Chain, hasForked, readChain } from '../chain.js';
-import { BackupError, Fork } from '../errors.js';
+import { BackupError, Fork, onlyDamage } from '../errors.js';
 import type { Mark } from '../format/names.js';
 import { timesOf } from '../inventory.js';
 import type { NamedChain } from '../repository.js';
@@ -24,6 +24,7 @@ import { compareWithLog } from './descent.js';
 import type { UploadParts } from './parts.js';
 import { Retention, removeUnfinished } from './retention.js';
 import { beginChain, type Continuation, chainsOfCluster, findChain, keyIdBefore, linkChains } from './takeover.js';
+import type { VerifyResult } from './verification.js';
 
 const gapsShown = 10;
 
@@ -75,6 +76,20 @@ export class Operations {
     }
   }
 
+  /** An outage of reads is no damage. */
+  async #verify(chain: string, index: number): Promise<VerifyResult> {
+    const { repository } = this.#parts;
+    const result = await this.#parts.verify(chain, index);
+    if (result.kind !== 'damaged' || result.unreadablePath === undefined) return result;
+    await repository.requireReads();
+    try {
+      for await (const _ of repository.store.get(result.unreadablePath));
+      return { kind: 'failed', why: result.why };
+    } catch (cause) {
+      return { kind: 'damaged', why: onlyDamage(cause).message };
+    }
+  }
+
   async #maintain(operation: MaintenanceOperation): Promise<MaintenanceResult> {
     const { member, repository } = this.#parts;
     switch (operation.kind) {
@@ -87,7 +102,7 @@ export class Operations {
       case 'fingerprint':
         return { kind: 'fingerprinted', live: await member.fingerprint() };
       case 'verify':
-        return { kind: 'verified', result: await this.#parts.verify(operation.chain, operation.index) };
+        return { kind: 'verified', result: await this.#verify(operation.chain, operation.index) };
       case 'markVerified':
         await repository.putVerified(operation.chain, operation.mark);
         return { kind: 'markedVerified' };

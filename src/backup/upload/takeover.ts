@@ -172,26 +172,21 @@ function readAnchor(reader: EntryReader, position: Position, lastIndex: number):
 /** Begins a chain at the member's position, with a change file that has no entries. The snapshot comes later. */
 export async function beginChain(parts: UploadParts, { previous, isOurs, reason }: NoChain): Promise<Continuation> {
   const { member, repository, settings } = parts;
+  if (reason === noInfoText || reason === unreadText) {
+    await repository.requireReads();
+    if (whyUnfit(parts, await readChain(repository, previous)) === undefined)
+      throw new BackupError(`chain ${previous} can be read again, and will be continued`);
+  }
   const position = await member.position(confirmMs);
   if (position.confirmedMs === 0) throw noLeader();
   const { index, revision, timeMs } = position;
   const name = chainName(timeMs, settings.clusterId, parts.chainSuffix());
   const head = { first: index + 1, index, revision, timeMs, anchor: recentAnchor(parts, position), sequence: 0 };
-  const requireStillUnfit = async () => {
-    if (
-      [noInfoText, unreadText].includes(reason) &&
-      whyUnfit(parts, await readChain(repository, previous)) === undefined
-    )
-      throw new BackupError(`chain ${previous} can be read again, and will be continued`);
-  };
-  await requireStillUnfit();
   try {
     const info = await repository.beginChain(name, {
       follows: isOurs ? previous : '',
       reason: [previous && `${previous}: ${reason}`, forcedReason(parts)].filter(Boolean).join('; '),
     });
-    // Only now is it known that the store serves reads.
-    await requireStillUnfit();
     await repository.putChanges(name, head, { settings: settings.apply, entries: [], marks: [] }, []);
     return { end: undefined, writer: new ChangeWriter(parts, { name, info }, head, []) };
   } catch (cause) {

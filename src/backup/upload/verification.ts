@@ -25,7 +25,7 @@ export interface ToVerifier {
 export type VerifyResult =
   | { readonly kind: 'restored'; readonly fingerprint: Fingerprint; readonly peakBytes: number }
   /** `failed` means that verification could not finish, not that the backup is damaged. */
-  | { readonly kind: 'damaged' | 'failed'; readonly why: string };
+  | { readonly kind: 'damaged' | 'failed'; readonly why: string; readonly unreadablePath?: string };
 
 const timeoutMs = 6 * 3_600_000;
 /** The memory to leave free for the member to grow, and the minimum that a verification needs. */

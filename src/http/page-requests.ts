@@ -18,7 +18,8 @@ export function isOfPage({ headers }: Pick<HttpHead, 'headers'>): boolean {
 
 /** Undefined if the request has no certificate, or if its name must not count. */
 export function certifiedName(head: Pick<HttpHead, 'headers' | 'commonName'>): string | undefined {
-  const { headers, commonName } = head;
-  if (!commonName || !isOfPage(head)) return undefined;
-  return proxyHeaders.some((name) => headers[name] !== undefined) ? undefined : commonName;
+  return isOfPage(head) && !isProxied(head) ? head.commonName || undefined : undefined;
 }
+
+export const isProxied = ({ headers }: Pick<HttpHead, 'headers'>): boolean =>
+  proxyHeaders.some((name) => headers[name] !== undefined);

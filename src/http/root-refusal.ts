@@ -2,6 +2,7 @@ import type { Caller, Credentials } from '../auth/caller.js';
 import type { Guard, Refusal } from '../auth/guard.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { HttpHead } from './message.js';
+import { isProxied } from './page-requests.js';
 
 type Sender = Pick<HttpHead, 'headers' | 'peer' | 'commonName'>;
 
@@ -14,13 +15,16 @@ export function rootRefusal(guard: Guard, sender: Sender): Refusal {
   return typeof caller === 'string' ? caller : undefined;
 }
 
-/** The sender of a request that only root may make, or why it may not. */
-export function rootCaller(guard: Guard, sender: Sender): Caller | ErrorName {
-  const caller = guard.identify(credentialsOf(sender));
+/** The sender of a request that only root may make, or why it may not. A proxy's certificate says nothing about it. */
+export function rootCaller(guard: Guard, sender: Sender, trustsProxy = false): Caller | ErrorName {
+  const caller = guard.identify(
+    credentialsOf(trustsProxy || !isProxied(sender) ? sender : { ...sender, commonName: undefined }),
+  );
   return typeof caller === 'string' ? caller : (guard.root(caller) ?? caller);
 }
 
 export function credentialsOf({ headers, peer = '', commonName }: Sender): Credentials {
-  const metadata = (name: string) => (name === 'authorization' ? headers.authorization : undefined);
+  const metadata = (name: string) =>
+    name === 'authorization' || name === 'sec-fetch-site' ? headers[name] : undefined;
   return { peer, commonName, metadata, client: undefined };
 }

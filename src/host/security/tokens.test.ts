@@ -13,6 +13,7 @@ import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { Dialer } from '../../client/connection.js';
 import { UnaryClient } from '../../client/unary.js';
 import { Auth, Cluster, KV } from '../../gen/etcdserverpb/rpc_pb.js';
+import { rootRefusal } from '../../http/root-refusal.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { Listener } from '../../net/listener.js';
 import { selfSigned } from '../../net/tls/certificate.js';
@@ -116,13 +117,18 @@ const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2120-0
 const testCa = selfSigned({ commonName: 'authority', isCa: true, ...validity });
 const ofServer = testCa.issue({ commonName: 'server', hosts: ['127.0.0.1'], ...validity });
 
-/** A secure port that tells callers who they are, by the guard of a member with `--client-cert-auth`. */
-async function securePort(t: TestContext): Promise<string> {
+/** The guard of a member with `--client-cert-auth`. */
+function certificateGuard(): UserGuard {
   const store = new AuthStore(new MemoryValues(), noTokens);
   store.addUser(root, utf8('hash'));
   store.grantRole(root, root);
   store.enable();
-  const guard = new UserGuard({ store, tokens: noTokens, usersByCertificate: true });
+  return new UserGuard({ store, tokens: noTokens, usersByCertificate: true });
+}
+
+/** A secure port that tells callers who they are. */
+async function securePort(t: TestContext): Promise<string> {
+  const guard = certificateGuard();
   const whoAmI: Method = {
     kind: 'unary',
     message(call) {
@@ -156,6 +162,16 @@ test('CVE-2018-16886', async (t) => {
     });
   equal(await answerTo([]), root);
   equal(await answerTo([{ name: 'grpcgateway-accept', value: '*/*' }]), 'nobody');
+  equal(await answerTo([{ name: 'sec-fetch-site', value: 'cross-site' }]), 'nobody');
+});
+
+test("root's certificate opens no HTTP route to another site, or to the clients of a proxy", () => {
+  const isRoot = (headers: Record<string, string>) =>
+    rootRefusal(certificateGuard(), { headers, commonName: root }) === undefined;
+  equal(isRoot({}), true);
+  equal(isRoot({ 'sec-fetch-site': 'none' }), true);
+  equal(isRoot({ 'sec-fetch-site': 'same-site' }), false);
+  equal(isRoot({ via: '1.1 proxy' }), false);
 });
 
 // The gateway checked the certificates of servers only if their addresses came from DNS. There is no gateway here yet,

@@ -4,7 +4,7 @@
  */
 import { base64Decode } from '@bufbuild/protobuf/wire';
 import { lostStore } from '../../apply/v2-requests.js';
-import { Caller } from '../../auth/caller.js';
+import { Caller, isOtherSite } from '../../auth/caller.js';
 import { isSamePassword, type PasswordCall, type Passwords } from '../../auth/passwords.js';
 import { text } from '../../base/bytes.js';
 import { guestName, type KeyUse, permits, rootName, type User } from '../../v2/users.js';
@@ -91,7 +91,8 @@ export class Access {
     return user !== undefined && isSamePassword(before.password, user.password) && this.#permits(user, use);
   }
 
-  #withoutPassword({ head: { commonName } }: Exchange): User | 'guest' {
+  #withoutPassword({ head: { commonName, headers } }: Exchange): User | 'guest' {
+    if (isOtherSite(headers['sec-fetch-site'])) return 'guest';
     const { store, usersByCertificate } = this.#parts;
     return (usersByCertificate && commonName !== undefined ? store.user(commonName) : undefined) ?? 'guest';
   }
@@ -107,7 +108,8 @@ export class Access {
   }
 
   #openCaller({ head }: Exchange): Caller | undefined {
-    const caller = rootCaller(this.#parts.guard, head);
+    // As in etcd, the clients of a v2 proxy are the user that its certificate names.
+    const caller = rootCaller(this.#parts.guard, head, true);
     return typeof caller === 'string' ? undefined : caller;
   }
 

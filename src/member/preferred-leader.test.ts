@@ -43,6 +43,14 @@ test('equal priorities move nothing, and cost no request', () => {
   deepEqual([leaders, few.surveys], [[1], 0]);
 });
 
+test('a voter that does not say whom it reaches gets no leadership', (t) => {
+  const { write, leaders } = started([-1, 0, 0]);
+  const { parse } = JSON;
+  t.mock.method(JSON, 'parse', (json: string) => parse(json.replace('"connected":', '"unknown":')));
+  write(3 * waitMs);
+  deepEqual(leaders, [1]);
+});
+
 test('the leadership goes straight to the highest priority, and only after the wait', () => {
   const { write, leaders } = started([-1, 0, 5]);
   write(waitMs);

@@ -88,7 +88,7 @@ export class PreferredLeader {
     const canLead = canCommit(survey, id, member.memberId) && !(isFull || hasLatentDamage || alarms.corrupt);
     const keepsUp = Math.min(match, state?.kind === 'intact' ? state.applied : match) >= this.#previous.committed;
     const hasStayed = (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) <= this.#previous.nowMs;
-    // As their leader, it would cut off the members that it does not reach.
+    // As their leader, it would cut off the members that it does not reach. etcd and 0.4.0 do not say which they reach.
     const unreached = members
       .list()
       .filter(
@@ -97,7 +97,8 @@ export class PreferredLeader {
           peers.activeSinceMs(other.id) !== undefined &&
           connected?.includes(idToHex(other.id)) === false,
       );
-    const isHealthy = canLead && hasStayed && keepsUp && unreached.every(({ isLearner }) => isLearner);
+    const isHealthy =
+      canLead && connected !== undefined && hasStayed && keepsUp && unreached.every(({ isLearner }) => isLearner);
     return { id, priority: peers.priorityOf(id), isHealthy, reachesLearners: unreached.length === 0 };
   }
 

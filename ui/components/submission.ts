@@ -2,6 +2,26 @@
 import { useState } from 'preact/hooks';
 import { errorMessage } from '../api/errors';
 
+// A first submit can turn its button into "Overwrite". The rest of a double click, or a held key, must not accept that.
+addEventListener(
+  'click',
+  (event) => {
+    if (event.detail > 1 && event.target instanceof Element && event.target.closest('form button'))
+      event.preventDefault();
+  },
+  true,
+);
+addEventListener(
+  'keydown',
+  (event) => {
+    const isTyping = event.target instanceof HTMLTextAreaElement && !event.ctrlKey && !event.metaKey;
+    if (event.key !== 'Enter' || !event.repeat || isTyping) return;
+    event.preventDefault();
+    event.stopPropagation();
+  },
+  true,
+);
+
 /** Returns a submit handler and its state. `send` reports failure by throwing. */
 export function useSubmission(send: (form: FormData) => Promise<unknown>) {
   const [refusal, setRefusal] = useState('');

@@ -31,6 +31,24 @@ export const unusualInput = {
     await end(opened);
   },
 
+  async 'a double click does not accept the overwrite that its first click has offered'(given) {
+    await given.root.put('twice', 'theirs');
+    const opened = await visit(given, 'root', '#/keys');
+    const { page } = opened;
+    await page.getByRole('button', { name: 'New key…' }).first().click();
+    await page.fill('.editor input', 'twice');
+    await page.fill('textarea', 'mine');
+    await page.getByRole('button', { name: 'Create key' }).click();
+    await page.getByRole('button', { name: /^Overwrite/ }).hover();
+    await page.evaluate("addEventListener('submit', () => { window.hasSubmitted = true; }, true)");
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    equal(await page.evaluate('window.hasSubmitted'), undefined);
+    await page.getByRole('button', { name: 'Cancel' }).click();
+    await given.root.ask('kv/deleterange', { key: base64('twice') });
+    await end(opened);
+  },
+
   async 'the largest value and a very long key are exported and imported'(given) {
     const { root } = given;
     const removeAll = () => root.ask('kv/deleterange', { key: base64('large/'), range_end: base64('large0') });

@@ -14,11 +14,13 @@ export function standardOutput(): Output {
   return {
     out: fstatSync(1).isFile() ? writeToFile : (text) => void process.stdout.write(text),
     becomeLog() {
-      if (!isLog) process.stderr.on('error', exitFor);
       isLog = true;
     },
-    // Sanitize errors, because they may quote stored data or credentials.
-    err: (text) => void process.stderr.write(visibleLines(withoutCredentials(text))),
+    err(text) {
+      if (isLog) process.stderr.off('error', exitFor).on('error', exitFor);
+      // Sanitize errors, because they may quote stored data or credentials.
+      process.stderr.write(visibleLines(withoutCredentials(text)));
+    },
   };
 }
 

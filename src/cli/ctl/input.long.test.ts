@@ -45,6 +45,11 @@ async function putLargest(key: string): Promise<string> {
   }
 }
 
+test('a put without a value does not store the rest of its transaction', async () => {
+  match(await ctl('\nput motd \nput secret 1\n\n\n', 'txn'), /put command needs/);
+  equal(await etcd.get('motd'), undefined);
+});
+
 test('import writes nothing if a line is invalid', async () => {
   match(await ctl(`${lines('typo/')}{"key":"last",}\n`, 'import'), /line 201 .*\nNothing was imported/);
   equal(await etcd.count({ prefix: 'typo/' }), 0);

@@ -44,11 +44,15 @@ $ quoratectl put <key> -- -1
   }),
 };
 
-/** Builds the request for `put`, either as a command or inside `txn`. */
-export async function putRequest(args: readonly string[], flags: FlagValues): Promise<Init<PutRequest>> {
+/** Builds the request for `put`, either as a command or inside `txn`, where the input is the rest of the transaction. */
+export async function putRequest(
+  args: readonly string[],
+  flags: FlagValues,
+  isInTxn = false,
+): Promise<Init<PutRequest>> {
   const isOn = (name: string) => flags.get(name) === 'true';
   const [key, value] = args;
-  if (key === undefined) throw badArguments(missing);
+  if (key === undefined || (isInTxn && value === undefined && !isOn('ignore-value'))) throw badArguments(missing);
   if (isOn('ignore-value') && value !== undefined)
     throw badArguments("put command needs only 1 argument when 'ignore-value' is set");
   return {

@@ -83,7 +83,7 @@ async function operationOf(line: string, output: Output): Promise<Init<RequestOp
   if (typeof flags === 'string' || flags.values.get('help') === 'true')
     throw invalidInput(`invalid txn request: ${line}`);
   const { args, values } = flags;
-  if (command === putCommand) return { requestPut: await putRequest(args, values) };
+  if (command === putCommand) return { requestPut: await putRequest(args, values, true) };
   if (command === getCommand) return { requestRange: getRequest(args, values) };
   return { requestDeleteRange: await deleteRequest(args, values, output) };
 }

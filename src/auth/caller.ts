@@ -52,6 +52,3 @@ export function tokenOf(credentials: Credentials): string | undefined {
   const token = credentials.metadata('token') ?? credentials.metadata('authorization');
   return token?.startsWith('Bearer ') === true ? token.slice('Bearer '.length) : token;
 }
-
-/** Judges the header `Sec-Fetch-Site`. A browser presents its certificate whichever page asks, and any page can speak gRPC. */
-export const isOtherSite = (site: string | undefined): boolean => site === 'cross-site' || site === 'same-site';

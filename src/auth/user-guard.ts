@@ -1,7 +1,7 @@
 /** The guard of a member: decides by the store of users and roles. While auth is disabled, it lets everybody in. */
 import type { Bytes } from '../base/bytes.js';
 import type { ErrorName } from '../wire/errors.js';
-import { Caller, type Credentials, callerOf, type Identity, isOtherSite, thisMember, tokenOf } from './caller.js';
+import { Caller, type Credentials, callerOf, type Identity, thisMember, tokenOf } from './caller.js';
 import type { Guard, Refusal } from './guard.js';
 import type { KeyRange } from './key-range.js';
 import type { AuthStore } from './store.js';
@@ -49,7 +49,8 @@ export class UserGuard implements Guard {
     // A JSON gateway outside of this server sends this header. Its certificate says nothing about the user.
     const isGateway = credentials.metadata('grpcgateway-accept') !== undefined;
     if (!this.#parts.usersByCertificate || commonName === undefined || isGateway) return callerOf(credentials, '', 0);
-    if (isOtherSite(credentials.metadata('sec-fetch-site'))) return callerOf(credentials, '', 0);
+    // A browser presents its certificate whichever page asks, and any page can send gRPC. `http/access.ts` covers the rest.
+    if (credentials.metadata('sec-fetch-site')?.endsWith('-site')) return callerOf(credentials, '', 0);
     return callerOf(credentials, commonName, this.revision);
   }
 

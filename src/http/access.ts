@@ -7,7 +7,7 @@ import { quote } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import { splitHostPort } from '../base/urls.js';
 import { bodiless, type Serve } from './exchange.js';
-import { errorResponse, okEmpty } from './message.js';
+import { errorResponse, type HttpHead, okEmpty } from './message.js';
 
 export type AccessRules = {
   /** Empty or `*` allows all. */
@@ -33,12 +33,22 @@ export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve
     const { origin = '' } = headers;
     const permitting = anyOrigin ? allPermitted : permissions.get(origin);
     if (permitting !== undefined) exchange.addHeaders(permitting);
+    // A browser presents its certificate whichever page asks.
+    if (exchange.head.commonName !== undefined && isFromOtherSite(exchange.head) && !permissions.has(origin))
+      exchange.head = { ...exchange.head, commonName: undefined };
     if (path.startsWith(oldPrefix)) {
       const newPath = `/v3/${path.slice(oldPrefix.length)}`;
       exchange.head = { ...exchange.head, path: newPath, escapedPath: undefined };
     }
     return exchange.head.method === 'OPTIONS' ? permitted(exchange) : inner(exchange);
   };
+}
+
+/** The handshake of a WebSocket has only `Origin`. */
+export function isFromOtherSite({ headers, host }: Pick<HttpHead, 'headers' | 'host'>): boolean {
+  const { origin, 'sec-fetch-site': site } = headers;
+  if (site !== undefined) return site === 'cross-site' || site === 'same-site';
+  return origin !== undefined && origin.replace(/^[a-z]+:\/\//, '') !== host;
 }
 
 const permitted = bodiless((_, respond) => respond(okEmpty));

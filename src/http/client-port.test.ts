@@ -304,6 +304,18 @@ test('only listed origins are allowed', () => {
   equal(from('http://b:1')['Access-Control-Allow-Origin'], undefined);
 });
 
+test("a certificate's name counts for another site only if --cors names it", () => {
+  const named = whole(({ commonName = 'nobody' }, respond) => respond({ ...okEmpty, body: commonName }));
+  const handler = withAccess({ ...anyone, cors: ['*', 'https://admin'] }, silentLogger, named);
+  const userOf = (headers: Record<string, string>) =>
+    ask(handler, request('GET', '/', { headers, commonName: 'root' })).body;
+  equal(userOf({}), 'root');
+  equal(userOf({ origin: 'https://127.0.0.1:2379' }), 'root');
+  equal(userOf({ origin: 'https://admin', 'sec-fetch-site': 'cross-site' }), 'root');
+  equal(userOf({ origin: 'https://other' }), 'nobody');
+  equal(userOf({ 'sec-fetch-site': 'same-site' }), 'nobody');
+});
+
 test('old gateway paths are rewritten', () => {
   const seen: string[] = [];
   const handler = withAccess(anyone, silentLogger, (exchange) => {

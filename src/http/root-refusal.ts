@@ -24,7 +24,6 @@ export function rootCaller(guard: Guard, sender: Sender, trustsProxy = false): C
 }
 
 export function credentialsOf({ headers, peer = '', commonName }: Sender): Credentials {
-  const metadata = (name: string) =>
-    name === 'authorization' || name === 'sec-fetch-site' ? headers[name] : undefined;
+  const metadata = (name: string) => (name === 'authorization' ? headers.authorization : undefined);
   return { peer, commonName, metadata, client: undefined };
 }

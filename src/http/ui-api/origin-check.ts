@@ -8,7 +8,7 @@
  * With authentication, the page would need a token, which browsers never send automatically.
  */
 import { splitHostPort } from '../../base/urls.js';
-import type { AccessRules } from '../access.js';
+import { type AccessRules, isFromOtherSite } from '../access.js';
 import type { HttpHead } from '../message.js';
 
 export interface OwnNames {
@@ -23,10 +23,9 @@ type RequestOrigin = Pick<HttpHead, 'headers' | 'host' | 'secure'>;
 
 /** Why the request is refused; undefined if it is not. */
 export function originRefusal({ headers, host, secure }: RequestOrigin, { rules, hasUsers, clientUrls }: OwnNames) {
-  const { origin, 'sec-fetch-site': site } = headers;
+  const { origin } = headers;
   if (origin !== undefined && rules.cors.includes(origin)) return undefined;
-  if (site === 'cross-site' || site === 'same-site') return otherSite;
-  if (site === undefined && origin !== undefined && hostOf(origin) !== host) return otherSite;
+  if (isFromOtherSite({ headers, host })) return otherSite;
   if (secure || hasUsers || rules.hostWhitelist.some((name) => name !== '*')) return undefined;
   const name = hostNameOf(host);
   const isKnown = isAddress(name) || isLocal(name) || clientUrls.some((url) => hostNameOf(url) === name);

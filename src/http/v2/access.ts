@@ -4,7 +4,7 @@
  */
 import { base64Decode } from '@bufbuild/protobuf/wire';
 import { lostStore } from '../../apply/v2-requests.js';
-import { Caller, isOtherSite } from '../../auth/caller.js';
+import { Caller } from '../../auth/caller.js';
 import { isSamePassword, type PasswordCall, type Passwords } from '../../auth/passwords.js';
 import { text } from '../../base/bytes.js';
 import { guestName, type KeyUse, permits, rootName, type User } from '../../v2/users.js';
@@ -91,8 +91,7 @@ export class Access {
     return user !== undefined && isSamePassword(before.password, user.password) && this.#permits(user, use);
   }
 
-  #withoutPassword({ head: { commonName, headers } }: Exchange): User | 'guest' {
-    if (isOtherSite(headers['sec-fetch-site'])) return 'guest';
+  #withoutPassword({ head: { commonName } }: Exchange): User | 'guest' {
     const { store, usersByCertificate } = this.#parts;
     return (usersByCertificate && commonName !== undefined ? store.user(commonName) : undefined) ?? 'guest';
   }

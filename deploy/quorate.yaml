@@ -34,4 +34,4 @@ quota-backend-bytes: 8589934592
 #     trusted-ca-file: /etc/quorate/ca.crt
 #     client-cert-auth: true
 #   peer-transport-security:
-#     (the same keys)
+#     (the same keys, but with a CA that signs no user's certificate, because the peer port serves all data)

@@ -199,6 +199,9 @@ export function historiesOf<Linked extends NamedChain>(chains: readonly Linked[]
   return [...histories.values()];
 }
 
-/** An outage of reads gives these reasons too, so they are checked again before a chain is given up. */
 export const noInfoText = 'its chain.json is missing or damaged';
 export const unreadText = 'its newest files cannot be read';
+
+/** An outage of reads gives these reasons too, so they are checked again before a chain is given up. */
+export const isInDoubt = (reason = ''): boolean =>
+  reason === noInfoText || reason === unreadText || /\/ cannot be read: |cannot be listed$/.test(reason);

@@ -1,7 +1,7 @@
 // Proves: the time of the last good backup goes back on all members when a chain breaks, and advances again with the next.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Damage } from './errors.js';
+import { Damage, Unreadable } from './errors.js';
 import type { Cluster } from './fixtures/simulation/cluster.js';
 import { restoreModel } from './fixtures/simulation/model.js';
 import { stage } from './fixtures/simulation/stage.js';
@@ -67,6 +67,30 @@ for (const size of [1, 3])
     deepEqual(await names(), before);
     ok(isCurrent(original) && (await isBackedUp(original)));
   });
+
+test('a chain whose folders could not be listed for a while is continued', async (t) => {
+  const { world, original, chains } = await stage(1);
+  const before = (await chains()).map(({ name }) => name);
+  refuse(t, 'putInfo');
+  t.mock.method(Repository.prototype, 'snapshots', () => Promise.reject(new Unreadable('snapshots/', 'denied')));
+  await world.run(400_000);
+  ok(!isCurrent(original));
+  t.mock.restoreAll();
+  await world.run(120_000);
+  deepEqual(
+    (await chains()).map(({ name }) => name),
+    before,
+  );
+  ok(isCurrent(original));
+});
+
+test('a chain whose snapshot cannot be read is not continued', async () => {
+  const { world, original, live, chains, restart, isBackedUp } = await stage(1);
+  for (const { path } of (await chains())[0]?.snapshots ?? []) world.store.unreadable.add(path);
+  await restart(live);
+  await world.run(15_000);
+  ok((await chains()).length === 2 && (await isBackedUp(original)));
+});
 
 test('an outage of reads that begins during a verification breaks no chain', async () => {
   const { world, original, chains } = await stage(1, 200_000);

@@ -15,13 +15,14 @@ import {
   forkText,
   hasForked,
   historiesOf,
+  isInDoubt,
   noInfoText,
   readChain,
   strangerText,
   unprovenText,
   unreadText,
 } from '../chain.js';
-import { BackupError } from '../errors.js';
+import { BackupError, onlyDamage, Unreadable } from '../errors.js';
 import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
@@ -138,14 +139,14 @@ async function judge(parts: UploadParts, candidate: Candidate, { broken, writer:
   const forced = forcedReason(parts);
   if (forced !== '' && !isKnown && chain.info?.reason.includes(forced) !== true)
     return verdict('it predates --force-new-cluster, and its cluster may still run', 'ancestor');
-  if (name === broken?.chain && broken.reason !== noInfoText) return verdict(broken.reason, 'ours');
+  if (name === broken?.chain && !isInDoubt(broken.reason)) return verdict(broken.reason, 'ours');
   try {
     if (position.index > head.index) parts.readLog(head.index).read(position, head.index + 1, 1);
   } catch (cause) {
     if (cause instanceof LogGap) return verdict(cause.message, 'ours', true);
     throw cause;
   }
-  const unfit = whyUnfit(parts, chain);
+  const unfit = await whyUnfit(parts, chain);
   if (unfit !== undefined) return verdict(unfit, 'ours');
   const writer = new ChangeWriter(parts, chain, head, chain.coverage ?? []);
   return { found: { end, writer }, shared, isKnown };
@@ -156,10 +157,16 @@ const forcedReason = ({ settings }: UploadParts): string => settings.forcedId &&
 
 const noLeader = () => new BackupError('no leader has confirmed that this member is up to date');
 
-function whyUnfit({ repository }: UploadParts, { info, isCoverageUnread }: Chain): string | undefined {
+async function whyUnfit(
+  { repository }: UploadParts,
+  { info, isCoverageUnread, unreadable, tail }: Chain,
+): Promise<string | undefined> {
+  if (unreadable !== undefined) return unreadable;
   if (info === undefined) return noInfoText;
   if (info.format !== backupFormat) return `it has backup format ${info.format}`;
-  if (isCoverageUnread) return unreadText;
+  // `chain.json` may have been written again since the store lost the key of the other files.
+  if (isCoverageUnread || (tail && (await repository.probe(tail.snapshot).catch(onlyDamage))) instanceof Unreadable)
+    return unreadText;
   return info.keyId === (repository.key?.id ?? '') ? undefined : 'the encryption key has changed';
 }
 
@@ -172,9 +179,9 @@ function readAnchor(reader: EntryReader, position: Position, lastIndex: number):
 /** Begins a chain at the member's position, with a change file that has no entries. The snapshot comes later. */
 export async function beginChain(parts: UploadParts, { previous, isOurs, reason }: NoChain): Promise<Continuation> {
   const { member, repository, settings } = parts;
-  if (reason === noInfoText || reason === unreadText) {
+  if (isInDoubt(reason)) {
     await repository.requireReads();
-    if (whyUnfit(parts, await readChain(repository, previous)) === undefined)
+    if ((await whyUnfit(parts, await readChain(repository, previous))) === undefined)
       throw new BackupError(`chain ${previous} can be read again, and will be continued`);
   }
   const position = await member.position(confirmMs);

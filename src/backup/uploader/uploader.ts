@@ -13,7 +13,7 @@
  * others repeat what it says. Members tell each other nothing about damage: the next chain records it.
  */
 import { check } from '../../base/check.js';
-import { forkText, noInfoText } from '../chain.js';
+import { forkText, isInDoubt } from '../chain.js';
 import type { ClockReading, PeerStatus, UploaderSettings } from '../member/source.js';
 import { type Ending, Maintenance, type Session } from './maintenance.js';
 import { Peers } from './peers.js';
@@ -327,7 +327,7 @@ export class Uploader {
           reason,
         });
     } else this.#status.update({ savedIndex: index });
-    if (this.#faultOf(chain)?.reason === noInfoText) this.#status.broken = undefined;
+    if (isInDoubt(this.#faultOf(chain)?.reason)) this.#status.broken = undefined;
     const session = { chain, savedIndex: index, hasSnapshot: end !== undefined, isSettled: false, nextRoundMs: 0 };
     this.#role = {
       kind: 'active',

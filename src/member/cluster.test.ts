@@ -359,3 +359,18 @@ test('a follower that installs a snapshot keeps its leader in office, but draws 
   equal(few.leader?.id, leader.id);
   ok((few.sent.get(messageType.app) ?? 0) <= 12);
 });
+
+test("only a write that never left its member gets the error that Go's client retries", () => {
+  const few = new MemoryCluster(3);
+  const leader = few.untilLed();
+  few.settle();
+  few.isolate(Number(leader.id));
+  const appended = leader.put('appended');
+  few.pass(3000);
+  const held = leader.put('held');
+  few.pass(8000);
+  deepEqual([appended, held], [['timeout'], ['contextDeadlineExceeded']]);
+  few.heal();
+  few.pass(5000);
+  equal(leader.parts.store.index.liveKeys, 0);
+});

@@ -9,7 +9,7 @@ import { whole } from '../components/format';
 /** Enough to outlast an election. */
 const attemptsMax = 10;
 const retryMs = 1000;
-const transient = /timed out|no leader|leader changed|too many requests|proposal dropped/;
+const transient = /timed out|deadline exceeded|no leader|leader changed|too many requests|proposal dropped/;
 const mayHaveApplied = /timed out|deadline exceeded|leader changed|server stopped/;
 /** Errors that a single pair can cause. */
 const aboutOneKey = /permission denied|too large|larger than max|too many operations/;

@@ -99,5 +99,6 @@ export const insufficient: Fault = { error: 'unauthorized', cause: 'Insufficient
 
 /** An error of the member as one of the v2 API. */
 export function failure(error: ErrorName): Fault {
+  if (error === 'contextDeadlineExceeded') return failure('timeout');
   return error === 'permissionDenied' ? insufficient : internalFault(errors[error].text);
 }

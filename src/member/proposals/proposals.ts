@@ -93,11 +93,11 @@ export class Proposals {
   }
 
   /** Fails the proposals that have timed out. `classify` chooses the error from the time at which a proposal began. */
-  expire(nowMs: number, classify: (startedMs: number) => ErrorName): number {
+  expire(nowMs: number, classify: (startedMs: number, id: number) => ErrorName): number {
     let expired = 0;
     for (const { id, startedMs } of this.#pending.values()) {
       if (nowMs - startedMs < this.#timeoutMs) break;
-      this.failed(id, classify(startedMs));
+      this.failed(id, classify(startedMs, id));
       expired++;
     }
     return expired;

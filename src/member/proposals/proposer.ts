@@ -70,9 +70,12 @@ export class Proposer {
     batch.keep((id) => proposals.has(id));
   }
 
-  expire(nowMs: number, causeOf: (startedMs: number) => ErrorName): void {
+  /** Go's client repeats a write after `contextDeadlineExceeded`, so only one that raft has never taken may get that error. */
+  expire(nowMs: number, hasLeader: boolean, causeOf: (startedMs: number) => ErrorName): void {
     const { batch, proposals } = this.#parts;
-    if (proposals.expire(nowMs, causeOf) > 0) batch.keep((id) => proposals.has(id));
+    const errorOf = (startedMs: number, id: number) =>
+      !hasLeader && id > batch.highestTakenId ? 'contextDeadlineExceeded' : causeOf(startedMs);
+    if (proposals.expire(nowMs, errorOf) > 0) batch.keep((id) => proposals.has(id));
   }
 
   stop(): void {

@@ -110,7 +110,7 @@ test('without a leader, reads and writes time out, and no later leader carries t
   run.pass(6000);
   const second = run.put('in-time');
   run.pass(1500);
-  deepEqual([put, read, second], [['timeout'], ['timeout'], []]);
+  deepEqual([put, read, second], [['contextDeadlineExceeded'], ['timeout'], []]);
   run.pass(3000, vote);
   ok(run.parts.member.isLeader);
   equal(run.logged('too-late'), false);

@@ -402,7 +402,7 @@ export class Replica implements MemberApi {
       members,
       peers: this.#world.peers,
     };
-    this.#proposer.expire(nowMs, (startedMs) => timeoutCause(startedMs, facts));
+    this.#proposer.expire(nowMs, this.leader !== noMember, (startedMs) => timeoutCause(startedMs, facts));
     this.#confChanges.dropGone();
   }
 

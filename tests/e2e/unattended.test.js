@@ -72,7 +72,7 @@ test('lease keep-alive outlasts an outage that is shorter than the TTL', async (
 test('make-mirror waits for its destination, and copies a revision that changes a key twice', async (t) => {
   const [from, to] = [await startMember(t), await startMember(t)];
   for (const key of ['a', 'b']) await from.connect().put(key, 'old');
-  const mirror = startProcess(t, ctl(from, 'make-mirror', to.url));
+  const mirror = startProcess(t, ctl(from, '--keepalive-timeout=5m', 'make-mirror', to.url));
   const untilCopy = (text) =>
     waitFor('the copy', async () => {
       ok(mirror.isRunning, mirror.stderr);
@@ -88,6 +88,16 @@ test('make-mirror waits for its destination, and copies a revision that changes 
   await waitFor('a warning', () => mirror.stderr !== '');
   to.start();
   await untilCopy('a\nnew\n');
+
+  // The destination stalls for longer than a call's usual deadline, while the source compacts.
+  to.pause();
+  const stall = sleep(11_000);
+  const source = from.connect();
+  for (let i = 0; i < 2500; i++) await source.put('a', 'v'.repeat(8000));
+  await source.compact((await source.put('a', 'last')).revision);
+  await stall;
+  to.resume();
+  await untilCopy('a\nlast\n');
 });
 
 test('an export whose last write is cut short fails', async (t) => {

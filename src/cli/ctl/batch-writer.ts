@@ -24,10 +24,16 @@ export class BatchWriter {
   #bytes = 0;
   /** Both batch limits shrink when the server rejects a batch for its size. */
   #writesMax: number;
-  #bytesMax = 1 << 20;
+  #bytesMax: number;
 
   /** By default, a server accepts 128 operations per transaction, and nesting uses up one of them. */
-  constructor(caller: Pick<Caller, 'call'>, done: (write: Write, outcome: WriteOutcome) => void, writesMax = 127) {
+  constructor(
+    caller: Pick<Caller, 'call'>,
+    done: (write: Write, outcome: WriteOutcome) => void,
+    writesMax = 127,
+    bytesMax = 1 << 20,
+  ) {
+    this.#bytesMax = bytesMax;
     this.#caller = caller;
     this.#done = done;
     this.#writesMax = writesMax;

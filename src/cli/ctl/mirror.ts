@@ -21,6 +21,10 @@ import { inSession, type Session } from './session.js';
 import { cancellationOf, ResponseWatch } from './watch/response-watch.js';
 
 const reportMs = 30_000;
+/** On a thin link, a keepalive ping would time out behind a larger batch. */
+const batchBytesMax = 64 << 10;
+/** How much is read ahead of a slow or absent destination, so that a compaction of the source does not end the mirror. */
+const aheadBytes = 128 << 20;
 
 export const makeMirrorCommand: Command = {
   use: 'make-mirror [options] <destination>',
@@ -68,7 +72,14 @@ async function openTarget(session: Session, endpoint: string): Promise<Channel> 
   const prompt = 'Destination Password: ';
   const login = user && (await userAndPassword(session, user, session.text('dest-password'), prompt));
   try {
-    return new Channel({ endpoints: endpoint, ...(!isPlain && { tls: { cert, key, ca } }), ...(login || {}) });
+    return new Channel({
+      endpoints: endpoint,
+      dialTimeoutMs: session.connectTimeoutMs,
+      keepaliveTimeMs: session.durationMs('keepalive-time'),
+      keepaliveTimeoutMs: session.durationMs('keepalive-timeout'),
+      ...(!isPlain && { tls: { cert, key, ca } }),
+      ...(login || {}),
+    });
   } catch (cause) {
     throw badArguments(faultText(cause));
   }
@@ -88,7 +99,7 @@ class Mirror {
   constructor(session: Session, target: Channel) {
     this.#session = session;
     this.#txnOpsMax = Math.max(1, session.number('max-txn-ops'));
-    this.#writer = new BatchWriter(this.#patient(target), () => this.total++, this.#txnOpsMax);
+    this.#writer = new BatchWriter(this.#patient(target), () => this.total++, this.#txnOpsMax, batchBytesMax);
     this.#prefix = argumentBytes(session.text('prefix'));
     this.#range = spanOf({ prefix: this.#prefix }, noBytes);
     const given = session.text('dest-prefix');
@@ -98,17 +109,16 @@ class Mirror {
 
   /**
    * Once the mirror has begun, it waits for a cluster that is away, because a new start would miss the deletions until then.
-   * A write that may still be applied is not repeated, since it could overtake a later one.
+   * As in etcdctl, calls have no deadline. A write that may still be applied is not repeated, since it could overtake a later one.
    */
   #patient(channel: Channel): Pick<Channel, 'call'> {
     return paced({
       call: async (method, request, options) => {
         for (const backoff = new Backoff(); ; await backoff.pause()) {
           try {
-            return await channel.call(method, request, options);
+            return await channel.call(method, request, { ...options, timeoutMs: 0 });
           } catch (cause) {
-            const isAway =
-              cause instanceof EtcdError && cause.is('unreachable', 'noLeader') && !cause.is('outcomeUnknown');
+            const isAway = cause instanceof EtcdError && cause.is('unreachable') && !cause.is('outcomeUnknown');
             if (!isAway || (this.total === 0 && !this.#isWatching)) throw cause;
             this.#session.warn('waiting for the cluster', { error: cause.message });
           }
@@ -119,10 +129,16 @@ class Mirror {
 
   async run(): Promise<never> {
     const given = this.#session.number('rev');
-    const startRevision = given > 1 ? given : (await this.#copyAll()) + 1;
-    this.#isWatching = true;
-    const watch = new ResponseWatch(await this.#session.channel(), { ...this.#range, startRevision });
+    const source = await this.#session.channel();
+    const pages = pagesOf(this.#patient(source), this.#range, {})[Symbol.asyncIterator]();
+    const first = given > 1 ? [] : await readAhead(pages);
+    const startRevision = given > 1 ? given : (first[0]?.revision ?? 0) + 1;
+    const watch = new ResponseWatch(source, { ...this.#range, startRevision }, aheadBytes);
     try {
+      for (let some = first; some.length > 0; some = await readAhead(pages))
+        for (const { kvs } of some.splice(0)) for (const pair of kvs) await this.#writer.add(this.#put(pair));
+      await this.#writer.flush();
+      this.#isWatching = true;
       for (let response = await watch.next(); response !== undefined; response = await watch.next()) {
         if (response.canceled) throw cancellationOf(response);
         await this.#copy(response.events);
@@ -131,17 +147,6 @@ class Mirror {
       watch.close();
     }
     throw new Failure('the watch has ended', exitCode.error);
-  }
-
-  /** Copies all existing keys, and returns the revision at which they were read. */
-  async #copyAll(): Promise<number> {
-    let revision = 0;
-    for await (const page of pagesOf(this.#patient(await this.#session.channel()), this.#range, {})) {
-      revision = page.revision;
-      for (const pair of page.kvs) await this.#writer.add(this.#put(pair));
-    }
-    await this.#writer.flush();
-    return revision;
   }
 
   /** Replays events. Each source transaction stays atomic unless it exceeds the destination's limits. */
@@ -176,4 +181,17 @@ class Mirror {
     for (let at = 0; at < operations.length; at += this.#txnOpsMax)
       await this.#writer.send(operations.slice(at, at + this.#txnOpsMax));
   }
+}
+
+async function readAhead<Page extends { readonly kvs: readonly KeyValue[] }>(
+  pages: AsyncIterator<Page>,
+): Promise<Page[]> {
+  const read: Page[] = [];
+  for (let bytes = 0; bytes < aheadBytes; ) {
+    const next = await pages.next();
+    if (next.done === true) break;
+    read.push(next.value);
+    for (const { key, value } of next.value.kvs) bytes += 500 + key.length + value.length;
+  }
+  return read;
 }

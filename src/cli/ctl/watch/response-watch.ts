@@ -15,6 +15,9 @@ export const cancellationOf = ({ compactRevision, cancelReason }: WatchResponse)
 /** The stream is paused when this many responses are unread. */
 const unreadMax = 100;
 
+const bytesOf = (events: WatchResponse['events']): number =>
+  events.reduce((bytes, { kv }) => bytes + 500 + (kv?.key.length ?? 0) + (kv?.value.length ?? 0), 500);
+
 export class ResponseWatch implements StreamEvents<WatchResponse> {
   readonly #caller: Caller;
   readonly #request: Init<WatchCreateRequest>;
@@ -23,7 +26,15 @@ export class ResponseWatch implements StreamEvents<WatchResponse> {
   #position: Position | undefined;
   #stream: Stream<WatchRequest>;
 
-  constructor(caller: Caller, request: Init<WatchCreateRequest>) {
+  /** The memory of the unread responses, roughly. */
+  #unreadBytes = 0;
+
+  /** With `aheadBytes`, the watch reads at least that far ahead of a slow reader. */
+  constructor(
+    caller: Caller,
+    request: Init<WatchCreateRequest>,
+    readonly aheadBytes = 0,
+  ) {
     this.#caller = caller;
     this.#request = request;
     this.#stream = this.#open();
@@ -43,9 +54,11 @@ export class ResponseWatch implements StreamEvents<WatchResponse> {
       this.#position ??= new Position(this.#request.startRevision || (response.header?.revision ?? 0) + 1);
       if (!response.canceled) return;
     }
-    this.#responses.push({ ...response, events: this.#position?.take(response) ?? [] });
+    const events = this.#position?.take(response) ?? [];
+    this.#unreadBytes += bytesOf(events);
+    this.#responses.push({ ...response, events });
     if (response.canceled) this.close();
-    else if (this.#responses.size >= unreadMax) this.#stream.pause();
+    else if (this.#responses.size >= unreadMax && this.#unreadBytes >= this.aheadBytes) this.#stream.pause();
   }
 
   ended(error: EtcdError | undefined): void {
@@ -59,7 +72,8 @@ export class ResponseWatch implements StreamEvents<WatchResponse> {
   /** Returns the next response, or undefined once the watch has ended. */
   async next(): Promise<WatchResponse | undefined> {
     const response = await this.#responses.next();
-    if (this.#responses.size === 0) this.#stream.resume();
+    if (response !== undefined) this.#unreadBytes -= bytesOf(response.events);
+    if (this.#responses.size === 0 || this.#unreadBytes < this.aheadBytes / 2) this.#stream.resume();
     return response;
   }
 

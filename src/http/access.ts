@@ -33,8 +33,9 @@ export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve
     const { origin = '' } = headers;
     const permitting = anyOrigin ? allPermitted : permissions.get(origin);
     if (permitting !== undefined) exchange.addHeaders(permitting);
-    // A browser presents its certificate whichever page asks.
-    if (exchange.head.commonName !== undefined && isFromOtherSite(exchange.head) && !permissions.has(origin))
+    // A browser presents its certificate whichever page asks. A page's prefetch even looks like an address that was typed.
+    const mayBeForeign = headers['sec-fetch-site'] === 'none' || isFromOtherSite(exchange.head);
+    if (exchange.head.commonName !== undefined && mayBeForeign && !permissions.has(origin))
       exchange.head = { ...exchange.head, commonName: undefined };
     if (path.startsWith(oldPrefix)) {
       const newPath = `/v3/${path.slice(oldPrefix.length)}`;

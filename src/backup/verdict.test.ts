@@ -92,6 +92,14 @@ test('a chain whose snapshot cannot be read is not continued', async () => {
   ok((await chains()).length === 2 && (await isBackedUp(original)));
 });
 
+test('uploads go on although the download of a snapshot breaks off', async (t) => {
+  const { world, original, live, restart } = await stage(1);
+  t.mock.method(Repository.prototype, 'probe', () => Promise.reject(new Error('socket hang up')));
+  await restart(live);
+  await world.run(30_000);
+  ok(isCurrent(original));
+});
+
 test('an outage of reads that begins during a verification breaks no chain', async () => {
   const { world, original, chains } = await stage(1, 200_000);
   const before = (await chains()).map(({ name }) => name);

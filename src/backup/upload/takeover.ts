@@ -22,7 +22,7 @@ import {
   unprovenText,
   unreadText,
 } from '../chain.js';
-import { BackupError, onlyDamage, Unreadable } from '../errors.js';
+import { BackupError, Unreadable } from '../errors.js';
 import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
@@ -165,8 +165,9 @@ async function whyUnfit(
   if (info === undefined) return noInfoText;
   if (info.format !== backupFormat) return `it has backup format ${info.format}`;
   // `chain.json` may have been written again since the store lost the key of the other files.
-  if (isCoverageUnread || (tail && (await repository.probe(tail.snapshot).catch(onlyDamage))) instanceof Unreadable)
-    return unreadText;
+  // Any other error must not hold up the uploads, because the next snapshot may be what ends it.
+  const failure = tail && (await repository.probe(tail.snapshot).catch((cause: unknown) => cause));
+  if (isCoverageUnread || failure instanceof Unreadable) return unreadText;
   return info.keyId === (repository.key?.id ?? '') ? undefined : 'the encryption key has changed';
 }
 

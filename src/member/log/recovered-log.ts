@@ -1,12 +1,20 @@
 /** The contents of a member's log at its start, and the position of its state in that log. */
 import { check } from '../../base/check.js';
+import type { MemberId } from '../../base/ids.js';
 import { decodeContext } from '../../cluster/member.js';
 import { appliedKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { isV2 } from '../../raft/conf-change.js';
 import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
-import { type ConfState, confChangeType, type Entry, entryType, type HardState } from '../../wire/raftpb/types.js';
+import {
+  type ConfChange,
+  type ConfState,
+  confChangeType,
+  type Entry,
+  entryType,
+  type HardState,
+} from '../../wire/raftpb/types.js';
 import { decodeConfState } from '../records/conf-state-record.js';
 
 export interface RecoveredLog {
@@ -64,14 +72,17 @@ export function appliedPosition(values: ValueStore, { snapshot, entries }: Recov
  * a new member would then accept that entry. So it must get a snapshot instead.
  */
 function lastRefusedLearner(entries: readonly Entry[], { index, confState }: Omit<AppliedPosition, 'term'>): number {
-  const added = new Set(confState.learners);
+  const later: ConfChange[] = [];
+  const endsLearner = ({ type, context }: ConfChange) =>
+    type === confChangeType.removeNode ||
+    (type === confChangeType.addNode && context !== undefined && decodeContext(context).isPromote);
+  const wasAdded = (id: MemberId) =>
+    confState.learners.includes(id) || later.some((each) => each.nodeId === id && endsLearner(each));
   for (const entry of entries.filter((each) => each.type !== entryType.normal && each.index <= index).reverse()) {
     const change = decodeConfChange(entry);
     if (change === undefined || isV2(change)) continue;
-    const isPromotion =
-      change.type === confChangeType.addNode && change.context !== undefined && decodeContext(change.context).isPromote;
-    if (isPromotion || change.type === confChangeType.removeNode) added.add(change.nodeId);
-    else if (change.type === confChangeType.addLearnerNode && !added.has(change.nodeId)) return entry.index;
+    if (change.type === confChangeType.addLearnerNode && !wasAdded(change.nodeId)) return entry.index;
+    later.push(change);
   }
   return 0;
 }

@@ -163,9 +163,9 @@ export const errors = {
 
 export type ErrorName = keyof typeof errors;
 
-/** A server error as Lock and Election return it: their client inside the server keeps the text but loses the code. */
+/** A server error as Lock and Election return it: their client inside the server keeps the text but loses the code, except that of a deadline. */
 export function bareError(name: ErrorName): ApiError {
-  return { code: unknown, text: errors[name].text };
+  return name === 'contextDeadlineExceeded' ? errors[name] : { code: unknown, text: errors[name].text };
 }
 
 /**

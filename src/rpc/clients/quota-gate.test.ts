@@ -113,6 +113,13 @@ test('a member that receives no entries soon stops forwarding new keys', () => {
   equal(put('/t/b/1'), 'ok');
 });
 
+test("without a leader, a tenant's write gets the error that Go's client retries", () => {
+  const { few, member, put } = started({ prefix: '/t/', keys: '9' });
+  few.isolate(Number(member.id));
+  few.pass(3000);
+  for (const key of ['/t/1', '/t/2']) equal(put(key), 'context deadline exceeded');
+});
+
 test('an expired lease makes room', () => {
   const { few, ask, put } = started({ prefix: '/t/', keys: '1' });
   ask(Lease.method.leaseGrant, { ID: 1n, TTL: 2n });

@@ -140,7 +140,8 @@ export class QuotaGate {
       },
       failed: (error) => {
         this.#heldBytes -= heldBytes;
-        refuse(call, error);
+        // The write was not proposed, so Go's client may repeat it. It would not after `timeout`.
+        refuse(call, error === 'timeout' ? 'contextDeadlineExceeded' : error);
       },
     });
   }

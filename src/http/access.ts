@@ -8,6 +8,7 @@ import type { Logger } from '../base/logger.js';
 import { splitHostPort } from '../base/urls.js';
 import { bodiless, type Serve } from './exchange.js';
 import { errorResponse, type HttpHead, okEmpty } from './message.js';
+import { isOfPage } from './page-requests.js';
 
 export type AccessRules = {
   /** Empty or `*` allows all. */
@@ -33,8 +34,9 @@ export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve
     const { origin = '' } = headers;
     const permitting = anyOrigin ? allPermitted : permissions.get(origin);
     if (permitting !== undefined) exchange.addHeaders(permitting);
-    // A browser presents its certificate whichever page asks. A page's prefetch even looks like an address that was typed.
-    const mayBeForeign = headers['sec-fetch-site'] === 'none' || isFromOtherSite(exchange.head);
+    // A browser presents its certificate whichever page asks. Only the dashboard's header is proof against prefetches and history.
+    const mayBeForeign =
+      headers['sec-fetch-site'] === undefined ? isFromOtherSite(exchange.head) : !isOfPage(exchange.head);
     if (exchange.head.commonName !== undefined && mayBeForeign && !permissions.has(origin))
       exchange.head = { ...exchange.head, commonName: undefined };
     if (path.startsWith(oldPrefix)) {

@@ -313,7 +313,8 @@ test("a certificate's name counts for another site only if --cors names it", () 
   equal(userOf({ origin: 'https://127.0.0.1:2379' }), 'root');
   equal(userOf({ origin: 'https://admin', 'sec-fetch-site': 'cross-site' }), 'root');
   equal(userOf({ origin: 'https://other' }), 'nobody');
-  for (const site of ['same-site', 'none']) equal(userOf({ 'sec-fetch-site': site }), 'nobody');
+  equal(userOf({ 'sec-fetch-site': 'same-origin', 'quorate-dashboard': '1' }), 'root');
+  for (const site of ['same-site', 'none', 'same-origin']) equal(userOf({ 'sec-fetch-site': site }), 'nobody');
 });
 
 test('old gateway paths are rewritten', () => {

@@ -458,7 +458,7 @@ test('a stream lasts while one long write makes progress', async (context) => {
   one.send(b, append(a, b, 0, new Uint8Array(100_000_000)));
   for await (const { length } of response) {
     readBytes += length;
-    // Each step is more than the kernel's buffers hold.
+    // The timeout takes two steps, which are more than the 36 MiB that Linux buffers at most by default.
     if (readBytes < (steps + 1) * 20_000_000) continue;
     nowMs += 3000;
     context.mock.timers.tick(linkHeartbeatMs);

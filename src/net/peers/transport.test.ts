@@ -1,8 +1,7 @@
 // Proves: over real sockets, members exchange messages intact, refuse strangers in etcd's words, and cope with peers
-// that are silent, stuck, garbled or gone.
+// that are stuck or gone.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { request as httpRequest } from 'node:http';
-import { createServer as createTcpServer, type Socket } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, test } from 'node:test';
@@ -18,20 +17,19 @@ import {
   a,
   append,
   b,
+  badPeer,
   closeAll,
   cluster,
   message,
-  opened,
   Place,
   pair,
+  peerHeaders,
   plain,
   snapMessage,
   stranger,
   TestDump,
   until,
-  urlOf,
 } from '../fixtures/peers.js';
-import { linkHeartbeatMs } from './peer-setup.js';
 
 afterEach(closeAll);
 
@@ -157,7 +155,7 @@ test('a snapshot with a wrong checksum is refused', async () => {
   const left = new Place(a);
   await left.start();
   const sent = encoded(snapMessage(b, a, new TestDump(new Uint8Array(0))));
-  const headers = { ...good, Trailer: 'X-Quorate-Crc32c' };
+  const headers = { ...peerHeaders, Trailer: 'X-Quorate-Crc32c' };
   const answer = await call(`${left.url}/raft/snapshot`, 'POST', headers, sizedBody(sent.length, sent), {
     'X-Quorate-Crc32c': '12345678',
   });
@@ -209,14 +207,6 @@ function call(
   });
 }
 
-const good = {
-  'X-Server-From': idToHex(b),
-  'X-Server-Version': '3.7.1',
-  'X-Min-Cluster-Version': '3.0.0',
-  'X-Etcd-Cluster-ID': idToHex(cluster),
-  'X-Raft-To': idToHex(a),
-};
-
 const encoded = (each: Message): Bytes => {
   const to = new Writer(messageSize(each));
   writeMessage(to, each);
@@ -239,7 +229,7 @@ test('strangers and invalid requests are refused in etcd’s words', async () =>
   const fromStranger = encoded(message(messageType.heartbeat, stranger, a));
   const misled = encoded(message(messageType.heartbeat, b, b));
   const vote = encoded(message(messageType.vote, b, a));
-  const cases: readonly (readonly [string, string, Partial<typeof good>, number, string, Bytes?])[] = [
+  const cases: readonly (readonly [string, string, Partial<typeof peerHeaders>, number, string, Bytes?])[] = [
     ['GET', stream, { 'X-Etcd-Cluster-ID': '78' }, 412, 'cluster ID mismatch\n'],
     ['GET', stream, { 'X-Etcd-Cluster-ID': '' }, 412, 'cluster ID mismatch\n'],
     ['GET', stream, { 'X-Server-Version': '2.3.8' }, 412, 'incompatible version\n'],
@@ -309,7 +299,7 @@ test('strangers and invalid requests are refused in etcd’s words', async () =>
     ['GET', '/raft/else', {}, 404, '404 page not found\n'],
   ];
   for (const [method, path, headers, status, body, sent] of cases) {
-    const answer = await call(`${left.url}${path}`, method, { ...good, ...headers }, sent);
+    const answer = await call(`${left.url}${path}`, method, { ...peerHeaders, ...headers }, sent);
     deepEqual([status, body], [answer.status, answer.body], `${method} ${path} ${JSON.stringify(headers)}`);
     if (path !== '/raft/else' && status !== 405) equal(answer.headers['x-etcd-cluster-id'], idToHex(cluster));
     if (status === 405) equal(answer.headers.allow, method === 'GET' ? 'POST' : 'GET');
@@ -354,117 +344,6 @@ test('a peer of another cluster refuses us, and the log says why', async () => {
   equal(left.transport?.activeSinceMs(b), undefined);
   left.stop();
   right.stop();
-});
-
-/** A server that passes each connection to `treat`. */
-async function badPeer(treat: (socket: Socket) => void): Promise<{ readonly url: string; readonly close: () => void }> {
-  const sockets = new Set<Socket>();
-  const server = createTcpServer((socket) => {
-    sockets.add(socket);
-    socket.on('error', () => {});
-    treat(socket);
-  });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const close = () => {
-    server.close();
-    for (const socket of sockets) socket.destroy();
-  };
-  opened.push(close);
-  return { url: urlOf(server), close };
-}
-
-const streamOpened = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n';
-
-test('garbage ends a stream, and another URL is tried', async () => {
-  const garbage = ['SSH-2.0-OpenSSH\r\n\r\n', `${streamOpened}nonsense\r\n`, `${streamOpened}9\r\n\x09garbage!\r\n`];
-  for (const said of garbage) {
-    const [left, right] = [new Place(a), new Place(b)];
-    const [one, other] = [await left.start(), await right.start()];
-    let dialled = 0;
-    const bad = await badPeer((socket) => {
-      dialled++;
-      socket.once('data', () => socket.write(said, 'latin1'));
-    });
-    one.add(b, [bad.url]);
-    await until(() => dialled >= 4, 'dials');
-    equal(left.received.length, 0);
-    one.update(b, [bad.url, right.url]);
-    other.add(a, [left.url]);
-    if (!said.startsWith(streamOpened)) await until(() => left.transport?.activeSinceMs(b) !== undefined, 'other URL');
-    left.stop();
-    right.stop();
-    bad.close();
-  }
-});
-
-test('a stream from a silent peer ends after the read timeout', async () => {
-  const left = new Place(a);
-  left.timeouts = { readMs: 30, writeMs: 5000 };
-  const one = await left.start();
-  const silent = await badPeer((socket) => socket.once('data', () => socket.write(streamOpened)));
-  one.add(b, [silent.url]);
-  const lost = () => left.log.lines.find(({ msg }) => msg === 'lost TCP streaming connection with remote peer');
-  await until(() => lost() !== undefined, 'the end of the stream');
-  equal(lost()?.fields.error, 'i/o timeout');
-});
-
-test('a process that has stood still reads what came meanwhile before it gives up a stream', async () => {
-  const left = new Place(a);
-  left.timeouts = { readMs: 50, writeMs: 5000 };
-  const one = await left.start();
-  const peer = await badPeer((socket) =>
-    socket.once('data', () => {
-      socket.write(streamOpened);
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 80);
-    }),
-  );
-  one.add(b, [peer.url]);
-  await until(() => left.log.has('established TCP streaming connection with remote peer'), 'a stream');
-});
-
-test('both streams to a peer end once one of them has taken no bytes for the write timeout', async (context) => {
-  context.mock.timers.enable({ apis: ['setInterval'] });
-  const left = new Place(a);
-  left.timeouts = { readMs: 5000, writeMs: 30 };
-  const one = await left.start();
-  one.add(b, ['http://127.0.0.1:1']);
-  for (const kind of ['msgapp', 'message']) {
-    const asked = httpRequest(`${left.url}/raft/stream/${kind}/${idToHex(b)}`, { headers: good });
-    asked.on('response', (response) => response.pause()).on('error', () => {});
-    asked.end();
-    opened.push(() => asked.destroy());
-  }
-  const streams = (state: string) => left.log.lines.filter(({ msg }) => msg.startsWith(`${state} TCP`)).length;
-  await until(() => streams('established') === 2, 'the streams');
-  for (let i = 0; i < 20; i++) one.send(b, append(a, b, i, new Uint8Array(1_000_000)));
-  await until(() => {
-    context.mock.timers.tick(linkHeartbeatMs);
-    return streams('lost') > 0;
-  }, 'the end of a stream');
-  equal(streams('lost'), 2);
-});
-
-test('a stream lasts while one long write makes progress', async (context) => {
-  context.mock.timers.enable({ apis: ['setInterval'] });
-  const left = new Place(a);
-  left.timeouts = { readMs: 5000, writeMs: 5000 };
-  const one = await left.start();
-  one.add(b, ['http://127.0.0.1:1']);
-  const asked = httpRequest(`${left.url}/raft/stream/msgapp/${idToHex(b)}`, { headers: good }).end();
-  opened.push(() => asked.destroy());
-  const response = await new Promise<AsyncIterable<Buffer>>((resolve) => asked.on('response', resolve));
-  let [nowMs, readBytes, steps] = [performance.now(), 0, 0];
-  context.mock.method(performance, 'now', () => nowMs);
-  one.send(b, append(a, b, 0, new Uint8Array(100_000_000)));
-  for await (const { length } of response) {
-    readBytes += length;
-    // The timeout takes two steps, which are more than the 36 MiB that Linux buffers at most by default.
-    if (readBytes < (steps + 1) * 20_000_000) continue;
-    nowMs += 3000;
-    context.mock.timers.tick(linkHeartbeatMs);
-    equal(left.log.has('lost TCP streaming connection with remote peer'), false);
-    if (++steps === 4) break;
-  }
 });
 
 test('connections come from the chosen address', { skip: process.platform !== 'linux' }, async () => {

@@ -247,7 +247,7 @@ const voteLost = /voted in term \d+, and knows nothing of it/;
 /** The faults that the checker of clusters is tested with, and the violations that each of them must cause. */
 export const clusterViolations = {
   ackedBeforeQuorum: [/^entry \d+ is committed, but stored by/],
-  staleReads: [/^revision \d+ is from before/],
+  staleReads: [/^revision \d+ is from before/, /^range at .* is a future revision$/],
   leasesNotInSnapshot: [leasesDiffer, changesDiffer],
   watchSkipsSnapshot: [eventsDiffer],
   followerExpires: [leaseEndsEarly],

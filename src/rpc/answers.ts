@@ -143,3 +143,8 @@ export function refuseTooLarge(call: Call, bytes: number): void {
   const text = `grpc: trying to send message larger than max (${bytes} vs. ${answerBytesMax})`;
   call.fail(grpcCode.resourceExhausted, text);
 }
+
+/** For a write that waited in vain before its proposal. Go's client repeats it after this error, but not after `timeout`. */
+export function refuseUnproposed(call: Call, error: ErrorName): void {
+  refuse(call, error === 'timeout' ? 'contextDeadlineExceeded' : error);
+}

@@ -42,6 +42,18 @@ test('a token is accepted by members that have not applied its login yet', () =>
   deepEqual(accepting(servers, token), [1, 2, 3]);
 });
 
+test("a write that waits in vain for its login gets the error that Go's client retries", () => {
+  const servers = new MemoryServers(3);
+  servers.enableAuth();
+  const leader = Number(servers.untilLed().id);
+  const other = (leader % 3) + 1;
+  servers.pass(500);
+  servers.isolate(other);
+  servers.pass(3000);
+  const token = servers.login(leader, 'root');
+  equal(servers.request(other, KV.method.put, { key: utf8('k') }, token).refusal, 'context deadline exceeded');
+});
+
 test('who cannot log in is told what etcd tells', () => {
   const servers = new MemoryServers(1);
   const refused = (name: string, password: string) => servers.request(1, authenticate, { name, password }).refusal;

@@ -12,7 +12,7 @@ import type { Mode } from '../member/ports/mode.js';
 import type { Verdicts } from '../member/proposals/admission.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 import type { Call, Method } from '../wire/grpc/service.js';
-import { refuse } from './answers.js';
+import { refuse, refuseUnproposed } from './answers.js';
 import type { FairShares, Lane } from './clients/fair-shares.js';
 import type { Meter } from './clients/meter.js';
 import type { QuotaGate } from './clients/quota-gate.js';
@@ -166,7 +166,8 @@ export class ServedMethod implements Method {
     this.#parts.member.readIndex({
       confirmed: release,
       failed: (error) => {
-        refuse(call, error);
+        if (this.#lane === 'write') refuseUnproposed(call, error);
+        else refuse(call, error);
         release();
       },
     });

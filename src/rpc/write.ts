@@ -20,10 +20,9 @@ import { writePutResponse } from '../wire/messages/kv-responses.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
 import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
 import type { Span } from '../wire/traces/span.js';
-import { type Answers, refuse, refuseMalformed, refuseTooLarge } from './answers.js';
+import { type Answers, refuse, refuseMalformed, refuseTooLarge, refuseUnproposed } from './answers.js';
 import { sendLargeAnswer } from './large-answer.js';
 import { LargeResponseMethod } from './large-response.js';
-import { PendingRead } from './pending-read.js';
 
 export interface WriteParts {
   readonly answers: Answers;
@@ -154,11 +153,12 @@ export abstract class WriteMethod extends LargeResponseMethod implements Method 
   #awaitAlarmCheck(call: Call, bytes: Bytes): void {
     if (this.answers.callerOf(call) === undefined) return;
     const decide = () => {
+      if (call.ended) return;
       const error = this.parts.admission.afterAlarmCheck(call.usage);
       if (error === undefined) this.message(call, bytes, 0, bytes.length);
       else refuse(call, error);
     };
-    this.#member.readIndex(new PendingRead(call, decide));
+    this.#member.readIndex({ confirmed: decide, failed: (error) => refuseUnproposed(call, error) });
   }
 
   protected accepted(call: Call, bytes: Bytes, start: number, end: number): void {

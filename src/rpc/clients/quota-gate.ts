@@ -22,7 +22,7 @@ import type { WriteGrowth } from '../../quotas/write-growth.js';
 import { errors } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
 import type { RequestOp } from '../../wire/messages/txn-request.js';
-import { type Answers, refuse } from '../answers.js';
+import { type Answers, refuse, refuseUnproposed } from '../answers.js';
 import { hasOperation, limitedRequest, type RequestLimits } from './limited-requests.js';
 
 const waitMsMax = 500;
@@ -140,8 +140,7 @@ export class QuotaGate {
       },
       failed: (error) => {
         this.#heldBytes -= heldBytes;
-        // The write was not proposed, so Go's client may repeat it. It would not after `timeout`.
-        refuse(call, error === 'timeout' ? 'contextDeadlineExceeded' : error);
+        refuseUnproposed(call, error);
       },
     });
   }

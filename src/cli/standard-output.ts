@@ -3,6 +3,7 @@
 import { fstatSync, writeFileSync } from 'node:fs';
 import { withoutCredentials } from '../base/redact.js';
 import { visibleLines } from '../base/visible-text.js';
+import { reopenOutputPipes } from '../host/process/output-pipes.js';
 import type { Output } from './command-tree.js';
 
 /** The exit code of a process killed by SIGPIPE. Node ignores that signal, so we emulate it. */
@@ -10,6 +11,7 @@ const brokenPipe = 141;
 let isLog = false;
 
 export function standardOutput(): Output {
+  reopenOutputPipes();
   process.stdout.on('error', exitFor);
   return {
     out: fstatSync(1).isFile() ? writeToFile : (text) => void process.stdout.write(text),

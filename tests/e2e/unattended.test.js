@@ -1,6 +1,6 @@
 // Proves: programs that run without a user outlast a hangup, repeated signals and an outage, and report a full disk.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { constants, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -39,6 +39,27 @@ test('without nohup, a hangup ends the holder of a lock', async (t) => {
   await waitFor('the lock', () => holder.stdout !== '');
   holder.signal('SIGHUP');
   await waitFor('its end', () => !holder.isRunning, 10_000);
+});
+
+test("programs leave a pipe blocking for the script's other commands", async (t) => {
+  const urls = ['client', 'peer'].map((port) => `--listen-${port}-urls=unix://${port}:0`);
+  const member = commandOf('quorate', ...urls, '--advertise-client-urls=unix://client:0');
+  const script = '{ "$@" & echo "pid $!"; wait; } 2>&1 | cat';
+  for (const [command, ready] of [
+    [ctl(await startMember(t), 'lock', 'job'), /job\//],
+    [member, /ready to serve/],
+  ]) {
+    const shell = startProcess(t, ['sh', '-c', script, 'sh', ...command], { cwd: tempDir(t) });
+    const [, pid] = await waitFor('its id', () => /pid (\d+)/.exec(shell.stdout) ?? undefined);
+    try {
+      await waitFor('its output', () => ready.test(shell.stdout));
+      const [, flags] = /flags:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/fdinfo/1`, 'utf8'));
+      equal(Number.parseInt(flags, 8) & constants.O_NONBLOCK, 0, command.join(' '));
+    } finally {
+      process.kill(Number(pid));
+      await shell.exited;
+    }
+  }
 });
 
 test('lease keep-alive goes on when it cannot print', async (t) => {

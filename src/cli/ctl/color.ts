@@ -1,8 +1,10 @@
 /** Terminal colors. They are disabled if stdout is not a terminal or `NO_COLOR` is set. */
+import { isatty } from 'node:tty';
+
 const codes = { red: 31, green: 32, yellow: 33, bold: 1, dim: 2 } as const;
 export type Color = keyof typeof codes;
 
-const isColored = process.stdout.isTTY === true && !process.env.NO_COLOR;
+const isColored = isatty(1) && !process.env.NO_COLOR;
 
 export function colored(color: Color, text: string, isOn = isColored): string {
   if (!isOn) return text;

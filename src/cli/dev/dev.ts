@@ -11,6 +11,7 @@ import { faultText } from '../../base/fault.js';
 import { idToHex } from '../../base/ids.js';
 import { shellCommand } from '../../base/shell-word.js';
 import { memberIdOf } from '../../cluster/ids.js';
+import { reopenOutputPipes } from '../../host/process/output-pipes.js';
 import { makeCertificates } from './certificates.js';
 import { clusterToken, DevCluster, memberConfigsOf, portFaults } from './cluster.js';
 import { runCommand } from './commands.js';
@@ -25,6 +26,7 @@ const certificatesDir = 'tls';
 const readyMessage = 'ready to serve client requests';
 
 export async function runDev(argv: readonly string[]): Promise<void> {
+  reopenOutputPipes();
   const read = parseDevArguments(argv);
   if (read.kind === 'help') {
     process.stdout.write(devHelp);

@@ -280,7 +280,7 @@ export const clusterViolations = {
   ],
   v2LosesEvents: [/^index of the first v2 event since/],
   proposalDoubled: [/^request \d+ is in the log twice/],
-  snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/],
+  snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/, changesDiffer],
   // A start notices the loss by itself if the values have the entry.
   reportedBeforeDurable: [entryLost, voteLost, /^a start finds damage: \S+ the end of the log is missing/],
   hardStateForgotten: [voteLost, /^the values are never ahead of the log/],

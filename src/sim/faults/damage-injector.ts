@@ -77,9 +77,11 @@ export class DamageInjector {
 
   /** A peer has the rows of each block whose checksum is left, or runs and has all that the member has applied. */
   #hasCopy({ world: { files, disk } }: Machine): boolean {
-    const { machines, likeEtcd } = this.#cluster;
+    const { machines, network } = this.#cluster;
     const known = identityOn(disk)?.members ?? [];
-    const peers = machines.filter(({ id, up }) => up && !likeEtcd.has(id) && known.some((each) => each.id === id));
+    const peers = machines.filter(
+      ({ id, up }) => up && !network.likeEtcd.has(id) && known.some((each) => each.id === id),
+    );
     const liveRowsOf = (state: StoredState | undefined) => state?.blocks.flatMap(({ liveRows }) => liveRows) ?? [];
     const copies = peers.map(({ host, world }) => ({ host, rows: new Set(liveRowsOf(world.files.read())) }));
     const intact = files.read();
@@ -155,7 +157,9 @@ export class DamageInjector {
 
   #canRepair({ world, retired }: Machine): boolean {
     return (
-      !retired && (identityOn(world.disk)?.members.length ?? 0) > 1 && !this.#cluster.likeEtcd.has(world.site.own.id)
+      !retired &&
+      (identityOn(world.disk)?.members.length ?? 0) > 1 &&
+      !this.#cluster.network.likeEtcd.has(world.site.own.id)
     );
   }
 

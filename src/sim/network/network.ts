@@ -51,6 +51,8 @@ export interface Tampering {
 }
 
 export class SimNetwork {
+  /** Members that do not repair themselves, and help a damaged peer only as much as a Go etcd does. */
+  readonly likeEtcd = new Set<MemberId>();
   readonly quality: LinkQuality = { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 };
   tampering: Tampering = {};
   /** Members do without these, as they do with Go members. */
@@ -169,7 +171,7 @@ class SimPeers implements Peers {
 
   supports(id: MemberId, feature: PeerFeature): boolean {
     if (feature === 'replica') return this.network.station(id)?.readReplica === true;
-    return !this.network.unannounced.includes(feature);
+    return !this.network.likeEtcd.has(id) && !this.network.unannounced.includes(feature);
   }
 
   priorityOf(id: MemberId): number {

@@ -75,8 +75,6 @@ export class SimCluster {
     quarantined: 0,
     replicasServing: 0,
   };
-  /** Members that do not repair themselves, and help a damaged peer only as much as a Go etcd does. */
-  readonly likeEtcd = new Set<MemberId>();
   readonly operator: Operator;
   /** How many read replicas the cluster should have. */
   readonly replicas: number;
@@ -125,7 +123,7 @@ export class SimCluster {
     const size = random.pick(repairs ? [3, 3, 3, 3, 3, 5, 5, 4] : [3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 7]);
     this.#founders = Array.from({ length: size }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
     if (repairs && random.oneIn(4))
-      for (const { id } of this.#founders.slice(1 + random.below(2))) this.likeEtcd.add(id);
+      for (const { id } of this.#founders.slice(1 + random.below(2))) this.network.likeEtcd.add(id);
     this.checker.founded(this.#founders.map(foundingEntry));
     for (const own of this.#founders) this.add(own, this.#founders, []);
     for (const machine of this.machines) machine.start();
@@ -184,7 +182,7 @@ export class SimCluster {
       begun: (host) => {
         this.counts.starts++;
         plant(this.#fault, host, random);
-        if (this.likeEtcd.has(own.id)) behaveLikeEtcd(host);
+        if (network.likeEtcd.has(own.id)) behaveLikeEtcd(host);
       },
       looked: (host) => this.#looked(host),
       quarantined: (id) => {

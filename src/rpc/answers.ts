@@ -63,17 +63,8 @@ export class Answers {
     call.reply(writer.bytes, 0, writer.at);
   }
 
-  /** Refuses a call that requires a leader if there is none. Returns true if it was refused. */
   refusedWithoutLeader(call: Call): boolean {
-    if (
-      this.member.leader === noMember &&
-      this.member.expectsLeader !== true &&
-      call.metadata('hasleader') === 'true'
-    ) {
-      refuse(call, 'noLeader');
-      return true;
-    }
-    return false;
+    return refusedWithoutLeader(call, this.member);
   }
 
   /** Identifies the caller; undefined if the call was refused because its token is invalid. */
@@ -147,4 +138,12 @@ export function refuseTooLarge(call: Call, bytes: number): void {
 /** For a write that waited in vain before its proposal. Go's client repeats it after this error, but not after `timeout`. */
 export function refuseUnproposed(call: Call, error: ErrorName): void {
   refuse(call, error === 'timeout' ? 'contextDeadlineExceeded' : error);
+}
+
+/** Refuses a call that requires a leader if there is none. Returns true if it was refused. */
+export function refusedWithoutLeader(call: Call, member: Pick<MemberApi, 'leader' | 'expectsLeader'>): boolean {
+  if (member.leader !== noMember || member.expectsLeader === true || call.metadata('hasleader') !== 'true')
+    return false;
+  refuse(call, 'noLeader');
+  return true;
 }

@@ -8,7 +8,7 @@
 import { noMember } from '../base/ids.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import type { Call, Method } from '../wire/grpc/service.js';
-import { refuse } from './answers.js';
+import { refuse, refusedWithoutLeader } from './answers.js';
 
 const missedChecksMax = 3;
 /** Streams that have ended by themselves are removed after this many new ones. */
@@ -28,13 +28,14 @@ export class LeaderWatch {
     return this.#streams.size;
   }
 
+  refuses(call: Call): boolean {
+    return refusedWithoutLeader(call, this.#member);
+  }
+
   /** Registers a new stream; returns false if it was refused. */
   admit(call: Call, method: Method): boolean {
     if (call.metadata('hasleader') !== 'true') return true;
-    if (this.#member.leader === noMember && this.#member.expectsLeader !== true) {
-      refuse(call, 'noLeader');
-      return false;
-    }
+    if (this.refuses(call)) return false;
     this.#streams.set(call, method);
     if (this.#streams.size >= this.#sweepAt) this.#sweep();
     return true;

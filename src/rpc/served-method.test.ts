@@ -208,3 +208,12 @@ test('messages wait for the login that created their token, and for nothing long
   for (const read of member.reads.splice(0)) read.failed('timeout');
   deepEqual([unlucky.status?.text, waiting.bytes], ['etcdserver: request timed out', 0]);
 });
+
+test('without a leader, a call that requires one does not wait for its login', () => {
+  const { raft, method, guard } = served('unary');
+  guard.isOpen = false;
+  raft.leader = noMember;
+  const call = new RecordingCall(method, '/w', { token: '5', hasleader: 'true' });
+  call.write(utf8('a'));
+  equal(call.status?.text, 'etcdserver: no leader');
+});

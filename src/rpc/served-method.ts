@@ -65,7 +65,8 @@ export class ServedMethod implements Method {
     if (mode.current !== 'restoring' && (guard.isOpen || !this.#isEarly(call))) {
       return this.#begin(call, bytes, start, end);
     }
-    const { waiting, verdicts } = this.#parts;
+    const { waiting, verdicts, leaders } = this.#parts;
+    if (this.kind === 'unary' && leaders.refuses(call)) return;
     const held = end - start + messageBytes;
     if (waiting.bytes + held > waiting.bytesMax) return refuse(call, verdicts.refuse('queueFull', call.usage));
     verdicts.record(mode.current === 'restoring' ? 'restoring' : 'loginNotApplied', call.usage);

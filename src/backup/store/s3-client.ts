@@ -123,14 +123,15 @@ export class S3Client {
     });
   }
 
-  /** Streams an object, and resumes if the connection breaks. */
-  async *download(key: string): AsyncIterable<Uint8Array> {
+  /** Streams an object from a byte offset, and resumes if the connection breaks. */
+  async *download(key: string, offset: number): AsyncIterable<Uint8Array> {
     const to = await this.#connect();
-    let received = 0;
+    let received = offset;
     for (let attempt = 1; ; attempt++) {
       const request: S3Request = { method: 'GET', key, headers: received > 0 ? { Range: `bytes=${received}-` } : {} };
+      let response: IncomingMessage | undefined;
       try {
-        const response = await this.#open(to, request);
+        response = await this.#open(to, request);
         // A store may ignore the range.
         let skip = response.statusCode === 206 ? 0 : received;
         for await (const piece of response as AsyncIterable<Buffer>) {
@@ -143,7 +144,10 @@ export class S3Client {
         }
         return;
       } catch (cause) {
-        await this.#beforeRetry(to, request, cause, attempt);
+        // A store may send its status before it finds that it has lost the data. It can then only close the connection.
+        const isCut = response !== undefined && (cause as NodeJS.ErrnoException).code === 'ECONNRESET';
+        const cut = () => new S3Error(`${describe(to, request)}: the response ends early`, 'IncompleteBody', true);
+        await this.#beforeRetry(to, request, isCut ? cut() : cause, attempt);
       }
     }
   }

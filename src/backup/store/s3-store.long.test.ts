@@ -71,6 +71,17 @@ test('an object that keeps failing is unreadable, but not one that fails with th
   equal(String(await read(listing, xml(200, 'back'))), 'back');
 });
 
+test('an object whose download always ends at the same byte is unreadable', async (t) => {
+  const listing = xml(200, '<ListBucketResult><Contents><Key>p/a</Key></Contents></ListBucketResult>');
+  for (const kept of ['', 'ba']) {
+    const cut: Answer = ({ socket }) => socket?.end(`HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n${kept}`);
+    const read = async (...answers: Answer[]) =>
+      wholeOf((await scripted(t, [cut, cut, cut, listing, ...answers])).store.get('a'));
+    await rejects(read(cut, cut, cut, listing), /^Unreadable: /);
+    equal(String(await read(xml(200, 'back'))), 'back');
+  }
+});
+
 test('a store that does not answer is given up', async (t) => {
   const { store } = await scripted(t, [], 50);
   await rejects(store.remove('a'), /no response/);

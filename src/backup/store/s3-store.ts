@@ -68,21 +68,23 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  async *get(path: string, mayRepeat = true): AsyncIterable<Uint8Array> {
-    let hasBegun = false;
-    try {
-      for await (const piece of this.#client.download(this.#prefix + path)) {
-        hasBegun = true;
-        yield piece;
+  async *get(path: string): AsyncIterable<Uint8Array> {
+    let received = 0;
+    for (let failedAt = -1; ; failedAt = received) {
+      try {
+        for await (const piece of this.#client.download(this.#prefix + path, received)) {
+          received += piece.length;
+          yield piece;
+        }
+        return;
+      } catch (cause) {
+        if (isNoSuchKey(cause)) throw new Missing(path);
+        if (!(cause instanceof S3Error) || !objectRefusal.test(cause.s3Code)) throw cause;
+        // Under a policy that limits listings to a prefix, a missing key is also denied.
+        if (!(await this.#exists(path))) throw new Missing(path);
+        // Blame the object for a server error only if it fails at the same byte before and after a successful listing.
+        if (!cause.isTransient || failedAt === received) throw new Unreadable(path, cause.message);
       }
-    } catch (cause) {
-      if (isNoSuchKey(cause)) throw new Missing(path);
-      if (!(cause instanceof S3Error) || (cause.isTransient && hasBegun) || !objectRefusal.test(cause.s3Code))
-        throw cause;
-      // Blame the object for a server error only if it fails both before and after a successful listing.
-      if (cause.isTransient && mayRepeat && (await this.#exists(path))) return yield* this.get(path, false);
-      // Under a policy that limits listings to a prefix, a missing key is also denied.
-      throw (await this.#exists(path)) ? new Unreadable(path, cause.message) : new Missing(path);
     }
   }
 
@@ -167,7 +169,7 @@ export class S3Store implements ObjectStore {
 }
 
 /** Errors specific to one object: it is denied, archived, lost by the store, or encrypted with a disabled KMS key. */
-const objectRefusal = /^(AccessDenied|InvalidObjectState|InternalError|SlowDownRead|403|500|KMS\..*)$/;
+const objectRefusal = /^(AccessDenied|InvalidObjectState|InternalError|IncompleteBody|SlowDownRead|403|500|KMS\..*)$/;
 
 const isNoSuchKey = (cause: unknown): boolean => cause instanceof S3Error && cause.s3Code === 'NoSuchKey';
 

@@ -102,6 +102,7 @@ export class EtcdError extends Error {
 /**
  * A write was refused, and not applied, because a prefix would exceed its quota of bytes or keys. The message names the
  * prefix, its usage and its limit. `retry` does not repeat such a write, because only a deletion or a higher limit helps.
+ * If a recipe or `retry` has made an earlier attempt that may have been applied, the error is an `outcomeUnknown` too.
  */
 export class QuotaExceededError extends EtcdError {
   declare readonly error: 'quotaExceeded';

@@ -44,7 +44,8 @@ export function isTransient(cause: unknown): boolean {
  * Retries a call until it succeeds or fails with an error that a retry cannot fix, such as `permissionDenied`. Rejects
  * with the signal's reason on abort. After `timeoutMs`, it rejects with `contextDeadlineExceeded`, whose message and
  * `cause` describe the last failure. Your function `call` receives a signal. Pass that signal on to the client's
- * methods, so that an abort or a timeout also cancels an attempt in progress.
+ * methods, so that an abort or a timeout also cancels an attempt in progress. If an attempt may have been applied, a
+ * later refusal is an `outcomeUnknown` too.
  *
  *     const pair = await retry((signal) => etcd.get('config/colour', { signal }), { timeoutMs: 60_000 });
  */
@@ -56,6 +57,7 @@ export async function retry<Result>(
   const signal = signalOf(given);
   const backoff = new Backoff();
   let last: unknown;
+  let isOutcomeUnknown = false;
   const explain = () => explainTimeout(signal?.reason, last);
   try {
     for (;;) {
@@ -64,7 +66,9 @@ export async function retry<Result>(
         return await (given.timeoutMs ? abortable(call(signal), signal) : call(signal));
       } catch (cause) {
         signal?.throwIfAborted();
-        if (!isTransient(cause)) throw cause;
+        if (!(cause instanceof EtcdError)) throw cause;
+        if (!isTransient(cause)) throw isOutcomeUnknown ? withUnknownOutcome(cause) : cause;
+        isOutcomeUnknown ||= cause.is('outcomeUnknown');
         if (last === undefined && signal !== undefined) listenForAbort(signal, explain);
         last = cause;
         await backoff.pause(signal);
@@ -73,4 +77,10 @@ export async function retry<Result>(
   } finally {
     signal?.removeEventListener('abort', explain);
   }
+}
+
+/** An error of a class that cannot be copied is not a refusal, and stays as it is. */
+function withUnknownOutcome(error: EtcdError): EtcdError {
+  const copy = error.here({ isOutcomeUnknown: true });
+  return copy.constructor === error.constructor ? copy : error;
 }

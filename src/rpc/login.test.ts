@@ -42,14 +42,16 @@ test('a token is accepted by members that have not applied its login yet', () =>
   deepEqual(accepting(servers, token), [1, 2, 3]);
 });
 
-test("a write that waits in vain for its login gets the error that Go's client retries", () => {
+test("a write that waits in vain for its login or its role gets the error that Go's client retries", () => {
   const servers = new MemoryServers(3);
   servers.enableAuth();
   const leader = Number(servers.untilLed().id);
   const other = (leader % 3) + 1;
+  const known = servers.login(leader, 'root');
   servers.pass(500);
   servers.isolate(other);
   servers.pass(3000);
+  equal(servers.request(other, roleAdd, { name: 'r' }, known).refusal, 'context deadline exceeded');
   const token = servers.login(leader, 'root');
   equal(servers.request(other, KV.method.put, { key: utf8('k') }, token).refusal, 'context deadline exceeded');
 });

@@ -116,7 +116,7 @@ export function Console() {
         <button
           type="button"
           class="main"
-          onClick={() => (stopping.value === undefined ? submit() : stopping.value.abort())}
+          onClick={({ detail }) => detail < 2 && (stopping.value === undefined ? submit() : stopping.value.abort())}
         >
           {stopping.value === undefined ? t('Run') : t('Stop')}
         </button>

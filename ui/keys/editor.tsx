@@ -44,7 +44,8 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
   const [text, setText] = useState(begun?.text ?? (version === undefined ? '' : editable(version.value)));
   const write = (typed: string, over = version) => {
     setText(typed);
-    drafts.set(id, { text: typed, version: over });
+    // A draft of a new key must not reopen as an edit of the key that it once collided with.
+    drafts.set(id, { text: typed, version: newest && over });
   };
   const close = () => {
     drafts.delete(id);

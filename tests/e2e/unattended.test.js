@@ -90,6 +90,38 @@ test('lease keep-alive outlasts an outage that is shorter than the TTL', async (
   await waitFor('another renewal', () => keeper.stdout === first + first);
 });
 
+test('a leader and a waiter that are stopped during an outage remove their keys', async (t) => {
+  const member = await startMember(t);
+  const etcd = member.connect();
+  await etcd.put('l/1', 'holder');
+  const clients = [ctl(member, 'elect', 'e', 'me'), ctl(member, 'lock', '--ttl=600', 'l')].map((each) =>
+    startProcess(t, each),
+  );
+  await waitFor('their keys', async () => clients[0].stdout !== '' && (await etcd.count({ prefix: '' })) === 3);
+  await member.stop('SIGKILL');
+  for (const client of clients) client.signal('SIGTERM');
+  await sleep(7000);
+  await member.start().ready();
+  await Promise.all(clients.map(({ exited }) => exited));
+  equal(await member.connect().count({ prefix: '' }), 1);
+});
+
+test("a command gets its script's descriptors, and no changed argument", async (t) => {
+  const lock = ctl(await startMember(t), 'lock', 'l', '--');
+  const inScript = (script) => run(['sh', '-c', script, 'sh', ...lock]);
+  equal((await inScript(`echo hello | "$@" sh -c 'cat <&3 >&9' 3<&0 9>&1 | cat`)).stdout, 'hello\n');
+  match((await inScript(`"$@" echo "$(printf 'caf\\351')"`)).stderr, /not valid UTF-8/);
+});
+
+test("a watch's command prints after its event", async (t) => {
+  const member = await startMember(t);
+  const value = 'v'.repeat(300_000);
+  for (const each of [value, 'last']) await member.connect().put('k', each);
+  const watch = ctl(member, 'watch', '--prev-kv', '--rev=3', 'k', '--', 'sh', '-c', 'echo ran; exit 1');
+  const { stdout } = await run(['sh', '-c', '"$@" | while read -r line; do echo "$line"; done', 'sh', ...watch]);
+  equal(stdout.replace(/v+/g, 'v'), 'PUT\nk\nv\nk\nlast\nran\n');
+});
+
 test('make-mirror waits for its destination, and copies a revision that changes a key twice', async (t) => {
   const [from, to] = [await startMember(t), await startMember(t)];
   for (const key of ['a', 'b']) await from.connect().put(key, 'old');

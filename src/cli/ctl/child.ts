@@ -1,8 +1,11 @@
 /** Runs a program that the user has named on the command line. */
-import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+
+import { isUtf8 } from 'node:buffer';
+import { type StdioOptions, spawn } from 'node:child_process';
+import { constants, existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { quote } from '../../base/go-text.js';
 import { outlivesHangup } from '../../host/process/signals.js';
+import { argumentBytes } from './argument-bytes.js';
 
 const nohup = '/usr/bin/nohup';
 
@@ -13,16 +16,21 @@ export interface ChildFailure {
 }
 
 /** Runs a program with our stdout and stderr and the extra environment `variables`. Returns undefined if it succeeds. */
-export function runChild(
+export async function runChild(
   [program = '', ...args]: readonly string[],
   variables: Readonly<Record<string, string>>,
 ): Promise<ChildFailure | undefined> {
+  // Node would replace such bytes, and so name another file.
+  if (![program, ...args].every((word) => isUtf8(argumentBytes(word))))
+    return { exitCode: 1, text: `exec: ${quote(program)}: an argument is not valid UTF-8` };
+  // The program's output must not land in the middle of ours.
+  if (process.stdout.writableLength > 0) await new Promise((resolve) => process.stdout.write('', resolve));
   const env = { ...process.env, ...variables };
   // Node does not pass an ignored SIGHUP on to its children.
   const isNohup = outlivesHangup && existsSync(nohup);
   const child = spawn(isNohup ? nohup : program, isNohup ? [program, ...args] : args, {
     env,
-    stdio: ['ignore', 'inherit', 'inherit'],
+    stdio: childDescriptors(),
   });
   return new Promise((resolve) => {
     child.once('error', (cause) => resolve({ exitCode: 1, text: startFaultText(program, cause) }));
@@ -31,6 +39,38 @@ export function runChild(
       else resolve({ exitCode: code ?? 1, text: code === null ? `signal: ${signal}` : `exit status ${code}` });
     });
   });
+}
+
+let inherited: ('ignore' | number)[] | undefined;
+
+/** Like etcdctl's, a child gets no input, but every other descriptor that this process was started with. */
+export function childDescriptors(): StdioOptions {
+  inherited ??= inheritedDescriptors();
+  return ['ignore', 'inherit', 'inherit', ...inherited];
+}
+
+/**
+ * Node closes the descriptors 3 to 16 in its children, and does not say which of them it has opened itself. Its own are
+ * anonymous, non-blocking, or the two ends of one pipe. This finds none without Linux's `/proc`.
+ */
+function inheritedDescriptors(): ('ignore' | number)[] {
+  const open = Array.from({ length: 30 }, (_, at) => describe(3 + at));
+  return open.slice(0, 14).map((file, at) => {
+    if (file === undefined || file.name.startsWith('anon_inode:') || file.flags & constants.O_NONBLOCK) return 'ignore';
+    const hasOtherEnd = open.some(
+      (other) => other?.name === file.name && (other.flags ^ file.flags) & constants.O_WRONLY,
+    );
+    return file.name.startsWith('pipe:') && hasOtherEnd ? 'ignore' : 3 + at;
+  });
+}
+
+function describe(descriptor: number): { readonly name: string; readonly flags: number } | undefined {
+  try {
+    const [, flags = ''] = /^flags:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${descriptor}`, 'latin1')) ?? [];
+    return { name: readlinkSync(`/proc/self/fd/${descriptor}`), flags: Number.parseInt(flags, 8) };
+  } catch {
+    return undefined;
+  }
 }
 
 /** Why a program could not be started. */

@@ -18,13 +18,11 @@ import { userAndPassword } from './connect.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 import { groups } from './groups.js';
 import { inSession, type Session } from './session.js';
-import { cancellationOf, ResponseWatch } from './watch/response-watch.js';
+import { aheadBytes, cancellationOf, ResponseWatch } from './watch/response-watch.js';
 
 const reportMs = 30_000;
 /** On a thin link, a keepalive ping would time out behind a larger batch. */
 const batchBytesMax = 64 << 10;
-/** How much is read ahead of a slow or absent destination, so that a compaction of the source does not end the mirror. */
-const aheadBytes = 128 << 20;
 
 export const makeMirrorCommand: Command = {
   use: 'make-mirror [options] <destination>',
@@ -133,7 +131,7 @@ class Mirror {
     const pages = pagesOf(this.#patient(source), this.#range, {})[Symbol.asyncIterator]();
     const first = given > 1 ? [] : await readAhead(pages);
     const startRevision = given > 1 ? given : (first[0]?.revision ?? 0) + 1;
-    const watch = new ResponseWatch(source, { ...this.#range, startRevision }, aheadBytes);
+    const watch = new ResponseWatch(source, { ...this.#range, startRevision });
     try {
       for (let some = first; some.length > 0; some = await readAhead(pages))
         for (const { kvs } of some.splice(0)) for (const pair of kvs) await this.#writer.add(this.#put(pair));

@@ -55,6 +55,11 @@ export interface WaitOptions {
    * @internal
    */
   readonly failFast?: boolean;
+  /**
+   * An aborted wait tries this long to leave the queue before it rejects, because its process is about to exit.
+   * @internal
+   */
+  readonly leaveMs?: number;
   /** @deprecated Use `prefix`. */
   readonly rivals?: string;
 }
@@ -79,7 +84,7 @@ export type WaitCondition = (entry: WaitQueueEntry, signal: AbortSignal) => Prom
 /**
  * Options that mimic `etcdctl`: `jobs` waits for `jobs/42`, and the wait fails if the cluster is unreachable at first.
  */
-export const etcdctlRules = { filter: () => true, failFast: true } as const satisfies WaitOptions;
+export const etcdctlRules = { filter: () => true, failFast: true, leaveMs: 30_000 } as const satisfies WaitOptions;
 
 /** The default of `LockOptions.ttlSeconds`. */
 export const defaultTtlSeconds = 15;
@@ -102,6 +107,7 @@ interface Attempt {
 export class WaitQueue {
   readonly #keys: Namespace;
   readonly #name: string;
+  readonly #leaveMs: number | undefined;
   readonly #key: string | undefined;
   readonly #queue: QueueKeys;
   readonly #failFast: boolean;
@@ -109,13 +115,14 @@ export class WaitQueue {
   constructor(
     keys: Namespace,
     name: string,
-    { key, rivals, prefix = rivals, filter, failFast = false }: WaitOptions = {},
+    { key, rivals, prefix = rivals, filter, leaveMs, failFast = false }: WaitOptions = {},
   ) {
     // Without this check, all callers with a missing ID would share the lock `undefined`. Numeric names are allowed.
     if (!['string', 'number', 'bigint'].includes(typeof name))
       throw new TypeError(`the lock or election name must be a string, not ${name === null ? null : typeof name}`);
     this.#failFast = failFast;
     this.#keys = keys;
+    this.#leaveMs = leaveMs;
     this.#name = name;
     this.#key = key;
     const usual = queueKeysOf(name);
@@ -187,8 +194,9 @@ export class WaitQueue {
     } catch (cause) {
       explainTimeout(cause, this.#keys.lastError);
       const hadEnded = !lease.isAlive;
-      // Leave in the background. If that fails, the key expires with its lease.
-      leave().catch(() => {});
+      // If leaving fails, the key expires with its lease.
+      if (this.#leaveMs === undefined || !signal?.aborted) leave().catch(() => {});
+      else await retry((signal) => leave({ signal }), { timeoutMs: this.#leaveMs }).catch(() => {});
       throw hadEnded && !signal?.aborted ? this.#lostEntry(lease.signal.reason) : cause;
     }
   }

@@ -1,7 +1,7 @@
 /** `watch` prints changes, and `exec-watch` runs a program for each. Both exit with 0 when interrupted. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { startFaultText } from '../../ctl/child.js';
+import { childDescriptors, startFaultText } from '../../ctl/child.js';
 import { int, on } from '../../flags.js';
 import { changesOf, type KeyEvent } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
@@ -71,7 +71,7 @@ async function start([program = '', ...args]: readonly string[], { action, node 
     ETCD_WATCH_VALUE: node.value,
   };
   try {
-    await once(spawn(program, args, { env, stdio: ['ignore', 'inherit', 'inherit'] }), 'spawn');
+    await once(spawn(program, args, { env, stdio: childDescriptors() }), 'spawn');
   } catch (cause) {
     throw new Failure(startFaultText(program, cause as NodeJS.ErrnoException), exitCode.badArguments);
   }

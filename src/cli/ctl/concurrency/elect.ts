@@ -3,6 +3,7 @@
 import { utf8 } from '../../../base/bytes.js';
 import { Election } from '../../../client/lock/election.js';
 import { etcdctlRules } from '../../../client/lock/wait-queue.js';
+import { retry } from '../../../client/retry.js';
 import { kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
@@ -54,5 +55,5 @@ async function campaign(session: Session, name: string, proposal: string): Promi
   await showKey(session, leadership.key);
   await waitForAbort(signal, leadership.signal);
   if (!signal.aborted) throw new Failure('elect: session expired', exitCode.error);
-  await leadership.resign();
+  await retry((signal) => leadership.resign({ signal }), { timeoutMs: etcdctlRules.leaveMs });
 }

@@ -14,8 +14,6 @@ import { formatRange } from '../kv/get.js';
 import { inSession } from '../session.js';
 import { interruptSignal, waitForAbort } from './interruption.js';
 
-const releaseMsMax = 30_000;
-
 export const lockCommand: Command = {
   use: 'lock <lockname> [exec-command arg1 arg2 ...]',
   short: 'Acquires a named lock',
@@ -28,7 +26,7 @@ export const lockCommand: Command = {
     const etcd = await session.etcd();
     const options = { ttlSeconds: session.number('ttl'), signal };
     const lock = new Lock(await new WaitQueue(etcd, name, etcdctlRules).wait('', options));
-    const release = () => retry((signal) => lock.release({ signal }), { timeoutMs: releaseMsMax });
+    const release = () => retry((signal) => lock.release({ signal }), { timeoutMs: etcdctlRules.leaveMs });
     if (program.length > 0) {
       const variables = { ETCD_LOCK_KEY: lock.key, ETCD_LOCK_REV: String(lock.fencingToken) };
       // If this process ended first, the lock would pass on while the command still runs.

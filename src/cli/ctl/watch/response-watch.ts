@@ -6,17 +6,24 @@ import { Feed } from '../../../client/feed.js';
 import { Backoff, isTransient } from '../../../client/retry.js';
 import { Position } from '../../../client/watch/position.js';
 import { refusalOf } from '../../../client/watch/stream.js';
-import { type WatchCreateRequest, type WatchRequest, type WatchResponse, watchService } from '../../../gen/api.js';
+import {
+  type KeyValue,
+  type WatchCreateRequest,
+  type WatchRequest,
+  type WatchResponse,
+  watchService,
+} from '../../../gen/api.js';
 
 /** Returns the error for a watch that the server canceled. */
 export const cancellationOf = ({ compactRevision, cancelReason }: WatchResponse): EtcdError =>
   compactRevision > 0 ? EtcdError.of('compacted') : (refusalOf(cancelReason) ?? EtcdError.of('watchCanceled'));
 
-/** The stream is paused when this many responses are unread. */
-const unreadMax = 100;
+/** How much is read ahead of a slow reader, so that a compaction does not end its watch. */
+export const aheadBytes = 128 << 20;
+const pairBytes = (kv: KeyValue | undefined): number => (kv === undefined ? 0 : 500 + kv.key.length + kv.value.length);
 
 const bytesOf = (events: WatchResponse['events']): number =>
-  events.reduce((bytes, { kv }) => bytes + 500 + (kv?.key.length ?? 0) + (kv?.value.length ?? 0), 500);
+  events.reduce((bytes, { kv, prevKv }) => bytes + pairBytes(kv) + pairBytes(prevKv), 500);
 
 export class ResponseWatch implements StreamEvents<WatchResponse> {
   readonly #caller: Caller;
@@ -29,12 +36,7 @@ export class ResponseWatch implements StreamEvents<WatchResponse> {
   /** The memory of the unread responses, roughly. */
   #unreadBytes = 0;
 
-  /** With `aheadBytes`, the watch reads at least that far ahead of a slow reader. */
-  constructor(
-    caller: Caller,
-    request: Init<WatchCreateRequest>,
-    readonly aheadBytes = 0,
-  ) {
+  constructor(caller: Caller, request: Init<WatchCreateRequest>) {
     this.#caller = caller;
     this.#request = request;
     this.#stream = this.#open();
@@ -58,7 +60,7 @@ export class ResponseWatch implements StreamEvents<WatchResponse> {
     this.#unreadBytes += bytesOf(events);
     this.#responses.push({ ...response, events });
     if (response.canceled) this.close();
-    else if (this.#responses.size >= unreadMax && this.#unreadBytes >= this.aheadBytes) this.#stream.pause();
+    else if (this.#unreadBytes >= aheadBytes) this.#stream.pause();
   }
 
   ended(error: EtcdError | undefined): void {
@@ -73,7 +75,7 @@ export class ResponseWatch implements StreamEvents<WatchResponse> {
   async next(): Promise<WatchResponse | undefined> {
     const response = await this.#responses.next();
     if (response !== undefined) this.#unreadBytes -= bytesOf(response.events);
-    if (this.#responses.size === 0 || this.#unreadBytes < this.aheadBytes / 2) this.#stream.resume();
+    if (this.#unreadBytes < aheadBytes / 2) this.#stream.resume();
     return response;
   }
 

@@ -167,7 +167,8 @@ export class ServedMethod implements Method {
     this.#parts.member.readIndex({
       confirmed: release,
       failed: (error) => {
-        if (this.#lane === 'write') refuseUnproposed(call, error);
+        // Clients repeat the calls of the other lanes after a timeout too.
+        if (this.kind === 'unary' && (this.#lane ?? 'write') === 'write') refuseUnproposed(call, error);
         else refuse(call, error);
         release();
       },

@@ -93,7 +93,7 @@ test('lease keep-alive outlasts an outage that is shorter than the TTL', async (
 test('a leader and a waiter that are stopped during an outage remove their keys', async (t) => {
   const member = await startMember(t);
   const etcd = member.connect();
-  await etcd.put('l/1', 'holder');
+  await etcd.put('l/1', 'holder', { ttlSeconds: 600 });
   const clients = [ctl(member, 'elect', 'e', 'me'), ctl(member, 'lock', '--ttl=600', 'l')].map((each) =>
     startProcess(t, each),
   );
@@ -104,6 +104,30 @@ test('a leader and a waiter that are stopped during an outage remove their keys'
   await member.start().ready();
   await Promise.all(clients.map(({ exited }) => exited));
   equal(await member.connect().count({ prefix: '' }), 1);
+});
+
+test('a command reads the last holder at ETCD_LOCK_REV, and keeps its lock after an outage of one TTL', async (t) => {
+  const member = await startMember(t);
+  const etcd = member.connect();
+  const done = join(tempDir(t), 'done');
+  await etcd.put('l/1', 'holder', { ttlSeconds: 600 });
+  const script = 'echo $ETCD_LOCK_REV; until [ -e "$0" ]; do sleep 0.1; done';
+  const holder = startProcess(t, ctl(member, 'lock', '--ttl=6', 'l', '--', 'sh', '-c', script, done));
+  try {
+    await waitFor('its key', async () => (await etcd.count({ prefix: 'l/' })) === 2);
+    const { revision } = await etcd.put('result', '1');
+    await etcd.delete('l/1');
+    const given = await waitFor('the command', () => Number(holder.stdout) || undefined);
+    await member.stop('SIGKILL');
+    await sleep(6000);
+    await member.start().ready();
+    await sleep(2000);
+    deepEqual([given, await member.connect().count({ prefix: 'l/' })], [revision + 1, 1]);
+  } finally {
+    writeFileSync(done, '');
+    await holder.exited;
+  }
+  match(holder.stderr, /may have passed on/);
 });
 
 test("a command gets its script's descriptors, and no changed argument", async (t) => {

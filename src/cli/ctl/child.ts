@@ -56,6 +56,8 @@ export function childDescriptors(): StdioOptions {
 function inheritedDescriptors(): ('ignore' | number)[] {
   const open = Array.from({ length: 30 }, (_, at) => describe(3 + at));
   return open.slice(0, 14).map((file, at) => {
+    // A copy of our output, as with `3>&1`, shares the flags that Node has set on a socket.
+    if (file?.name.startsWith('socket:') && [1, 2].some((each) => describe(each)?.name === file.name)) return 3 + at;
     if (file === undefined || file.name.startsWith('anon_inode:') || file.flags & constants.O_NONBLOCK) return 'ignore';
     const hasOtherEnd = open.some(
       (other) => other?.name === file.name && (other.flags ^ file.flags) & constants.O_WRONLY,

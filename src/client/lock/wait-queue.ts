@@ -72,6 +72,8 @@ export interface Acquired {
   readonly entry: WaitQueueEntry;
   /** @deprecated Use `entry`. */
   readonly place: WaitQueueEntry;
+  /** @internal */
+  readonly wasFirst?: boolean;
   leave(options?: CallOptions): Promise<void>;
 }
 
@@ -190,7 +192,7 @@ export class WaitQueue {
     const ended = anyOf(lease.signal, signal);
     try {
       const { entry, isFirst } = await ticket.take(() => this.#put(key, value, lease), ended);
-      return await joined({ entry, place: entry, leave }, isFirst, ended);
+      return await joined({ entry, place: entry, wasFirst: isFirst, leave }, isFirst, ended);
     } catch (cause) {
       explainTimeout(cause, this.#keys.lastError);
       const hadEnded = !lease.isAlive;

@@ -1,8 +1,9 @@
 /** `quoratectl lock` */
 
+import { anyOf } from '../../../base/any-of.js';
 import { utf8 } from '../../../base/bytes.js';
 import { Lock } from '../../../client/lock/lock.js';
-import { etcdctlRules, WaitQueue } from '../../../client/lock/wait-queue.js';
+import { type Acquired, etcdctlRules, WaitQueue } from '../../../client/lock/wait-queue.js';
 import { retry } from '../../../client/retry.js';
 import { kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
@@ -11,8 +12,11 @@ import { runChild } from '../child.js';
 import { badArguments, errorText, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { formatRange } from '../kv/get.js';
-import { inSession } from '../session.js';
+import { inSession, type Session } from '../session.js';
 import { interruptSignal, waitForAbort } from './interruption.js';
+
+/** What etcdctl takes for `--ttl=0`. */
+const sessionTtlSeconds = 60;
 
 export const lockCommand: Command = {
   use: 'lock <lockname> [exec-command arg1 arg2 ...]',
@@ -24,26 +28,53 @@ export const lockCommand: Command = {
     if (name === undefined) throw badArguments('lock takes a lock name argument and an optional command to execute');
     const signal = interruptSignal();
     const etcd = await session.etcd();
-    const options = { ttlSeconds: session.number('ttl'), signal };
-    const lock = new Lock(await new WaitQueue(etcd, name, etcdctlRules).wait('', options));
-    const release = () => retry((signal) => lock.release({ signal }), { timeoutMs: etcdctlRules.leaveMs });
-    if (program.length > 0) {
-      const variables = { ETCD_LOCK_KEY: lock.key, ETCD_LOCK_REV: String(lock.fencingToken) };
-      // If this process ended first, the lock would pass on while the command still runs.
-      for (const each of ['SIGINT', 'SIGTERM']) process.on(each, () => {});
-      const failure = await runChild(program, variables);
-      // The exit code is the command's, because its work is done whatever becomes of the lock.
-      await release().catch((cause: unknown) =>
-        session.warn('the lock stays until its lease ends', { error: errorText(cause) }),
-      );
-      if (failure !== undefined) throw new Failure(failure.text, failure.exitCode);
-      return;
-    }
+    const options = { ttlSeconds: session.number('ttl') || sessionTtlSeconds, signal };
+    const acquired = await new WaitQueue(etcd, name, etcdctlRules).wait('', options);
+    if (program.length > 0) return runHolding(session, acquired, program, signal);
+    const lock = new Lock(acquired);
     const response = await session.call(kvService.range, { key: utf8(lock.key) });
     if (response.kvs.length === 0) throw new Failure('lock lost on init', exitCode.error);
     session.show(formatRange(response, session));
     await waitForAbort(signal, lock.signal);
     if (!signal.aborted) throw new Failure('session expired', exitCode.error);
-    await release();
+    await retry((signal) => lock.release({ signal }), { timeoutMs: etcdctlRules.leaveMs });
   }),
 };
+
+/** A `Lock` would revoke a lease that it takes for lost, but the command cannot be told, and a new leader extends the lease. */
+async function runHolding(
+  session: Session,
+  acquired: Acquired,
+  program: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { key, lease } = acquired.entry;
+  try {
+    const variables = { ETCD_LOCK_KEY: key, ETCD_LOCK_REV: String(await revisionOf(session, acquired, signal)) };
+    // If this process ended first, the lock would pass on while the command still runs.
+    for (const each of ['SIGINT', 'SIGTERM']) process.on(each, () => {});
+    const failure = await runChild(program, variables);
+    if (!lease.isAlive)
+      session.warn('the lock may have passed on while the command ran', { error: errorText(lease.signal.reason) });
+    if (failure !== undefined) throw new Failure(failure.text, failure.exitCode);
+  } finally {
+    // The exit code is the command's, because its work is done whatever becomes of the lock.
+    await retry((signal) => acquired.leave({ signal }), { timeoutMs: etcdctlRules.leaveMs }).catch((cause: unknown) =>
+      session.warn('the lock stays until its lease ends', { error: errorText(cause) }),
+    );
+  }
+}
+
+/** A revision at which the lock was held, so that a read at it sees the writes of all earlier holders. */
+async function revisionOf(session: Session, { entry, wasFirst }: Acquired, interrupted: AbortSignal): Promise<number> {
+  if (wasFirst) return entry.revision;
+  const etcd = await session.etcd();
+  // Without an operation, a member that lags would answer from its own data.
+  const check = etcd.txn().if(entry.exists).then(etcd.at(entry.key).get());
+  const { succeeded, revision } = await retry(
+    (signal) => check.commit({ signal }),
+    anyOf(entry.lease.signal, interrupted),
+  );
+  if (!succeeded) throw new Failure('session expired', exitCode.error);
+  return revision;
+}

@@ -16,6 +16,7 @@ import { noMember } from '../base/ids.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
 import { type ErrorName, errors } from '../wire/errors.js';
+import { repeatable } from '../wire/grpc/repeatable.js';
 import { type Call, grpcCode } from '../wire/grpc/service.js';
 import { ResponseHeader } from '../wire/messages/response-header.js';
 import { type DecodeFailure, unaryRefusal } from '../wire/proto/failure.js';
@@ -135,9 +136,10 @@ export function refuseTooLarge(call: Call, bytes: number): void {
   call.fail(grpcCode.resourceExhausted, text);
 }
 
-/** For a write that waited in vain before its proposal. Go's client repeats it after this error, but not after `timeout`. */
+/** For a call that has waited in vain, and proposed nothing. It gets an error after which Go's client repeats it. */
 export function refuseUnproposed(call: Call, error: ErrorName): void {
-  refuse(call, error === 'timeout' ? 'contextDeadlineExceeded' : error);
+  const isRepeatedByGo = repeatable.has(call.path) && call.path !== '/etcdserverpb.Auth/AuthStatus';
+  refuse(call, error === 'timeout' && !isRepeatedByGo ? 'contextDeadlineExceeded' : error);
 }
 
 /** Refuses a call that requires a leader if there is none. Returns true if it was refused. */

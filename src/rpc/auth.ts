@@ -16,7 +16,7 @@ import { noBytes, text, utf8 } from '../base/bytes.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { Method } from '../wire/grpc/service.js';
-import { type Answers, refuseUnproposed } from './answers.js';
+import type { Answers } from './answers.js';
 import { nameRefusal, permissionGrantRefusal, roleGrantRefusal } from './auth-limits.js';
 import { generatedHeader, type Reply, unguardedMethod, whenApplied, whenConfirmed } from './generated-method.js';
 
@@ -229,7 +229,7 @@ class AuthService {
     };
     // The role may have been granted by an entry that this member has yet to apply.
     if (guard.isOpen) authorize();
-    else member.readIndex({ confirmed: authorize, failed: (error) => refuseUnproposed(reply.call, error) });
+    else member.readIndex(whenConfirmed(reply, authorize));
   }
 
   #readMethod<Request extends DescMessage, Response extends DescMessage>(

@@ -12,7 +12,7 @@ import type { ProposalWaiter, ReadWaiter } from '../member/ports/member-api.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
-import { type Answers, refuse, refuseMalformed } from './answers.js';
+import { type Answers, refuse, refuseMalformed, refuseUnproposed } from './answers.js';
 
 /** Answers or refuses one call. */
 export class Reply<Response extends DescMessage> {
@@ -98,5 +98,5 @@ export function whenApplied<Response extends DescMessage>(
 }
 
 export function whenConfirmed<Response extends DescMessage>(reply: Reply<Response>, answer: () => void): ReadWaiter {
-  return { confirmed: answer, failed: (error) => reply.refuse(error) };
+  return { confirmed: answer, failed: (error) => refuseUnproposed(reply.call, error) };
 }

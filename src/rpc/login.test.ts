@@ -53,6 +53,8 @@ test("a write that waits in vain for its login or its role gets the error that G
   servers.pass(3000);
   equal(servers.request(other, roleAdd, { name: 'r' }, known).refusal, 'context deadline exceeded');
   const token = servers.login(leader, 'root');
+  equal(servers.request(other, Auth.method.authStatus, {}, known).refusal, 'context deadline exceeded');
+  equal(servers.request(other, Auth.method.userList, {}, token).refusal, 'etcdserver: request timed out');
   equal(servers.request(other, KV.method.compact, {}, token).refusal, 'context deadline exceeded');
   equal(servers.request(other, KV.method.put, { key: utf8('k') }, token).refusal, 'context deadline exceeded');
 });

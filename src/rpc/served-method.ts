@@ -167,8 +167,7 @@ export class ServedMethod implements Method {
     this.#parts.member.readIndex({
       confirmed: release,
       failed: (error) => {
-        // Clients repeat the calls of the other lanes after a timeout too.
-        if (this.kind === 'unary' && (this.#lane ?? 'write') === 'write') refuseUnproposed(call, error);
+        if (this.kind === 'unary') refuseUnproposed(call, error);
         else refuse(call, error);
         release();
       },

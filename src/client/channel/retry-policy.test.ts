@@ -50,3 +50,9 @@ test('after an answer of the cluster', () => {
   for (const name of ['compacted', 'noSpace', 'corrupt', 'permissionDenied'] as const)
     equal(repeat(range.path, name), 'never');
 });
+
+test("after the server's own deadline, only a read is repeated", () => {
+  const after = ({ path }: { path: string }, hasTime: boolean) =>
+    retryDecisionOf(path, noBytes, { ...errors.contextDeadlineExceeded, isUntouched: false, hasTime });
+  deepEqual([after(range, true), after(range, false), after(put, true)], ['later', 'never', 'never']);
+});

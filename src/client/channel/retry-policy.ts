@@ -9,6 +9,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import { type RequestOp, TxnRequest } from '../../gen/api.js';
 import { errors } from '../../wire/errors.js';
+import { repeatable } from '../../wire/grpc/repeatable.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
 import { decode } from '../../wire/proto/table-codec.js';
 
@@ -25,35 +26,11 @@ export interface Failure {
   readonly text: string;
   /** True if the server is known not to have processed the call. */
   readonly isUntouched: boolean;
+  /** The call's own deadline is not near, so a deadline error is about a limit of the server. */
+  readonly hasTime?: boolean;
 }
 
 const txn = '/etcdserverpb.KV/Txn';
-
-/**
- * Methods that are safe to retry. As in etcd, they include revoking a lease, and granting one, because an unused lease
- * expires.
- */
-const repeatable: ReadonlySet<string> = new Set([
-  '/etcdserverpb.KV/Range',
-  '/etcdserverpb.KV/RangeStream',
-  '/etcdserverpb.Lease/LeaseGrant',
-  '/etcdserverpb.Lease/LeaseRevoke',
-  '/etcdserverpb.Lease/LeaseTimeToLive',
-  '/etcdserverpb.Lease/LeaseLeases',
-  '/etcdserverpb.Cluster/MemberList',
-  '/etcdserverpb.Maintenance/Alarm',
-  '/etcdserverpb.Maintenance/Status',
-  '/etcdserverpb.Maintenance/Hash',
-  '/etcdserverpb.Maintenance/HashKV',
-  '/etcdserverpb.Maintenance/Snapshot',
-  '/etcdserverpb.Auth/Authenticate',
-  '/etcdserverpb.Auth/AuthStatus',
-  '/etcdserverpb.Auth/UserGet',
-  '/etcdserverpb.Auth/UserList',
-  '/etcdserverpb.Auth/RoleGet',
-  '/etcdserverpb.Auth/RoleList',
-  '/v3electionpb.Election/Leader',
-]);
 
 /** The maintenance calls of etcd 3.5 pass on the errors of its `auth` package, which are worded differently. */
 const untranslated = {
@@ -73,10 +50,14 @@ const repeats: ReadonlyMap<string, RetryDecision> = new Map<string, RetryDecisio
   ...Object.values(untranslated).map((text) => [text, 'loggedIn'] as const),
 ]);
 
-export function retryDecisionOf(path: string, message: Bytes, { code, text, isUntouched }: Failure): RetryDecision {
+export function retryDecisionOf(
+  path: string,
+  message: Bytes,
+  { code, text, isUntouched, hasTime }: Failure,
+): RetryDecision {
   const repeat = repeats.get(text);
   if (repeat !== undefined) return repeat;
-  if (code !== grpcCode.unavailable) return 'never';
+  if (code !== grpcCode.unavailable && !(hasTime && text === errors.contextDeadlineExceeded.text)) return 'never';
   return isUntouched || !isChange(path, message) ? 'later' : 'never';
 }
 

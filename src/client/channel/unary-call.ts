@@ -64,7 +64,8 @@ export class UnaryCall<Response> extends RequestCall {
     }
     if (code === grpcCode.ok) return this.fail(this.errorOf(grpcCode.internal, this.#fault));
     if (this.slow.includes(call)) return;
-    const failure = { code, text, isUntouched: call.isUntouched };
+    const hasTime = this.deadlineMs - this.dispatcher.nowMs() > 1000;
+    const failure = { code, text, isUntouched: call.isUntouched, hasTime };
     this.#isOpen = mayHaveApplied(failure);
     const repeat = retryDecisionOf(this.terms.traits.path, this.request, failure);
     this.dispatcher.failed(this, repeat, this.errorOf(code, text));

@@ -235,7 +235,11 @@ export class Reconfiguration {
         if (survey === undefined && changesVoters()) this.#proposeIfHealthy(change, refusal, waiter);
         else if (passes(survey)) this.#propose(change, waiter);
       };
-      member.readIndex({ confirmed, failed: (error) => waiter.failed(error) });
+      // Nothing was proposed, so Go's client may repeat the change.
+      member.readIndex({
+        confirmed,
+        failed: (error) => waiter.failed(error === 'timeout' ? 'contextDeadlineExceeded' : error),
+      });
     };
     if (!passes()) return;
     if (!this.#strict) this.#propose(change, waiter);

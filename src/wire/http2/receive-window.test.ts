@@ -38,3 +38,13 @@ test('extra credit is added to what is owed, and a peer that has ended its strea
   credit.taken(stream, 99);
   deepEqual(granted, [510]);
 });
+
+test('a tick answers an upload that has made progress, and only once', () => {
+  const granted: number[] = [];
+  const credit = new ReceiveWindow({ windowUpdate: (_, increment) => granted.push(increment) }, 1 << 20, 100);
+  for (const length of [100, 16_384, 0]) {
+    credit.spend(length);
+    credit.tick();
+  }
+  deepEqual(granted, [16_484]);
+});

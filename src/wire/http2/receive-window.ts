@@ -9,6 +9,8 @@
  */
 import type { Stream } from './stream.js';
 
+const progressBytes = 16 << 10;
+
 /** The part of `Sender` that sends window updates. */
 export interface WindowFrames {
   windowUpdate(id: number, increment: number): void;
@@ -35,12 +37,18 @@ export class ReceiveWindow {
   spend(length: number): boolean {
     this.#left -= length;
     if (this.#left < 0) return false;
-    const owed = this.#connectionBytes - this.#left;
-    if (owed * 2 >= this.#connectionBytes) {
-      this.#frames.windowUpdate(0, owed);
-      this.#left += owed;
-    }
+    if (this.#left * 2 <= this.#connectionBytes) this.#renew();
     return true;
+  }
+
+  /** During a slow upload, the client's keepalive ping waits behind its data. It gives up unless it hears something else. */
+  tick(): void {
+    if (this.#connectionBytes - this.#left >= progressBytes) this.#renew();
+  }
+
+  #renew(): void {
+    this.#frames.windowUpdate(0, this.#connectionBytes - this.#left);
+    this.#left = this.#connectionBytes;
   }
 
   /**

@@ -74,7 +74,9 @@ async function openTarget(session: Session, endpoint: string): Promise<Channel> 
       endpoints: endpoint,
       dialTimeoutMs: session.connectTimeoutMs,
       keepaliveTimeMs: session.durationMs('keepalive-time'),
-      keepaliveTimeoutMs: session.durationMs('keepalive-timeout'),
+      // There is no other endpoint to fail over to, so this also waits out the silence that etcdctl allows before its ping.
+      keepaliveTimeoutMs:
+        Math.max(10_000, session.durationMs('keepalive-time')) + session.durationMs('keepalive-timeout'),
       ...(!isPlain && { tls: { cert, key, ca } }),
       ...(login || {}),
     });

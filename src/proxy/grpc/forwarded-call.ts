@@ -14,6 +14,7 @@ import { RequestCall } from '../../client/channel/request-call.js';
 import { retryDecisionOf } from '../../client/channel/retry-policy.js';
 import type { EtcdError } from '../../client/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
+import { repeatable } from '../../wire/grpc/repeatable.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import type { Answer } from './cache/range-cache.js';
 import type { Mapping } from './mapping.js';
@@ -60,6 +61,11 @@ export class ForwardedCall extends RequestCall {
   }
 
   // To the cluster
+
+  /** Its client could not tell that a failed write was never sent. So a write waits as long as its client, as in etcd. */
+  override get outlastsOutage(): boolean {
+    return !this.isStream && !repeatable.has(this.terms.traits.path);
+  }
 
   protected override attempt({ connection }: Link, head: CallHead): void {
     this.current = connection?.call(head, this.request, this, 0);

@@ -62,3 +62,15 @@ test('watches', async () => {
   await etcd.put('a', '3');
   equal((await watch.next()).value?.pair?.text(), '3');
 });
+
+test('a write waits for a member that is away for longer than the dial timeout', async () => {
+  using way = await Relay.to(member.clientUrl);
+  way.shut();
+  const channel = new Channel({ endpoints: way.url, dialTimeoutMs: 300 });
+  const { url, proxy } = await startTestedProxy(way.url, { channel });
+  after(() => proxy.close());
+  await using client = connect(url, timeouts);
+  setTimeout(() => way.open(), 1500);
+  await client.put('late', '1');
+  equal((await etcd.get('late'))?.text(), '1');
+});

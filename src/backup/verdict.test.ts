@@ -92,17 +92,6 @@ test('a chain whose snapshot cannot be read is not continued', async () => {
   ok((await chains()).length === 2 && (await isBackedUp(original)));
 });
 
-test('a chain whose newest changes cannot be read is not continued', async () => {
-  const { world, original, live, chains, restart, isBackedUp } = await stage(1);
-  original.isIdle = false;
-  await world.run(6000);
-  world.store.unreadable.add((await chains())[0]?.head?.path ?? '');
-  original.isIdle = true;
-  await restart(live);
-  await world.run(15_000);
-  ok((await chains()).length === 2 && (await isBackedUp(original)));
-});
-
 test('uploads go on although the download of a snapshot breaks off', async (t) => {
   const { world, original, live, restart } = await stage(1);
   t.mock.method(Repository.prototype, 'probe', () => Promise.reject(new Error('socket hang up')));

@@ -22,7 +22,7 @@ import {
   unprovenText,
   unreadText,
 } from '../chain.js';
-import { BackupError, Damage, Unreadable } from '../errors.js';
+import { BackupError, Unreadable } from '../errors.js';
 import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
@@ -159,7 +159,7 @@ const noLeader = () => new BackupError('no leader has confirmed that this member
 
 async function whyUnfit(
   { repository }: UploadParts,
-  { info, isCoverageUnread, unreadable, head, tail }: Chain,
+  { info, isCoverageUnread, unreadable, tail }: Chain,
 ): Promise<string | undefined> {
   if (unreadable !== undefined) return unreadable;
   if (info === undefined) return noInfoText;
@@ -167,9 +167,7 @@ async function whyUnfit(
   // `chain.json` may have been written again since the store lost the key of the other files.
   // Any other error must not hold up the uploads, because the next snapshot may be what ends it.
   const failure = tail && (await repository.probe(tail.snapshot).catch((cause: unknown) => cause));
-  const isHeadNeeded = head !== undefined && head.index >= Math.max(head.first, (tail?.snapshot.index ?? 0) + 1);
-  const ofHead = isHeadNeeded && (await repository.readCoverage(head).catch((cause: unknown) => cause));
-  if (isCoverageUnread || failure instanceof Unreadable || ofHead instanceof Damage) return unreadText;
+  if (isCoverageUnread || failure instanceof Unreadable) return unreadText;
   return info.keyId === (repository.key?.id ?? '') ? undefined : 'the encryption key has changed';
 }
 

@@ -139,7 +139,9 @@ export function refuseTooLarge(call: Call, bytes: number): void {
 /** For a call that has waited in vain, and proposed nothing. It gets an error after which Go's client repeats it. */
 export function refuseUnproposed(call: Call, error: ErrorName): void {
   const isRepeatedByGo = repeatable.has(call.path) && call.path !== '/etcdserverpb.Auth/AuthStatus';
-  refuse(call, error === 'timeout' && !isRepeatedByGo ? 'contextDeadlineExceeded' : error);
+  if (error !== 'timeout' || isRepeatedByGo) return refuse(call, error);
+  // A caller that requires a leader gets the same answer as its later calls. Our client repeats even a write after that.
+  refuse(call, call.metadata('hasleader') === 'true' ? 'noLeader' : 'contextDeadlineExceeded');
 }
 
 /** Refuses a call that requires a leader if there is none. Returns true if it was refused. */

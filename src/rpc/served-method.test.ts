@@ -217,3 +217,12 @@ test('without a leader, a call that requires one does not wait for its login', (
   call.write(utf8('a'));
   equal(call.status?.text, 'etcdserver: no leader');
 });
+
+test('a call that requires a leader, and loses it while it waits for its login, is told so', () => {
+  const { method, guard, member } = served('unary');
+  guard.isOpen = false;
+  const call = new RecordingCall(method, '/w', { token: '5', hasleader: 'true' });
+  call.write(utf8('a'));
+  for (const read of member.reads) read.failed('timeout');
+  equal(call.status?.text, 'etcdserver: no leader');
+});

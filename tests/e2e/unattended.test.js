@@ -22,8 +22,8 @@ test('under nohup, a member, a lock and its command outlast a hangup, and no sig
   const command = await waitFor('the command', () => Number(holder.stdout) || undefined);
   try {
     for (const pid of [member.process.pid, holder.pid, command]) process.kill(pid, 'SIGHUP');
-    for (const _ of [1, 2, 3]) {
-      holder.signal('SIGTERM');
+    for (const signal of ['SIGTERM', 'SIGTERM', 'SIGTERM', 'SIGUSR2', 'SIGALRM']) {
+      holder.signal(signal);
       await sleep(200);
     }
     ok(holder.isRunning && member.process.isRunning);

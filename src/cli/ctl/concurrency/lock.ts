@@ -15,7 +15,7 @@ import { formatRange } from '../kv/get.js';
 import { inSession, type Session } from '../session.js';
 import { interruptSignal, waitForAbort } from './interruption.js';
 
-/** What etcdctl takes for `--ttl=0`. */
+/** What etcdctl takes for a `--ttl` that is not positive. */
 const sessionTtlSeconds = 60;
 
 export const lockCommand: Command = {
@@ -28,7 +28,7 @@ export const lockCommand: Command = {
     if (name === undefined) throw badArguments('lock takes a lock name argument and an optional command to execute');
     const signal = interruptSignal();
     const etcd = await session.etcd();
-    const options = { ttlSeconds: session.number('ttl') || sessionTtlSeconds, signal };
+    const options = { ttlSeconds: Math.max(0, session.number('ttl')) || sessionTtlSeconds, signal };
     const acquired = await new WaitQueue(etcd, name, etcdctlRules).wait('', options);
     if (program.length > 0) return runHolding(session, acquired, program, signal);
     const lock = new Lock(acquired);
@@ -52,7 +52,8 @@ async function runHolding(
   try {
     const variables = { ETCD_LOCK_KEY: key, ETCD_LOCK_REV: String(await revisionOf(session, acquired, signal)) };
     // If this process ended first, the lock would pass on while the command still runs.
-    for (const each of ['SIGINT', 'SIGTERM']) process.on(each, () => {});
+    for (const each of ['SIGINT', 'SIGTERM', 'SIGUSR2', 'SIGALRM']) process.on(each, () => {});
+    session.output.becomeLog?.();
     const failure = await runChild(program, variables);
     if (!lease.isAlive)
       session.warn('the lock may have passed on while the command ran', { error: errorText(lease.signal.reason) });

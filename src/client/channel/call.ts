@@ -83,11 +83,6 @@ export abstract class Call implements ClientEvents {
     this.attempt(link, terms.headers === undefined ? head : link.headWith(head, terms.headers), leftMs);
   }
 
-  /** Whether it waits for a connection beyond the dial timeout. */
-  get outlastsOutage(): boolean {
-    return false;
-  }
-
   abstract readonly isStream: boolean;
   protected abstract attempt(link: Link, head: CallHead, timeoutMs: number): void;
   protected abstract failed(error: EtcdError): void;

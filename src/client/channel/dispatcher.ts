@@ -232,7 +232,7 @@ export class Dispatcher {
 
   #keepWaiting(call: Call, nowMs: number): void {
     const hasWaited = call.waitingSinceMs > 0 && nowMs - call.waitingSinceMs >= this.#dialTimeoutMs;
-    if (hasWaited && !call.outlastsOutage) call.fail(this.#unreachable(call));
+    if (hasWaited) call.fail(this.#unreachable(call));
     else this.#wait(call);
   }
 

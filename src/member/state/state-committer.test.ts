@@ -262,3 +262,17 @@ test('many entries that were applied during a commit do not wait for the interva
   values.finishCommits();
   equal(committer.durable, 30, 'a single entry waits');
 });
+
+test('a snapshot that came due during another is taken without a further write', () => {
+  const saving: (() => void)[] = [];
+  const { values, snapshots, committer, apply } = stage([1n], Number.POSITIVE_INFINITY, (done) => saving.push(done));
+  const last = limits.snapshotCount + 100;
+  for (let index = 1; index <= last; index++) {
+    apply(index);
+    values.finishCommits();
+  }
+  saving.shift()?.();
+  committer.tick(0);
+  saving.shift()?.();
+  equal(snapshots.at(-1), last);
+});

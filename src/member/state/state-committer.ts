@@ -211,7 +211,9 @@ export class StateCommitter {
   }
 
   tick(nowMs: number): void {
-    if (this.#lacksSnapshot && this.#committed !== undefined && !this.#paused) this.#snapshot(this.#committed);
+    // A snapshot that came due while another was being taken must not wait for the next write.
+    const isOwed = this.#lacksSnapshot || this.#durable - this.#snapshotIndex >= this.#limits.snapshotCount;
+    if (isOwed && this.#committed !== undefined && !this.#paused) this.#snapshot(this.#committed);
     if (nowMs < this.#commitAtMs && !this.#isDue && this.#world.values.space?.wantsSnapshot !== true) return;
     this.#commitAtMs = nowMs + this.#limits.commitIntervalMs;
     this.commit();

@@ -549,7 +549,7 @@ export class Connection<S extends Stream> implements FrameSink {
       return this.fail(errorCode.enhanceYourCalm, 'headers too slow');
     }
     if (this.#drain.isOverdue(nowMs)) this.#endDrain();
-    if (this.isServer) this.#credit.tick();
+    if (this.isServer) this.#credit.tick(this.#streams.newestId);
     const due = this.#pings.due(nowMs);
     if (due === 'ask') this.sender.ping(livenessPing, 0, false);
     else if (due === 'dead') this.fail(errorCode.noError, unansweredPing);

@@ -39,12 +39,16 @@ test('extra credit is added to what is owed, and a peer that has ended its strea
   deepEqual(granted, [510]);
 });
 
-test('a tick answers an upload that has made progress, and only once', () => {
+test('a tick answers an upload that has made progress, but not a series of requests', () => {
   const granted: number[] = [];
   const credit = new ReceiveWindow({ windowUpdate: (_, increment) => granted.push(increment) }, 1 << 20, 100);
   for (const length of [100, 16_384, 0]) {
     credit.spend(length);
-    credit.tick();
+    credit.tick(1);
+  }
+  for (const stream of [3, 5, 5, 7]) {
+    credit.spend(10_000);
+    credit.tick(stream);
   }
   deepEqual(granted, [16_484]);
 });

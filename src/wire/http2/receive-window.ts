@@ -22,6 +22,8 @@ export class ReceiveWindow {
   readonly #streamBytes: number;
   /** Remaining credit of the connection. */
   #left: number;
+  #leftBeforeUpload = 0;
+  #newestStream = 0;
 
   constructor(frames: WindowFrames, connectionBytes: number, streamBytes: number) {
     this.#frames = frames;
@@ -41,14 +43,19 @@ export class ReceiveWindow {
     return true;
   }
 
-  /** During a slow upload, the client's keepalive ping waits behind its data. It gives up unless it hears something else. */
-  tick(): void {
-    if (this.#connectionBytes - this.#left >= progressBytes) this.#renew();
+  /**
+   * During a slow upload, the client's keepalive ping waits behind its data. It gives up unless it hears something else.
+   * But while new requests arrive, only answers may show life, because clients leave a member that is silent.
+   */
+  tick(newestStream: number): void {
+    if (newestStream !== this.#newestStream) this.#leftBeforeUpload = this.#left;
+    this.#newestStream = newestStream;
+    if (this.#leftBeforeUpload - this.#left >= progressBytes) this.#renew();
   }
 
   #renew(): void {
     this.#frames.windowUpdate(0, this.#connectionBytes - this.#left);
-    this.#left = this.#connectionBytes;
+    this.#left = this.#leftBeforeUpload = this.#connectionBytes;
   }
 
   /**

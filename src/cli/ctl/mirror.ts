@@ -76,7 +76,8 @@ async function openTarget(session: Session, endpoint: string): Promise<Channel> 
       keepaliveTimeMs: session.durationMs('keepalive-time'),
       // There is no other endpoint to fail over to, so this also waits out the silence that etcdctl allows before its ping.
       keepaliveTimeoutMs:
-        Math.max(10_000, session.durationMs('keepalive-time')) + session.durationMs('keepalive-timeout'),
+        Math.max(10_000, session.durationMs('keepalive-time') || Number.POSITIVE_INFINITY) +
+        session.durationMs('keepalive-timeout'),
       ...(!isPlain && { tls: { cert, key, ca } }),
       ...(login || {}),
     });

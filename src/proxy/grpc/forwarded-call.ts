@@ -13,6 +13,7 @@ import type { Link } from '../../client/channel/link.js';
 import { RequestCall } from '../../client/channel/request-call.js';
 import { retryDecisionOf } from '../../client/channel/retry-policy.js';
 import type { EtcdError } from '../../client/errors.js';
+import { type ApiError, errors } from '../../wire/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { repeatable } from '../../wire/grpc/repeatable.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
@@ -23,6 +24,8 @@ import type { Mapping } from './mapping.js';
 const received = new Slab();
 /** Retries stop after this time. */
 const timeoutMs = 10_000;
+/** Just below one second, which is the shortest timeout that clients usually have. */
+const slowMs = 900;
 
 export interface Route {
   readonly kind: Method['kind'];
@@ -62,11 +65,6 @@ export class ForwardedCall extends RequestCall {
 
   // To the cluster
 
-  /** Its client could not tell that a failed write was never sent. So a write waits as long as its client, as in etcd. */
-  override get outlastsOutage(): boolean {
-    return !this.isStream && !repeatable.has(this.terms.traits.path);
-  }
-
   protected override attempt({ connection }: Link, head: CallHead): void {
     this.current = connection?.call(head, this.request, this, 0);
     if (this.current !== undefined) this.current.inParts = this.#route.mapping === undefined;
@@ -75,8 +73,17 @@ export class ForwardedCall extends RequestCall {
   /** Called when the client disconnects or cancels. */
   leave(): void {
     if (this.isDone) return;
+    this.#shunIfSlow();
     this.finish();
     this.cancelAttempts();
+  }
+
+  /** A member that is cut off from its peers still answers other calls, so it does not count as silent. */
+  #shunIfSlow(): void {
+    const nowMs = this.dispatcher.nowMs();
+    const needsQuorum = this.isAwaited && !this.terms.traits.isLocal && !this.terms.traits.isLong;
+    if (needsQuorum && this.waitingSinceMs === 0 && nowMs - this.begunMs >= slowMs)
+      this.link?.shun('a call timed out', nowMs);
   }
 
   /** Called when the client resumes reading. */
@@ -154,6 +161,7 @@ export class ForwardedCall extends RequestCall {
 
   #refused(call: ClientCall, code: GrpcCode, text: string): void {
     const error = this.errorOf(code, text);
+    if (code === grpcCode.unavailable || code === grpcCode.deadlineExceeded) this.#shunIfSlow();
     const hasTime = this.dispatcher.nowMs() - this.#beganMs < timeoutMs;
     if (this.#isAnswered || !hasTime) return this.fail(error);
     this.dispatcher.failed(
@@ -167,10 +175,17 @@ export class ForwardedCall extends RequestCall {
     this.#route.settled?.(this.#client, this.request, this.#answer);
   }
 
-  protected override failed({ code, text }: EtcdError): void {
+  protected override failed(error: EtcdError): void {
+    const { code, text } = this.#forClient(error);
     this.#answer = undefined;
     this.#settle();
     this.#client.fail(code, text);
+  }
+
+  /** Clients repeat no write after `Unavailable`. Go's does after a deadline's code, and ours after "no leader". */
+  #forClient(error: EtcdError): ApiError {
+    if (!error.is('unreachable') || this.isStream || repeatable.has(this.terms.traits.path)) return error;
+    return this.terms.needsLeader ? errors.noLeader : { code: grpcCode.deadlineExceeded, text: error.text };
   }
 
   protected override aborted(): void {}

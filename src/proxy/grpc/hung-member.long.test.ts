@@ -63,7 +63,7 @@ test('watches', async () => {
   equal((await watch.next()).value?.pair?.text(), '3');
 });
 
-test('a write waits for a member that is away for longer than the dial timeout', async () => {
+test('a write outlasts a member that is away for longer than the dial timeout', async () => {
   using way = await Relay.to(member.clientUrl);
   way.shut();
   const channel = new Channel({ endpoints: way.url, dialTimeoutMs: 300 });

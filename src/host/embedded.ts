@@ -85,8 +85,7 @@ export async function startEmbedded(
   const left = host.left.then(close, async (cause: unknown) => {
     await close();
     // A program without a log that ignores `left` would otherwise lose its member without a word.
-    if (options.log === undefined)
-      process.emitWarning(`the embedded member has stopped: ${faultText(cause)}`, 'Quorate');
+    if (given.log === undefined) process.emitWarning(`the embedded member has stopped: ${faultText(cause)}`, 'Quorate');
     throw cause;
   });
   // Callers may ignore `left`, so a rejection must not count as unhandled.

@@ -391,6 +391,7 @@ test('an embedded member that waits for space ends, and its program goes on', as
   const etcd = connect(healthy.clientUrl);
   defer(t, () => etcd.close());
   const stopFilling = keepFull(t, disk);
+  const warn = t.mock.method(process, 'emitWarning', () => {});
   let ending;
   full.left.catch((cause) => {
     ending = cause;
@@ -406,6 +407,7 @@ test('an embedded member that waits for space ends, and its program goes on', as
         .then(() => ending),
     timeoutMs,
   );
+  match(warn.mock.calls.map((call) => call.arguments[0]).join(), /the embedded member has stopped/);
   equal(ending.code, 'ENOSPC');
   stopFilling();
   disk.clear();

@@ -7,6 +7,8 @@ export function interruptSignal(): AbortSignal {
   const stop = () => controller.abort(new Failure('context canceled', exitCode.error));
   process.once('SIGINT', stop);
   process.once('SIGTERM', stop);
+  // Go's programs ignore these, whereas Node's would end without cleaning up.
+  for (const each of ['SIGUSR2', 'SIGALRM']) process.on(each, () => {});
   return controller.signal;
 }
 

@@ -52,7 +52,7 @@ async function runHolding(
   try {
     const variables = { ETCD_LOCK_KEY: key, ETCD_LOCK_REV: String(await revisionOf(session, acquired, signal)) };
     // If this process ended first, the lock would pass on while the command still runs.
-    for (const each of ['SIGINT', 'SIGTERM', 'SIGUSR2', 'SIGALRM']) process.on(each, () => {});
+    for (const each of ['SIGINT', 'SIGTERM']) process.on(each, () => {});
     session.output.becomeLog?.();
     const failure = await runChild(program, variables);
     if (!lease.isAlive)

@@ -57,8 +57,9 @@ async function renew(session: Session, id: bigint, options?: CallOptions): Promi
 
 /** Waits until the next renewal is due, and then repeats it for as long as the lease can last. */
 async function renewInTime(session: Session, id: bigint, ttlMs: number): Promise<LeaseKeepAliveResponse> {
-  const endMs = performance.now() + ttlMs;
   const intervalMs = Math.min(ttlMs / renewalsPerTtl, intervalMsMax);
+  // A new leader starts the TTL again, so even a short lease gets the whole timeout.
+  const endMs = performance.now() + Math.max(ttlMs, intervalMs + session.durationMs('command-timeout'));
   const timeoutMs = Math.min(intervalMs, session.durationMs('command-timeout'));
   for (let pauseMs = intervalMs; ; pauseMs = retryMs) {
     await setTimeout(pauseMs);

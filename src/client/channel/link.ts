@@ -131,7 +131,7 @@ export class Link {
     this.#shunnedUntilMs = nowMs + shunnedMs;
   }
 
-  /** When the member last sent something. */
+  /** When the member last sent anything but window updates. */
   get heardMs(): number {
     return this.connection?.http2.heardMs ?? 0;
   }

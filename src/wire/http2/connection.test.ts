@@ -229,3 +229,11 @@ test('streams that wait for the connection window alternate', () => {
     ],
   );
 });
+
+test('window updates alone do not count as hearing from the peer', () => {
+  const { connection } = server();
+  const update = rawFrame(frameType.windowUpdate, 0, 0, uint32Bytes(1));
+  connection.receive(concatBytes([preface, rawFrame(frameType.settings, 0, 0), update]), 5);
+  connection.receive(concatBytes([update, update]), 9);
+  equal(connection.heardMs, 5);
+});

@@ -43,6 +43,9 @@ export class Connection<S extends Stream> implements FrameSink {
   readonly #streams = new Streams<S>();
   readonly #endedByPeer = new EndedByPeer();
   readonly #credit: ReceiveWindow;
+  #heardMs = 0;
+  /** How much of the current chunk was window updates. */
+  #updateBytes = 0;
   readonly #pings: Pings;
   readonly #drain: Drain;
   /** Undefined for clients. A client has chosen its server, so it does not limit it. */
@@ -108,9 +111,9 @@ export class Connection<S extends Stream> implements FrameSink {
 
   // Input
 
-  /** When the peer last sent something. */
+  /** When the peer last sent anything but window updates. Even a server that answers no request sends those. */
   get heardMs(): number {
-    return this.#pings.heardMs;
+    return Math.max(this.#heardMs, this.#bornMs);
   }
 
   /** When the ping was sent that the peer has not answered. -1 if there is none. */
@@ -126,11 +129,14 @@ export class Connection<S extends Stream> implements FrameSink {
   receive(chunk: Bytes, nowMs: number): void {
     this.#setNow(nowMs);
     this.#pings.heard(nowMs);
+    this.#updateBytes = 0;
     this.#reader.read(chunk, nowMs);
+    if (chunk.length > this.#updateBytes) this.#heardMs = nowMs;
   }
 
   /** The time, after a pause in which `tick` was not called. The peer's silence in that pause means nothing. */
   resumeClock(nowMs: number): void {
+    this.#heardMs = nowMs;
     this.#setNow(nowMs);
     this.#pings.heard(nowMs);
   }
@@ -180,6 +186,7 @@ export class Connection<S extends Stream> implements FrameSink {
       case frameType.goAway:
         return this.#goAway(bytes, at, end, id);
       case frameType.windowUpdate:
+        this.#updateBytes += end - start;
         return this.#windowUpdate(bytes, at, end, id);
       case frameType.continuation:
         return this.#continuation(bytes, at, end, flags, id);
@@ -549,7 +556,7 @@ export class Connection<S extends Stream> implements FrameSink {
       return this.fail(errorCode.enhanceYourCalm, 'headers too slow');
     }
     if (this.#drain.isOverdue(nowMs)) this.#endDrain();
-    if (this.isServer) this.#credit.tick(this.#streams.newestId);
+    if (this.isServer) this.#credit.tick(this.#streams.newestId, nowMs);
     const due = this.#pings.due(nowMs);
     if (due === 'ask') this.sender.ping(livenessPing, 0, false);
     else if (due === 'dead') this.fail(errorCode.noError, unansweredPing);

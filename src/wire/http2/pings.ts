@@ -49,11 +49,6 @@ export class Pings {
     this.#heardMs = nowMs;
   }
 
-  /** When the peer last sent something. */
-  get heardMs(): number {
-    return this.#heardMs;
-  }
-
   /** When the ping was sent that the peer has not answered. -1 if there is none. */
   get askedMs(): number {
     return this.#askedMs;

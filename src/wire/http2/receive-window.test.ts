@@ -42,13 +42,13 @@ test('extra credit is added to what is owed, and a peer that has ended its strea
 test('a tick answers an upload that has made progress, but not a series of requests', () => {
   const granted: number[] = [];
   const credit = new ReceiveWindow({ windowUpdate: (_, increment) => granted.push(increment) }, 1 << 20, 100);
-  for (const length of [100, 16_384, 0]) {
+  for (const [second, length] of [100, 16_384, 1, 1, 1].entries()) {
     credit.spend(length);
-    credit.tick(1);
+    credit.tick(1, 1000 * second);
   }
   for (const stream of [3, 5, 5, 7]) {
     credit.spend(10_000);
-    credit.tick(stream);
+    credit.tick(stream, 5000 * stream);
   }
-  deepEqual(granted, [16_484]);
+  deepEqual(granted, [16_486]);
 });

@@ -10,6 +10,7 @@
 import type { Stream } from './stream.js';
 
 const progressBytes = 16 << 10;
+const slowUploadMs = 3000;
 
 /** The part of `Sender` that sends window updates. */
 export interface WindowFrames {
@@ -22,7 +23,7 @@ export class ReceiveWindow {
   readonly #streamBytes: number;
   /** Remaining credit of the connection. */
   #left: number;
-  #leftBeforeUpload = 0;
+  #newestSinceMs = 0;
   #newestStream = 0;
 
   constructor(frames: WindowFrames, connectionBytes: number, streamBytes: number) {
@@ -45,17 +46,18 @@ export class ReceiveWindow {
 
   /**
    * During a slow upload, the client's keepalive ping waits behind its data. It gives up unless it hears something else.
-   * But while new requests arrive, only answers may show life, because clients leave a member that is silent.
+   * But older versions of our client take any frame for progress, so they first get the time to leave a member that hangs.
    */
-  tick(newestStream: number): void {
-    if (newestStream !== this.#newestStream) this.#leftBeforeUpload = this.#left;
+  tick(newestStream: number, nowMs: number): void {
+    if (newestStream !== this.#newestStream) this.#newestSinceMs = nowMs;
     this.#newestStream = newestStream;
-    if (this.#leftBeforeUpload - this.#left >= progressBytes) this.#renew();
+    if (nowMs - this.#newestSinceMs >= slowUploadMs && this.#connectionBytes - this.#left >= progressBytes)
+      this.#renew();
   }
 
   #renew(): void {
     this.#frames.windowUpdate(0, this.#connectionBytes - this.#left);
-    this.#left = this.#leftBeforeUpload = this.#connectionBytes;
+    this.#left = this.#connectionBytes;
   }
 
   /**

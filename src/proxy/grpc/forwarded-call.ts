@@ -18,14 +18,13 @@ import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { repeatable } from '../../wire/grpc/repeatable.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import type { Answer } from './cache/range-cache.js';
+import { requiresLeader } from './identity.js';
 import type { Mapping } from './mapping.js';
 
 /** Holds responses until their status arrives, which is usually immediately. */
 const received = new Slab();
 /** Retries stop after this time. */
 const timeoutMs = 10_000;
-/** Just below one second, which is the shortest timeout that clients usually have. */
-const slowMs = 900;
 
 export interface Route {
   readonly kind: Method['kind'];
@@ -73,17 +72,8 @@ export class ForwardedCall extends RequestCall {
   /** Called when the client disconnects or cancels. */
   leave(): void {
     if (this.isDone) return;
-    this.#shunIfSlow();
     this.finish();
     this.cancelAttempts();
-  }
-
-  /** A member that is cut off from its peers still answers other calls, so it does not count as silent. */
-  #shunIfSlow(): void {
-    const nowMs = this.dispatcher.nowMs();
-    const needsQuorum = this.isAwaited && !this.terms.traits.isLocal && !this.terms.traits.isLong;
-    if (needsQuorum && this.waitingSinceMs === 0 && nowMs - this.begunMs >= slowMs)
-      this.link?.shun('a call timed out', nowMs);
   }
 
   /** Called when the client resumes reading. */
@@ -161,7 +151,6 @@ export class ForwardedCall extends RequestCall {
 
   #refused(call: ClientCall, code: GrpcCode, text: string): void {
     const error = this.errorOf(code, text);
-    if (code === grpcCode.unavailable || code === grpcCode.deadlineExceeded) this.#shunIfSlow();
     const hasTime = this.dispatcher.nowMs() - this.#beganMs < timeoutMs;
     if (this.#isAnswered || !hasTime) return this.fail(error);
     this.dispatcher.failed(
@@ -184,8 +173,10 @@ export class ForwardedCall extends RequestCall {
 
   /** Clients repeat no write after `Unavailable`. Go's does after a deadline's code, and ours after "no leader". */
   #forClient(error: EtcdError): ApiError {
+    const isRequired = requiresLeader(this.#client);
+    if (error.is('noLeader') && this.terms.needsLeader && !isRequired) return errors.contextDeadlineExceeded;
     if (!error.is('unreachable') || this.isStream || repeatable.has(this.terms.traits.path)) return error;
-    return this.terms.needsLeader ? errors.noLeader : { code: grpcCode.deadlineExceeded, text: error.text };
+    return isRequired ? errors.noLeader : { code: grpcCode.deadlineExceeded, text: error.text };
   }
 
   protected override aborted(): void {}

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../../dist/client/index.js';
-import { startCluster } from '../harness/cluster.js';
 import { freePort, startMember } from '../harness/member.js';
 import { outputOf, TestProcess } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
@@ -126,32 +125,4 @@ for (const [program, utl] of [
         ['200', '503', '503'],
       );
     });
-}
-
-for (const [method, body] of Object.entries({
-  put: { key: 'aw==' },
-  txn: { success: [{ request_put: { key: 'aw==' } }] },
-})) {
-  test(`a ${method} goes past a member that is cut off`, async (t) => {
-    const cluster = await startCluster(t, { faultyLinks: true });
-    const proxy = await startProxy(t, ...cluster.urls);
-    const post = (path, json) => proxy.page(`/v3/kv/${path}`, { method: 'POST', body: JSON.stringify(json) });
-    const [, id] = /"member_id":"(\d+)"/.exec(await post(method, body));
-    const statuses = await Promise.all(cluster.urls.map((url) => ctl(url, 'endpoint', 'status', '-wjson')));
-    const used = cluster.members[statuses.findIndex((status) => status.includes(`"member_id":${id},`))];
-    for (const other of cluster.members.filter((member) => member !== used)) {
-      await cluster.links.blackhole(used, other);
-      await cluster.links.blackhole(other, used);
-    }
-    await waitFor('the loss of its leader', async () => (await used.metric('etcd_server_has_leader')) === 0);
-    const others = cluster.members.filter((member) => member !== used);
-    for (const other of others)
-      await waitFor('a new leader', () =>
-        other
-          .connect()
-          .put('up', '')
-          .catch(() => {}),
-      );
-    match(await post(method, body), /^200/);
-  });
 }

@@ -18,7 +18,6 @@ import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { repeatable } from '../../wire/grpc/repeatable.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import type { Answer } from './cache/range-cache.js';
-import { requiresLeader } from './identity.js';
 import type { Mapping } from './mapping.js';
 
 /** Holds responses until their status arrives, which is usually immediately. */
@@ -173,10 +172,8 @@ export class ForwardedCall extends RequestCall {
 
   /** Clients repeat no write after `Unavailable`. Go's does after a deadline's code, and ours after "no leader". */
   #forClient(error: EtcdError): ApiError {
-    const isRequired = requiresLeader(this.#client);
-    if (error.is('noLeader') && this.terms.needsLeader && !isRequired) return errors.contextDeadlineExceeded;
     if (!error.is('unreachable') || this.isStream || repeatable.has(this.terms.traits.path)) return error;
-    return isRequired ? errors.noLeader : { code: grpcCode.deadlineExceeded, text: error.text };
+    return this.terms.needsLeader ? errors.noLeader : { code: grpcCode.deadlineExceeded, text: error.text };
   }
 
   protected override aborted(): void {}

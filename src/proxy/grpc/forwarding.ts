@@ -1,10 +1,7 @@
 /** A method that is forwarded to the cluster. It takes one request, and returns one message or a stream. */
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
-import { isReadOnly } from '../../rpc/validate.js';
 import { type Call, grpcCode, type Method } from '../../wire/grpc/service.js';
-import { TxnRequest } from '../../wire/messages/txn-request.js';
-import { decodeFailure } from '../../wire/proto/failure.js';
 import { ForwardedCall, type Route } from './forwarded-call.js';
 import { callOptionsOf, type Upstream } from './upstream.js';
 
@@ -48,11 +45,7 @@ export class Forwarding implements Method {
   }
 
   #begin(call: Call, request: Bytes): void {
-    // A member that is cut off then refuses the write at once, and it goes to another instead of timing out.
-    const options = isProposal(this.#path, request)
-      ? { ...callOptionsOf(call), requireLeader: true }
-      : callOptionsOf(call);
-    this.#upstream.channel.submit(this.#path, options, (dispatcher, terms) => {
+    this.#upstream.channel.submit(this.#path, callOptionsOf(call), (dispatcher, terms) => {
       const forwarded = new ForwardedCall(dispatcher, terms, call, this.#route, request);
       call.state = forwarded;
       return forwarded;
@@ -66,14 +59,4 @@ export class Forwarding implements Method {
   drained(call: Call): void {
     if (call.state instanceof ForwardedCall) call.state.readOn();
   }
-}
-
-const proposals = new Set(
-  ['KV/Put', 'KV/DeleteRange', 'Lease/LeaseGrant', 'Lease/LeaseRevoke'].map((name) => `/etcdserverpb.${name}`),
-);
-
-function isProposal(path: string, request: Bytes): boolean {
-  if (path !== '/etcdserverpb.KV/Txn') return proposals.has(path);
-  const txn = new TxnRequest();
-  return txn.decode(request, 0, request.length) === decodeFailure.none && !isReadOnly(txn);
 }

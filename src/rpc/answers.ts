@@ -136,7 +136,10 @@ export function refuseTooLarge(call: Call, bytes: number): void {
   call.fail(grpcCode.resourceExhausted, text);
 }
 
-/** For a call that has waited in vain, and proposed nothing. It gets an error after which Go's client repeats it. */
+/**
+ * Refuses a call whose read index has failed before it proposed anything. Go's client repeats most reads after `timeout`,
+ * but a write or `AuthStatus` only after a deadline error.
+ */
 export function refuseUnproposed(call: Call, error: ErrorName): void {
   const isRepeatedByGo = repeatable.has(call.path) && call.path !== '/etcdserverpb.Auth/AuthStatus';
   if (error !== 'timeout' || isRepeatedByGo) return refuse(call, error);

@@ -43,7 +43,7 @@ export async function runChild(
 
 let inherited: ('ignore' | number)[] | undefined;
 
-/** Like etcdctl's, a child gets no input, but every other descriptor that this process was started with. */
+/** Like etcdctl's, a child gets no input, but the other inherited descriptors, as far as they can be recognized. */
 export function childDescriptors(): StdioOptions {
   inherited ??= inheritedDescriptors();
   return ['ignore', 'inherit', 'inherit', ...inherited];

@@ -72,7 +72,7 @@ export interface Acquired {
   readonly entry: WaitQueueEntry;
   /** @deprecated Use `entry`. */
   readonly place: WaitQueueEntry;
-  /** @internal */
+  /** The queue had no earlier entry when this one joined. @internal */
   readonly wasFirst?: boolean;
   leave(options?: CallOptions): Promise<void>;
 }

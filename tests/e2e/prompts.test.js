@@ -36,5 +36,6 @@ for (const [command, typed, wanted] of [
 test('a piped password may come before or after a transaction', () => {
   const [program, ...args] = ctl('--user=root', 'txn');
   for (const input of ['secret\n\nput a b\n\n\n', '\nput a b\n\n\nsecret\n'])
-    match(spawnSync(program, args, { input, encoding: 'utf8' }).stdout, /SUCCESS/);
+    for (const flags of [[], ['-i']])
+      match(spawnSync(program, [...args, ...flags], { input, encoding: 'utf8' }).stdout, /SUCCESS/);
 });

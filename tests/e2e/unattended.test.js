@@ -33,6 +33,16 @@ test('under nohup, a member, a lock and its command outlast a hangup, and no sig
   equal(await holder.exited, 0);
 });
 
+test('under nohup, lock still exits with 1 if its command cannot start', async (t) => {
+  const member = await startMember(t);
+  for (const command of ['no-such-program', tempDir(t)]) {
+    const { code } = await run(['/usr/bin/nohup', ...ctl(member, 'lock', 'l', command)], {
+      env: { _: '/usr/bin/nohup' },
+    });
+    equal(code, 1);
+  }
+});
+
 test('without nohup, a hangup ends the holder of a lock', async (t) => {
   const lock = ctl(await startMember(t), 'lock', 'l');
   const holder = startProcess(t, lock, { env: { _: lock[0] } });

@@ -2,7 +2,8 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type StdioOptions, spawn } from 'node:child_process';
-import { constants, existsSync, readFileSync, readlinkSync } from 'node:fs';
+import { accessSync, constants, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { quote } from '../../base/go-text.js';
 import { outlivesHangup } from '../../host/process/signals.js';
 import { argumentBytes } from './argument-bytes.js';
@@ -26,8 +27,8 @@ export async function runChild(
   // The program's output must not land in the middle of ours.
   if (process.stdout.writableLength > 0) await new Promise((resolve) => process.stdout.write('', resolve));
   const env = { ...process.env, ...variables };
-  // Node does not pass an ignored SIGHUP on to its children.
-  const isNohup = outlivesHangup && existsSync(nohup);
+  // Node does not pass an ignored SIGHUP on to its children. `nohup` would turn a failure to start into an exit code.
+  const isNohup = outlivesHangup && canStart(nohup) && canStart(program);
   const child = spawn(isNohup ? nohup : program, isNohup ? [program, ...args] : args, {
     env,
     stdio: childDescriptors(),
@@ -38,6 +39,18 @@ export async function runChild(
       if (code === 0) resolve(undefined);
       else resolve({ exitCode: code ?? 1, text: code === null ? `signal: ${signal}` : `exit status ${code}` });
     });
+  });
+}
+
+function canStart(program: string): boolean {
+  const folders = (process.env.PATH ?? '/usr/bin:/bin').split(':');
+  return (program.includes('/') ? [program] : folders.map((folder) => join(folder, program))).some((path) => {
+    try {
+      accessSync(path, constants.X_OK);
+      return statSync(path).isFile();
+    } catch {
+      return false;
+    }
   });
 }
 

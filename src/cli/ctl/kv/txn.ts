@@ -17,7 +17,7 @@ import { field, headerFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
-import { inSession, type Session } from '../session.js';
+import { inSession } from '../session.js';
 import { peekLine, readLine } from '../stdin.js';
 import { comparisonOf } from './comparison.js';
 import { delCommand, deleteRequest, formatDelete } from './del.js';
@@ -45,23 +45,23 @@ Conditions compare create, mod, ver, val or lease of a key by =, !=, < or >.`,
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('txn command does not accept argument');
     session.configure();
+    const prompt = (text: string) => session.isOn('interactive') && session.print(`${text}\n`);
+    if (process.stdin.isTTY) await session.identity();
+    prompt('compares:');
     // etcdctl reads a missing password before the transaction. Scripts for 0.4.0 send it afterwards.
-    if (session.isOn('interactive') || !/^\s*($|\w+\(\s*")/.test(await peekLine())) await session.identity();
-    const compare = await readPart<Compare>(session, 'compares:', async (line) => comparisonOf(line));
+    if (!/^\s*($|\w+\(\s*")/.test(await peekLine())) await session.identity();
+    const compare = await readPart<Compare>(async (line) => comparisonOf(line));
     const operation = (line: string) => operationOf(line, session.output);
-    const success = await readPart<RequestOp>(session, 'success requests (get, put, del):', operation);
-    const failure = await readPart<RequestOp>(session, 'failure requests (get, put, del):', operation);
+    prompt('success requests (get, put, del):');
+    const success = await readPart<RequestOp>(operation);
+    prompt('failure requests (get, put, del):');
+    const failure = await readPart<RequestOp>(operation);
     const response = await session.call(kvService.txn, { compare, success, failure });
     session.show(formatTxn(response, session));
   }),
 };
 
-async function readPart<T>(
-  session: Session,
-  prompt: string,
-  read: (line: string) => Promise<Init<T>>,
-): Promise<Init<T>[]> {
-  if (session.isOn('interactive')) session.print(`${prompt}\n`);
+async function readPart<T>(read: (line: string) => Promise<Init<T>>): Promise<Init<T>[]> {
   const items: Init<T>[] = [];
   for (;;) {
     const line = await readLine();

@@ -18,6 +18,7 @@ import { backoffMs } from './backoff.js';
 import type { Call, CallSettings } from './call.js';
 import { CallTimer } from './call-timer.js';
 import type { Credentials } from './credentials.js';
+import { FailoverSearch } from './failover-search.js';
 import { History, type HistoryHost } from './history.js';
 import { LeaderSearch } from './leader-search.js';
 import type { Link } from './link.js';
@@ -35,6 +36,9 @@ import { UnaryCall, type WithHeader } from './unary-call.js';
 const checkTerms = { timeoutMs: 3_000, isBackground: true, isCheck: true } as const;
 
 const probeTerms = { timeoutMs: 3_000, isBackground: true, isProbe: true } as const;
+
+/** The timeout ends before `StallDetector` would avoid the member, which may only be waiting for an election. */
+const failoverTerms = { timeoutMs: 1_500, isProbe: true } as const;
 
 /** A call fails once its token has been rejected this many times. With backoff, that takes about 15 seconds. */
 const loginsMax = 20;
@@ -72,6 +76,7 @@ export class Dispatcher {
   readonly #calls = new Set<Call>();
   readonly #leaderSearch: LeaderSearch;
   readonly #preferredSearch: PreferredSearch;
+  readonly #failoverSearch: FailoverSearch;
   readonly #stallDetector: StallDetector;
   #waiting: Call[] = [];
   readonly #login: Login;
@@ -88,6 +93,7 @@ export class Dispatcher {
     this.#tick = tick;
     this.#resume = resume;
     this.#stallDetector = new StallDetector(links);
+    this.#failoverSearch = new FailoverSearch(links);
     this.#leaderSearch = new LeaderSearch(links, (link) => this.#askStatus(link));
     this.#preferredSearch = new PreferredSearch(links, (link) =>
       this.#callOwn(clusterService.memberList, { linearizable: true }, { ...probeTerms, link }),
@@ -129,6 +135,14 @@ export class Dispatcher {
     // An endpoint that the user has named for one call may belong to another cluster.
     if (call.terms.link === undefined) this.history?.see(call, call.terms.traits.path, request, response);
     this.#leaderSearch.sawTerm(response.header.raftTerm);
+  }
+
+  /** Called when a forwarded call has timed out, or its client has given up. */
+  unanswered({ link: suspect, token }: Call): void {
+    if (suspect === undefined) return;
+    void this.#failoverSearch.run(suspect, (link) =>
+      this.#callOwn(clusterService.memberList, { linearizable: true }, { ...failoverTerms, link, token }),
+    );
   }
 
   /** Handles a failed attempt. The call fails with `error` unless it is retried. */

@@ -50,6 +50,12 @@ export class Links {
     if (this.isAway) this.#home = this.#links.indexOf(link);
   }
 
+  /** Sends no more calls to `failed`. If it was the home, `serving` takes its place. */
+  failOver(failed: Link, serving: Link): void {
+    if (this.leader === failed) this.leader = undefined;
+    if (this.#links[this.#home] === failed) this.#home = Math.max(0, this.#links.indexOf(serving));
+  }
+
   /**
    * Replaces the endpoints, keeping connections to those that remain. If the home endpoint is removed, the first one
    * takes its place.

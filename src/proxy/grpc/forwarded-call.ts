@@ -11,7 +11,7 @@ import type { CallSettings } from '../../client/channel/call.js';
 import type { Dispatcher } from '../../client/channel/dispatcher.js';
 import type { Link } from '../../client/channel/link.js';
 import { RequestCall } from '../../client/channel/request-call.js';
-import { retryDecisionOf } from '../../client/channel/retry-policy.js';
+import { mayHaveApplied, retryDecisionOf } from '../../client/channel/retry-policy.js';
 import type { EtcdError } from '../../client/errors.js';
 import { type ApiError, errors } from '../../wire/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
@@ -73,6 +73,7 @@ export class ForwardedCall extends RequestCall {
     if (this.isDone) return;
     this.finish();
     this.cancelAttempts();
+    if (!this.#isAnswered) this.dispatcher.unanswered(this);
   }
 
   /** Called when the client resumes reading. */
@@ -150,13 +151,11 @@ export class ForwardedCall extends RequestCall {
 
   #refused(call: ClientCall, code: GrpcCode, text: string): void {
     const error = this.errorOf(code, text);
+    const failure = { code, text, isUntouched: call.isUntouched };
+    if (mayHaveApplied(failure)) this.dispatcher.unanswered(this);
     const hasTime = this.dispatcher.nowMs() - this.#beganMs < timeoutMs;
     if (this.#isAnswered || !hasTime) return this.fail(error);
-    this.dispatcher.failed(
-      this,
-      retryDecisionOf(this.terms.traits.path, this.request, { code, text, isUntouched: call.isUntouched }),
-      error,
-    );
+    this.dispatcher.failed(this, retryDecisionOf(this.terms.traits.path, this.request, failure), error);
   }
 
   #settle(): void {

@@ -1,0 +1,45 @@
+// Proves: a proxy leaves a member only for one that has just served.
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ClientConnection } from '../../wire/grpc/client.js';
+import { EtcdError } from '../errors.js';
+import type { Endpoint } from './endpoint.js';
+import { FailoverSearch } from './failover-search.js';
+import type { Link } from './link.js';
+import { Links } from './links.js';
+
+function searchWith(answers: readonly ('ok' | 'hangs' | 'noLeader' | 'userEmpty' | 'notSupportedForLearner')[]) {
+  const events = { dialing() {}, connected() {}, failed() {}, disconnected() {} };
+  const links = new Links(() => new Promise(() => {}), events);
+  links.replace(answers.map((_, at) => ({ url: `${at}` }) as Endpoint));
+  for (const link of links.all) link.connection = { http2: { open: true } } as ClientConnection;
+  const suspect = links.all[0] as Link;
+  links.leader = suspect;
+  const asked: Link[] = [];
+  const confirm = async (link: Link) => {
+    asked.push(link);
+    const answer = answers[links.all.indexOf(link)] ?? 'ok';
+    if (answer === 'hangs') await new Promise(() => {});
+    else if (answer !== 'ok') throw EtcdError.of(answer, {});
+  };
+  const search = new FailoverSearch(links);
+  return { links, asked, run: () => search.run(suspect, confirm) };
+}
+
+for (const [answers, wanted] of [
+  [['ok', 'ok', 'ok'], 0],
+  [['noLeader', 'noLeader', 'noLeader'], 0],
+  [['noLeader', 'hangs', 'ok'], 2],
+  [['noLeader', 'notSupportedForLearner', 'userEmpty'], 2],
+] as const)
+  test(`after ${answers.join(', ')}, reads and writes go to member ${wanted}`, async () => {
+    const { links, run } = searchWith(answers);
+    await run();
+    for (const isWrite of [false, true]) equal(links.choose(isWrite), links.all[wanted]);
+  });
+
+test('many failed calls cause one request', async () => {
+  const { links, asked, run } = searchWith(['ok', 'ok']);
+  await Promise.all([run(), run(), run()]);
+  deepEqual(asked, [links.all[0]]);
+});

@@ -35,7 +35,9 @@ test('under nohup, a member, a lock and its command outlast a hangup, and no sig
 
 test('under nohup, lock still exits with 1 if its command cannot start', async (t) => {
   const member = await startMember(t);
-  for (const command of ['no-such-program', tempDir(t)]) {
+  const script = join(tempDir(t), 'saved-on-windows');
+  writeFileSync(script, '#!/bin/sh\r\n', { mode: 0o755 });
+  for (const command of ['no-such-program', tempDir(t), script]) {
     const { code } = await run(['/usr/bin/nohup', ...ctl(member, 'lock', 'l', command)], {
       env: { _: '/usr/bin/nohup' },
     });

@@ -2,7 +2,17 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type StdioOptions, spawn } from 'node:child_process';
-import { accessSync, constants, readFileSync, readlinkSync, statSync } from 'node:fs';
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  openSync,
+  readFileSync,
+  readlinkSync,
+  readSync,
+  statSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { quote } from '../../base/go-text.js';
 import { outlivesHangup } from '../../host/process/signals.js';
@@ -47,11 +57,24 @@ function canStart(program: string): boolean {
   return (program.includes('/') ? [program] : folders.map((folder) => join(folder, program))).some((path) => {
     try {
       accessSync(path, constants.X_OK);
-      return statSync(path).isFile();
+      return statSync(path).isFile() && existsSync(interpreterOf(path) ?? path);
     } catch {
       return false;
     }
   });
+}
+
+/** The program that a script's first line names. As for the kernel, a carriage return is part of the name. */
+function interpreterOf(path: string): string | undefined {
+  const head = Buffer.alloc(256);
+  try {
+    const file = openSync(path, 'r');
+    readSync(file, head);
+    closeSync(file);
+  } catch {
+    // A binary can be executable without being readable.
+  }
+  return /^#![ \t]*([^ \t\n]+)/.exec(head.toString())?.[1];
 }
 
 let inherited: ('ignore' | number)[] | undefined;

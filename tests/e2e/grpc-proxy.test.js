@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Channel } from '../../dist/client/channel/channel.js';
 import { connect } from '../../dist/client/index.js';
-import { kvService } from '../../dist/gen/api.js';
+import { authService, kvService } from '../../dist/gen/api.js';
 import { startCluster } from '../harness/cluster.js';
 import { freePort, startMember } from '../harness/member.js';
 import { outputOf, TestProcess } from '../harness/processes.js';
@@ -130,22 +130,27 @@ for (const [program, utl] of [
     });
 }
 
-test('a put with a short timeout goes past a member that is cut off', async (t) => {
-  const cluster = await startCluster(t, { faultyLinks: true });
-  const proxy = await startProxy(t, ...cluster.urls);
-  const channel = new Channel({ endpoints: proxy.address });
-  defer(t, () => channel.close());
-  const call = (timeoutMs) =>
-    channel.call(kvService.put, { key: Buffer.from('k') }, { timeoutMs, requireLeader: false });
-  // The proxy may still move its writes to the leader.
-  for (const _ of [1, 2, 3, 4]) await call().then(() => sleep(300));
-  const id = (await call()).header.memberId;
-  const statuses = await Promise.all(cluster.urls.map((url) => ctl(url, 'endpoint', 'status', '-wjson')));
-  const used = cluster.members[statuses.findIndex((status) => status.includes(`"member_id":${id},`))];
-  for (const other of cluster.members.filter((member) => member !== used)) {
-    await cluster.links.blackhole(used, other);
-    await cluster.links.blackhole(other, used);
-  }
-  await waitFor('the loss of its leader', async () => (await used.metric('etcd_server_has_leader')) === 0);
-  await waitFor('a response', () => call(500).catch(() => undefined), 20_000);
-});
+for (const [name, method, request, isDeaf] of [
+  ['put', kvService.put, { key: Buffer.from('k') }, true],
+  ['login', authService.authenticate, { name: 'root', password: 'secret' }, false],
+])
+  test(`a ${name} with a short timeout goes past a member that is cut off ${isDeaf ? 'both ways' : 'one way'}`, async (t) => {
+    const cluster = await startCluster(t, { faultyLinks: true, flags: ['--bcrypt-cost=4'] });
+    const statuses = await Promise.all(cluster.urls.map((url) => ctl(url, 'endpoint', 'status', '-wjson')));
+    if (name === 'login') {
+      await ctl(cluster.urls[0], 'user', 'add', 'root:secret');
+      await ctl(cluster.urls[0], 'auth', 'enable');
+    }
+    const leader = await cluster.leader();
+    const proxy = await startProxy(t, ...cluster.urls.filter((url) => url !== leader.url));
+    const channel = new Channel({ endpoints: proxy.address });
+    defer(t, () => channel.close());
+    const call = (timeoutMs) => channel.call(method, request, { timeoutMs, requireLeader: false });
+    const id = (await call()).header.memberId;
+    const used = cluster.members[statuses.findIndex((status) => status.includes(`"member_id":${id},`))];
+    for (const other of cluster.members.filter((member) => member !== used)) {
+      await cluster.links.blackhole(used, other);
+      if (isDeaf) await cluster.links.blackhole(other, used);
+    }
+    await waitFor('a response', () => call(500).catch(() => undefined), 20_000);
+  });

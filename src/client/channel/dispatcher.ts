@@ -9,7 +9,7 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
-import { authService, clusterService, maintenanceService, type StatusResponse } from '../../gen/api.js';
+import { authService, clusterService, kvService, maintenanceService, type StatusResponse } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import { clientClosed, EtcdError, unreachable } from '../errors.js';
@@ -93,7 +93,9 @@ export class Dispatcher {
     this.#tick = tick;
     this.#resume = resume;
     this.#stallDetector = new StallDetector(links);
-    this.#failoverSearch = new FailoverSearch(links);
+    this.#failoverSearch = new FailoverSearch(links, (link) =>
+      this.#callOwn(kvService.range, { key: Uint8Array.of(0), countOnly: true }, { ...failoverTerms, link }),
+    );
     this.#leaderSearch = new LeaderSearch(links, (link) => this.#askStatus(link));
     this.#preferredSearch = new PreferredSearch(links, (link) =>
       this.#callOwn(clusterService.memberList, { linearizable: true }, { ...probeTerms, link }),
@@ -138,11 +140,8 @@ export class Dispatcher {
   }
 
   /** Called when a forwarded call has timed out, or its client has given up. */
-  unanswered({ link: suspect, token }: Call): void {
-    if (suspect === undefined) return;
-    void this.#failoverSearch.run(suspect, (link) =>
-      this.#callOwn(clusterService.memberList, { linearizable: true }, { ...failoverTerms, link, token }),
-    );
+  unanswered({ link }: Call): void {
+    if (link !== undefined) void this.#failoverSearch.run(link);
   }
 
   /** Handles a failed attempt. The call fails with `error` unless it is retried. */

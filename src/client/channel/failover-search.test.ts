@@ -22,8 +22,8 @@ function searchWith(answers: readonly ('ok' | 'hangs' | 'noLeader' | 'userEmpty'
     if (answer === 'hangs') await new Promise(() => {});
     else if (answer !== 'ok') throw EtcdError.of(answer, {});
   };
-  const search = new FailoverSearch(links);
-  return { links, asked, run: () => search.run(suspect, confirm) };
+  const search = new FailoverSearch(links, confirm);
+  return { links, asked, run: () => search.run(suspect) };
 }
 
 for (const [answers, wanted] of [

@@ -2,17 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type StdioOptions, spawn } from 'node:child_process';
-import {
-  accessSync,
-  closeSync,
-  constants,
-  existsSync,
-  openSync,
-  readFileSync,
-  readlinkSync,
-  readSync,
-  statSync,
-} from 'node:fs';
+import { accessSync, closeSync, constants, openSync, readFileSync, readlinkSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { quote } from '../../base/go-text.js';
 import { outlivesHangup } from '../../host/process/signals.js';
@@ -56,8 +46,9 @@ function canStart(program: string): boolean {
   const folders = (process.env.PATH ?? '/usr/bin:/bin').split(':');
   return (program.includes('/') ? [program] : folders.map((folder) => join(folder, program))).some((path) => {
     try {
-      accessSync(path, constants.X_OK);
-      return statSync(path).isFile() && existsSync(interpreterOf(path) ?? path);
+      if (!statSync(path).isFile()) return false;
+      for (const file of [path, interpreterOf(path) ?? path]) accessSync(file, constants.X_OK);
+      return true;
     } catch {
       return false;
     }

@@ -154,3 +154,16 @@ for (const [name, method, request, isDeaf] of [
     }
     await waitFor('a response', () => call(500).catch(() => undefined), 20_000);
   });
+
+test('/health, which reads with our client, goes past a member that its leader cannot hear', async (t) => {
+  const cluster = await startCluster(t, { faultyLinks: true });
+  const leader = await cluster.leader();
+  const followers = cluster.members.filter((member) => member !== leader);
+  const proxy = await startProxy(t, ...followers.map(({ url }) => url));
+  const ranges = () => followers[0].metric('etcd_mvcc_range_total');
+  const before = await ranges();
+  await proxy.healthy();
+  await cluster.links.blackhole(followers[(await ranges()) > before ? 0 : 1], leader);
+  match(await proxy.page('/health'), /^503/);
+  await proxy.healthy();
+});

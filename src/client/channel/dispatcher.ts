@@ -24,7 +24,7 @@ import { LeaderSearch } from './leader-search.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
 import { Login } from './login.js';
-import { traitsOf } from './method-traits.js';
+import { login, traitsOf } from './method-traits.js';
 import type { Monitor } from './monitor.js';
 import { PreferredSearch } from './preferred-search.js';
 import type { RequestCall } from './request-call.js';
@@ -38,7 +38,7 @@ const checkTerms = { timeoutMs: 3_000, isBackground: true, isCheck: true } as co
 const probeTerms = { timeoutMs: 3_000, isBackground: true, isProbe: true } as const;
 
 /** The timeout ends before `StallDetector` would avoid the member, which may only be waiting for an election. */
-const failoverTerms = { timeoutMs: 1_500, isProbe: true } as const;
+const failoverTerms = { ...probeTerms, timeoutMs: 1_500, token: '' } as const;
 
 /** A call fails once its token has been rejected this many times. With backoff, that takes about 15 seconds. */
 const loginsMax = 20;
@@ -139,16 +139,20 @@ export class Dispatcher {
     this.#leaderSearch.sawTerm(response.header.raftTerm);
   }
 
-  /** Called when a forwarded call has timed out, or its client has given up. */
-  unanswered({ link }: Call): void {
-    if (link !== undefined) void this.#failoverSearch.run(link);
+  /** Called when a call that was sent has timed out, or its caller has given up. */
+  unanswered({ link, terms }: Call): void {
+    if (link?.isOpen !== true || terms.link !== undefined) return;
+    void this.#failoverSearch.run(link, terms.traits.path === login).then((hasMoved) => {
+      if (hasMoved) this.#leaderSearch.reset();
+    });
   }
 
   /** Handles a failed attempt. The call fails with `error` unless it is retried. */
   failed(call: Call, repeat: RetryDecision, error: EtcdError): void {
     if (call.terms.isProbe === true) {
       // A member that has restarted, or has not seen a token for a while, no longer knows it. A new one reaches all members.
-      if (repeat === 'loggedIn' && this.#preferredSearch.mayLogIn()) void this.#login.renew(this.usualTimeoutMs);
+      if (repeat === 'loggedIn' && call.terms.token === undefined && this.#preferredSearch.mayLogIn())
+        void this.#login.renew(this.usualTimeoutMs);
       return call.fail(error);
     }
     // The server may detect the expired deadline before the client does.
@@ -268,6 +272,8 @@ export class Dispatcher {
     const nowMs = this.nowMs();
     this.#tick(nowMs);
     this.#links.tick(nowMs);
+    // Background calls time out only while the timer runs.
+    if (this.#failoverSearch.isRunning) this.#callTimer.quicken();
     for (const call of this.#stallDetector.late(this.#calls, nowMs)) this.#askAnother(call, nowMs);
     if (this.#waiting.length > 0) this.pump();
   }

@@ -1,4 +1,4 @@
-// Proves: a proxy leaves a member only for one that has just served.
+// Proves: a client leaves a member only for one that has just served.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClientConnection } from '../../wire/grpc/client.js';
@@ -14,7 +14,6 @@ function searchWith(answers: readonly ('ok' | 'hangs' | 'noLeader' | 'userEmpty'
   links.replace(answers.map((_, at) => ({ url: `${at}` }) as Endpoint));
   for (const link of links.all) link.connection = { http2: { open: true } } as ClientConnection;
   const suspect = links.all[0] as Link;
-  links.leader = suspect;
   const asked: Link[] = [];
   const confirm = async (link: Link) => {
     asked.push(link);
@@ -23,7 +22,7 @@ function searchWith(answers: readonly ('ok' | 'hangs' | 'noLeader' | 'userEmpty'
     else if (answer !== 'ok') throw EtcdError.of(answer, {});
   };
   const search = new FailoverSearch(links, confirm);
-  return { links, asked, run: () => search.run(suspect) };
+  return { links, asked, run: (isLogin = false) => search.run(suspect, isLogin) };
 }
 
 for (const [answers, wanted] of [
@@ -32,11 +31,17 @@ for (const [answers, wanted] of [
   [['noLeader', 'hangs', 'ok'], 2],
   [['noLeader', 'notSupportedForLearner', 'userEmpty'], 2],
 ] as const)
-  test(`after ${answers.join(', ')}, reads and writes go to member ${wanted}`, async () => {
+  test(`after ${answers.join(', ')}, calls go to member ${wanted}`, async () => {
     const { links, run } = searchWith(answers);
-    await run();
-    for (const isWrite of [false, true]) equal(links.choose(isWrite), links.all[wanted]);
+    equal(await run(), wanted !== 0);
+    equal(links.choose(false), links.all[wanted]);
   });
+
+test('a read does not clear a member that has let a login time out', async () => {
+  const { links, run } = searchWith(['userEmpty', 'userEmpty']);
+  await run(true);
+  equal(links.choose(false), links.all[1]);
+});
 
 test('many failed calls cause one request', async () => {
   const { links, asked, run } = searchWith(['ok', 'ok']);

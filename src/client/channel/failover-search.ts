@@ -1,8 +1,8 @@
 /**
- * Moves a proxy away from a member that cannot serve, although its connection works.
+ * Moves a client away from a member that cannot serve, although its connection works.
  *
- * Forwarded calls need not require a leader, so a member that is cut off lets them time out. So does every member during
- * an election. Calls therefore move only if their member fails a linearizable read and another one then answers it.
+ * A member that is cut off, or whose disk hangs, lets calls time out. So can every member during an election. Calls
+ * therefore move only if their member fails a linearizable read and another one then answers it.
  */
 import { EtcdError } from '../errors.js';
 import type { Link } from './link.js';
@@ -14,6 +14,7 @@ export class FailoverSearch {
   readonly #links: Links;
   readonly #read: (link: Link) => Promise<unknown>;
   readonly #nextMs = new WeakMap<Link, number>();
+  #searches = 0;
 
   /** `read` must send a `Range`, because a member confirms that with the leader before it checks permissions. */
   constructor(links: Links, read: (link: Link) => Promise<unknown>) {
@@ -21,14 +22,22 @@ export class FailoverSearch {
     this.#read = read;
   }
 
-  /** Called when a call has got no response from `suspect`. */
-  async run(suspect: Link): Promise<void> {
-    if (this.#links.all.length < 2 || performance.now() < (this.#nextMs.get(suspect) ?? 0)) return;
+  get isRunning(): boolean {
+    return this.#searches > 0;
+  }
+
+  /** Called when a call has got no response from `suspect`. Resolves with true if calls should leave it. */
+  async run(suspect: Link, isLogin: boolean): Promise<boolean> {
+    if (this.#links.all.length < 2 || performance.now() < (this.#nextMs.get(suspect) ?? 0)) return false;
     this.#nextMs.set(suspect, Number.POSITIVE_INFINITY);
-    const others = this.#links.all.filter((link) => link !== suspect);
-    const serving = (await this.#firstServing([suspect])) ?? (await this.#firstServing(others));
-    if (serving !== undefined && serving !== suspect) this.#links.failOver(suspect, serving);
+    this.#searches++;
+    // In an idle cluster, a member of etcd can pass this check while its disk holds up all logins.
+    const isCleared = !isLogin && (await this.#firstServing([suspect])) !== undefined;
+    const next = isCleared ? undefined : await this.#firstServing(this.#links.all.filter((link) => link !== suspect));
+    if (next !== undefined) this.#links.failOver(suspect, next);
+    this.#searches--;
     this.#nextMs.set(suspect, performance.now() + pauseMs);
+    return next !== undefined;
   }
 
   #firstServing(links: readonly Link[]): Promise<Link | undefined> {

@@ -26,7 +26,7 @@ export class LeaderSearch {
     if (term > this.#seenTerm) this.#seenTerm = term;
   }
 
-  /** Forgets the leader and the terms, because terms start over in a restored cluster. */
+  /** Forgets the leader, and also the terms, which start over in a restored cluster. */
   reset(): void {
     this.#seenTerm = 0;
     this.#searchedTerm = 0;

@@ -50,9 +50,8 @@ export class Links {
     if (this.isAway) this.#home = this.#links.indexOf(link);
   }
 
-  /** Sends no more calls to `failed`. If it was the home, `serving` takes its place. */
+  /** If `failed` is still the home, `serving` takes its place. */
   failOver(failed: Link, serving: Link): void {
-    if (this.leader === failed) this.leader = undefined;
     if (this.#links[this.#home] === failed) this.#home = Math.max(0, this.#links.indexOf(serving));
   }
 

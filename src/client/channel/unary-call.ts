@@ -77,10 +77,12 @@ export class UnaryCall<Response> extends RequestCall {
   }
 
   protected override failed(error: EtcdError): void {
+    if (this.#isOpen) this.dispatcher.unanswered(this);
     this.reject(error);
   }
 
   protected override aborted(reason: unknown): void {
+    if (this.#isOpen) this.dispatcher.unanswered(this);
     this.reject(reason);
   }
 }

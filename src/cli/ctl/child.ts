@@ -44,15 +44,18 @@ export async function runChild(
 
 function canStart(program: string): boolean {
   const folders = (process.env.PATH ?? '/usr/bin:/bin').split(':');
-  return (program.includes('/') ? [program] : folders.map((folder) => join(folder, program))).some((path) => {
-    try {
-      if (!statSync(path).isFile()) return false;
-      for (const file of [path, interpreterOf(path) ?? path]) accessSync(file, constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
+  return (program.includes('/') ? [program] : folders.map((folder) => join(folder, program))).some(
+    (path) => isExecutable(path) && isExecutable(interpreterOf(path) ?? path),
+  );
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
 }
 
 /** The program that a script's first line names. As for the kernel, a carriage return is part of the name. */

@@ -43,6 +43,13 @@ test('a read does not clear a member that has let a login time out', async () =>
   equal(links.choose(false), links.all[1]);
 });
 
+test('a member that the client has left is not checked', async () => {
+  const { links, asked, run } = searchWith(['noLeader', 'ok']);
+  links.failOver(...(links.all as [Link, Link]));
+  await run();
+  deepEqual(asked, []);
+});
+
 test('many failed calls cause one request', async () => {
   const { links, asked, run } = searchWith(['ok', 'ok']);
   await Promise.all([run(), run(), run()]);

@@ -50,6 +50,11 @@ export class Links {
     if (this.isAway) this.#home = this.#links.indexOf(link);
   }
 
+  /** Whether new calls go to `link`. */
+  isChosen(link: Link): boolean {
+    return link === this.leader || link === this.#links[this.#home];
+  }
+
   /** If `failed` is still the home, `serving` takes its place. */
   failOver(failed: Link, serving: Link): void {
     if (this.#links[this.#home] === failed) this.#home = Math.max(0, this.#links.indexOf(serving));

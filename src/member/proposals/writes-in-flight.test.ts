@@ -67,3 +67,14 @@ test('each commit of a lagging store lets the held writes through once', () => {
   writes.isStoreBehind = true;
   equal([10, 10, 20, 20, 30].map((durable) => writes.holdsBack(durable)).join(), 'true,true,false,true,false');
 });
+
+test('a long turn that reads a burst is no overload, but long turns for half a timeout are', () => {
+  const { writes } = new Queue();
+  writes.ordinary.add(10 * mib);
+  writes.tick(1000);
+  writes.ordinary.add(40 * mib);
+  for (const nowMs of [2500, 2600]) writes.tick(nowMs);
+  equal(writes.limitBytes, 128 * mib);
+  writes.tick(4500);
+  equal(writes.limitBytes, 8 * mib);
+});

@@ -15,6 +15,8 @@ const backlogBytesMax = 8 << 20;
 /** The memory of a call that waits, apart from its request. */
 export const callBytes = 1024;
 const measuredMs = 1000;
+/** One turn that reads a burst can fill `measuredMs`. Its writes are applied only several turns later. */
+const measuredTicks = 10;
 
 /** Counts the bytes of unanswered writes of one kind. */
 export class InFlight {
@@ -56,6 +58,7 @@ export class WritesInFlight {
   isStoreBehind = false;
   readonly #waitMsMax: number;
   #measuredSinceMs = 0;
+  #ticks = 0;
   /** The value store's position when `holdsBack` was last called. */
   #durableIndex = 0;
 
@@ -73,16 +76,19 @@ export class WritesInFlight {
 
   tick(nowMs: number): void {
     const passedMs = nowMs - this.#measuredSinceMs;
+    this.#ticks++;
     if (passedMs < measuredMs) return;
     const writes = this.ordinary;
     const backlogBytes = Math.min(backlogBytesMax, this.bytesMax / 2);
     // Only a member that was never short of work has shown how much it can do.
     if (writes.lowestBytes < backlogBytes / 2) this.limitBytes = this.bytesMax;
+    else if (this.#ticks < measuredTicks && passedMs < this.#waitMsMax) return;
     else {
       const doableBytes = (writes.appliedBytes / passedMs) * this.#waitMsMax;
       this.limitBytes = Math.min(this.bytesMax, Math.max(backlogBytes, doableBytes));
     }
     this.#measuredSinceMs = nowMs;
+    this.#ticks = 0;
     writes.lowestBytes = writes.bytes;
     writes.appliedBytes = 0;
   }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Certificates } from '../harness/certificates.js';
+import { startCluster } from '../harness/cluster.js';
 import { startMember } from '../harness/member.js';
 import { run, startProcess } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
@@ -201,4 +202,19 @@ test('--insecure-skip-tls-verify needs no other flag', async (t) => {
   const certificates = new Certificates(tempDir(t));
   const member = await startMember(t, { certificates, flags: ['--trusted-ca-file=', '--client-cert-auth=false'] });
   match((await run(ctl(member, '--insecure-skip-tls-verify', 'put', 'k', 'v'))).stdout, /OK/);
+});
+
+test('endpoint health with a password blames only the member that its leader cannot hear', async (t) => {
+  const cluster = await startCluster(t, { faultyLinks: true, flags: ['--bcrypt-cost=4'] });
+  const leader = await cluster.leader();
+  await run(ctl(leader, 'user', 'add', 'root:secret'));
+  equal((await run(ctl(leader, 'auth', 'enable'))).code, 0);
+  const unheard = cluster.members.find((member) => member !== leader);
+  await cluster.links.blackhole(unheard, leader);
+  const flags = ['--user=root:secret', '--command-timeout=2s', '-wjson'];
+  const { stdout } = await run(ctl({ url: `${unheard.url},${leader.url}` }, 'endpoint', 'health', ...flags));
+  deepEqual(
+    JSON.parse(stdout).map(({ health }) => health),
+    [false, true],
+  );
 });

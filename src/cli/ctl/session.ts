@@ -134,6 +134,16 @@ export class Session {
     return this.#channel;
   }
 
+  /** Returns a session that connects and logs in at `endpoint` alone. The caller must close it. */
+  at(endpoint: string): Session {
+    this.configure();
+    const session = new Session(this.args, this.#flags, this.output, this.line);
+    session.#given = this.#given;
+    session.#isConfigured = true;
+    session.#channel = openChannel(this, undefined, [endpoint]);
+    return session;
+  }
+
   /** Returns the user's credentials, prompting for a missing password at most once. */
   identity(): Promise<Identity> {
     this.#identity ??= identityOf(this);

@@ -31,7 +31,9 @@ export const healthCommand: Command = {
   }),
 };
 
-async function healthOf(session: Session, endpoint: string): Promise<Health> {
+async function healthOf(command: Session, endpoint: string): Promise<Health> {
+  // A shared login could wait at a stalled member, and so fail the checks of the others.
+  const session = command.at(endpoint);
   const beganMs = performance.now();
   const outcome = await agree(session, endpoint).then(
     () => undefined,
@@ -39,6 +41,7 @@ async function healthOf(session: Session, endpoint: string): Promise<Health> {
   );
   const took = printDuration(performance.now() - beganMs);
   const error = outcome ?? (await alarmsOf(session, endpoint));
+  await session.close();
   return { endpoint, health: error === '', took, error };
 }
 

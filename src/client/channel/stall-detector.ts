@@ -35,8 +35,10 @@ export class StallDetector {
       if (nowMs - call.madeMs < silentMs) break;
       if (call.link === undefined) continue;
       if (call instanceof StreamCall && hasIgnoredPing(call.link, nowMs)) call.silent();
-      if (!(call instanceof RequestCall) || !call.isAwaited || !isUnanswered(call.link, call, nowMs)) continue;
-      call.link.silent(nowMs);
+      if (!(call instanceof RequestCall) || !call.isAwaited || !isOverdue(call, nowMs)) continue;
+      if (nowMs - call.link.heardMs >= silentMs) call.link.silent(nowMs);
+      // A member that new calls avoid may still answer pings and send watch events.
+      if (!call.link.isShunned && this.#links.isChosen(call.link)) continue;
       if (call.terms.link === undefined && canHedge(call.terms.traits.path, call.request)) late.push(call);
     }
     return late;
@@ -45,6 +47,7 @@ export class StallDetector {
 
 const hasIgnoredPing = ({ pingedMs }: Link, nowMs: number): boolean => pingedMs >= 0 && nowMs - pingedMs >= silentMs;
 
-function isUnanswered({ heardMs }: Link, { begunMs, waitingSinceMs }: Call, nowMs: number): boolean {
-  return waitingSinceMs === 0 && nowMs - Math.max(heardMs, begunMs) >= silentMs;
+/** A call that waits for a connection or for its retry has no attempt that could be overdue. */
+function isOverdue({ begunMs, waitingSinceMs, notBeforeMs }: Call, nowMs: number): boolean {
+  return waitingSinceMs === 0 && notBeforeMs <= begunMs && nowMs - begunMs >= silentMs;
 }

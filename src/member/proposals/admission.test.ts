@@ -40,7 +40,7 @@ test('a refusal is counted and logged with its client, and a write that adds not
 });
 
 test('a lag in applying and a backlog of writes are different reasons', () => {
-  const writes = new WritesInFlight({ bytesMax: 1 << 20, requestTimeoutMs: 7000 });
+  const writes = new WritesInFlight({ bytesMax: 1 << 20, requestTimeoutMs: 7000, tickMs: 100 });
   equal(admitProposal(writes, requestField.put, 5001), 'applyLag');
   writes.ordinary.add(1 << 20);
   equal(admitProposal(writes, requestField.put, 0), 'writesInFlight');

@@ -11,7 +11,7 @@ const mib = 2 ** 20;
 
 /** A member that answers `perTick` writes of 1 MiB every 100 ms. */
 class Queue {
-  readonly writes = new WritesInFlight({ bytesMax: 128 << 20, requestTimeoutMs: 7000 });
+  readonly writes = new WritesInFlight({ bytesMax: 128 << 20, requestTimeoutMs: 7000, tickMs: 100 });
   readonly waiting: InFlight[] = [];
   #nowMs = 0;
 
@@ -76,5 +76,12 @@ test('a long turn that reads a burst is no overload, but long turns for half a t
   for (const nowMs of [2500, 2600]) writes.tick(nowMs);
   equal(writes.limitBytes, 128 * mib);
   writes.tick(4500);
+  equal(writes.limitBytes, 8 * mib);
+});
+
+test('a long heartbeat interval does not delay the limit', () => {
+  const writes = new WritesInFlight({ bytesMax: 128 * mib, requestTimeoutMs: 10_000, tickMs: 500 });
+  writes.ordinary.add(50 * mib);
+  for (const nowMs of [500, 1000, 1500, 2000]) writes.tick(nowMs);
   equal(writes.limitBytes, 8 * mib);
 });

@@ -15,8 +15,6 @@ const backlogBytesMax = 8 << 20;
 /** The memory of a call that waits, apart from its request. */
 export const callBytes = 1024;
 const measuredMs = 1000;
-/** One turn that reads a burst can fill `measuredMs`. Its writes are applied only several turns later. */
-const measuredTicks = 10;
 
 /** Counts the bytes of unanswered writes of one kind. */
 export class InFlight {
@@ -57,14 +55,17 @@ export class WritesInFlight {
   /** Set while the value store lags. */
   isStoreBehind = false;
   readonly #waitMsMax: number;
+  /** One turn that reads a burst can fill `measuredMs`, and its writes are applied only several turns later. */
+  readonly #measuredTicks: number;
   #measuredSinceMs = 0;
   #ticks = 0;
   /** The value store's position when `holdsBack` was last called. */
   #durableIndex = 0;
 
-  constructor(options: { readonly bytesMax: number; readonly requestTimeoutMs: number }) {
+  constructor(options: { readonly bytesMax: number; readonly requestTimeoutMs: number; readonly tickMs: number }) {
     this.bytesMax = this.limitBytes = options.bytesMax;
     this.#waitMsMax = options.requestTimeoutMs / 2;
+    this.#measuredTicks = Math.min(10, Math.floor(measuredMs / options.tickMs));
   }
 
   /** An urgent write takes the others of its batch along. */
@@ -82,7 +83,7 @@ export class WritesInFlight {
     const backlogBytes = Math.min(backlogBytesMax, this.bytesMax / 2);
     // Only a member that was never short of work has shown how much it can do.
     if (writes.lowestBytes < backlogBytes / 2) this.limitBytes = this.bytesMax;
-    else if (this.#ticks < measuredTicks && passedMs < this.#waitMsMax) return;
+    else if (this.#ticks < this.#measuredTicks && passedMs < this.#waitMsMax) return;
     else {
       const doableBytes = (writes.appliedBytes / passedMs) * this.#waitMsMax;
       this.limitBytes = Math.min(this.bytesMax, Math.max(backlogBytes, doableBytes));

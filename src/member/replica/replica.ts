@@ -51,6 +51,7 @@ export interface ReplicaConfig {
   readonly electionMs: number;
   readonly maxRequestBytes: number;
   readonly writeBytesMax: number;
+  readonly heartbeatMs: number;
 }
 
 export interface ReplicaParts {
@@ -118,7 +119,11 @@ export class Replica implements MemberApi {
     this.loop = loop;
     this.node = node;
     this.#requestTimeoutMs = requestTimeoutMsOf(config.electionMs);
-    this.#writes = new WritesInFlight({ bytesMax: config.writeBytesMax, requestTimeoutMs: this.#requestTimeoutMs });
+    this.#writes = new WritesInFlight({
+      bytesMax: config.writeBytesMax,
+      requestTimeoutMs: this.#requestTimeoutMs,
+      tickMs: config.heartbeatMs,
+    });
     this.#proposals = new Proposals(this.#requestTimeoutMs);
     const nowMs = () => parts.world.nowMs();
     this.#reads = new ReadIndexing({ node, ids, log, counters, nowMs, timeoutMs: this.#requestTimeoutMs });

@@ -1,23 +1,38 @@
-// Proves: a slow read at a member that the client avoids is hedged, whatever else that member sends.
-import { deepEqual } from 'node:assert/strict';
+// Proves: pings and watch events do not hold up a hedge, and a response that is arriving is not fetched twice.
+import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Links } from './links.js';
 import { RequestCall } from './request-call.js';
 import { StallDetector } from './stall-detector.js';
 
-for (const [what, isHedged, { isShunned = false, isChosen = true, notBeforeMs = 0, method = 'Range' }] of [
-  ['a read at a busy member', false, {}],
-  ['a read at an avoided member', true, { isShunned: true }],
-  ['a read at a member that the client has left', true, { isChosen: false }],
-  ['a put there', false, { isChosen: false, method: 'Put' }],
-  ['a read that waits for its retry', false, { isShunned: true, notBeforeMs: 2200 }],
-] as [string, boolean, { isShunned?: boolean; isChosen?: boolean; notBeforeMs?: number; method?: string }][])
-  test(`${what} is ${isHedged ? '' : 'not '}hedged`, () => {
-    const link = { heardMs: 1900, pingedMs: -1, isShunned };
-    const detector = new StallDetector({ all: [link, link], isChosen: () => isChosen } as unknown as Links);
-    const terms = { traits: { path: `/etcdserverpb.KV/${method}` } };
-    const times = { madeMs: 0, begunMs: 0, waitingSinceMs: 0, notBeforeMs };
-    const call = Object.assign(Object.create(RequestCall.prototype), { link, terms, isAwaited: true, ...times });
-    detector.late([], 2000);
-    deepEqual(detector.late([call], 2100), isHedged ? [call] : []);
+/** A call that began at the time 0, at a member that the client has left. */
+function waiting(method: string) {
+  const link = { heardMs: 0, pingedMs: -1, isShunned: true, silent() {} };
+  const detector = new StallDetector({ all: [link, link], isChosen: () => false } as unknown as Links);
+  const terms = { traits: { path: `/etcdserverpb.${method}` } };
+  const times = { madeMs: 0, begunMs: 0, waitingSinceMs: 0, notBeforeMs: 0 };
+  const call = Object.assign(Object.create(RequestCall.prototype), {
+    link,
+    terms,
+    isAwaited: true,
+    attempts: 1,
+    ...times,
   });
+  detector.late([], 2000);
+  const isHedged = (heardMs: number) => {
+    link.heardMs = heardMs;
+    return detector.late([call], 2100).includes(call);
+  };
+  return { call, isHedged };
+}
+
+test('a read is hedged only after silence, even if the member is then heard again', () => {
+  deepEqual([1900, 0, 2050].map(waiting('KV/Range').isHedged), [false, true, true]);
+});
+
+test('a login is hedged without silence, unless it waits for its retry', () => {
+  const { call, isHedged } = waiting('Auth/Authenticate');
+  equal(isHedged(1900), true);
+  call.notBeforeMs = 2200;
+  equal(isHedged(1900), false);
+});

@@ -8,6 +8,7 @@
 import type { Call } from './call.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
+import { login } from './method-traits.js';
 import { RequestCall } from './request-call.js';
 import { canHedge } from './retry-policy.js';
 import { StreamCall } from './stream-call.js';
@@ -18,6 +19,8 @@ const pauseMs = 1_000;
 
 export class StallDetector {
   readonly #links: Links;
+  /** The number of each call's last attempt that met with silence. */
+  readonly #silentAttempts = new WeakMap<Call, number>();
   #checkedMs = 0;
 
   constructor(links: Links) {
@@ -36,12 +39,21 @@ export class StallDetector {
       if (call.link === undefined) continue;
       if (call instanceof StreamCall && hasIgnoredPing(call.link, nowMs)) call.silent();
       if (!(call instanceof RequestCall) || !call.isAwaited || !isOverdue(call, nowMs)) continue;
-      if (nowMs - call.link.heardMs >= silentMs) call.link.silent(nowMs);
-      // A member that new calls avoid may still answer pings and send watch events.
-      if (!call.link.isShunned && this.#links.isChosen(call.link)) continue;
+      if (nowMs - call.link.heardMs >= silentMs) {
+        call.link.silent(nowMs);
+        this.#silentAttempts.set(call, call.attempts);
+      } else if (!this.#isStuck(call, call.link)) continue;
       if (call.terms.link === undefined && canHedge(call.terms.traits.path, call.request)) late.push(call);
     }
     return late;
+  }
+
+  /** Whether to hedge although the member sends something. Most reads must not be, because that may be their large response. */
+  #isStuck(call: Call, link: Link): boolean {
+    // The answer to a ping can arrive while the hedge still waits for its connection.
+    if (link.isShunned && this.#silentAttempts.get(call) === call.attempts) return true;
+    // Other calls wait for a login, and a member that the client has left may go on sending watch events.
+    return call.terms.traits.path === login && !this.#links.isChosen(link);
   }
 }
 

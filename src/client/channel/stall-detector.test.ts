@@ -36,3 +36,17 @@ test('a login is hedged without silence, unless it waits for its retry', () => {
   call.notBeforeMs = 2200;
   equal(isHedged(1900), false);
 });
+
+test('the first attempt is canceled when the response of the hedge begins, but not when the hedge is refused', () => {
+  for (const [answered, ended, wanted] of [
+    [false, false, 0],
+    [true, true, 0],
+    [true, false, 1],
+  ]) {
+    const { call, isHedged } = waiting('KV/Range');
+    let canceled = 0;
+    Object.assign(call, { current: { answered, ended }, slow: [{ cancel: () => canceled++ }] });
+    isHedged(1900);
+    equal(canceled, wanted);
+  }
+});

@@ -38,7 +38,9 @@ export class StallDetector {
       if (nowMs - call.madeMs < silentMs) break;
       if (call.link === undefined) continue;
       if (call instanceof StreamCall && hasIgnoredPing(call.link, nowMs)) call.silent();
-      if (!(call instanceof RequestCall) || !call.isAwaited || !isOverdue(call, nowMs)) continue;
+      if (!(call instanceof RequestCall)) continue;
+      call.dropOvertaken();
+      if (!call.isAwaited || !isOverdue(call, nowMs)) continue;
       if (nowMs - call.link.heardMs >= silentMs) {
         call.link.silent(nowMs);
         this.#silentAttempts.set(call, call.attempts);

@@ -29,6 +29,7 @@ export class FailoverSearch {
   /** Called when a call has got no response from `suspect`. Resolves with true if calls should leave it. */
   async run(suspect: Link, isLogin: boolean): Promise<boolean> {
     if (this.#links.all.length < 2 || performance.now() < (this.#nextMs.get(suspect) ?? 0)) return false;
+    // A reply to the check counts as a sign of life, which would keep the reads that still wait there from being hedged.
     if (!this.#links.isChosen(suspect)) return false;
     this.#nextMs.set(suspect, Number.POSITIVE_INFINITY);
     this.#searches++;

@@ -29,11 +29,6 @@ export abstract class RequestCall extends Call {
     this.begin(link, token);
   }
 
-  /** Cancels the earlier attempts once the last one's response is arriving, so that two copies do not share the network. */
-  dropOvertaken(): void {
-    if (this.current?.answered === true && !this.current.ended) for (const call of this.slow) call.cancel();
-  }
-
   protected override cancelAttempts(): void {
     for (const call of this.slow) call.cancel();
     super.cancelAttempts();

@@ -19,8 +19,6 @@ const pauseMs = 1_000;
 
 export class StallDetector {
   readonly #links: Links;
-  /** The number of each call's last attempt that met with silence. */
-  readonly #silentAttempts = new WeakMap<Call, number>();
   #checkedMs = 0;
 
   constructor(links: Links) {
@@ -38,24 +36,14 @@ export class StallDetector {
       if (nowMs - call.madeMs < silentMs) break;
       if (call.link === undefined) continue;
       if (call instanceof StreamCall && hasIgnoredPing(call.link, nowMs)) call.silent();
-      if (!(call instanceof RequestCall)) continue;
-      call.dropOvertaken();
-      if (!call.isAwaited || !isOverdue(call, nowMs)) continue;
-      if (nowMs - call.link.heardMs >= silentMs) {
-        call.link.silent(nowMs);
-        this.#silentAttempts.set(call, call.attempts);
-      } else if (!this.#isStuck(call, call.link)) continue;
+      if (!(call instanceof RequestCall) || !call.isAwaited || !isOverdue(call, nowMs)) continue;
+      // Other calls wait for a login, and a member that the client has left may go on sending watch events.
+      const isLeftLogin = call.terms.traits.path === login && !this.#links.isChosen(call.link);
+      if (nowMs - call.link.heardMs >= silentMs) call.link.silent(nowMs);
+      else if (!isLeftLogin) continue;
       if (call.terms.link === undefined && canHedge(call.terms.traits.path, call.request)) late.push(call);
     }
     return late;
-  }
-
-  /** Whether to hedge although the member sends something. Most reads must not be, because that may be their large response. */
-  #isStuck(call: Call, link: Link): boolean {
-    // The answer to a ping can arrive while the hedge still waits for its connection.
-    if (link.isShunned && this.#silentAttempts.get(call) === call.attempts) return true;
-    // Other calls wait for a login, and a member that the client has left may go on sending watch events.
-    return call.terms.traits.path === login && !this.#links.isChosen(link);
   }
 }
 

@@ -2,7 +2,8 @@
  * Moves a client away from a member that cannot serve, although its connection works.
  *
  * A member that is cut off, or whose disk hangs, lets calls time out. So can every member during an election. Calls
- * therefore move only if their member fails a linearizable read and another one then answers it.
+ * therefore move only if their member fails a linearizable read or leaves a login unanswered, and another one then
+ * answers such a read.
  */
 import { EtcdError } from '../errors.js';
 import type { Link } from './link.js';

@@ -93,8 +93,10 @@ export class Dispatcher {
     this.#tick = tick;
     this.#resume = resume;
     this.#stallDetector = new StallDetector(links);
-    this.#failoverSearch = new FailoverSearch(links, (link) =>
-      this.#callOwn(kvService.range, { key: Uint8Array.of(0), countOnly: true }, { ...failoverTerms, link }),
+    this.#failoverSearch = new FailoverSearch(
+      links,
+      (link) => this.#callOwn(kvService.range, { key: Uint8Array.of(0), countOnly: true }, { ...failoverTerms, link }),
+      () => this.nowMs(),
     );
     this.#leaderSearch = new LeaderSearch(links, (link) => this.#askStatus(link));
     this.#preferredSearch = new PreferredSearch(links, (link) =>
@@ -140,9 +142,9 @@ export class Dispatcher {
   }
 
   /** Called when a call that was sent has timed out, or its caller has given up. */
-  unanswered({ link, terms }: Call): void {
+  unanswered({ link, terms, madeMs }: Call): void {
     if (link?.isOpen !== true || terms.link !== undefined) return;
-    void this.#failoverSearch.run(link, terms.traits.path === login).then((hasMoved) => {
+    void this.#failoverSearch.run(link, this.nowMs() - madeMs, terms.traits.path === login).then((hasMoved) => {
       if (hasMoved) this.#leaderSearch.reset();
     });
   }

@@ -19,7 +19,8 @@ import { bootNode, podNetwork, startKubelet } from './node.js';
  */
 export async function startKubernetes(scope, files = {}) {
   const plane = await ControlPlane.start(scope, ['endpointslice', 'persistentvolume-binder', 'garbagecollector']);
-  const vm = await bootNode(scope, ['kube-proxy'], { files, bridge: 'pods' });
+  // Three members with TLS overload one emulated core.
+  const vm = await bootNode(scope, ['kube-proxy'], { files, bridge: 'pods', cores: 2 });
   const { env } = plane;
   startProcess(scope, ['kube-scheduler', `--kubeconfig=${env.KUBECONFIG}`, '--leader-elect=false', '--secure-port=0']);
   serveNames(scope, plane);

@@ -20,6 +20,7 @@ import { execute, filesFolder, guestAddress, guestImage, hostAddress, shellPort 
  * @property {boolean} [withoutSystemd] Boots straight into the test's shell, and forgets changes to the root disk.
  * @property {string} [diskSocket] An NBD server, which becomes `/dev/vdb`.
  * @property {string} [bridge] A bridge that has `hostAddress` already.
+ * @property {number} [cores] By default one.
  */
 
 /** Emulation makes programs 10 to 30 times slower. */
@@ -60,7 +61,7 @@ export class VirtualMachine {
   }
 
   async boot() {
-    const { withoutSystemd, diskSocket } = this.#options;
+    const { withoutSystemd, diskSocket, cores = 1 } = this.#options;
     const init = withoutSystemd ? 'init=/usr/local/sbin/test-shell' : '';
     // With `norandmaps`, QEMU translates a program once, and not each time that it starts.
     const kernelFlags =
@@ -70,7 +71,7 @@ export class VirtualMachine {
     const qemu = new TestProcess([
       'qemu-system-x86_64',
       ...['-accel', 'tcg,tb-size=1536', '-cpu', 'Westmere,+rdrand', '-m', withoutSystemd ? '1G' : '4G'],
-      ...['-nodefaults', '-no-reboot', '-display', 'none', '-serial', 'stdio'],
+      ...['-smp', `${cores}`, '-nodefaults', '-no-reboot', '-display', 'none', '-serial', 'stdio'],
       ...['-kernel', guestImage().kernel, '-append', `root=/dev/nvme0n1 rootwait rw ${kernelFlags} ${init}`],
       ...['-drive', root, '-device', 'nvme,drive=root,serial=root'],
       ...['-drive', `file=${this.#dir}/files.disk,format=raw,if=virtio,readonly=on`],

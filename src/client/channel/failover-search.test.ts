@@ -41,8 +41,8 @@ for (const [answers, wanted] of [
   [['noLeader', 'hangs', 'ok'], 2],
   [['noLeader', 'notSupportedForLearner', 'userEmpty'], 2],
   [['noLeader', 300], 0],
-  [[300, 150], 1],
-  [[150, 1], 0],
+  [['noLeader', 150], 1],
+  [[800, 150], 0],
 ] as const)
   test(`after ${answers.join(', ')}, calls go to member ${wanted}`, async () => {
     const { links, run } = searchWith(answers);
@@ -66,12 +66,6 @@ test('a member that the client has left is not checked', async () => {
 test('many failed calls cause one request', async () => {
   const { links, asked, run } = searchWith(['ok', 'ok']);
   await Promise.all([run(), run(), run()]);
-  deepEqual(asked, [links.all[0]]);
-});
-
-test('a call that is aborted at once does not move the client', async () => {
-  const { links, asked, run } = searchWith([20, 'ok']);
-  await run(false, 1);
   deepEqual(asked, [links.all[0]]);
 });
 

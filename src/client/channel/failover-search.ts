@@ -3,15 +3,13 @@
  *
  * A member that is cut off, or whose disk hangs, lets calls time out. So can every member during an election. Calls
  * therefore move only if their member fails a linearizable read or leaves a login unanswered, and another one then
- * answers such a read. An answer counts only if it would have been in time for one of the calls that failed.
+ * answers such a read quickly enough for one of the calls that failed.
  */
 import { EtcdError } from '../errors.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
 
 const pauseMs = 500;
-/** A caller that gives up at once says nothing about its member. */
-const suspectMsMin = 100;
 
 export class FailoverSearch {
   readonly #links: Links;
@@ -44,8 +42,7 @@ export class FailoverSearch {
     this.#nextMs.set(suspect, Number.POSITIVE_INFINITY);
     this.#searches++;
     // In an idle cluster, a member of etcd can pass this check while its disk holds up all logins.
-    const isCleared =
-      !isLogin && (await this.#firstServing([suspect], Math.max(longestMs, suspectMsMin))) !== undefined;
+    const isCleared = !isLogin && (await this.#firstServing([suspect])) !== undefined;
     const others = this.#links.all.filter((link) => link !== suspect);
     const next = isCleared ? undefined : await this.#firstServing(others, longestMs);
     if (next !== undefined) this.#links.failOver(suspect, next);
@@ -54,7 +51,7 @@ export class FailoverSearch {
     return next !== undefined;
   }
 
-  async #firstServing(links: readonly Link[], withinMs: number): Promise<Link | undefined> {
+  async #firstServing(links: readonly Link[], withinMs = Number.POSITIVE_INFINITY): Promise<Link | undefined> {
     const deadlineMs = this.#nowMs() + withinMs;
     const tries = links.map(async (link) => {
       await this.#read(link).catch((cause: unknown) => {

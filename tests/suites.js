@@ -732,8 +732,8 @@ export const suites = [
   },
   {
     name: 'proxy',
-    args: nodeTest('tests/differential/proxy/run.js'),
-    needs: ['go', 'etcdctl'],
+    args: ['tests/differential/proxy/isolated.js'],
+    needs: ['go', 'etcdctl', 'unshare', 'ip', 'mount'],
     proves: 'gateway and proxy forward like those of Go etcd, but never to themselves or to strangers',
   },
   {

@@ -14,7 +14,8 @@ import { waitFor } from '../../harness/wait.js';
 /** @import { NameRecords } from '../../../dist/net/fixtures/name-server.js' */
 /** @import { Scope } from '../../harness/scope.js' */
 
-if (Object.keys(networkInterfaces()).length > 0) throw new Error('start this with tests/e2e/network/run.js');
+if (Object.keys(networkInterfaces()).length > 0)
+  throw new Error('start this with npm run test:full, which gives it namespaces of its own');
 execFileSync('ip', ['link', 'set', 'lo', 'up']);
 for (const name of Object.keys(process.env)) if (/_proxy$/i.test(name)) delete process.env[name];
 

@@ -1,5 +1,6 @@
 /** The context of a running command: its arguments, flags, cluster connection and output. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bytes } from '../../base/bytes.js';
 import { parseDurationMs } from '../../base/go-text.js';
 import type { Init, Method } from '../../base/message-table.js';
@@ -8,6 +9,7 @@ import { visibleJson } from '../../base/visible-text.js';
 import type { CallOptions } from '../../client/caller.js';
 import type { Channel } from '../../client/channel/channel.js';
 import { traitsOf } from '../../client/channel/method-traits.js';
+import { isLeaderless } from '../../client/channel/retry-policy.js';
 import { EtcdError } from '../../client/errors.js';
 import { Etcd } from '../../client/etcd.js';
 import { paced } from '../../client/paced-caller.js';
@@ -23,6 +25,8 @@ import { isAnsweredLocally, MemberCalls } from './member-calls.js';
 import { type Text, textBytes } from './output-text.js';
 import { formatted, type Printable } from './printable.js';
 import { closeInput, promptBeforeTyping } from './stdin.js';
+
+const reopenMs = 100;
 
 /** The default request size limit of etcd's clients. Servers accept 1.5 MiB by default. */
 const requestBytesMax = 2 * 1024 * 1024;
@@ -198,7 +202,7 @@ export class Session {
     return paced({ call: (method, request, options) => this.call(method, request, options, Infinity) }, interrupted);
   }
 
-  /** Makes a server-streaming call with `--command-timeout` as its deadline. */
+  /** Makes a server-streaming call with `--command-timeout` as its deadline. Like other calls, it looks for a leader. */
   async *responses<Request, Response extends object>(
     method: Method<Request, Response>,
     request: Init<Request>,
@@ -206,7 +210,20 @@ export class Session {
   ): AsyncGenerator<Response, void, undefined> {
     const channel = await this.channel();
     await this.#logIn();
-    yield* responsesTo(channel, method, request, { timeoutMs: this.durationMs('command-timeout'), ...options });
+    let { timeoutMs = this.durationMs('command-timeout') } = options;
+    const endMs = performance.now() + timeoutMs;
+    for (let hasBegun = false; ; await sleep(reopenMs)) {
+      try {
+        for await (const response of responsesTo(channel, method, request, { ...options, timeoutMs })) {
+          hasBegun = true;
+          yield response;
+        }
+        return;
+      } catch (cause) {
+        timeoutMs = Math.floor(endMs - performance.now()) - reopenMs;
+        if (hasBegun || timeoutMs < reopenMs || !(cause instanceof EtcdError && isLeaderless(cause))) throw cause;
+      }
+    }
   }
 
   print(text: Text): void {

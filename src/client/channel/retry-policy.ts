@@ -12,6 +12,7 @@ import { errors } from '../../wire/errors.js';
 import { repeatable } from '../../wire/grpc/repeatable.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
 import { decode } from '../../wire/proto/table-codec.js';
+import type { EtcdError } from '../errors.js';
 
 /**
  *     never      the caller gets the error
@@ -90,6 +91,9 @@ function isReadOnly(message: Bytes): boolean {
 const reads = ({ requestRange, requestTxn }: RequestOp): boolean =>
   requestRange !== undefined ||
   (requestTxn !== undefined && [...requestTxn.success, ...requestTxn.failure].every(reads));
+
+/** Whether a stream ended because its member has no leader, or is a stalled member of etcd that no longer leads. */
+export const isLeaderless = (error: EtcdError): boolean => error.is('noLeader', 'notPrimaryLessor');
 
 /**
  * Whether a stream without a token was rejected because auth has been enabled. For a watch, etcd before 3.6 reports

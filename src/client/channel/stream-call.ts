@@ -12,7 +12,7 @@ import { EtcdError } from '../errors.js';
 import { Call, type CallSettings } from './call.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
-import { isTokenMissing, isTokenRefused } from './retry-policy.js';
+import { isLeaderless, isTokenMissing, isTokenRefused } from './retry-policy.js';
 import type { WithHeader } from './unary-call.js';
 
 export class StreamCall<Request, Response> extends Call implements Stream<Request> {
@@ -71,7 +71,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     if (code !== grpcCode.ok) {
       const error = this.errorOf(code, text);
       // Avoid this member, so that the next stream goes to one that may have a leader.
-      if (error.is('noLeader')) this.link?.shun(text, this.dispatcher.nowMs());
+      if (isLeaderless(error)) this.link?.shun(text, this.dispatcher.nowMs());
       return this.fail(error);
     }
     this.finish();

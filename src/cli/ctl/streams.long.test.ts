@@ -1,0 +1,39 @@
+// Proves: commands that use a stream go on to the next endpoint if their member has no leader.
+import { equal, match, rejects } from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { noBytes } from '../../base/bytes.js';
+import { ScriptedServer } from '../../client/fixtures/scripted-server.js';
+import { kvService, leaseService } from '../../gen/api.js';
+import { startMember } from '../../index.js';
+
+const paths = [kvService.rangeStream.path, leaseService.leaseKeepAlive.path];
+const program = fileURLToPath(new URL('../../../bin/quoratectl.js', import.meta.url));
+
+async function ctl(endpoints: readonly string[], ...args: string[]): Promise<string> {
+  const flags = [`--endpoints=${endpoints.join()}`, '--command-timeout=30s', '--dial-timeout=30s'];
+  return (await promisify(execFile)(process.execPath, [program, ...flags, ...args])).stdout;
+}
+
+for (const refusal of ['noLeader', 'notPrimaryLessor'] as const)
+  test(`after ${refusal}, a stream goes to the next member`, async () => {
+    await using member = await startMember();
+    await using first = await ScriptedServer.start(paths, () => refusal);
+    const [, lease = ''] = (await ctl([member.clientUrl], 'lease', 'grant', '600')).split(' ');
+    await ctl([member.clientUrl], 'put', 'a', '1');
+    const both = [first.url, member.clientUrl];
+    match(await ctl(both, 'lease', 'keep-alive', '--once', lease), /keepalived with TTL\(600\)/);
+    equal(await ctl(both, 'get', 'a', '--stream'), 'a\n1\n');
+    equal(first.calls.length, 2);
+  });
+
+test('a stream that has begun is not repeated', async () => {
+  await using server = await ScriptedServer.start(paths, (_, call) => {
+    call.send(noBytes, 0, 0);
+    return 'noLeader';
+  });
+  await rejects(ctl([server.url], 'get', 'a', '--stream'), /no leader/);
+  equal(server.calls.length, 1);
+});

@@ -12,6 +12,8 @@ import { isFull, type SpaceStatus, type Voter } from './pressure.js';
 export const pressurePrefix = '/members/pressure/';
 const repeatMs = 1000;
 const lifetimeMs = 5000;
+/** A voter reports only a shortage, so its silence means that it has room only after it has been connected for this long. */
+export const reportedMs = 2000;
 
 /** Version 0.3.0 takes `low` as an order to refuse growth, and `short` as a hint not to count on the sender's disk. */
 export type Report = SpaceStatus | 'short';
@@ -27,6 +29,7 @@ export interface PressureReportParts {
 interface Peer {
   /** When it was last connected, unless it was full then. */
   seenMs: number;
+  hadRoom: boolean;
   received: SpaceStatus;
   receivedMs: number;
   sent: Report;
@@ -61,14 +64,15 @@ export class PressureReports {
     const { member, members, peers } = this.#parts;
     const nowMs = member.nowMs();
     const voterOf = (id: MemberId): Voter => {
-      if (id === member.memberId) return { id, status: own, isPresent: true };
+      if (id === member.memberId) return { id, status: own, isPresent: true, hadRoom: own === 'ok' };
       const peer = this.#peer(id);
       // A member whose disk is too small for the snapshot cannot know that before it has received most of it.
       const sinceMs = this.#parts.isCatchingUp(id) ? undefined : peers.activeSinceMs(id);
       const status = nowMs - peer.receivedMs < lifetimeMs ? peer.received : 'ok';
       if (sinceMs !== undefined) peer.seenMs = isFull({ status }) ? Number.NEGATIVE_INFINITY : nowMs;
+      peer.hadRoom = status === 'ok' && (peer.hadRoom || nowMs - (sinceMs ?? nowMs) >= reportedMs);
       const isPresent = sinceMs === undefined ? peer.seenMs - nowMs > connectedMs : nowMs - sinceMs >= connectedMs;
-      return { id, status, isPresent };
+      return { id, status, isPresent, hadRoom: peer.hadRoom };
     };
     return members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : voterOf(id)));
   }
@@ -98,6 +102,7 @@ export class PressureReports {
     const seenMs = Number.NEGATIVE_INFINITY;
     const peer = this.#peers.get(id) ?? {
       seenMs,
+      hadRoom: false,
       received: 'ok',
       receivedMs: 0,
       sent: 'ok',

@@ -38,12 +38,16 @@ export interface Voter {
   /** A member that has sent no report, such as one of etcd, is `ok`. */
   readonly status: SpaceStatus;
   readonly isPresent: boolean;
+  /** It is known to be `ok`, or was when it left. */
+  readonly hadRoom: boolean;
 }
 
 export interface OwnPressure extends Readonly<Record<Resource, Level>> {
   /** The file system has refused a write, or the data has grown beyond the memory budget. */
   readonly isExhausted: boolean;
   readonly isWaiting: boolean;
+  /** Whether a disk counts as full at its margin. Otherwise it is only low until it refuses a write. */
+  readonly keepsMargin: boolean;
 }
 
 export const isFull = ({ status }: Pick<Voter, 'status'>): boolean => status === 'full' || status === 'waiting';
@@ -60,10 +64,16 @@ export const hasQuorum = (voters: readonly Voter[], test: (voter: Voter) => bool
 export const withStatus = (voters: readonly Voter[], own: MemberId, status: SpaceStatus): readonly Voter[] =>
   voters.map((voter) => (voter.id === own ? { ...voter, status } : voter));
 
-/** A disk at its margin is full. Whether the member may use the margin depends on the others: see `mayFill`. */
+/**
+ * If the others have room, the quorum needs this member only while one of them is away. It then uses its margin, so that
+ * a restart stops no writes, and still has its reserve for deletions. When disks fill together or in turn, it keeps both.
+ */
+export const mustKeepMargin = (own: MemberId, voters: readonly Voter[]): boolean =>
+  !holdsForMost(voters, (voter) => voter.id !== own && voter.hadRoom);
+
 export function ownStatusOf(own: OwnPressure): SpaceStatus {
   if (own.isWaiting) return 'waiting';
-  if (own.isExhausted || own.disk === 'full') return 'full';
+  if (own.isExhausted || (own.disk === 'full' && own.keepsMargin)) return 'full';
   return isLow(own.memory) || isLow(own.disk) ? 'low' : 'ok';
 }
 
@@ -77,6 +87,6 @@ export function clusterStatusOf(voters: readonly Voter[]): Exclude<SpaceStatus, 
 export const hasRoomAgain = (voters: readonly Voter[]): boolean =>
   hasQuorum(voters, () => true) && clusterStatusOf(voters) === 'ok';
 
-/** Whether the others form a quorum that has room. Otherwise this member keeps its margin, so that data can be deleted. */
+/** Whether the others form a quorum that is not full, so that this member may use up even its reserve. */
 export const mayFill = (own: MemberId, voters: readonly Voter[]): boolean =>
   hasQuorum(voters, (voter) => voter.id !== own && !isFull(voter));

@@ -21,6 +21,7 @@ import {
   levels,
   mayFill,
   memoryHeadroomOf,
+  mustKeepMargin,
   ownStatusOf,
   type Resource,
   type SpaceStatus,
@@ -28,7 +29,7 @@ import {
   type Voter,
   withStatus,
 } from './pressure.js';
-import { type PressureReportParts, PressureReports, type Report } from './pressure-reports.js';
+import { type PressureReportParts, PressureReports, type Report, reportedMs } from './pressure-reports.js';
 import { SpaceAlarm, type SpaceAlarmParts } from './space-alarm.js';
 import { type SizedState, sizeAtRefusal, stateBytesOf } from './state-size.js';
 
@@ -38,8 +39,6 @@ const unmeasuredCostMax = 128 << 10;
 const lentShareMax = 0.75;
 /** A voter that disconnects counts as present for this long, so that a restart raises no alarm. A full one does not. */
 const absenceMsMax = 10_000;
-/** A voter reports only a shortage, so its silence means that it has room only after it has been connected for this long. */
-const reportedMs = 2000;
 
 export type ResourceMonitorParts = SizedState &
   PressureReportParts &
@@ -100,7 +99,7 @@ export class ResourceMonitor {
 
   /** Whether the next writes may raise NOSPACE, if the quorum needs this member. */
   get isFull(): boolean {
-    return this.#levels.memory === 'full' || isFull({ status: this.#status });
+    return this.#levels.memory === 'full' || this.#levels.disk === 'full' || isFull({ status: this.#status });
   }
 
   /** What another voter has reported lately. */
@@ -174,7 +173,7 @@ export class ResourceMonitor {
   }
 
   #measure(): void {
-    const { store, mode, counters, member } = this.#parts;
+    const { store, mode, counters, member, alarms } = this.#parts;
     const { space } = store.values;
     const own = this.#levels;
     this.#unmeasuredCost = 0;
@@ -186,12 +185,14 @@ export class ResourceMonitor {
     own.disk = levelOf(space?.headroom ?? Number.POSITIVE_INFINITY, own.disk);
     const voters = this.#reports.survey('ok', -absenceMsMax);
     const isExhausted = this.#hasOutgrownMemory || space?.isExhausted === true;
-    this.#status = ownStatusOf({ ...own, isExhausted, isWaiting: space?.isWaiting === true });
+    // Only the leader knows whether a voter that has returned takes entries, so the margin must not end an alarm.
+    const keepsMargin = isExhausted || alarms.noSpace || mustKeepMargin(member.memberId, voters);
+    this.#status = ownStatusOf({ ...own, isExhausted, keepsMargin, isWaiting: space?.isWaiting === true });
     this.#voters = withStatus(voters, member.memberId, this.#status);
     this.#refusesGrowth = clusterStatusOf(this.#voters) !== 'ok';
     const isVoter = voters.some(({ id }) => id === member.memberId);
     this.#reports.send(isVoter ? this.#status : 'ok', this.#refusesGrowth);
-    if (space !== undefined) space.mayFill = !isVoter || mayFill(member.memberId, voters);
+    if (space !== undefined) space.mayFill = !isVoter || !keepsMargin || mayFill(member.memberId, voters);
     counters.stateBytes = this.#stateBytes;
     counters.stateBudgetBytes = Number.isFinite(stateBytesMax) ? stateBytesMax : 0;
     counters.memoryPressure = levels.indexOf(own.memory);

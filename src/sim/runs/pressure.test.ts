@@ -1,6 +1,6 @@
 // Proves, in a simulated cluster: members refuse growth only while no quorum of voters has room, and before they propose
-// it. Updates pass, NOSPACE comes only beyond the reserve, and both end by themselves. A voter that the quorum
-// needs keeps the margin of its disk for deletions.
+// it. Updates pass, NOSPACE comes only beyond the reserve, and both end by themselves. When disks fill in turn, a
+// voter that the quorum needs keeps the margin of its disk for deletions.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes, utf8 } from '../../base/bytes.js';
@@ -206,8 +206,37 @@ test('a full disk stops the cluster only while no quorum has room', () => {
   deepEqual([cluster.hasAlarm, cluster.put(3, 'c')], [false, '']);
 });
 
-test('a voter that the quorum needs keeps its margin, and its alarm ends when another returns', () => {
+test('a voter uses its margin while one that had room is away, and keeps its reserve', () => {
+  for (const needed of all) {
+    const cluster = new Cluster();
+    const away = needed === 2 ? 3 : 2;
+    cluster.setDisk(needed, 'atMargin', 3000);
+    cluster.stop(away);
+    cluster.wait(30_000);
+    deepEqual([cluster.put(needed, 'a'), cluster.hasAlarm], ['', false]);
+    cluster.setDisk(needed, 'exhausted');
+    deepEqual([cluster.put(needed, 'a'), cluster.hasAlarm], [noSpace, true]);
+    cluster.start(away);
+    cluster.wait(2500);
+    deepEqual([cluster.hasAlarm, cluster.put(needed, 'b')], [false, '']);
+  }
+});
+
+test('a voter keeps its margin if the absent one or the third was low', () => {
+  for (const low of [1, 2]) {
+    const cluster = new Cluster();
+    cluster.wait(3000);
+    cluster.setDisk(low, 'low');
+    cluster.stop(2);
+    cluster.wait(15_000);
+    cluster.setDisk(3, 'atMargin');
+    deepEqual([cluster.put(3, 'a'), cluster.hasAlarm], [noSpace, true]);
+  }
+});
+
+test('a voter keeps its margin if the absent one had no time to report, and its alarm ends when another returns', () => {
   const cluster = new Cluster();
+  cluster.member(3).activeSince.set(cluster.member(2).id, cluster.nowMs);
   cluster.setDisk(3, 'atMargin');
   cluster.stop(2);
   cluster.wait(5000);

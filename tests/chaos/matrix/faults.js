@@ -53,6 +53,7 @@ const faults = {
   },
   'disk-full': {
     title: 'disk full',
+    needsMachine: true,
     seconds: 20,
     userFlags: ['-value-bytes=16000'],
     prepare: onDisk((disk) => disk.fill()),

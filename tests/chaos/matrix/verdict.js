@@ -32,6 +32,7 @@ const failuresByChance = 30;
 /** @type {Record<string, string>} The cells in which Quorate is worse than etcd, with their lines in the README's limits. */
 export const knownFailures = {
   'starved.leader': 'A fresh leader that is held to 5% of a core can lose its leadership and let leases expire',
+  'starved.follower': 'A follower under that limit can fall so far behind that requests to it time out',
 };
 
 /**

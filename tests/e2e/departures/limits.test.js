@@ -12,6 +12,7 @@ import { Member, startMember } from '../../harness/member.js';
 import { requireRoot } from '../../harness/root.js';
 import { defer } from '../../harness/scope.js';
 import { SmallDisk } from '../../harness/small-disk.js';
+import { waitFor } from '../../harness/wait.js';
 import { beside } from './beside.js';
 
 requireRoot('for control groups and small disks');
@@ -190,6 +191,10 @@ beside('a login beside a client that guesses', { quorate: 'first', etcd: 'last' 
     );
   const guesses = times(100, guess);
   await Promise.race(guesses);
+  // A busy etcd accepts connections slowly, so the login could overtake guesses that have not reached it yet.
+  const started = () => member.metric('grpc_server_started_total(?=.grpc_method="Authenticate")', 60_000);
+  if (program === 'etcd')
+    await waitFor('the guesses to arrive', async () => (await started()) === guesses.length, 60_000);
   await client.call(Auth.method.authenticate, { name: 'root', password: 'right' });
   const answeredBefore = answered;
   await Promise.all(guesses);

@@ -61,9 +61,12 @@ test('a replica is added only where every member has room, and only as a learner
   await second.restart();
 
   await add();
+  const addedMs = Date.now();
   await checkRefused(cluster.join(replica), /was added as a voter/);
   const id = (await entryAt(first, replica))?.id ?? 0n;
   await first.connect().cluster.remove(id);
+  // As in etcd, an ID is made from the URL and the current second, and a removed one is refused.
+  await waitFor('the next second', () => Date.now() >= addedMs + 1000);
   match(await add('--replica'), /ETCD_MAX_LEARNERS="2"\nQUORATE_REPLICA="true"\n$/);
   await untilReady(cluster.join(replica));
   match(await ctl(first, 'doctor'), /^Replicas: r \(lag \d+ entries\)\.$/m);

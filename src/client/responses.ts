@@ -1,9 +1,15 @@
 import type { Init, Method } from '../base/message-table.js';
+import { grpcCode } from '../wire/grpc/service.js';
 import type { Caller, CallOptions } from './caller.js';
+import { EtcdError } from './errors.js';
 import { Feed } from './feed.js';
 
 /** The stream is paused when this many responses are unread. */
 const unreadMax = 16;
+
+/** If etcd notices the deadline first, it may send this text with another code. */
+const isTimeout = (cause: unknown): boolean =>
+  cause instanceof EtcdError && (cause.code === grpcCode.deadlineExceeded || cause.is('contextDeadlineExceeded'));
 
 /** Yields the responses of a server-streaming call. */
 export async function* responsesTo<Request, Response extends object>(
@@ -13,10 +19,12 @@ export async function* responsesTo<Request, Response extends object>(
   options: CallOptions,
 ): AsyncGenerator<Response, void, undefined> {
   const unread = new Feed<Response>();
+  let isAnswered = false;
   const stream = caller.open(
     method,
     {
       message(response) {
+        isAnswered = true;
         unread.push(response);
         if (unread.size >= unreadMax) stream.pause();
       },
@@ -31,6 +39,10 @@ export async function* responsesTo<Request, Response extends object>(
       yield response;
       if (unread.size === 0) stream.resume();
     }
+  } catch (cause) {
+    // The next attempt should go to another member.
+    if (!isAnswered && isTimeout(cause)) stream.cancel('unanswered');
+    throw cause;
   } finally {
     stream.cancel();
   }

@@ -1,4 +1,4 @@
-// Proves: commands that use a stream go on to the next endpoint if their member has no leader.
+// Proves: commands that use a stream go on to the next endpoint if their member has no leader, or renews no lease.
 import { equal, match, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
@@ -6,8 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { noBytes } from '../../base/bytes.js';
 import { ScriptedServer } from '../../client/fixtures/scripted-server.js';
-import { kvService, leaseService } from '../../gen/api.js';
+import { kvService, LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
 import { startMember } from '../../index.js';
+import { encode } from '../../wire/proto/table-codec.js';
 
 const paths = [kvService.rangeStream.path, leaseService.leaseKeepAlive.path];
 const program = fileURLToPath(new URL('../../../bin/quoratectl.js', import.meta.url));
@@ -36,4 +37,22 @@ test('a stream that has begun is not repeated', async () => {
   });
   await rejects(ctl([server.url], 'get', 'a', '--stream'), /no leader/);
   equal(server.calls.length, 1);
+});
+
+test('keep-alive leaves a member at which a renewal times out', async () => {
+  await using first: ScriptedServer = await ScriptedServer.start(paths, (_, call) => {
+    const renewed = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: 3 });
+    if (first.calls.length === 1) call.send(renewed, 0, renewed.length);
+    return 'silence';
+  });
+  await using second = await ScriptedServer.start(paths, () => undefined);
+  match(await ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /TTL\(3\)\n.*expired or revoked/);
+});
+
+test('only a linearizable stream requires a leader', async () => {
+  await using server = await ScriptedServer.start(paths, (_, call) =>
+    call.metadata('hasleader') === 'true' ? 'noLeader' : undefined,
+  );
+  equal(await ctl([server.url], 'get', 'a', '--stream', '--consistency=s'), '');
+  await rejects(ctl([server.url], 'get', 'a', '--stream', '--command-timeout=2s'), /no leader|deadline exceeded/);
 });

@@ -124,7 +124,8 @@ function checkOrder(name: string, min: number, max: number): void {
 async function streamedRange(session: Session, request: Init<RangeRequest>): Promise<RangeResponse> {
   let whole: RangeResponse = { kvs: [], more: false, count: 0 };
   const kvs: KeyValue[] = [];
-  for await (const { rangeResponse } of session.responses(kvService.rangeStream, request)) {
+  const options = { requireLeader: request.serializable !== true };
+  for await (const { rangeResponse } of session.responses(kvService.rangeStream, request, options)) {
     if (rangeResponse === undefined) continue;
     const { header = whole.header, more, count } = rangeResponse;
     for (const pair of rangeResponse.kvs) kvs.push(pair);

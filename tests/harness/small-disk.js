@@ -27,7 +27,7 @@ export class SmallDisk {
     if (type === 'ext4') {
       requireRoot('to mount ext4');
       writeFileSync(image, '');
-      truncateSync(image, megabytes << 20);
+      truncateSync(image, megabytes * 2 ** 20);
       await outputOf(['mkfs.ext4', '-q', '-m', String(reservedPercent), '-b', '4096', '-N', String(inodes), image]);
       source = ['-o', 'loop', image];
     }

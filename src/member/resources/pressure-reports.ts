@@ -102,7 +102,7 @@ export class PressureReports {
     const seenMs = Number.NEGATIVE_INFINITY;
     const peer = this.#peers.get(id) ?? {
       seenMs,
-      hadRoom: false,
+      hadRoom: true,
       received: 'ok',
       receivedMs: 0,
       sent: 'ok',

@@ -38,7 +38,7 @@ export interface Voter {
   /** A member that has sent no report, such as one of etcd, is `ok`. */
   readonly status: SpaceStatus;
   readonly isPresent: boolean;
-  /** It is known to be `ok`, or was when it left. */
+  /** False from its report of a shortage until it is seen to have room, however long it is away. */
   readonly hadRoom: boolean;
 }
 
@@ -66,10 +66,13 @@ export const withStatus = (voters: readonly Voter[], own: MemberId, status: Spac
 
 /**
  * If the others have room, the quorum needs this member only while one of them is away. It then uses its margin, so that
- * a restart stops no writes, and still has its reserve for deletions. When disks fill together or in turn, it keeps both.
+ * a restart stops no writes, and raises NOSPACE at its reserve. When disks fill together or in turn, it keeps both.
  */
-export const mustKeepMargin = (own: MemberId, voters: readonly Voter[]): boolean =>
-  !holdsForMost(voters, (voter) => voter.id !== own && voter.hadRoom);
+export function mustKeepMargin(own: MemberId, voters: readonly Voter[]): boolean {
+  const isOtherWithRoom = (voter: Voter) => voter.id !== own && voter.hadRoom;
+  // A cluster has two voters while its third is being replaced.
+  return voters.length === 2 ? !voters.some(isOtherWithRoom) : !holdsForMost(voters, isOtherWithRoom);
+}
 
 export function ownStatusOf(own: OwnPressure): SpaceStatus {
   if (own.isWaiting) return 'waiting';

@@ -222,6 +222,24 @@ test('a voter uses its margin while one that had room is away, and keeps its res
   }
 });
 
+test('a voter uses its margin after a restart that made it forget the absent one', () => {
+  const cluster = new Cluster();
+  cluster.stop(2);
+  cluster.stop(3);
+  cluster.start(3);
+  cluster.member(3).activeSince.delete(cluster.member(2).id);
+  cluster.setDisk(3, 'atMargin', 15_000);
+  deepEqual([cluster.put(3, 'a'), cluster.hasAlarm], ['', false]);
+});
+
+test('one of two voters uses its margin, and a single voter keeps it', () => {
+  for (const size of [1, 2]) {
+    const cluster = new Cluster([], size);
+    cluster.setDisk(1, 'atMargin');
+    equal(cluster.put(1, 'a'), size === 1 ? noSpace : '');
+  }
+});
+
 test('a voter keeps its margin if the absent one or the third was low', () => {
   for (const low of [1, 2]) {
     const cluster = new Cluster();
@@ -234,9 +252,11 @@ test('a voter keeps its margin if the absent one or the third was low', () => {
   }
 });
 
-test('a voter keeps its margin if the absent one had no time to report, and its alarm ends when another returns', () => {
+test('a voter keeps its margin if the absent one was low until just before, and its alarm ends when another returns', () => {
   const cluster = new Cluster();
+  cluster.setDisk(2, 'low');
   cluster.member(3).activeSince.set(cluster.member(2).id, cluster.nowMs);
+  cluster.setDisk(2, 'roomy', 0);
   cluster.setDisk(3, 'atMargin');
   cluster.stop(2);
   cluster.wait(5000);

@@ -7,9 +7,10 @@ import { Feed } from './feed.js';
 /** The stream is paused when this many responses are unread. */
 const unreadMax = 16;
 
-/** If etcd notices the deadline first, it may send this text with another code. */
+/** The member may notice the deadline first, or have a shorter one of its own. */
 const isTimeout = (cause: unknown): boolean =>
-  cause instanceof EtcdError && (cause.code === grpcCode.deadlineExceeded || cause.is('contextDeadlineExceeded'));
+  cause instanceof EtcdError &&
+  (cause.code === grpcCode.deadlineExceeded || cause.is('contextDeadlineExceeded', 'timeout'));
 
 /** Yields the responses of a server-streaming call. */
 export async function* responsesTo<Request, Response extends object>(

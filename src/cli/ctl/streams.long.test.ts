@@ -1,4 +1,4 @@
-// Proves: commands that use a stream go on to the next endpoint if their member has no leader, or renews no lease.
+// Proves: commands that use a stream go on to the next endpoint if their member has no leader, is a learner, or renews no lease.
 import { equal, match, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
@@ -18,7 +18,7 @@ async function ctl(endpoints: readonly string[], ...args: string[]): Promise<str
   return (await promisify(execFile)(process.execPath, [program, ...flags, ...args])).stdout;
 }
 
-for (const refusal of ['noLeader', 'notPrimaryLessor'] as const)
+for (const refusal of ['noLeader', 'notPrimaryLessor', 'notSupportedForLearner'] as const)
   test(`after ${refusal}, a stream goes to the next member`, async () => {
     await using member = await startMember();
     await using first = await ScriptedServer.start(paths, () => refusal);
@@ -30,6 +30,13 @@ for (const refusal of ['noLeader', 'notPrimaryLessor'] as const)
     equal(first.calls.length, 2);
   });
 
+test('a stream fails if all endpoints are learners', async () => {
+  await using first = await ScriptedServer.start(paths, () => 'notSupportedForLearner');
+  await using second = await ScriptedServer.start(paths, () => 'notSupportedForLearner');
+  await rejects(ctl([first.url, second.url], 'get', 'a', '--stream'), /not supported for learner/);
+  equal(first.calls.length + second.calls.length, 2);
+});
+
 test('a stream that has begun is not repeated', async () => {
   await using server = await ScriptedServer.start(paths, (_, call) => {
     call.send(noBytes, 0, 0);
@@ -39,15 +46,16 @@ test('a stream that has begun is not repeated', async () => {
   equal(server.calls.length, 1);
 });
 
-test('keep-alive leaves a member at which a renewal times out', async () => {
-  await using first: ScriptedServer = await ScriptedServer.start(paths, (_, call) => {
-    const renewed = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: 3 });
-    if (first.calls.length === 1) call.send(renewed, 0, renewed.length);
-    return 'silence';
+for (const answer of ['silence', 'timeout'] as const)
+  test(`keep-alive leaves a member after ${answer}`, async () => {
+    await using first: ScriptedServer = await ScriptedServer.start(paths, (_, call) => {
+      const renewed = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: 3 });
+      if (first.calls.length === 1) call.send(renewed, 0, renewed.length);
+      return answer;
+    });
+    await using second = await ScriptedServer.start(paths, () => undefined);
+    match(await ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /TTL\(3\)\n.*expired or revoked/);
   });
-  await using second = await ScriptedServer.start(paths, () => undefined);
-  match(await ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /TTL\(3\)\n.*expired or revoked/);
-});
 
 test('only a linearizable stream requires a leader', async () => {
   await using server = await ScriptedServer.start(paths, (_, call) =>

@@ -1,9 +1,10 @@
 /**
  * A stream to one member. Sent messages are buffered until the first response, because there may be no connection yet,
- * or the stream may have to restart after a login.
+ * or the stream may have to restart after a login, or because the member is a learner.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
+import { errors } from '../../wire/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
 import { decode, encode } from '../../wire/proto/table-codec.js';
@@ -63,9 +64,10 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
 
   override ended(_call: ClientCall, code: GrpcCode, text: string): void {
     if (this.isDone) return;
-    if (this.#sent !== undefined && this.#needsLogin(text)) {
+    const isLearner = text === errors.notSupportedForLearner.text;
+    if (this.#sent !== undefined && (isLearner || this.#needsLogin(text))) {
       this.current = undefined;
-      return this.dispatcher.failed(this, 'loggedIn', this.errorOf(code, text));
+      return this.dispatcher.failed(this, isLearner ? 'elsewhere' : 'loggedIn', this.errorOf(code, text));
     }
     if (this.#losesToken(text)) return;
     if (code !== grpcCode.ok) {
@@ -111,7 +113,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
   send(request: Init<Request>): void {
     if (this.isDone) return;
     const message = encode(this.method.request, request);
-    if (this.current === undefined || this.dispatcher.credentials.canLogIn) this.#sent?.push(message);
+    this.#sent?.push(message);
     this.current?.send(message, 0, message.length, true);
   }
 

@@ -35,9 +35,17 @@ async function elect(cluster, member) {
 }
 
 describe('a preferred leader', { concurrency: true }, () => {
-  test('a small voter hands over to a member of etcd, and no write fails', async (t) => {
-    const cluster = await started(t, [-1, 0, -1], ['quorate', 'etcd', 'quorate']);
-    const [small, large] = cluster.members;
+  test('a small voter does not hand over to a member of etcd, which cannot say whom it reaches', async (t) => {
+    const cluster = await started(t, [-1, 0, 0], ['quorate', 'etcd', 'etcd']);
+    const [small] = cluster.members;
+    await elect(cluster, small);
+    await sleep(2 * firstWaitMs);
+    deepEqual([(await cluster.leader()).name, transfersOf(cluster)], [small.name, 0]);
+  });
+
+  test('a small voter hands over beside a member of etcd, and no write fails', async (t) => {
+    const cluster = await started(t, [-1, 0, 0], ['quorate', 'etcd', 'quorate']);
+    const [small, , large] = cluster.members;
     await elect(cluster, small);
     const etcd = small.connect();
     let puts = 0;
@@ -45,8 +53,7 @@ describe('a preferred leader', { concurrency: true }, () => {
       await Promise.all([etcd.put(`k/${puts++}`, 'v'), sleep(100)]);
       return (await cluster.leader()) === large;
     };
-    // Each election that etcd has won makes the wait longer.
-    await waitFor('etcd to lead', write, 20 * firstWaitMs);
+    await waitFor('the large voter to lead', write, 20 * firstWaitMs);
     equal(await large.connect().count({ prefix: 'k/' }), puts);
     equal(transfersOf(cluster), 1);
   });

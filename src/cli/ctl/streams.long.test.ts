@@ -37,6 +37,12 @@ test('a stream fails if all endpoints are learners', async () => {
   equal(first.calls.length + second.calls.length, 2);
 });
 
+test('a stream outlasts a learner while the only voter has no leader', async () => {
+  await using learner = await ScriptedServer.start(paths, () => 'notSupportedForLearner');
+  await using voter = await ScriptedServer.start(paths, () => (learner.calls.length < 3 ? 'noLeader' : undefined));
+  equal(await ctl([voter.url, learner.url], 'get', 'a', '--stream'), '');
+});
+
 test('a stream that has begun is not repeated', async () => {
   await using server = await ScriptedServer.start(paths, (_, call) => {
     call.send(noBytes, 0, 0);

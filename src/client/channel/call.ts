@@ -43,6 +43,8 @@ export abstract class Call implements ClientEvents {
   waitingSinceMs = 0;
   attempts = 0;
   logins = 0;
+  /** The learners that have refused this stream. */
+  refusedBy: Set<Link | undefined> | undefined = undefined;
   /** The link and the token of the last attempt. */
   link: Link | undefined = undefined;
   token = '';

@@ -178,7 +178,11 @@ export class Dispatcher {
         return true;
       case 'elsewhere':
         link?.shun(error.text, this.nowMs());
-        return terms.link === undefined && call.attempts < this.#links.all.length;
+        if (terms.link !== undefined) return false;
+        if (!call.isStream) return call.attempts < this.#links.all.length;
+        // A watch, and the lock that depends on it, must outlast a time in which only a learner answers.
+        call.refusedBy = new Set(call.refusedBy).add(link);
+        return !this.#links.all.every((each) => call.refusedBy?.has(each));
       case 'loggedIn':
         if (terms.token !== undefined) return false;
         if (++call.logins > loginsMax) return false;

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { noBytes } from '../../base/bytes.js';
 import { ScriptedServer } from '../../client/fixtures/scripted-server.js';
-import { kvService, LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
+import { authService, kvService, LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
 import { startMember } from '../../index.js';
 import { encode } from '../../wire/proto/table-codec.js';
 
@@ -41,6 +41,16 @@ test('a stream outlasts a learner while the only voter has no leader', async () 
   await using learner = await ScriptedServer.start(paths, () => 'notSupportedForLearner');
   await using voter = await ScriptedServer.start(paths, () => (learner.calls.length < 3 ? 'noLeader' : undefined));
   equal(await ctl([voter.url, learner.url], 'get', 'a', '--stream'), '');
+});
+
+test('the login that a stream waits for outlasts a learner too', async () => {
+  const withLogin = [...paths, authService.authenticate.path];
+  await using learner = await ScriptedServer.start(withLogin, () => 'notSupportedForLearner');
+  await using voter = await ScriptedServer.start(withLogin, (path) => {
+    if (learner.calls.length < 3) return 'noLeader';
+    return path === authService.authenticate.path ? 'authNotEnabled' : undefined;
+  });
+  equal(await ctl([voter.url, learner.url], '--user=a:b', 'get', 'a', '--stream'), '');
 });
 
 test('a stream that has begun is not repeated', async () => {

@@ -141,7 +141,8 @@ beside('two of three bootstrap again beside the last copy', { quorate: 10, etcd:
 
 beside('the log of a follower is damaged', { quorate: 'repaired', etcd: 'cannot start' }, async (t, program) => {
   const cluster = await startThree(t, program);
-  const [member, other] = cluster.members;
+  const leader = await cluster.leader();
+  const [member, other] = cluster.members.filter((each) => each !== leader);
   for (let i = 0; i < 100; i++) await member.connect().put(`key/${i}`, 'value'.repeat(100));
   await member.stop('SIGKILL');
   await other.connect().put('later', '');

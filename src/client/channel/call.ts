@@ -43,7 +43,7 @@ export abstract class Call implements ClientEvents {
   waitingSinceMs = 0;
   attempts = 0;
   logins = 0;
-  /** The members that have refused this stream or login, such as learners. */
+  /** The learners that have refused this call. */
   refusedBy: Set<Link | undefined> | undefined = undefined;
   /** The link and the token of the last attempt. */
   link: Link | undefined = undefined;

@@ -156,9 +156,18 @@ describe('a channel', () => {
       await both.call(put, { key: utf8('able'), value: utf8(refusal) });
       using single = new Channel({ ...longTimeouts, endpoints: unable.url });
       equal((await failure(single.call(put, { key: utf8('able') }))).error, refusal);
-      using other = new Channel({ ...longTimeouts, endpoints: [unable.url, nobody] });
-      equal((await failure(other.call(put, { key: utf8('able') }))).error, refusal);
     }
+    await using incapable = await scripted(() => 'notCapable');
+    using other = new Channel({ ...longTimeouts, endpoints: [incapable.url, nobody] });
+    equal((await failure(other.call(put, { key: utf8('able') }))).error, 'notCapable');
+  });
+
+  test("a learner's refusal is not final while another endpoint has not answered", async () => {
+    let refusals = 0;
+    await using learner = await scripted(() => (refusals++ < 3 ? 'notSupportedForLearner' : undefined));
+    using channel = new Channel({ ...longTimeouts, endpoints: [learner.url, nobody] });
+    await channel.call(put, { key: utf8('able') });
+    equal(refusals, 4);
   });
 
   test('an error that another attempt would not change is reported at once, with its place', async () => {

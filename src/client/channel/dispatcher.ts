@@ -179,8 +179,8 @@ export class Dispatcher {
       case 'elsewhere':
         link?.shun(error.text, this.nowMs());
         if (terms.link !== undefined) return false;
-        if (!call.isStream && terms.traits.path !== login) return call.attempts < this.#links.all.length;
-        // A watch and its login must outlast a time in which only a learner answers, or a held lock would be lost.
+        if (error.is('notCapable')) return call.attempts < this.#links.all.length;
+        // A learner's refusal is final for watches and locks, so a call must outlast a time in which no voter answers.
         call.refusedBy = new Set(call.refusedBy).add(link);
         return !this.#links.all.every((each) => call.refusedBy?.has(each));
       case 'loggedIn':

@@ -10,7 +10,7 @@ export interface DiskSpace {
   readonly growthBytes: number;
   /** Whether the file system has refused a write, so that the member lives on its reserve. */
   readonly isExhausted: boolean;
-  /** Set while the cluster can do without this member. There is no `shortage` then, and every request is admitted. */
+  /** Set while this member may use its margin. There is no `shortage` then, and every request is admitted. */
   mayFill: boolean;
   /** Whether the member waits for space: the reserve is used up, or the leader's snapshot does not fit. */
   readonly isWaiting: boolean;

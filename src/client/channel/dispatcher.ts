@@ -180,7 +180,7 @@ export class Dispatcher {
         link?.shun(error.text, this.nowMs());
         if (terms.link !== undefined) return false;
         if (error.is('notCapable')) return call.attempts < this.#links.all.length;
-        // A learner's refusal is final for watches and locks, so a call must outlast a time in which no voter answers.
+        // Watches and locks give up on this error, so it is returned only if no endpoint can be a voter.
         call.refusedBy = new Set(call.refusedBy).add(link);
         return !this.#links.all.every((each) => call.refusedBy?.has(each));
       case 'loggedIn':

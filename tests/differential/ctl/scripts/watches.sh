@@ -21,8 +21,9 @@ etcdctl watch a --
 ETCDCTL_WATCH_RANGE_END=c etcdctl watch --rev 1
 ETCDCTL_WATCH_KEY=b etcdctl watch a
 ETCDCTL_WATCH_KEY=b etcdctl watch a -- echo x
-[7 lines] etcdctl watch b --rev 1 -- sh -c 'env | grep ETCD_WATCH | sort'
-[4 lines] ETCDCTL_WATCH_KEY=b etcdctl watch --rev 1 -- echo hello
+# Node handles SIGINT before it ends, so it could still report that the same signal has ended its child.
+[killed after 7 lines] etcdctl watch b --rev 1 -- sh -c 'env | grep ETCD_WATCH | sort'
+[killed after 4 lines] ETCDCTL_WATCH_KEY=b etcdctl watch --rev 1 -- echo hello
 etcdctl watch a --rev 1 -- sh -c 'exit 3'
 etcdctl watch a --rev 1 -- no-such-program
 [killed after 3 lines] (lines 'watch b --rev 1'; sleep 60) | etcdctl watch -i

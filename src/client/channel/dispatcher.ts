@@ -149,6 +149,11 @@ export class Dispatcher {
     });
   }
 
+  /** Called when the owner of a stream gives up waiting for a response from `link`. */
+  avoid(link: Link): void {
+    this.#links.avoid(link, this.nowMs());
+  }
+
   /** Handles a failed attempt. The call fails with `error` unless it is retried. */
   failed(call: Call, repeat: RetryDecision, error: EtcdError): void {
     if (call.terms.isProbe === true) {

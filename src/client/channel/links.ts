@@ -10,12 +10,17 @@ import type { Endpoint } from './endpoint.js';
 import { type Connect, Link, type LinkEvents } from './link.js';
 import type { SrvSource } from './srv-source.js';
 
+/** How long a member is remembered for a stream that it left unanswered. This covers several attempts at a renewal. */
+const rememberedMs = 20_000;
+
 export class Links {
   #links: readonly Link[] = [];
   /** Links to endpoints outside the configured list, by URL. */
   readonly #others = new Map<string, Link>();
   #preferred: readonly Endpoint[] = [];
   #home = 0;
+  /** The last links that left a stream unanswered, newest first. */
+  #unanswered: readonly { readonly link: Link; readonly atMs: number }[] = [];
   leader: Link | undefined;
   readonly #connect: Connect;
   readonly #events: LinkEvents;
@@ -58,6 +63,17 @@ export class Links {
   /** If `failed` is still the home, `serving` takes its place. */
   failOver(failed: Link, serving: Link): void {
     if (this.#links[this.#home] === failed) this.#home = Math.max(0, this.#links.indexOf(serving));
+  }
+
+  /**
+   * Avoids a member that has left a stream unanswered, and those that did so just before it. Otherwise retries could
+   * alternate between two of them. At most half of the endpoints are avoided, because none answers during an election.
+   */
+  avoid(link: Link, nowMs: number): void {
+    link.silent(nowMs);
+    const earlier = this.#unanswered.filter((each) => each.link !== link && nowMs - each.atMs < rememberedMs);
+    this.#unanswered = [{ link, atMs: nowMs }, ...earlier].slice(0, Math.floor(this.#links.length / 2));
+    for (const each of this.#unanswered) each.link.shun(each.link.fault, nowMs);
   }
 
   /**

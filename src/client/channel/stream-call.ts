@@ -123,7 +123,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
   }
 
   cancel(why?: 'unanswered'): void {
-    if (why === 'unanswered') this.link?.silent(this.dispatcher.nowMs());
+    if (why === 'unanswered' && this.link !== undefined) this.dispatcher.avoid(this.link);
     this.#end(EtcdError.of('contextCanceled', this.context()));
   }
 

@@ -78,7 +78,7 @@ export class Dispatcher {
   readonly #preferredSearch: PreferredSearch;
   readonly #failoverSearch: FailoverSearch;
   readonly #stallDetector: StallDetector;
-  #waiting: Call[] = [];
+  #waiting = new Set<Call>();
   readonly #login: Login;
   #isClosed = false;
 
@@ -173,6 +173,12 @@ export class Dispatcher {
     this.monitor.retrying(error, delayMs);
   }
 
+  /** Takes a call out of the queue, because an earlier attempt has begun to respond. */
+  cancelRetry(call: Call): void {
+    this.#waiting.delete(call);
+    call.waitingSinceMs = 0;
+  }
+
   #allows(call: Call, repeat: RetryDecision, error: EtcdError): boolean {
     const { link, terms } = call;
     switch (repeat) {
@@ -235,7 +241,7 @@ export class Dispatcher {
 
   #wait(call: Call): void {
     call.hasWaited = true;
-    this.#waiting.push(call);
+    this.#waiting.add(call);
     this.#callTimer.quicken();
     if (call.waitingSinceMs > 0) this.#seek(call, this.nowMs());
   }
@@ -249,11 +255,11 @@ export class Dispatcher {
   pump(): void {
     const nowMs = this.nowMs();
     const waiting = this.#waiting;
-    this.#waiting = [];
+    this.#waiting = new Set();
     for (const call of waiting) {
       if (!this.#calls.has(call)) continue;
       if (nowMs >= call.deadlineMs) call.fail(this.#late(call));
-      else if (nowMs < call.notBeforeMs) this.#waiting.push(call);
+      else if (nowMs < call.notBeforeMs) this.#waiting.add(call);
       else if (!this.#begin(call)) this.#keepWaiting(call, nowMs);
     }
   }
@@ -286,7 +292,7 @@ export class Dispatcher {
     // Background calls time out only while the timer runs.
     if (this.#failoverSearch.isRunning) this.#callTimer.quicken();
     for (const call of this.#stallDetector.late(this.#calls, nowMs)) this.#askAnother(call, nowMs);
-    if (this.#waiting.length > 0) this.pump();
+    if (this.#waiting.size > 0) this.pump();
   }
 
   #askAnother(call: RequestCall, nowMs: number): void {
@@ -360,7 +366,7 @@ export class Dispatcher {
   close(): void {
     this.#isClosed = true;
     for (const call of this.#calls) call.fail(clientClosed(call.context()));
-    this.#waiting = [];
+    this.#waiting = new Set();
     this.#callTimer.stop();
     this.monitor.closed();
   }

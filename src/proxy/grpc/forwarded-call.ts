@@ -87,13 +87,14 @@ export class ForwardedCall extends RequestCall {
     return !this.#route.isLongLived && !this.#isAnswered && this.#answer === undefined;
   }
 
-  /** Keeps the first attempt that responds, and cancels the hedged ones. */
+  /** Keeps the first attempt that responds, and cancels the others, including one that has yet to begin. */
   #heard(call: ClientCall): void {
     if (this.slow.length === 0 || !this.isAwaited) return;
     const others = this.slow.concat(this.current ?? []).filter((other) => other !== call);
     this.slow = others;
     this.current = call;
     for (const other of others) other.cancel();
+    this.dispatcher.cancelRetry(this);
   }
 
   override message(call: ClientCall, bytes: Bytes, start: number, end: number): void {
@@ -155,6 +156,7 @@ export class ForwardedCall extends RequestCall {
     if (mayHaveApplied(failure)) this.dispatcher.unanswered(this);
     const hasTime = this.dispatcher.nowMs() - this.#beganMs < timeoutMs;
     if (this.#isAnswered || !hasTime) return this.fail(error);
+    this.#answer = undefined;
     this.dispatcher.failed(this, retryDecisionOf(this.terms.traits.path, this.request, failure), error);
   }
 

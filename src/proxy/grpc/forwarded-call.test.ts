@@ -1,0 +1,86 @@
+// Proves: a client of the proxy gets the response of exactly one attempt, whenever the others fail.
+import { deepEqual, equal } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import { Dispatcher } from '../../client/channel/dispatcher.js';
+import type { Link } from '../../client/channel/link.js';
+import { Links } from '../../client/channel/links.js';
+import { traitsOf } from '../../client/channel/method-traits.js';
+import { kvService } from '../../gen/api.js';
+import { errors } from '../../wire/errors.js';
+import { grpcCode } from '../../wire/grpc/service.js';
+import { ForwardedCall } from './forwarded-call.js';
+
+const nothing = () => {};
+
+/** Starts a read whose first attempt is still pending, and whose hedged attempt has failed and waits for its retry. */
+function hedgedRead(t: TestContext, kind: 'unary' | 'serverStream') {
+  const attempts: never[] = [];
+  const connection = {
+    http2: { open: true },
+    call: () => attempts[attempts.push({ connection, partBytesLeft: 0, cancel: nothing } as never) - 1],
+  };
+  const links = new Links(() => new Promise(nothing), {} as never);
+  links.replace([
+    { url: 'a', authority: 'a' },
+    { url: 'b', authority: 'b' },
+  ] as never);
+  for (const link of links.all) link.connection = connection as never;
+  const monitor = { retrying: nothing, rested: nothing, closed: nothing };
+  const dispatcher = new Dispatcher({ links, monitor, headers: nothing, tick: nothing, resume: nothing } as never);
+  t.after(() => dispatcher.close());
+  const sent: unknown[] = [];
+  const send = (bytes: Bytes) => sent.push(...bytes);
+  const client = {
+    writable: true,
+    send,
+    sendPart: send,
+    reply: send,
+    beginMessage: nothing,
+    end: nothing,
+    fail: nothing,
+  };
+  const terms = { traits: traitsOf(kvService.range.path), token: '', timeoutMs: 0 };
+  const call = new ForwardedCall(
+    dispatcher,
+    terms as never,
+    client as never,
+    { kind, receivedBytesMax: 9 } as never,
+    noBytes,
+  );
+  const attempt = (at: number) => attempts[at] as never;
+  const refuse = (at: number) => call.ended(attempt(at), errors.noLeader.code, errors.noLeader.text);
+  const retry = () => {
+    call.notBeforeMs = 0;
+    dispatcher.pump();
+  };
+  dispatcher.submit(call);
+  call.beginAlso(links.all[1] as Link, '');
+  refuse(1);
+  return { call, attempt, refuse, retry, sent };
+}
+
+for (const [kind, event] of [
+  ['serverStream', 'message'],
+  ['unary', 'part'],
+  ['unary', 'message'],
+] as const)
+  test(`a ${event} of a ${kind} call's first attempt cancels the retry of its second`, (t) => {
+    const { call, attempt, retry, sent } = hedgedRead(t, kind);
+    call[event](attempt(0), Uint8Array.of(7), 0, 1);
+    retry();
+    equal(call.attempts, 2);
+    call.ended(attempt(0), grpcCode.ok, '');
+    deepEqual(sent, [7]);
+  });
+
+test('a response whose status is an error is dropped, and the call is retried once', (t) => {
+  const { call, attempt, refuse, retry, sent } = hedgedRead(t, 'unary');
+  call.message(attempt(0), Uint8Array.of(7), 0, 1);
+  refuse(0);
+  retry();
+  deepEqual([call.attempts, call.isAwaited], [3, true]);
+  call.message(attempt(2), Uint8Array.of(8), 0, 1);
+  call.ended(attempt(2), grpcCode.ok, '');
+  deepEqual(sent, [8]);
+});

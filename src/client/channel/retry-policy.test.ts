@@ -3,7 +3,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
-import { kvService, leaseService, type RequestOp, TxnRequest } from '../../gen/api.js';
+import { kvService, leaseService, maintenanceService, type RequestOp, TxnRequest } from '../../gen/api.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
@@ -32,9 +32,19 @@ test('two members are asked at the same time only if that leaves nothing behind'
   const isTxnAsked = (success: readonly Init<RequestOp>[]) => canHedge(txn.path, encode(TxnRequest, { success }));
   deepEqual([isTxnAsked([read]), isTxnAsked([read, write])], [true, false]);
   deepEqual(
-    [range, put, leaseService.leaseGrant].map(({ path }) => canHedge(path, noBytes)),
+    [range, put, leaseService.leaseGrant, leaseService.leaseRevoke].map(({ path }) => canHedge(path, noBytes)),
+    [true, false, false, false],
+  );
+  const { path, request } = maintenanceService.alarm;
+  deepEqual(
+    ([0, 1, 2] as const).map((action) => canHedge(path, encode(request, { action }))),
     [true, false, false],
   );
+});
+
+test('a malformed transaction, which the proxy may forward, counts as a write', () => {
+  const truncated = Uint8Array.of(0x12, 5);
+  deepEqual([canHedge(txn.path, truncated), retryDecisionOf(txn.path, truncated, lost)], [false, 'never']);
 });
 
 test('after an answer of the cluster', () => {

@@ -79,13 +79,24 @@ export const mayHaveApplied = ({ code, text, isUntouched }: Failure): boolean =>
 export const isChange = (path: string, message: Bytes): boolean =>
   !repeatable.has(path) && !(path === txn && isReadOnly(message));
 
-/** Whether the call may be sent to two members at once. Lease grants may not, because one lease would go unused. */
-export const canHedge = (path: string, message: Bytes): boolean =>
-  !isChange(path, message) && path !== '/etcdserverpb.Lease/LeaseGrant';
+/**
+ * Whether the call changes nothing, so that it may be sent to two members at once. Even a repeatable write may not,
+ * because its first attempt could be applied after the caller's next call.
+ */
+export function canHedge(path: string, message: Bytes): boolean {
+  if (path === '/etcdserverpb.Lease/LeaseGrant' || path === '/etcdserverpb.Lease/LeaseRevoke') return false;
+  // An empty request lists the alarms.
+  return path === '/etcdserverpb.Maintenance/Alarm' ? message.length === 0 : !isChange(path, message);
+}
 
 function isReadOnly(message: Bytes): boolean {
-  const { success, failure } = decode(TxnRequest, message);
-  return [...success, ...failure].every(reads);
+  try {
+    const { success, failure } = decode(TxnRequest, message);
+    return [...success, ...failure].every(reads);
+  } catch {
+    // The proxy leaves it to the member to reject a malformed request.
+    return false;
+  }
 }
 
 const reads = ({ requestRange, requestTxn }: RequestOp): boolean =>

@@ -14,7 +14,7 @@ import { ForwardedCall } from './forwarded-call.js';
 const nothing = () => {};
 
 /** Starts a read whose first attempt is still pending, and whose hedged attempt has failed and waits for its retry. */
-function hedgedRead(t: TestContext, kind: 'unary' | 'serverStream') {
+function hedgedRead(t: TestContext, kind: 'unary' | 'serverStream', path: string = kvService.range.path) {
   const attempts: never[] = [];
   const connection = {
     http2: { open: true },
@@ -38,9 +38,10 @@ function hedgedRead(t: TestContext, kind: 'unary' | 'serverStream') {
     reply: send,
     beginMessage: nothing,
     end: nothing,
-    fail: nothing,
+    fail: () => sent.push('failed'),
+    refuse: () => sent.push('refused'),
   };
-  const terms = { traits: traitsOf(kvService.range.path), token: '', timeoutMs: 0 };
+  const terms = { traits: traitsOf(path), token: '', timeoutMs: 0 };
   const call = new ForwardedCall(
     dispatcher,
     terms as never,
@@ -84,3 +85,15 @@ test('a response whose status is an error is dropped, and the call is retried on
   call.ended(attempt(2), grpcCode.ok, '');
   deepEqual(sent, [8]);
 });
+
+for (const [{ path }, end] of [
+  [kvService.range, 'refused'],
+  [kvService.deleteRange, 'failed'],
+] as const)
+  test(`${path} is ${end} if its member fails in the middle of the response`, (t) => {
+    const { call, attempt, refuse, sent } = hedgedRead(t, 'unary', path);
+    Object.assign(attempt(0), { partBytesLeft: 1 });
+    call.part(attempt(0), Uint8Array.of(7), 0, 1);
+    refuse(0);
+    deepEqual(sent, [7, end]);
+  });

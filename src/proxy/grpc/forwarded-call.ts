@@ -11,7 +11,7 @@ import type { CallSettings } from '../../client/channel/call.js';
 import type { Dispatcher } from '../../client/channel/dispatcher.js';
 import type { Link } from '../../client/channel/link.js';
 import { RequestCall } from '../../client/channel/request-call.js';
-import { mayHaveApplied, retryDecisionOf } from '../../client/channel/retry-policy.js';
+import { canHedge, mayHaveApplied, retryDecisionOf } from '../../client/channel/retry-policy.js';
 import type { EtcdError } from '../../client/errors.js';
 import { type ApiError, errors } from '../../wire/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
@@ -168,7 +168,11 @@ export class ForwardedCall extends RequestCall {
     const { code, text } = this.#forClient(error);
     this.#answer = undefined;
     this.#settle();
-    this.#client.fail(code, text);
+    // The rest of the response is lost, so only the client can repeat the read.
+    const isCut = this.#isInMessage && !this.isStream && code === grpcCode.unavailable;
+    if (isCut && this.#client.refuse !== undefined && canHedge(this.terms.traits.path, this.request))
+      this.#client.refuse();
+    else this.#client.fail(code, text);
   }
 
   /** Clients repeat no write after `Unavailable`. Go's does after a deadline's code, and ours after "no leader". */

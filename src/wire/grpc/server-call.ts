@@ -105,6 +105,10 @@ export class ServerCall extends MessageStream implements Call {
     if (!this.ended) this.connection.fail(this, code, text);
   }
 
+  refuse(): void {
+    if (!this.ended) this.connection.refuse(this);
+  }
+
   pause(): void {
     this.paused = true;
   }

@@ -527,6 +527,11 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     sender.end(call, new RepeatedBlock(sender.encoder, headers));
   }
 
+  refuse(call: ServerCall): void {
+    this.#ended(call, grpcCode.unavailable);
+    this.http2.reset(call, errorCode.refusedStream);
+  }
+
   // Ending calls
 
   /** Marks the call as ended. The method receives no further events, but queued data is still sent. */

@@ -99,6 +99,11 @@ export interface Call {
   end(): void;
   /** Ends the call with a status other than OK. Messages sent before are still delivered. */
   fail(code: GrpcCode, text: string): void;
+  /**
+   * Resets a gRPC call so that its client sees `Unavailable`, even in the middle of a message, where a status would be
+   * reported as "unexpected EOF". Clients take this to mean that the call has changed nothing.
+   */
+  refuse?(): void;
 
   /** Stops reading this call's messages until `resume`, which closes the client's flow-control window. */
   pause(): void;

@@ -43,6 +43,8 @@ export interface Target {
 const tickMs = 25;
 const timeoutMs = 180_000;
 const readBytes = 65_536;
+/** Resetting a connection is tested only on Node. */
+const isNode = !('bun' in process.versions || 'deno' in process.versions);
 
 const tooLate = 'context deadline exceeded';
 const closedEarly = 'the server closed the connection before responding';
@@ -78,7 +80,7 @@ export class Dialer {
     this.#dials.add(dialing);
     try {
       let machine: MachineSocket<ClientCall> | undefined;
-      const socket = await this.#connect(target, dialing.signal, (chunk) => machine?.received(chunk));
+      const { socket, tcp } = await this.#connect(target, dialing.signal, (chunk) => machine?.received(chunk));
       return await new Promise((resolve, reject) => {
         let isReady = false;
         const ready = () => {
@@ -91,6 +93,7 @@ export class Dialer {
           if (isReady) target.onGone?.(connection.http2.failure);
           else reject(new Error(`${closedEarly}${target.tls === undefined ? perhapsTls : perhapsCertificate}`));
         });
+        machine.resettable = tcp;
         const connection = this.#clientOn(machine, target, ready);
         socket.once('error', reject);
         this.#attach(machine, connection);
@@ -120,7 +123,11 @@ export class Dialer {
     if (this.#ticksItself) this.#timer ??= setInterval(() => this.tick(this.nowMs()), tickMs).unref();
   }
 
-  #connect(target: Target, signal: AbortSignal, hear: (chunk: Bytes) => void): Promise<Socket> {
+  async #connect(
+    target: Target,
+    signal: AbortSignal,
+    hear: (chunk: Bytes) => void,
+  ): Promise<{ socket: Socket; tcp: Socket | undefined }> {
     const { host = '127.0.0.1', port = 2379, path, isBackground = false } = target;
     const onread: OnReadOpts = {
       buffer: this.#inbound,
@@ -130,7 +137,15 @@ export class Dialer {
       },
     };
     const tls = target.tls && { ALPNProtocols: ['h2'], ...target.tls };
-    return dial({ host, port, path, tls, proxy: proxyFor({ host, port }, 'grpc'), onread, isBackground, signal });
+    let tcp: Socket | undefined;
+    const onTcp = isNode
+      ? (socket: Socket) => {
+          tcp = socket;
+        }
+      : undefined;
+    const proxy = proxyFor({ host, port }, 'grpc');
+    const socket = await dial({ host, port, path, tls, proxy, onread, onTcp, isBackground, signal });
+    return { socket, tcp };
   }
 
   /** Checks all timeouts. Must be called a few times a second while there are calls. */

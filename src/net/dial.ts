@@ -29,7 +29,9 @@ export interface DialOptions extends HostPort {
   readonly filter?: (addresses: readonly string[]) => readonly string[];
   readonly allowHalfOpen?: boolean;
   /** Used for a direct connection without TLS. Others emit 'data'. */
-  readonly onread?: OnReadOpts;
+  readonly onread?: OnReadOpts | undefined;
+  /** Receives the TCP socket of a direct connection. Node can reset only that, and not the TLS socket above it. */
+  readonly onTcp?: ((socket: Socket) => void) | undefined;
   /** The connection does not keep the process running. */
   readonly isBackground?: boolean;
   /** Aborts the dial, which rejects with the signal's reason. It does not affect an established connection. */
@@ -51,7 +53,17 @@ export async function dial(options: DialOptions): Promise<Socket> {
 }
 
 async function dialThrough(options: DialOptions): Promise<Socket> {
-  const { host, port, path = '', tls, proxy } = options;
+  const { host, port, path = '', tls, proxy, onTcp } = options;
+  if (proxy === undefined && path === '' && onTcp !== undefined) {
+    const socket = await dialDirectly({
+      ...options,
+      tls: undefined,
+      onread: tls === undefined ? options.onread : undefined,
+    });
+    onTcp(socket);
+    if (tls === undefined) return socket;
+    return established(connectSecurely({ ...tlsTo(canonicalHost(host) || '127.0.0.1', tls), socket }), options);
+  }
   if (proxy === undefined || path !== '') return dialDirectly(options);
   const socket = await dialProxy(proxy, options);
   if (options.isForwarded === true) return socket;

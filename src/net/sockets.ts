@@ -7,7 +7,7 @@
  */
 import type { Socket } from 'node:net';
 import { type Bytes, plainBytes } from '../base/bytes.js';
-import type { Connection } from '../wire/http2/connection.js';
+import { type Connection, unansweredPing } from '../wire/http2/connection.js';
 import type { Stream } from '../wire/http2/stream.js';
 import { readChunks, writeChunk } from './accepted-socket.js';
 import { isEncrypted } from './socket-facts.js';
@@ -60,6 +60,11 @@ export const hasPeerClosed = ({ readableEnded, errored }: Pick<Socket, 'readable
 export class MachineSocket<S extends Stream> implements Flushable {
   /** Called when input has made the machine urgent. */
   onUrgent: (() => void) | undefined;
+  /**
+   * The TCP socket to reset if the peer stops answering. After a normal close, the kernel would go on retransmitting
+   * requests, which could then be applied after the caller's later ones.
+   */
+  resettable: Socket | undefined;
   #machine: Machine<S> | undefined;
   /** When the length of the socket's write queue last changed, and its length then. */
   #movedMs = 0;
@@ -183,6 +188,9 @@ export class MachineSocket<S extends Stream> implements Flushable {
   #finish(): void {
     if (this.#ended) return;
     this.#ended = true;
+    // A socket that has been shut down cannot be reset.
+    if (this.resettable !== undefined && this.#machine?.http2.failure === unansweredPing && this.socket.writable)
+      return void this.resettable.resetAndDestroy();
     this.socket.end();
     // After a protocol violation, the peer may still have megabytes in flight that are not worth reading.
     const cut = this.#machine?.http2.failure !== '';

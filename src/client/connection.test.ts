@@ -1,9 +1,10 @@
 // Proves: a connection whose server ignores a ping is reset, so that the kernel does not deliver its requests later.
-import { equal } from 'node:assert/strict';
+import { equal, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { createServer as createSecureServer } from 'node:tls';
+import { dial } from '../net/dial.js';
 import { server as certificate, trusting } from '../net/fixtures/tls-files.js';
 import { unansweredPing } from '../wire/http2/connection.js';
 import { errorCode } from '../wire/http2/protocol.js';
@@ -38,3 +39,16 @@ for (const isSecure of [false, true])
     equal(await ended, 'reset');
     equal((await gone)[0], unansweredPing);
   });
+
+test('the TCP socket is closed if Node rejects the TLS settings', async (t) => {
+  const server = createServer();
+  const opened: Socket[] = [];
+  t.after(() => {
+    opened[0]?.destroy();
+    server.close();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  await rejects(dial({ host: '127.0.0.1', port, tls: { key: 'no key' }, onTcp: (socket) => opened.push(socket) }));
+  equal(opened[0]?.destroyed, true);
+});

@@ -61,14 +61,26 @@ async function dialThrough(options: DialOptions): Promise<Socket> {
       onread: tls === undefined ? options.onread : undefined,
     });
     onTcp(socket);
-    if (tls === undefined) return socket;
-    return established(connectSecurely({ ...tlsTo(canonicalHost(host) || '127.0.0.1', tls), socket }), options);
+    return secured(socket, { ...options, host: canonicalHost(host) || '127.0.0.1' });
   }
   if (proxy === undefined || path !== '') return dialDirectly(options);
   const socket = await dialProxy(proxy, options);
   if (options.isForwarded === true) return socket;
   await step(socket, options, openTunnel(socket, proxy, { host, port }));
-  return tls === undefined ? socket : established(connectSecurely({ ...tlsTo(host, tls), socket }), options);
+  return secured(socket, options);
+}
+
+/** Adds TLS to an open connection, if the options ask for it. */
+async function secured(socket: Socket, options: DialOptions): Promise<Socket> {
+  const { host, tls } = options;
+  if (tls === undefined) return socket;
+  try {
+    return established(connectSecurely({ ...tlsTo(host, tls), socket }), options);
+  } catch (cause) {
+    // Node has rejected the TLS settings, so no TLS socket owns this one.
+    socket.destroy();
+    throw cause;
+  }
 }
 
 async function dialDirectly(options: DialOptions): Promise<Socket> {

@@ -8,7 +8,7 @@ import { Feed } from './feed.js';
 const unreadMax = 16;
 
 /** The member may notice the deadline first, or have a shorter one of its own. */
-const isTimeout = (cause: unknown): boolean =>
+export const isTimeout = (cause: unknown): boolean =>
   cause instanceof EtcdError &&
   (cause.code === grpcCode.deadlineExceeded || cause.is('contextDeadlineExceeded', 'timeout'));
 

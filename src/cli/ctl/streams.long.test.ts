@@ -73,6 +73,14 @@ for (const answer of ['silence', 'timeout'] as const)
     match(await ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /TTL\(3\)\n.*expired or revoked/);
   });
 
+test('the first renewal of keep-alive tries the other endpoints, and then gives up', async () => {
+  await using first = await ScriptedServer.start(paths, () => 'timeout');
+  await using second = await ScriptedServer.start(paths, () => 'timeout');
+  await using third = await ScriptedServer.start(paths, (_, call) => void call.send(noBytes, 0, 0));
+  match(await ctl([first.url, second.url, third.url], 'lease', 'keep-alive', '1'), /expired or revoked/);
+  await rejects(ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /timed out/);
+});
+
 test('only a linearizable stream requires a leader', async () => {
   await using server = await ScriptedServer.start(paths, (_, call) =>
     call.metadata('hasleader') === 'true' ? 'noLeader' : undefined,

@@ -3,6 +3,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { CallOptions } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
+import { isTimeout } from '../../../client/responses.js';
 import { LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
@@ -39,7 +40,7 @@ const keepAliveCommand: Command = {
 };
 
 async function keepAlive(session: Session, id: bigint): Promise<void> {
-  let response = await renew(session, id);
+  let response = await renewFirst(session, id);
   if (session.isOn('once') && response.TTL <= 0) throw EtcdError.of('leaseNotFound');
   session.output.becomeLog?.();
   while (response.TTL > 0) {
@@ -53,6 +54,18 @@ async function keepAlive(session: Session, id: bigint): Promise<void> {
 async function renew(session: Session, id: bigint, options?: CallOptions): Promise<LeaseKeepAliveResponse> {
   for await (const response of session.responses(leaseService.leaseKeepAlive, { ID: id }, options)) return response;
   throw EtcdError.of('leaseNotFound');
+}
+
+/** The TTL is not known yet, so each endpoint gets one `--command-timeout`. With `--once`, the whole command does. */
+async function renewFirst(session: Session, id: bigint): Promise<LeaseKeepAliveResponse> {
+  const channel = await session.channel();
+  for (let attempts = 1; ; attempts++) {
+    try {
+      return await renew(session, id);
+    } catch (cause) {
+      if (session.isOn('once') || !isTimeout(cause) || attempts >= channel.endpoints.length) throw cause;
+    }
+  }
 }
 
 /** Waits until the next renewal is due, and then repeats it for as long as the lease can last. */

@@ -6,8 +6,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Channel } from '../../dist/client/channel/channel.js';
+import { ScriptedServer } from '../../dist/client/fixtures/scripted-server.js';
 import { connect } from '../../dist/client/index.js';
-import { authService, kvService } from '../../dist/gen/api.js';
+import { authService, kvService, leaseService } from '../../dist/gen/api.js';
+import { encode } from '../../dist/wire/proto/table-codec.js';
 import { startCluster } from '../harness/cluster.js';
 import { freePort, startMember } from '../harness/member.js';
 import { outputOf, TestProcess } from '../harness/processes.js';
@@ -167,3 +169,27 @@ test('/health, which reads with our client, goes past a member that its leader c
   match(await proxy.page('/health'), /^503/);
   await proxy.healthy();
 });
+
+for (const sender of ['client', 'proxy'])
+  test(`the ${sender} hedges a revocation only if the cluster chose the lease's ID`, async (t) => {
+    const { leaseGrant, leaseRevoke } = leaseService;
+    let revocations = 0;
+    const answer = (path, call) => {
+      if (path === kvService.range.path || (path === leaseRevoke.path && ++revocations === 2)) return undefined;
+      if (path === leaseGrant.path) call.reply(encode(leaseGrant.response, { ID: 7n }));
+      return 'silence';
+    };
+    const paths = [kvService.range.path, leaseGrant.path, leaseRevoke.path];
+    const servers = await Promise.all([1, 2].map(() => ScriptedServer.start(paths, answer)));
+    for (const server of servers) defer(t, () => server[Symbol.asyncDispose]());
+    const urls = servers.map(({ url }) => url);
+    const channel = new Channel({ endpoints: sender === 'proxy' ? (await startProxy(t, ...urls)).address : urls });
+    defer(t, () => channel.close());
+    const attemptsFor = async (ID) => {
+      revocations = 0;
+      await channel.call(leaseGrant, { ID, TTL: 60 });
+      await channel.call(leaseRevoke, { ID: 7n }).catch(({ message }) => match(message, /deadline/));
+      return revocations;
+    };
+    deepEqual([await attemptsFor(0n), await attemptsFor(7n)], [2, 1]);
+  });

@@ -132,6 +132,11 @@ export class Dispatcher {
     if (this.#calls.delete(call) && call.terms.isBackground !== true) this.#callTimer.release(call.isStream);
   }
 
+  /** Called with the bytes of a unary call's response, also in the proxy. */
+  received({ terms, request }: RequestCall, response: Bytes): void {
+    this.#stallDetector.freshLeases.see(terms.traits.path, request, response);
+  }
+
   /** Called with each response. */
   answered(call: Call, request: Bytes, response: WithHeader): void {
     this.monitor.lastError = undefined;

@@ -2,10 +2,12 @@
  * Detects unresponsive members long before their keepalive ping times out.
  *
  * New calls then avoid such a member. Its pending reads are hedged to another member and the first response wins,
- * because it may just be slow. Writes must wait, because they may have been applied. Streams are only notified, and
- * only of an unanswered ping, because resuming is expensive and only their owners know where to resume.
+ * because it may just be slow. Writes must wait, because they may have been applied, except the revocations of
+ * `FreshLeases`. Streams are only notified, and only of an unanswered ping, because resuming is expensive and only
+ * their owners know where to resume.
  */
 import type { Call } from './call.js';
+import { FreshLeases } from './fresh-leases.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
 import { login } from './method-traits.js';
@@ -18,6 +20,7 @@ const silentMs = 2_000;
 const pauseMs = 1_000;
 
 export class StallDetector {
+  readonly freshLeases = new FreshLeases();
   readonly #links: Links;
   #checkedMs = 0;
 
@@ -25,7 +28,7 @@ export class StallDetector {
     this.#links = links;
   }
 
-  /** Returns the reads to hedge to another member. `calls` must be ordered oldest first. */
+  /** Returns the calls to hedge to another member. `calls` must be ordered oldest first. */
   late(calls: Iterable<Call>, nowMs: number): readonly RequestCall[] {
     const wasPaused = nowMs - this.#checkedMs > pauseMs;
     this.#checkedMs = nowMs;
@@ -41,9 +44,13 @@ export class StallDetector {
       const isLeftLogin = call.terms.traits.path === login && !this.#links.isChosen(call.link);
       if (nowMs - call.link.heardMs >= silentMs) call.link.silent(nowMs);
       else if (!isLeftLogin) continue;
-      if (call.terms.link === undefined && canHedge(call.terms.traits.path, call.request)) late.push(call);
+      if (call.terms.link === undefined && this.#canHedge(call)) late.push(call);
     }
     return late;
+  }
+
+  #canHedge({ terms: { traits }, request }: RequestCall): boolean {
+    return canHedge(traits.path, request) || this.freshLeases.isRevocation(traits.path, request);
   }
 }
 

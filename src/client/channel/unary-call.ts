@@ -46,8 +46,10 @@ export class UnaryCall<Response> extends RequestCall {
   }
 
   override message(_call: ClientCall, bytes: Bytes, start: number, end: number): void {
+    const response = received.copy(bytes, start, end);
+    this.dispatcher.received(this, response);
     try {
-      this.#response = decode(this.table, received.copy(bytes, start, end));
+      this.#response = decode(this.table, response);
     } catch (cause) {
       this.#fault = String(cause);
     }

@@ -104,6 +104,7 @@ export class ForwardedCall extends RequestCall {
     const { mapping, kind } = this.#route;
     const answer = mapping === undefined ? received.copy(bytes, start, end) : mapping.response(bytes.slice(start, end));
     if (kind === 'unary') {
+      this.dispatcher.received(this, answer);
       this.#answer = { bytes: answer, source: call.connection.http2 };
       return;
     }

@@ -6,20 +6,15 @@ import { Dispatcher } from '../../client/channel/dispatcher.js';
 import type { Link } from '../../client/channel/link.js';
 import { Links } from '../../client/channel/links.js';
 import { traitsOf } from '../../client/channel/method-traits.js';
-import { kvService, leaseService } from '../../gen/api.js';
-import { type ApiError, errors } from '../../wire/errors.js';
+import { kvService } from '../../gen/api.js';
+import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { ForwardedCall } from './forwarded-call.js';
 
 const nothing = () => {};
 
-/** Starts a call whose first attempt is still pending, and whose hedged attempt has failed. */
-function hedgedCall(
-  t: TestContext,
-  kind: 'unary' | 'serverStream',
-  path: string = kvService.range.path,
-  refusal: ApiError = errors.noLeader,
-) {
+/** Starts a read whose first attempt is still pending, and whose hedged attempt has failed and waits for its retry. */
+function hedgedRead(t: TestContext, kind: 'unary' | 'serverStream', path: string = kvService.range.path) {
   const attempts: never[] = [];
   const connection = {
     http2: { open: true },
@@ -62,7 +57,7 @@ function hedgedCall(
   };
   dispatcher.submit(call);
   call.beginAlso(links.all[1] as Link, '');
-  call.ended(attempt(1), refusal.code, refusal.text);
+  refuse(1);
   return { call, attempt, refuse, retry, sent };
 }
 
@@ -72,7 +67,7 @@ for (const [kind, event] of [
   ['unary', 'message'],
 ] as const)
   test(`a ${event} of a ${kind} call's first attempt cancels the retry of its second`, (t) => {
-    const { call, attempt, retry, sent } = hedgedCall(t, kind);
+    const { call, attempt, retry, sent } = hedgedRead(t, kind);
     call[event](attempt(0), Uint8Array.of(7), 0, 1);
     retry();
     equal(call.attempts, 2);
@@ -81,7 +76,7 @@ for (const [kind, event] of [
   });
 
 test('a response whose status is an error is dropped, and the call is retried once', (t) => {
-  const { call, attempt, refuse, retry, sent } = hedgedCall(t, 'unary');
+  const { call, attempt, refuse, retry, sent } = hedgedRead(t, 'unary');
   call.message(attempt(0), Uint8Array.of(7), 0, 1);
   refuse(0);
   retry();
@@ -96,25 +91,9 @@ for (const [{ path }, end] of [
   [kvService.deleteRange, 'failed'],
 ] as const)
   test(`${path} is ${end} if its member fails in the middle of the response`, (t) => {
-    const { call, attempt, refuse, sent } = hedgedCall(t, 'unary', path);
+    const { call, attempt, refuse, sent } = hedgedRead(t, 'unary', path);
     Object.assign(attempt(0), { partBytesLeft: 1 });
     call.part(attempt(0), Uint8Array.of(7), 0, 1);
     refuse(0);
     deepEqual(sent, [7, end]);
   });
-
-test('a revocation whose hedged attempt finds no lease succeeds if its first attempt does', (t) => {
-  const { call, attempt, sent } = hedgedCall(t, 'unary', leaseService.leaseRevoke.path, errors.leaseNotFound);
-  equal(call.isAwaited, false);
-  call.message(attempt(0), Uint8Array.of(7), 0, 1);
-  call.ended(attempt(0), grpcCode.ok, '');
-  deepEqual(sent, [7]);
-});
-
-test('such a revocation fails once its first attempt has failed too', (t) => {
-  const { attempt, refuse, sent } = hedgedCall(t, 'unary', leaseService.leaseRevoke.path, errors.leaseNotFound);
-  equal(sent.length, 0);
-  Object.assign(attempt(0), { ended: true });
-  refuse(0);
-  deepEqual(sent, ['failed']);
-});

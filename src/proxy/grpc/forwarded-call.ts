@@ -52,8 +52,6 @@ export class ForwardedCall extends RequestCall {
   #isAnswered = false;
   /** More parts of a large message will follow. */
   #isInMessage = false;
-  /** The last attempt found no lease. If it was hedged, an earlier one may have revoked it, so the error waits for those. */
-  #notFound: EtcdError | undefined = undefined;
 
   constructor(dispatcher: Dispatcher, terms: CallSettings, client: ClientSide, route: Route, request: Bytes) {
     super(dispatcher, terms, request);
@@ -86,12 +84,11 @@ export class ForwardedCall extends RequestCall {
   // From the cluster
 
   override get isAwaited(): boolean {
-    return !this.#route.isLongLived && !this.#isAnswered && this.#answer === undefined && this.#notFound === undefined;
+    return !this.#route.isLongLived && !this.#isAnswered && this.#answer === undefined;
   }
 
   /** Keeps the first attempt that responds, and cancels the others, including one that has yet to begin. */
   #heard(call: ClientCall): void {
-    this.#notFound = undefined;
     if (this.slow.length === 0 || !this.isAwaited) return;
     const others = this.slow.concat(this.current ?? []).filter((other) => other !== call);
     this.slow = others;
@@ -145,8 +142,7 @@ export class ForwardedCall extends RequestCall {
   }
 
   override ended(call: ClientCall, code: GrpcCode, text: string): void {
-    if (this.isDone) return;
-    if (this.slow.includes(call)) return this.#reportNotFound();
+    if (this.isDone || this.slow.includes(call)) return;
     if (code !== grpcCode.ok) return this.#refused(call, code, text);
     this.finish();
     this.#settle();
@@ -155,16 +151,8 @@ export class ForwardedCall extends RequestCall {
     else this.#client.fail(grpcCode.internal, 'the server ended the call without a response');
   }
 
-  #reportNotFound(): void {
-    if (this.#notFound !== undefined && this.slow.every(({ ended }) => ended)) this.fail(this.#notFound);
-  }
-
   #refused(call: ClientCall, code: GrpcCode, text: string): void {
     const error = this.errorOf(code, text);
-    if (error.is('leaseNotFound')) {
-      this.#notFound = error;
-      return this.#reportNotFound();
-    }
     const failure = { code, text, isUntouched: call.isUntouched };
     if (mayHaveApplied(failure)) this.dispatcher.unanswered(this);
     const hasTime = this.dispatcher.nowMs() - this.#beganMs < timeoutMs;

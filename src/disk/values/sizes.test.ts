@@ -4,7 +4,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
-import { defragmented, newFolder, onFatal, openSmall } from '../fixtures/value-stores.js';
+import { defragmented, newFolder, onFatal, openSmall, trackRemovals } from '../fixtures/value-stores.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 test('the backlog counts value files until they are compressed', { timeout: 60_000 }, async (t) => {
@@ -63,7 +63,8 @@ test('a large row that is dropped among small ones frees its own size', async ()
   await store.close();
 });
 
-test('the size on disk is that of the files, including those that a view holds', async () => {
+test('the size on disk is that of the files, including those that a view holds', async (t) => {
+  const removed = trackRemovals(t);
   const folder = newFolder();
   const store = openStoredValues(folder, { onFatal });
   const filesBytes = () => readdirSync(folder).reduce((bytes, name) => bytes + statSync(join(folder, name)).size, 0);
@@ -73,6 +74,7 @@ test('the size on disk is that of the files, including those that a view holds',
   await defragmented(store);
   equal(store.diskBytes, filesBytes());
   view.close();
+  await removed();
   equal(store.diskBytes, filesBytes());
   ok(store.diskBytes < store.sizeBytes() / 5);
   await store.close();

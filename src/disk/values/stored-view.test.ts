@@ -8,7 +8,17 @@ import { Random } from '../../base/random.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import type { ValuesView } from '../../mvcc/value-store.js';
 import { testIo } from '../fixtures/test-io.js';
-import { contents, defragmented, hex, newFolder, onFatal, openSmall, Pair, small } from '../fixtures/value-stores.js';
+import {
+  contents,
+  defragmented,
+  hex,
+  newFolder,
+  onFatal,
+  openSmall,
+  Pair,
+  small,
+  trackRemovals,
+} from '../fixtures/value-stores.js';
 import { replaceValues, settleReplacement } from './replacement.js';
 import { committed, openStoredValues } from './stored-values.js';
 
@@ -91,7 +101,8 @@ test('a view keeps its contents through drops, commits, defragmentation and repl
   }
 });
 
-test('files held only by views count towards the size, and go with the last view that shows them', async () => {
+test('files held only by views count towards the size, and go with the last view that shows them', async (t) => {
+  const removed = trackRemovals(t);
   const world = { freeBytes: 1e9, nowMs: 0 };
   const options = {
     onFatal,
@@ -115,6 +126,7 @@ test('files held only by views count towards the size, and go with the last view
     for (let old = 2; old <= before; old++) store.drop(old, 0, false);
     await committed(store);
     await defragmented(store);
+    await removed();
   };
   const lost: string[] = [];
   const viewOf = (name: string) => store.view(() => lost.push(name));
@@ -127,6 +139,7 @@ test('files held only by views count towards the size, and go with the last view
   ok(store.sizeBytes() >= 3 * 100_000 && store.sizeBytes() >= filesBytes());
   ok(store.sizeInUseBytes() < plainBytes * 1.2);
   first.close();
+  await removed();
   ok(store.sizeBytes() < 2.5 * plainBytes && filesBytes() < 2.5 * plainBytes, 'the second view holds its own alone');
 
   // A view that is read slowly is kept while the disk has space.

@@ -122,11 +122,14 @@ const refusedByOpenSsl = {
     /leaf: (P-224|an empty usage|only the usage of an authority|usage certificates|usage encipherment)$/,
 };
 
+/** We admit this client on purpose, as `docs/reference/compatibility.md` explains. It has its own test below. */
+const sendsRevokedRoot = 'revoked: the root, sent';
+
 for (const [role, ours] of Object.entries({ client: weVerifyClient, server: weVerifyServer })) {
   for (const [name, version] of Object.entries(versions)) {
     test(`a ${role} is treated as by etcd in a handshake of ${name}`, async (t) => {
       const differences = [];
-      const tried = cases.filter(({ handshake }) => handshake);
+      const tried = cases.filter((each) => each.handshake && !(role === 'client' && each.name === sendsRevokedRoot));
       for (const each of tried) {
         const etcd = await ask({ case: each.index, version, role, etcd: true });
         const { error, received, reason, isUnread } = await ours(each, version);
@@ -144,6 +147,18 @@ for (const [role, ours] of Object.entries({ client: weVerifyClient, server: weVe
       deepEqual(differences, []);
     });
   }
+}
+
+for (const [name, version] of Object.entries(versions)) {
+  test(`in ${name}, etcd refuses a revoked root only if the client sends it, and we admit both clients`, async () => {
+    const admittedBy = async (chain) => {
+      const each = cases.find((each) => each.name === chain);
+      const etcd = await ask({ case: each.index, version, role: 'client', etcd: true });
+      return { etcd: etcd.received === 'hello', we: (await weVerifyClient(each, version)).received === 'hello' };
+    };
+    deepEqual(await admittedBy('revoked: the root, not sent'), { etcd: true, we: true });
+    deepEqual(await admittedBy(sendsRevokedRoot), { etcd: false, we: true });
+  });
 }
 
 /** OpenSSL does not present these, or only in its newest versions. `docs/reference/compatibility.md` lists them. */

@@ -132,10 +132,17 @@ export const suites = [
   },
   {
     name: 'fuzz',
-    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000'],
+    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000', '--half', '1'],
     needs: [],
     parallel: true,
-    proves: 'each parser accepts or refuses a million broken inputs, in bounded time and memory',
+    proves: 'each parser accepts or refuses a million broken inputs, in bounded time and memory (first half)',
+  },
+  {
+    name: 'fuzz-rest',
+    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000', '--half', '2'],
+    needs: [],
+    parallel: true,
+    proves: 'each parser accepts or refuses a million broken inputs, in bounded time and memory (second half)',
   },
   {
     name: 'simulator-damage',

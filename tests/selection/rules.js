@@ -166,4 +166,14 @@ export const rules = [
 ];
 
 /** These suites need no rule of their own: their imports, and the rules that choose every suite, cover what they test. */
-export const withoutRule = ['go', 'results', 'etcd-verdicts', 'fuzzer', 'fuzz', 'configuration', 'old-options', 'logs'];
+export const withoutRule = [
+  'go',
+  'results',
+  'etcd-verdicts',
+  'fuzzer',
+  'fuzz',
+  'fuzz-rest',
+  'configuration',
+  'old-options',
+  'logs',
+];

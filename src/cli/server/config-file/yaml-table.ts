@@ -23,8 +23,7 @@ const harmless: Readonly<Record<string, string>> = {
 /** YAML 1.2 errors that Go's library does not raise, and that do not affect any value. */
 const pedantic = /^(?:Comments must be separated from other tokens|Unresolved tag)/;
 
-/** Errors about unindented continuation lines in quoted strings and flow collections, which Go's library accepts. */
-const unindented = /^Missing closing .quote|must be sufficiently indented/;
+/** Go's library accepts unindented continuation lines in quoted strings and flow collections. */
 const unindentedLinesMax = 200;
 const indentation = ' '.repeat(32);
 
@@ -61,22 +60,53 @@ export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
 
 /** Parses YAML, indenting continuation lines that only Go's library accepts. If that fails, returns the original errors. */
 function parseLeniently(yaml: typeof Yaml, given: string) {
-  const options = { schema: 'failsafe', resolveKnownTags: false };
   const parse = (text: string) => ({
     text,
-    document: yaml.parseDocument(text.replace(/[\u2028\u2029]/g, '\n'), options),
+    document: yaml.parseDocument(withLineFeeds(text), { schema: 'failsafe', resolveKnownTags: false }),
   });
-  const first = parse(given);
-  let { text, document } = first;
-  for (let lines = 0; lines < unindentedLinesMax; lines++) {
-    const fault = document.errors.find(({ code, message }) => !(code in harmless || pedantic.test(message)));
-    if (fault === undefined) return { text, document };
-    const next = fault.pos[0] + text.slice(fault.pos[0]).search(/[^ \t\n]/);
-    const lineStart = text.lastIndexOf('\n', next) + 1;
-    if (!unindented.test(fault.message) || !/^[ \t]*$/.test(text.slice(lineStart, next))) break;
-    ({ text, document } = parse(text.slice(0, lineStart) + indentation + text.slice(lineStart)));
+  let text = given;
+  for (let lines = 0; lines <= unindentedLinesMax; lines++) {
+    const start = firstUnindentedLine(yaml, withLineFeeds(text));
+    if (start === undefined) {
+      const indented = parse(text);
+      const { errors } = indented.document;
+      if (lines === 0 || errors.every(({ code, message }) => code in harmless || pedantic.test(message)))
+        return indented;
+      break;
+    }
+    if (start >= text.length) break;
+    text = text.slice(0, start) + indentation + text.slice(start);
   }
-  return first;
+  return parse(given);
+}
+
+const withLineFeeds = (text: string): string => text.replace(/[\u2028\u2029]/g, '\n');
+
+/**
+ * Returns the offset of the line before which a quoted string or flow collection of the first document breaks off. It
+ * uses only the lexer, because parsing a broken file again for each line takes seconds.
+ */
+function firstUnindentedLine({ Lexer, CST }: typeof Yaml, text: string): number | undefined {
+  let [offset, previous, hasKeys] = [0, '', false];
+  for (const lexeme of new Lexer().lex(text)) {
+    if (lexeme === CST.FLOW_END) return text.lastIndexOf('\n', offset - 1) + 1;
+    if (lexeme !== CST.SCALAR && lexeme !== CST.DOCUMENT) offset += lexeme.length;
+    // A plain or block scalar can look like any other lexeme.
+    if (previous !== CST.SCALAR) {
+      if (isUnclosedString(lexeme)) return offset + 1;
+      if (hasKeys && (lexeme === '---' || lexeme === '...')) break;
+      hasKeys ||= lexeme === ':';
+    }
+    previous = lexeme;
+  }
+  return undefined;
+}
+
+function isUnclosedString(lexeme: string): boolean {
+  const quote = lexeme[0];
+  if (quote !== '"' && quote !== "'") return false;
+  const unescaped = lexeme.slice(1).replace(quote === '"' ? /\\./gs : /''/g, '');
+  return !unescaped.endsWith(quote);
 }
 
 /** Returns the first line of an error, without excerpts from the file, which could contain a password. */

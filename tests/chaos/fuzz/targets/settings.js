@@ -158,6 +158,7 @@ const configFile = {
   // The package `yaml` takes seconds for 100,000 opening brackets.
   bytesMax: 10_000,
   words: [': ', '- ', '&a ', '*a', '<<: ', '!!binary ', '!!int ', '? ', '---\n', '~', '.inf', '>-\n ', '  '],
+  found: [`a:\n${'  <<: {a:\n'.repeat(900)}`],
   valid(random) {
     const line = random.pick(yamlLines);
     return random.oneIn(8) ? plainBytes(Buffer.from(`\ufeff${line}`, 'utf16le')) : line;

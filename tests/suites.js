@@ -132,17 +132,25 @@ export const suites = [
   },
   {
     name: 'fuzz',
-    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000', '--half', '1'],
+    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000', '--files', '^[a-o]'],
     needs: [],
     parallel: true,
-    proves: 'each parser accepts or refuses a million broken inputs, in bounded time and memory (first half)',
+    proves:
+      'each parser of backups and protocols accepts or refuses a million broken inputs, in bounded time and memory',
+  },
+  {
+    name: 'fuzz-settings',
+    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000', '--files', '^settings'],
+    needs: [],
+    parallel: true,
+    proves: 'each parser of settings accepts or refuses a million broken inputs, in bounded time and memory',
   },
   {
     name: 'fuzz-rest',
-    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000', '--half', '2'],
+    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000', '--files', '^(?![a-o]|settings)'],
     needs: [],
     parallel: true,
-    proves: 'each parser accepts or refuses a million broken inputs, in bounded time and memory (second half)',
+    proves: 'every other parser accepts or refuses a million broken inputs, in bounded time and memory',
   },
   {
     name: 'simulator-damage',

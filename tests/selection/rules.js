@@ -172,6 +172,7 @@ export const withoutRule = [
   'etcd-verdicts',
   'fuzzer',
   'fuzz',
+  'fuzz-settings',
   'fuzz-rest',
   'configuration',
   'old-options',

@@ -2,7 +2,7 @@
 /**
  * Fuzzes the parsers. See docs/internals/fault-testing.md.
  *
- *     node tests/chaos/fuzz/run.js [--inputs 1000000] [--seed 2] [--half 1|2] [PREFIX...]
+ *     node tests/chaos/fuzz/run.js [--inputs 1000000] [--seed 2] [--files REGEXP] [PREFIX...]
  */
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -15,17 +15,13 @@ const { values, positionals } = parseArgs({
   options: {
     inputs: { type: 'string', default: '4000' },
     seed: { type: 'string', default: '1' },
-    half: { type: 'string' },
+    files: { type: 'string', default: '' },
   },
   allowPositionals: true,
 });
 const [inputs, seed] = [Number(values.inputs), Number(values.seed)];
 if (![inputs, seed].every((number) => Number.isSafeInteger(number) && number >= 0)) {
   console.error('--inputs and --seed take whole numbers');
-  process.exit(2);
-}
-if (![undefined, '1', '2'].includes(values.half)) {
-  console.error('--half takes 1 or 2');
   process.exit(2);
 }
 const prefixes = positionals.length > 0 ? positionals : [''];
@@ -55,11 +51,9 @@ function report(name, { inputs, accepted, slowestMs, finding }) {
 }
 
 const folder = new URL('./targets/', import.meta.url);
-const files = readdirSync(folder).sort();
-const chosen = files.filter(
-  (_, at) => values.half === undefined || values.half === (at < files.length / 2 ? '1' : '2'),
-);
-for (const file of chosen) await supervise({ module: new URL(file, folder).href, prefixes, seed, inputs }, report);
+const files = readdirSync(folder).filter((file) => new RegExp(values.files).test(file));
+for (const file of files.sort())
+  await supervise({ module: new URL(file, folder).href, prefixes, seed, inputs }, report);
 if (passed + failed === 0) console.error(`no target begins with ${prefixes.join(' or ')}`);
 console.log(`\ntests: ${passed} passed, ${failed} failed`);
 process.exitCode = failed > 0 || passed === 0 ? 1 : 0;

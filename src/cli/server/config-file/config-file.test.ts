@@ -69,3 +69,11 @@ test('no refusal quotes a password', () => {
     deepEqual([typeof why, /secr/.test(String(why))], ['string', false], String(why));
   }
 });
+
+test('a collection or string that breaks off is refused', () => {
+  for (const marker of ['...', '---']) {
+    match(String(read(`{"name": "a",\n${marker}\n"pre-vote": false}`)), /end with a } at line 2/);
+    match(String(read(`log-outputs: [a,\n${marker}\nb]`)), /end with a ] at line 2/);
+  }
+  match(String(read('data-dir: "D:\\etcd\\"\nname: "b"')), /line 1: missing closing quote$/);
+});

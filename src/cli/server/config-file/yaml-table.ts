@@ -26,6 +26,7 @@ const pedantic = /^(?:Comments must be separated from other tokens|Unresolved ta
 /** Go's library accepts unindented continuation lines in quoted strings and flow collections. */
 const unindentedLinesMax = 200;
 const indentation = ' '.repeat(32);
+const documentMarker = /^(?:---|\.\.\.)(?:[ \t\n]|$)/;
 
 /** Matches control characters other than tab and line feed. */
 const controlCharacter = /(?![\t\n])[\p{Cc}\ufffe\uffff]/u;
@@ -41,13 +42,15 @@ export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
     return refused(
       `${notYaml} line ${lineAt(given, firstKey)}: a byte order mark would make etcd ignore this key; remove it`,
     );
-  const { document, text } = parseLeniently(yaml, given);
+  const { document, text, brokenAt } = parseLeniently(yaml, given);
   for (const { code, message, linePos } of document.errors) {
     if (pedantic.test(message)) continue;
     const msg = harmless[code];
     if (msg === undefined) return refused(`${notYaml} ${firstLine(message)}`);
     notes.push({ level: 'warn', msg, fields: { line: linePos?.[0].line } });
   }
+  // The parser takes an escaped quote at the end of a line for the closing one, and reports no error.
+  if (brokenAt !== undefined) return refused(`${notYaml} line ${lineAt(given, brokenAt - 1)}: missing closing quote`);
   let value: unknown;
   try {
     value = new YamlValues(yaml, document, text).of(document.contents) ?? {};
@@ -60,8 +63,9 @@ export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
 
 /** Parses YAML, indenting continuation lines that only Go's library accepts. If that fails, returns the original errors. */
 function parseLeniently(yaml: typeof Yaml, given: string) {
-  const parse = (text: string) => ({
+  const parse = (text: string, brokenAt?: number) => ({
     text,
+    brokenAt,
     document: yaml.parseDocument(withLineFeeds(text), { schema: 'failsafe', resolveKnownTags: false }),
   });
   let text = given;
@@ -74,10 +78,10 @@ function parseLeniently(yaml: typeof Yaml, given: string) {
         return indented;
       break;
     }
-    if (start >= text.length) break;
+    if (start >= text.length || documentMarker.test(withLineFeeds(text.slice(start, start + 4)))) break;
     text = text.slice(0, start) + indentation + text.slice(start);
   }
-  return parse(given);
+  return parse(given, firstUnindentedLine(yaml, withLineFeeds(given)));
 }
 
 const withLineFeeds = (text: string): string => text.replace(/[\u2028\u2029]/g, '\n');
@@ -94,7 +98,7 @@ function firstUnindentedLine({ Lexer, CST }: typeof Yaml, text: string): number 
     // A plain or block scalar can look like any other lexeme.
     if (previous !== CST.SCALAR) {
       if (isUnclosedString(lexeme)) return offset + 1;
-      if (hasKeys && (lexeme === '---' || lexeme === '...')) break;
+      if (hasKeys && documentMarker.test(lexeme)) break;
       hasKeys ||= lexeme === ':';
     }
     previous = lexeme;

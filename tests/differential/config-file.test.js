@@ -42,6 +42,7 @@ const structures = [
   'name: "a\n\t\nb"',
   `? 'a\nb''\n\t\n'\n: v\npre-vote: no`,
   `x: "a\\"\n\t\n#"\n${peer}:\n  allowed-cn: [\na]`,
+  '{}\n---\nname: "a',
   'PeerTLSInfo:\n  CRLFile: revoked.crl',
   'name: a\n---\nname: b',
   '---\n---\nname: b',

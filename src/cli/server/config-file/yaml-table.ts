@@ -42,6 +42,8 @@ export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
     return refused(
       `${notYaml} line ${lineAt(given, firstKey)}: a byte order mark would make etcd ignore this key; remove it`,
     );
+  if (/^\.\.\.\s/.test(given.slice(firstKey)))
+    return refused(`${notYaml} line ${lineAt(given, firstKey)}: "..." ends the document before its first key`);
   const { document, text, brokenAt } = parseLeniently(yaml, given);
   for (const { code, message, linePos } of document.errors) {
     if (pedantic.test(message)) continue;
@@ -91,15 +93,15 @@ const withLineFeeds = (text: string): string => text.replace(/[\u2028\u2029]/g, 
  * uses only the lexer, because parsing a broken file again for each line takes seconds.
  */
 function firstUnindentedLine({ Lexer, CST }: typeof Yaml, text: string): number | undefined {
-  let [offset, previous, hasKeys] = [0, '', false];
+  let [offset, previous, hasBegun] = [0, '', false];
   for (const lexeme of new Lexer().lex(text)) {
     if (lexeme === CST.FLOW_END) return text.lastIndexOf('\n', offset - 1) + 1;
     if (lexeme !== CST.SCALAR && lexeme !== CST.DOCUMENT) offset += lexeme.length;
     // A plain or block scalar can look like any other lexeme.
     if (previous !== CST.SCALAR) {
       if (isUnclosedString(lexeme)) return offset + 1;
-      if (hasKeys && documentMarker.test(lexeme)) break;
-      hasKeys ||= lexeme === ':';
+      if (hasBegun && documentMarker.test(lexeme)) break;
+      hasBegun ||= lexeme !== CST.DOCUMENT && /^[^\s#%]/.test(lexeme);
     }
     previous = lexeme;
   }

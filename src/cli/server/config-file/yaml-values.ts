@@ -10,6 +10,8 @@ export const isTable = (value: unknown): value is Table =>
 
 /** Limits alias expansion, which can blow up a small file exponentially. */
 const valuesMax = 100_000;
+/** The library copies the path to each node that it visits, which takes seconds at thousands of levels. */
+const pathLengthMax = 1000;
 const standardTag = 'tag:yaml.org,2002:';
 
 export class YamlValues {
@@ -26,7 +28,8 @@ export class YamlValues {
     this.#text = text;
     const anchors = new Map<string, Yaml.Node>();
     yaml.visit(document, {
-      Node: (_, node) => {
+      Node: (_, node, path) => {
+        if (path.length > pathLengthMax) throw this.#fault(node, 'values are nested too deeply');
         if (yaml.isAlias(node)) this.#anchored.set(node, anchors.get(node.source));
         else if (node.anchor !== undefined) anchors.set(node.anchor, node);
         if (/[^\w-]/.test((yaml.isAlias(node) ? node.source : node.anchor) ?? ''))
@@ -49,6 +52,11 @@ export class YamlValues {
   /** Rejects flow collections that Go's library would tokenize differently from the specification. */
   #checkFlow({ items }: Yaml.YAMLMap | Yaml.YAMLSeq): void {
     const { isPair, isScalar } = this.#yaml;
+    for (const item of items) {
+      // Otherwise a comment in JSON would become part of the next key, and that setting would be lost.
+      if (isPair(item) && item.value !== null && isScalar(item.key) && this.#written(item.key).includes('\n'))
+        throw this.#fault(item.key, 'a key inside brackets must be on one line; a comment begins with "#"');
+    }
     for (const node of items.flatMap((item) => (isPair(item) ? [item.key, item.value] : [item]))) {
       if (!isScalar(node) || node.type !== 'PLAIN') continue;
       const [, end = 0] = node.range ?? [];
@@ -84,7 +92,7 @@ export class YamlValues {
 
   #scalar(node: Yaml.Scalar): unknown {
     const { tag, type, range } = node;
-    const written = this.#text.slice(range?.[0], range?.[1]);
+    const written = this.#written(node);
     if (/[\u2028\u2029]/.test(written))
       throw this.#fault(node, 'a value contains the line separator U+2028 or U+2029; write it as "\\L" or "\\P"');
     if (type === 'QUOTE_DOUBLE' && /\\\n[ \t]*\n/.test(written))
@@ -95,6 +103,10 @@ export class YamlValues {
     const name = tag.replace(standardTag, '');
     if (name === 'binary') return Buffer.from(source, 'base64').toString();
     return ['bool', 'int', 'float', 'null'].includes(name) ? plainScalar(source) : source;
+  }
+
+  #written({ range }: Yaml.Node): string {
+    return this.#text.slice(range?.[0], range?.[1]);
   }
 
   #fault({ range }: Yaml.Node, why: string): Error {

@@ -42,7 +42,7 @@ export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
     return refused(
       `${notYaml} line ${lineAt(given, firstKey)}: a byte order mark would make etcd ignore this key; remove it`,
     );
-  if (/^\.\.\.\s/.test(given.slice(firstKey)))
+  if (given[firstKey] === '.' && documentMarker.test(given.slice(firstKey)))
     return refused(`${notYaml} line ${lineAt(given, firstKey)}: "..." ends the document before its first key`);
   const { document, text, brokenAt } = parseLeniently(yaml, given);
   for (const { code, message, linePos } of document.errors) {

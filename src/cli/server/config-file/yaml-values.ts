@@ -53,8 +53,11 @@ export class YamlValues {
   #checkFlow({ items }: Yaml.YAMLMap | Yaml.YAMLSeq): void {
     const { isPair, isScalar } = this.#yaml;
     for (const item of items) {
+      if (!isPair(item) || item.value === null || !isScalar(item.key)) continue;
+      const key = this.#written(item.key);
+      if (key.startsWith(':')) throw this.#fault(item.key, 'a key inside brackets must not begin with ":"');
       // Otherwise a comment in JSON would become part of the next key, and that setting would be lost.
-      if (isPair(item) && item.value !== null && isScalar(item.key) && this.#written(item.key).includes('\n'))
+      if (key.includes('\n'))
         throw this.#fault(item.key, 'a key inside brackets must be on one line; a comment begins with "#"');
     }
     for (const node of items.flatMap((item) => (isPair(item) ? [item.key, item.value] : [item]))) {
@@ -85,7 +88,12 @@ export class YamlValues {
           if (!isTable(table)) throw this.#fault(key, 'map merge requires map or sequence of maps as the value');
           for (const entry of Object.entries(table)) entries.push(entry);
         }
-      } else entries.push([String(this.of(key)), this.of(value)]);
+        continue;
+      }
+      const name = this.of(key);
+      if (typeof name === 'object')
+        throw this.#fault(key as Yaml.Node, 'invalid map key: it is empty, a table or a list');
+      entries.push([String(name), this.of(value)]);
     }
     return Object.fromEntries(entries);
   }

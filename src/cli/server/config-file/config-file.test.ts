@@ -54,6 +54,8 @@ test('what cannot be read as etcd reads it is refused', () => {
     ['client-transport-security: {{ tls }}', /line 1: invalid map key/],
     ['name: a\n: b', /line 2: invalid map key/],
     ['{:"pre-vote": false}', /must not begin with ":"/],
+    ['{"name":"a",:"pre-vote":false}', /must not begin with ":"/],
+    ['{"data-dir"::"/d"}', /must not begin with ":"/],
     ['a: &a [*a]', /contains itself/],
     [['z: &0 x', ...bomb].join('\n'), /excessive aliasing/],
     ['PeerTLSInfo: {AllowedCN: a}', /PeerTLSInfo.AllowedCN is an internal field/],

@@ -26,7 +26,7 @@ const pedantic = /^(?:Comments must be separated from other tokens|Unresolved ta
 /** Go's library accepts unindented continuation lines in quoted strings and flow collections. */
 const unindentedLinesMax = 200;
 const indentation = ' '.repeat(32);
-const documentMarker = /^(?:---|\.\.\.)(?:[ \t\n]|$)/;
+const documentMarker = /^(?:---|\.\.\.)(?:[ \t\n\u2028\u2029]|$)/;
 
 /** Matches control characters other than tab and line feed. */
 const controlCharacter = /(?![\t\n])[\p{Cc}\ufffe\uffff]/u;
@@ -80,7 +80,7 @@ function parseLeniently(yaml: typeof Yaml, given: string) {
         return indented;
       break;
     }
-    if (start >= text.length || documentMarker.test(withLineFeeds(text.slice(start, start + 4)))) break;
+    if (start >= text.length || documentMarker.test(text.slice(start))) break;
     text = text.slice(0, start) + indentation + text.slice(start);
   }
   return parse(given, firstUnindentedLine(yaml, withLineFeeds(given)));

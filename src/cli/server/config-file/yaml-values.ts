@@ -54,10 +54,8 @@ export class YamlValues {
     const { isPair, isScalar } = this.#yaml;
     for (const item of items) {
       if (!isPair(item) || item.value === null || !isScalar(item.key)) continue;
-      const key = this.#written(item.key);
-      if (key.startsWith(':')) throw this.#fault(item.key, 'a key inside brackets must not begin with ":"');
       // Otherwise a comment in JSON would become part of the next key, and that setting would be lost.
-      if (key.includes('\n'))
+      if (this.#written(item.key).includes('\n'))
         throw this.#fault(item.key, 'a key inside brackets must be on one line; a comment begins with "#"');
     }
     for (const node of items.flatMap((item) => (isPair(item) ? [item.key, item.value] : [item]))) {
@@ -65,6 +63,9 @@ export class YamlValues {
       const [, end = 0] = node.range ?? [];
       if (node.source?.includes('?')) throw this.#fault(node, 'a value containing "?" must be quoted inside brackets');
       if (/^\s*:[,[\]{}]/.test(this.#text.slice(end, end + 80))) throw this.#fault(node, 'a space must follow ":"');
+      // Go's library refuses `::1` too, but it is no typing error.
+      if (node.tag === undefined && /^:(?!:[\da-f:.]*$)/i.test(node.source ?? ''))
+        throw this.#fault(node, 'unquoted text inside brackets must not begin with ":"');
       if (node.tag !== undefined && node.source === '') throw this.#fault(node, 'a tag has no value');
     }
   }

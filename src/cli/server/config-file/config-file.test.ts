@@ -56,6 +56,8 @@ test('what cannot be read as etcd reads it is refused', () => {
     ['{:"pre-vote": false}', /must not begin with ":"/],
     ['{"name":"a",:"pre-vote":false}', /must not begin with ":"/],
     ['{"data-dir"::"/d"}', /must not begin with ":"/],
+    ['{"pre-vote"!:false}', /a ":" must follow the key/],
+    ['{"data-dir"&:"/d"}', /a ":" must follow the key/],
     ['a: &a [*a]', /contains itself/],
     [['z: &0 x', ...bomb].join('\n'), /excessive aliasing/],
     ['PeerTLSInfo: {AllowedCN: a}', /PeerTLSInfo.AllowedCN is an internal field/],

@@ -53,9 +53,12 @@ export class YamlValues {
   #checkFlow({ items }: Yaml.YAMLMap | Yaml.YAMLSeq): void {
     const { isPair, isScalar } = this.#yaml;
     for (const item of items) {
-      if (!isPair(item) || item.value === null || !isScalar(item.key)) continue;
+      if (!isPair(item) || !isScalar(item.key)) continue;
+      // The library takes the rest of such an entry for a tag or an anchor.
+      if (item.value === null && /^(?:\s|#.*\n)*[!&]/.test(this.#text.slice(item.key.range?.[1])))
+        throw this.#fault(item.key, 'a ":" must follow the key');
       // Otherwise a comment in JSON would become part of the next key, and that setting would be lost.
-      if (this.#written(item.key).includes('\n'))
+      if (item.value !== null && this.#written(item.key).includes('\n'))
         throw this.#fault(item.key, 'a key inside brackets must be on one line; a comment begins with "#"');
     }
     for (const node of items.flatMap((item) => (isPair(item) ? [item.key, item.value] : [item]))) {

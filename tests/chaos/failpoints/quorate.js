@@ -8,7 +8,9 @@ import './raft-points.js';
 import './request-points.js';
 import './storage-points.js';
 import { RaftLoop } from '../../../dist/member/replica/raft-loop.js';
+import { Pipeline } from '../../../dist/net/peers/pipeline.js';
 import { RawNode } from '../../../dist/raft/raw-node.js';
+import { messageType } from '../../../dist/wire/raftpb/types.js';
 import { startFailpoints } from './failpoint.js';
 import { around } from './wrap.js';
 
@@ -18,6 +20,10 @@ if (process.env.TRIM_LOG_AS_ETCD) {
   // The suite leaves no margin, and our snapshots come some dozens of entries later than etcd's.
   process.argv = process.argv.map((word) => word.replace(/^(--snapshot-catchup-entries)=(?:50|100)$/, '$1=10'));
 }
+// etcd's blackhole blocks only the connections to a member. After five seconds the member posts its acknowledgements
+// instead, so it would fall behind only on a machine that has filled the leader's window by then.
+if (process.env.DROP_POSTED_ACKS)
+  around(Pipeline.prototype, 'send', (proceed, [{ type }]) => type === messageType.appResp || proceed());
 // The other members do not campaign in the first term, which is that of the founding entries.
 if (process.env.FIRST_LEADER && !process.argv.includes(`--name=${process.env.FIRST_LEADER}`))
   around(RawNode.prototype, 'tick', (proceed, _, self) => {

@@ -27,7 +27,7 @@ rmSync(bin, { recursive: true, force: true });
 mkdirSync(bin, { recursive: true });
 const { program, cwd } = await compileEtcdSuite('robustness', dir);
 const server = execLine(commandOf('quorate-failpoints'));
-writeFileSync(join(bin, 'etcd'), `#!/bin/sh\nTRIM_LOG_AS_ETCD=1 ${server}\n`, { mode: 0o755 });
+writeFileSync(join(bin, 'etcd'), `#!/bin/sh\nTRIM_LOG_AS_ETCD=1 DROP_POSTED_ACKS=1 ${server}\n`, { mode: 0o755 });
 for (const name of ['etcdctl', 'etcdutl']) symlinkSync(goProgram(name), join(bin, name));
 
 const args = [`-bin-dir=${bin}`, '-test.v', '-test.timeout=0', ...process.argv.slice(2)];

@@ -12,11 +12,23 @@ export interface RequestHead {
 }
 
 /** As in Go's default transport. Most callers give up sooner. */
-const dialMsMax = 30_000;
+const dialTimeoutMsDefault = 30_000;
 
-/** With `keepAlive`, it reuses connections. */
+interface RouteAgentOptions {
+  /** Whether connections are reused. */
+  readonly keepAlive?: boolean;
+  /** Includes the TLS handshake. */
+  readonly dialTimeoutMs?: number | undefined;
+}
+
 export class RouteAgent extends Agent {
   readonly #dials = new Set<AbortController>();
+  readonly #dialTimeoutMs: number;
+
+  constructor({ keepAlive = false, dialTimeoutMs = dialTimeoutMsDefault }: RouteAgentOptions = {}) {
+    super({ keepAlive });
+    this.#dialTimeoutMs = dialTimeoutMs;
+  }
 
   /** Opens a request whose body the caller writes. It emits 'socket' when the connection is established. */
   open(route: HttpRoute, head: RequestHead, answered: (response: IncomingMessage) => void): ClientRequest {
@@ -48,7 +60,7 @@ export class RouteAgent extends Agent {
   async #dial(route: HttpRoute, dialing: AbortController): Promise<Socket> {
     const late = setTimeout(
       () => dialing.abort(new Error(`dial tcp ${route.server.authority}: i/o timeout`)),
-      dialMsMax,
+      this.#dialTimeoutMs,
     );
     this.#dials.add(dialing);
     try {

@@ -36,10 +36,11 @@ const answerBytesMax = 4 * 1024 * 1024;
 export const bodyTooLarge = 'request body too large';
 
 export class PeerHttp {
-  readonly #agent = new RouteAgent({ keepAlive: true });
+  readonly #agent: RouteAgent;
   readonly #dialing: SecureDialing;
 
-  constructor(dialing: SecureDialing) {
+  constructor(dialing: SecureDialing, dialTimeoutMs?: number) {
+    this.#agent = new RouteAgent({ keepAlive: true, dialTimeoutMs });
     this.#dialing = dialing;
   }
 

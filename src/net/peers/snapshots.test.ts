@@ -1,10 +1,12 @@
 // Proves: over real sockets, snapshots arrive complete, are produced no faster than they are stored, and leave nothing
 // behind if they are cut short.
 import { deepEqual, equal, ok } from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { Random } from '../../base/random.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { a, b, closeAll, pair, snapMessage, TestDump, until } from '../fixtures/peers.js';
+import { a, b, closeAll, Place, pair, snapMessage, TestDump, until, urlOf } from '../fixtures/peers.js';
 
 afterEach(closeAll);
 
@@ -49,6 +51,30 @@ test('a snapshot of one piece is kept only after that piece has been written', a
   equal(arrived, true);
   ok(right.intakes[0]?.kept?.equals(dump.bytes));
   stop();
+});
+
+test('a snapshot whose handshake hangs fails soon after the dial timeout, so that raft can retry', async (t) => {
+  const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
+  t.after(() => silent.close());
+  await once(silent, 'listening');
+  const left = new Place(a);
+  const transport = await left.start();
+  const turns = async () => {
+    for (let i = 0; i < 20; i++) await new Promise(setImmediate);
+  };
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  transport.add(b, [urlOf(silent).replace('http', 'https')]);
+  const dump = new TestDump(new Uint8Array(1000));
+  const results: boolean[] = [];
+  transport.sendSnapshot(b, snapMessage(a, b, dump), dump, (arrived) => results.push(arrived));
+  await turns();
+  t.mock.timers.tick(5999);
+  await turns();
+  equal(results.length, 0);
+  t.mock.timers.tick(1);
+  await turns();
+  deepEqual(results, [false]);
+  equal(dump.closed, 1);
 });
 
 test('a snapshot that is cut short leaves nothing behind, and both sides log it', async () => {

@@ -12,7 +12,7 @@ import type { Message } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { Peer } from './peer.js';
 import { PeerHttp } from './peer-http.js';
-import { type PeerSetup, priorityIn } from './peer-setup.js';
+import { type PeerSetup, priorityIn, streamTimeoutMsMin } from './peer-setup.js';
 import { PeerStatus } from './peer-status.js';
 import { type PeerAddress, UrlPicker } from './peer-url.js';
 import { Pipeline } from './pipeline.js';
@@ -32,7 +32,8 @@ export class PeerTransport implements Peers {
 
   constructor(setup: PeerSetup) {
     this.#setup = setup;
-    this.#http = new PeerHttp(setup.dialing);
+    // Raft sends a follower no entries while the dial for its snapshot hangs. The extra time is for the TLS handshake.
+    this.#http = new PeerHttp(setup.dialing, setup.dialTimeoutMs + streamTimeoutMsMin);
     this.#endpoints = new RaftEndpoints(setup, this);
   }
 

@@ -40,13 +40,16 @@ export class SnapshotSender {
   readonly #status: PeerStatus;
   readonly #picker: UrlPicker;
   readonly #http: PeerHttp;
+  readonly #hasStream: () => boolean;
   readonly #sending = new Set<Sending>();
 
-  constructor(setup: PeerSetup, status: PeerStatus, picker: UrlPicker, http: PeerHttp) {
+  /** `hasStream` says whether a stream that this member dialled is open. */
+  constructor(setup: PeerSetup, status: PeerStatus, picker: UrlPicker, http: PeerHttp, hasStream: () => boolean) {
     this.#setup = setup;
     this.#status = status;
     this.#picker = picker;
     this.#http = http;
+    this.#hasStream = hasStream;
   }
 
   /** Closes `dump` at the end, and calls `done` in a later turn. */
@@ -62,6 +65,9 @@ export class SnapshotSender {
       if (failed === undefined) this.#arrived(sending, (performance.now() - beganMs) / 1000);
       else this.#failed(sending, failed, address);
       done(failed === undefined);
+      // After `done`, this ends the pauses of `SnapshotSends`, which are only meant for a peer that refuses snapshots.
+      const isReachable = sending.hasConnected && this.#hasStream();
+      if (failed !== undefined && failed !== canceled && !isReachable) this.#setup.events.unreachable(this.#status.id);
       this.#setup.turn.begin();
     });
     this.#sending.add(sending);
@@ -94,6 +100,7 @@ export class SnapshotSender {
 }
 
 class Sending {
+  hasConnected = false;
   readonly #setup: PeerSetup;
   readonly #status: PeerStatus;
   readonly #message: Message;
@@ -168,6 +175,7 @@ class Sending {
         timeoutMs: 2 * stalledMs,
       } as const;
       const answer = await new Promise<HttpAnswer>((resolve) => http.ask(address, ask, resolve));
+      this.hasConnected ||= answer.ok;
       if (!answer.ok || answer.status !== 200) throw new Error(answer.ok ? text(answer.body).trim() : answer.why);
       this.#fileBytes += body?.length ?? 0;
       return answer.body;
@@ -206,6 +214,9 @@ class Sending {
       });
     });
     this.#request = request;
+    request.on('socket', () => {
+      this.hasConnected = true;
+    });
     request.on('error', (error) => this.end(dialErrorText(error)));
     request.setTimeout(stalledMs, () => this.end('i/o timeout'));
     const head = this.#head.bytes.subarray(0, this.#head.at);

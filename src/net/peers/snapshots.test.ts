@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { Random } from '../../base/random.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { a, b, closeAll, Place, pair, snapMessage, TestDump, until, urlOf } from '../fixtures/peers.js';
+import { a, b, closeAll, opened, Place, pair, snapMessage, TestDump, until, urlOf } from '../fixtures/peers.js';
 
 afterEach(closeAll);
 
@@ -75,6 +75,30 @@ test('a snapshot whose handshake hangs fails soon after the dial timeout, so tha
   await turns();
   deepEqual(results, [false]);
   equal(dump.closed, 1);
+});
+
+test('a failed snapshot is followed by a report of an unreachable peer, unless a connected peer refused it', async () => {
+  const { left, right, stop } = await pair();
+  // The peer refuses a snapshot that is addressed to another member.
+  const reportsAfterFailure = async () => {
+    const dump = new TestDump(new Uint8Array(10));
+    const before = await new Promise<number>((resolve) =>
+      left.transport?.sendSnapshot(b, snapMessage(a, a, dump), dump, () => resolve(left.unreachable.length)),
+    );
+    return left.unreachable.slice(before);
+  };
+  deepEqual(await reportsAfterFailure(), []);
+
+  const proxy = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  opened.push(() => proxy.close());
+  await once(proxy, 'listening');
+  left.transport?.update(b, [urlOf(proxy).replace('http', 'https')]);
+  deepEqual(await reportsAfterFailure(), [b], 'the streams are open, but no new connection succeeds');
+
+  left.transport?.remove(b);
+  left.transport?.add(b, [urlOf(proxy)]);
+  deepEqual(await reportsAfterFailure(), [b], 'a proxy accepts connections, but cannot reach the peer');
+  stop();
 });
 
 test('a snapshot that is cut short leaves nothing behind, and both sides log it', async () => {

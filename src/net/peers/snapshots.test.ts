@@ -78,7 +78,7 @@ test('a snapshot whose handshake hangs fails soon after the dial timeout, so tha
 });
 
 test('a failed snapshot is followed by a report of an unreachable peer, unless a connected peer refused it', async () => {
-  const { left, right, stop } = await pair();
+  const { left, stop } = await pair();
   // The peer refuses a snapshot that is addressed to another member.
   const reportsAfterFailure = async () => {
     const dump = new TestDump(new Uint8Array(10));

@@ -5,7 +5,8 @@
  * While a snapshot is in flight, and for a while after it has arrived, the entries after it are kept. Otherwise the
  * follower would find them gone and need another snapshot, over and over.
  *
- * A follower that stays connected and refuses one snapshot after another, as on a full disk, gets them less and less often.
+ * A follower that stays connected and refuses one snapshot after another for lack of space gets them less and less often.
+ * After any other failure, the transport calls `unreachable`.
  */
 import { printBytes, printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';

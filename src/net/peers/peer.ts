@@ -49,8 +49,7 @@ export class Peer {
     this.picker = new UrlPicker(urls);
     const { status, picker } = this;
     this.#pipeline = new Pipeline(setup, status, picker, http);
-    const hasStream = () => this.#incoming.some(({ isOpen }) => isOpen);
-    this.#snapshots = new SnapshotSender(setup, status, picker, http, hasStream);
+    this.#snapshots = new SnapshotSender(setup, status, picker, http);
     this.#appends = new OutgoingStream(setup, status, 'stream MsgApp v2', () => new AppendEncoder());
     this.#messages = new OutgoingStream(setup, status, 'stream Message', () => new MessageEncoder());
     const own = idToHex(memberId);

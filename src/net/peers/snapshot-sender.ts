@@ -7,7 +7,7 @@ import type { ClientRequest } from 'node:http';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { text } from '../../base/bytes.js';
-import { faultText } from '../../base/fault.js';
+import { faultText, lackOfSpace } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { idToHex } from '../../base/ids.js';
 import { checksum } from '../../disk/checksum.js';
@@ -35,21 +35,20 @@ const savingMs = 10 * 60_000;
 const answerBytesMax = 64 * 1024;
 export const canceled = 'this member no longer leads';
 
+const saysFull = (answer: HttpAnswer) => answer.ok && answer.status === 500 && lackOfSpace.test(text(answer.body));
+
 export class SnapshotSender {
   readonly #setup: PeerSetup;
   readonly #status: PeerStatus;
   readonly #picker: UrlPicker;
   readonly #http: PeerHttp;
-  readonly #hasStream: () => boolean;
   readonly #sending = new Set<Sending>();
 
-  /** `hasStream` says whether a stream that this member dialled is open. */
-  constructor(setup: PeerSetup, status: PeerStatus, picker: UrlPicker, http: PeerHttp, hasStream: () => boolean) {
+  constructor(setup: PeerSetup, status: PeerStatus, picker: UrlPicker, http: PeerHttp) {
     this.#setup = setup;
     this.#status = status;
     this.#picker = picker;
     this.#http = http;
-    this.#hasStream = hasStream;
   }
 
   /** Closes `dump` at the end, and calls `done` in a later turn. */
@@ -65,9 +64,9 @@ export class SnapshotSender {
       if (failed === undefined) this.#arrived(sending, (performance.now() - beganMs) / 1000);
       else this.#failed(sending, failed, address);
       done(failed === undefined);
-      // After `done`, this ends the pauses of `SnapshotSends`, which are only meant for a peer that refuses snapshots.
-      const isReachable = sending.hasConnected && this.#hasStream();
-      if (failed !== undefined && failed !== canceled && !isReachable) this.#setup.events.unreachable(this.#status.id);
+      // After `done`, this ends the pauses of `SnapshotSends`, which are only meant for a peer with a full disk.
+      if (failed !== undefined && failed !== canceled && !sending.isPeerFull)
+        this.#setup.events.unreachable(this.#status.id);
       this.#setup.turn.begin();
     });
     this.#sending.add(sending);
@@ -100,7 +99,8 @@ export class SnapshotSender {
 }
 
 class Sending {
-  hasConnected = false;
+  /** The peer has answered that it has no space. */
+  isPeerFull = false;
   readonly #setup: PeerSetup;
   readonly #status: PeerStatus;
   readonly #message: Message;
@@ -175,7 +175,7 @@ class Sending {
         timeoutMs: 2 * stalledMs,
       } as const;
       const answer = await new Promise<HttpAnswer>((resolve) => http.ask(address, ask, resolve));
-      this.hasConnected ||= answer.ok;
+      this.isPeerFull ||= saysFull(answer);
       if (!answer.ok || answer.status !== 200) throw new Error(answer.ok ? text(answer.body).trim() : answer.why);
       this.#fileBytes += body?.length ?? 0;
       return answer.body;
@@ -206,6 +206,7 @@ class Sending {
     };
     const request = http.open(address, { method: 'POST', path, headers }, (message) => {
       gather(message, answerBytesMax, (answer) => {
+        this.isPeerFull = saysFull(answer);
         if (!answer.ok) return this.end(answer.why);
         const { status, statusText, body } = answer;
         const clusterId = headerOf(answer.headers, 'x-etcd-cluster-id');
@@ -214,9 +215,6 @@ class Sending {
       });
     });
     this.#request = request;
-    request.on('socket', () => {
-      this.hasConnected = true;
-    });
     request.on('error', (error) => this.end(dialErrorText(error)));
     request.setTimeout(stalledMs, () => this.end('i/o timeout'));
     const head = this.#head.bytes.subarray(0, this.#head.at);

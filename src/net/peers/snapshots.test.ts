@@ -2,11 +2,12 @@
 // behind if they are cut short.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { Random } from '../../base/random.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { a, b, closeAll, opened, Place, pair, snapMessage, TestDump, until, urlOf } from '../fixtures/peers.js';
+import { a, b, closeAll, Place, pair, snapMessage, TestDump, until, urlOf } from '../fixtures/peers.js';
 
 afterEach(closeAll);
 
@@ -77,29 +78,30 @@ test('a snapshot whose handshake hangs fails soon after the dial timeout, so tha
   equal(dump.closed, 1);
 });
 
-test('a failed snapshot is followed by a report of an unreachable peer, unless a connected peer refused it', async () => {
-  const { left, stop } = await pair();
-  // The peer refuses a snapshot that is addressed to another member.
-  const reportsAfterFailure = async () => {
+for (const [answer, isPaused] of [
+  ['failed to save KV snapshot (no space left on device)', true],
+  ['failed to save KV snapshot (write /data/tmp1: disk quota exceeded)', true],
+  ['the proxy has failed', false],
+  [undefined, false],
+] as const)
+  test(`the next snapshot ${isPaused ? 'may wait' : 'follows at once'} after ${answer ?? 'a reset'}`, async (t) => {
+    const peer = createHttpServer((request, response) => {
+      request.resume().on('end', () => {
+        if (answer === undefined) request.socket.resetAndDestroy();
+        else response.writeHead(500).end(answer);
+      });
+    }).listen(0, '127.0.0.1');
+    t.after(() => peer.close());
+    await once(peer, 'listening');
+    const left = new Place(a);
+    const transport = await left.start();
+    transport.add(b, [urlOf(peer)]);
     const dump = new TestDump(new Uint8Array(10));
-    const before = await new Promise<number>((resolve) =>
-      left.transport?.sendSnapshot(b, snapMessage(a, a, dump), dump, () => resolve(left.unreachable.length)),
+    const reportsBefore = await new Promise<number>((resolve) =>
+      transport.sendSnapshot(b, snapMessage(a, b, dump), dump, () => resolve(left.unreachable.length)),
     );
-    return left.unreachable.slice(before);
-  };
-  deepEqual(await reportsAfterFailure(), []);
-
-  const proxy = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
-  opened.push(() => proxy.close());
-  await once(proxy, 'listening');
-  left.transport?.update(b, [urlOf(proxy).replace('http', 'https')]);
-  deepEqual(await reportsAfterFailure(), [b], 'the streams are open, but no new connection succeeds');
-
-  left.transport?.remove(b);
-  left.transport?.add(b, [urlOf(proxy)]);
-  deepEqual(await reportsAfterFailure(), [b], 'a proxy accepts connections, but cannot reach the peer');
-  stop();
-});
+    deepEqual(left.unreachable.slice(reportsBefore), isPaused ? [] : [b]);
+  });
 
 test('a snapshot that is cut short leaves nothing behind, and both sides log it', async () => {
   const { left, right, stop } = await pair();

@@ -43,6 +43,3 @@ export function faultText(cause: unknown): string {
   }
   return `${callOf(syscall, code)}${path === undefined ? '' : ` ${path}`}: ${why}`;
 }
-
-/** Matches Go's and Node's errors for a full disk or quota. Node has no name for EDQUOT before version 22. */
-export const lackOfSpace = /no space left on device|disk quota exceeded|EDQUOT|Unknown system error -(122|69)\b/;

@@ -1,4 +1,4 @@
-// Proves: a follower that cannot store entries is not sent the same entries or snapshots again and again, catches up
+// Proves: a follower that cannot store entries is not flooded with the same entries or with snapshots, catches up
 // afterwards, and does not count as healthy when it changes the membership.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
@@ -35,7 +35,7 @@ test('a new leader sends a stalled follower its entries again only when they hav
   few.until(() => victim.replica.revision === 11, 'the follower');
 });
 
-test('a follower that refuses snapshots gets few, and one at once after it was away', () => {
+test('a follower that refuses snapshots gets one a second, and catches up soon after it has space', () => {
   const { few, leader, victim } = clusterOf({ snapshotCount: 20, catchUpEntries: 5 });
   few.isolate(Number(victim.id));
   few.pass(5000);
@@ -44,10 +44,7 @@ test('a follower that refuses snapshots gets few, and one at once after it was a
   few.lose = ({ type }) => type === messageType.snap && ++refused > 0;
   few.heal();
   few.pass(40_000);
-  ok(refused >= 2 && refused <= 5, `${refused} snapshots`);
-  few.isolate(Number(victim.id));
-  few.pass(300);
-  few.heal();
+  ok(refused >= 30 && refused <= 40, `${refused} snapshots`);
   few.lose = () => false;
   few.until(() => victim.replica.revision === 101, 'the follower', 2000);
 });

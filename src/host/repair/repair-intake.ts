@@ -1,7 +1,7 @@
 /** Records in the repair status why a peer's database could not be stored. */
 
 import type { DiskCounters } from '../../base/counters.js';
-import { faultText, lackOfSpace } from '../../base/fault.js';
+import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import type { Io } from '../../disk/io.js';
 import { makeDurableFolders } from '../../disk/make-folders.js';
@@ -16,6 +16,8 @@ import { noSpaceFailure } from '../../member/damage/status.js';
 
 /** Smaller changes in free space are ignored, because other programs can cause them. */
 const notableBytes = 1 << 20;
+/** Node has no name for EDQUOT before version 22. */
+const lackOfSpace = /no space left on device|EDQUOT|Unknown system error -(122|69)\b/;
 
 /** Returns `intake` itself unless a repair is under way. */
 export function reportingIntake(

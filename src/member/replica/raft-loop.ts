@@ -171,7 +171,6 @@ export class RaftLoop {
   /** Reports that the last message to `id` was probably lost. */
   unreachable(id: MemberId): void {
     this.peerMessages.appendTimes.lost(id);
-    this.#parts.snapshotSends.unreachable(id);
     if (!this.isStopped) this.node.reportUnreachable(id);
   }
 

@@ -4,9 +4,6 @@
  *
  * While a snapshot is in flight, and for a while after it has arrived, the entries after it are kept. Otherwise the
  * follower would find them gone and need another snapshot, over and over.
- *
- * A follower that stays connected and refuses one snapshot after another for lack of space gets them less and less often.
- * After any other failure, the transport calls `unreachable`.
  */
 import { printBytes, printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
@@ -19,8 +16,11 @@ import type { World } from '../ports/world.js';
 
 /** Source: etcd `releaseDelayAfterSnapshot`. */
 const keepMs = 30_000;
-/** The pause after each failure in a row. The second attempt may use a smaller format, so it follows at once. */
-const pausesMs = [0, 4000, 8000, 16_000, 30_000];
+/**
+ * The pause after a failure, so that a follower with a full disk is not flooded. It must not grow, because all writes
+ * may be waiting for that follower.
+ */
+const pauseMs = 1000;
 
 export interface SnapshotSendsParts {
   readonly world: Pick<World, 'sendSnapshot' | 'cancelSnapshot' | 'nowMs'>;
@@ -39,7 +39,7 @@ export class SnapshotSends {
   /** The receivers of the snapshots that raft has asked for. A repair's snapshot has no term, and needs no leader. */
   readonly #forRaft = new Set<MemberId>();
   readonly #arrived: { readonly to: MemberId; readonly index: number; readonly untilMs: number }[] = [];
-  readonly #failures = new Map<MemberId, { readonly count: number; readonly retryAtMs: number }>();
+  readonly #retryAtMs = new Map<MemberId, number>();
 
   constructor(parts: SnapshotSendsParts) {
     this.#parts = parts;
@@ -63,19 +63,13 @@ export class SnapshotSends {
   /** This member no longer leads, so its followers would discard what it sends. */
   cancel(): void {
     for (const to of this.#forRaft) this.#parts.world.cancelSnapshot?.(to);
-    this.#failures.clear();
-  }
-
-  /** A follower that was away may have been restarted with more space. A snapshot that fails is reported like this too. */
-  unreachable(id: MemberId): void {
-    if (!this.#underWay.has(id)) this.#failures.delete(id);
   }
 
   /** Sends a current snapshot instead of the one in raft's `message`. */
   send(message: Message): void {
     const { world, applier, log, beginDump, report } = this.#parts;
     const { to } = message;
-    const isPaused = message.term !== 0 && world.nowMs() < (this.#failures.get(to)?.retryAtMs ?? 0);
+    const isPaused = message.term !== 0 && world.nowMs() < (this.#retryAtMs.get(to) ?? 0);
     const dump = isPaused || this.#underWay.has(to) ? undefined : beginDump();
     if (dump === undefined) return report(to, 'failed');
     const metadata = { index: applier.applied, term: applier.appliedTerm, confState: applier.confState };
@@ -92,19 +86,12 @@ export class SnapshotSends {
       this.#underWay.delete(to);
       this.#forRaft.delete(to);
       if (arrived) this.#arrived.push({ to, index: kept, untilMs: nowMs + keepMs });
-      if (arrived) this.#failures.delete(to);
-      else this.#failed(to, nowMs);
+      else this.#retryAtMs.set(to, nowMs + pauseMs);
       const took = printDuration(nowMs - beganMs);
       if (arrived) log.info('sent merged snapshot', { ...fields, ...sizeOf(dump), took });
       else log.warn('failed to send merged snapshot', { ...fields, took });
       report(to, arrived ? 'finished' : 'failed');
     });
-  }
-
-  #failed(to: MemberId, nowMs: number): void {
-    const count = this.#failures.get(to)?.count ?? 0;
-    const pauseMs = pausesMs[Math.min(count, pausesMs.length - 1)] ?? 0;
-    this.#failures.set(to, { count: count + 1, retryAtMs: nowMs + pauseMs });
   }
 }
 

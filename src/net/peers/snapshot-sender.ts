@@ -7,7 +7,7 @@ import type { ClientRequest } from 'node:http';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { text } from '../../base/bytes.js';
-import { faultText, lackOfSpace } from '../../base/fault.js';
+import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { idToHex } from '../../base/ids.js';
 import { checksum } from '../../disk/checksum.js';
@@ -34,8 +34,6 @@ const stalledMs = 60_000;
 const savingMs = 10 * 60_000;
 const answerBytesMax = 64 * 1024;
 export const canceled = 'this member no longer leads';
-
-const saysFull = (answer: HttpAnswer) => answer.ok && answer.status === 500 && lackOfSpace.test(text(answer.body));
 
 export class SnapshotSender {
   readonly #setup: PeerSetup;
@@ -64,9 +62,6 @@ export class SnapshotSender {
       if (failed === undefined) this.#arrived(sending, (performance.now() - beganMs) / 1000);
       else this.#failed(sending, failed, address);
       done(failed === undefined);
-      // After `done`, this ends the pauses of `SnapshotSends`, which are only meant for a peer with a full disk.
-      if (failed !== undefined && failed !== canceled && !sending.isPeerFull)
-        this.#setup.events.unreachable(this.#status.id);
       this.#setup.turn.begin();
     });
     this.#sending.add(sending);
@@ -99,8 +94,6 @@ export class SnapshotSender {
 }
 
 class Sending {
-  /** The peer has answered that it has no space. */
-  isPeerFull = false;
   readonly #setup: PeerSetup;
   readonly #status: PeerStatus;
   readonly #message: Message;
@@ -175,7 +168,6 @@ class Sending {
         timeoutMs: 2 * stalledMs,
       } as const;
       const answer = await new Promise<HttpAnswer>((resolve) => http.ask(address, ask, resolve));
-      this.isPeerFull ||= saysFull(answer);
       if (!answer.ok || answer.status !== 200) throw new Error(answer.ok ? text(answer.body).trim() : answer.why);
       this.#fileBytes += body?.length ?? 0;
       return answer.body;
@@ -206,7 +198,6 @@ class Sending {
     };
     const request = http.open(address, { method: 'POST', path, headers }, (message) => {
       gather(message, answerBytesMax, (answer) => {
-        this.isPeerFull = saysFull(answer);
         if (!answer.ok) return this.end(answer.why);
         const { status, statusText, body } = answer;
         const clusterId = headerOf(answer.headers, 'x-etcd-cluster-id');

@@ -2,7 +2,6 @@
 // behind if they are cut short.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { Random } from '../../base/random.js';
@@ -77,31 +76,6 @@ test('a snapshot whose handshake hangs fails soon after the dial timeout, so tha
   deepEqual(results, [false]);
   equal(dump.closed, 1);
 });
-
-for (const [answer, isPaused] of [
-  ['failed to save KV snapshot (no space left on device)', true],
-  ['failed to save KV snapshot (write /data/tmp1: disk quota exceeded)', true],
-  ['the proxy has failed', false],
-  [undefined, false],
-] as const)
-  test(`the next snapshot ${isPaused ? 'may wait' : 'follows at once'} after ${answer ?? 'a reset'}`, async (t) => {
-    const peer = createHttpServer((request, response) => {
-      request.resume().on('end', () => {
-        if (answer === undefined) request.socket.resetAndDestroy();
-        else response.writeHead(500).end(answer);
-      });
-    }).listen(0, '127.0.0.1');
-    t.after(() => peer.close());
-    await once(peer, 'listening');
-    const left = new Place(a);
-    const transport = await left.start();
-    transport.add(b, [urlOf(peer)]);
-    const dump = new TestDump(new Uint8Array(10));
-    const reportsBefore = await new Promise<number>((resolve) =>
-      transport.sendSnapshot(b, snapMessage(a, b, dump), dump, () => resolve(left.unreachable.length)),
-    );
-    deepEqual(left.unreachable.slice(reportsBefore), isPaused ? [] : [b]);
-  });
 
 test('a snapshot that is cut short leaves nothing behind, and both sides log it', async () => {
   const { left, right, stop } = await pair();

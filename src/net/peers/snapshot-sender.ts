@@ -86,7 +86,8 @@ export class SnapshotSender {
     this.#setup.log.warn('failed to send database snapshot', { ...sending.fields(), error });
     count.snapshotsUnsent++;
     if (error === canceled) return;
-    this.#picker.unreachable(address);
+    // The other format must go to the URL that has answered. With two URLs, it would always go to the other one.
+    if (!this.#status.lackedRoomForFiles) this.#picker.unreachable(address);
     this.#status.deactivate('sendMsgSnap', 'post', error);
     this.#setup.events.unreachable(id);
     count.sendFailures++;

@@ -2,9 +2,11 @@
 // behind if they are cut short.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { Random } from '../../base/random.js';
+import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { a, b, closeAll, Place, pair, snapMessage, TestDump, until, urlOf } from '../fixtures/peers.js';
 
@@ -75,6 +77,28 @@ test('a snapshot whose handshake hangs fails soon after the dial timeout, so tha
   await turns();
   deepEqual(results, [false]);
   equal(dump.closed, 1);
+});
+
+test('a peer that is short of space is offered both formats, although one of its two URLs is down', async (t) => {
+  const { left, stop } = await pair();
+  const paths = new Set<string | undefined>();
+  const full = createHttpServer((request, response) => {
+    if (request.method === 'POST') paths.add(request.url);
+    request.resume().on('end', () => response.writeHead(500).end('no space left on device'));
+  });
+  const servers = [full, createServer((socket) => socket.destroy())];
+  for (const server of servers) {
+    t.after(() => server.close());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+  }
+  left.files = { lengths: { catalog: 0 }, close() {} } as unknown as ExportedFiles;
+  left.transport?.update(b, servers.map(urlOf));
+  for (let i = 0; i < 3; i++) {
+    const dump = new TestDump(new Uint8Array(10));
+    await new Promise((resolve) => left.transport?.sendSnapshot(b, snapMessage(a, b, dump), dump, resolve));
+  }
+  deepEqual([...paths], ['/raft/snapshot/files', '/raft/snapshot']);
+  stop();
 });
 
 test('a snapshot that is cut short leaves nothing behind, and both sides log it', async () => {

@@ -36,6 +36,8 @@ export interface Carrier {
   pause(): void;
   resume(): void;
   flush(): void;
+  /** Ends the connection as soon as no request is being served. */
+  leave(): void;
   destroy(): void;
 }
 
@@ -90,6 +92,10 @@ export class Http1Exchange extends Exchange {
 
   get writable(): boolean {
     return !this.ended && this.#carrier.hasRoom;
+  }
+
+  get socket(): Duplex {
+    return this.#carrier.socket;
   }
 
   get trailers(): Readonly<Record<string, string>> {
@@ -269,6 +275,11 @@ export class Http1Exchange extends Exchange {
     this.isSwitched = true;
     this.#carrier.flush();
     return this.#carrier.socket;
+  }
+
+  /** Closes the connection once it is idle. This also works after the exchange has ended. */
+  retireConnection(): void {
+    this.#carrier.leave();
   }
 
   abort(): void {

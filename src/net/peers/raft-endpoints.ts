@@ -23,6 +23,7 @@ import { PostedMessage } from './posted-message.js';
 import { logUnlessRepeated } from './repeats.js';
 import { filePaths, receiveFiles } from './snapshot-files.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
+import { SnapshotTimeout } from './snapshot-timeout.js';
 
 /** etcd's name in the metrics for snapshots from an unknown sender. */
 const unknownSender = 'UNKNOWN_SNAPSHOT_SENDER';
@@ -35,10 +36,12 @@ export interface KnownPeers {
 export class RaftEndpoints {
   readonly #setup: PeerSetup;
   readonly #known: KnownPeers;
+  readonly #snapshotTimeout: SnapshotTimeout;
 
   constructor(setup: PeerSetup, known: KnownPeers) {
     this.#setup = setup;
     this.#known = known;
+    this.#snapshotTimeout = new SnapshotTimeout(setup);
   }
 
   /** Serves a Raft endpoint. Returns undefined for any other path. */
@@ -158,6 +161,7 @@ export class RaftEndpoints {
     }
     const sender = parseId(headerOf(exchange, 'x-server-from'));
     if (sender !== undefined) this.#addRemote(sender, exchange);
+    this.#snapshotTimeout.watch(exchange);
     if (exchange.head.path === filePaths.list || exchange.head.path === filePaths.chunk) {
       const intake = this.#setup.events.receiveFiles?.();
       return intake

@@ -39,7 +39,8 @@ export class SnapshotReceiver implements Receiver {
   #writing = false;
   /** The whole body has arrived. */
   #whole = false;
-  #cut = false;
+  /** Why the body ended early. */
+  #cut: string | undefined;
   #over = false;
 
   constructor(setup: PeerSetup, exchange: Http1Exchange, process: (message: Message) => string | undefined) {
@@ -94,7 +95,7 @@ export class SnapshotReceiver implements Receiver {
       this.#writing = false;
       if (failed !== undefined) this.#unsaved(failed);
       else if (this.#whole) this.#finish();
-      else if (this.#cut) this.#abort();
+      else if (this.#cut !== undefined) this.#abort(this.#cut);
       else if (!this.#over) this.#exchange.resume();
     });
   }
@@ -150,21 +151,21 @@ export class SnapshotReceiver implements Receiver {
     count.snapshotReceiveSeconds.observe(tookMs / 1000);
   }
 
-  brokenOff(): void {
-    this.gone();
-  }
-
   /** The connection was lost before the whole body arrived. */
   gone(): void {
-    if (this.#over || this.#whole) return;
-    if (this.#reader.message === undefined) return this.#undecoded(cutShort);
-    this.#cut = true;
-    if (!this.#writing) this.#abort();
+    this.brokenOff(cutShort);
   }
 
-  #abort(): void {
+  brokenOff(reason: string): void {
+    if (this.#over || this.#whole) return;
+    if (this.#reader.message === undefined) return this.#undecoded(reason);
+    this.#cut = reason;
+    if (!this.#writing) this.#abort(reason);
+  }
+
+  #abort(reason: string): void {
     this.#intake?.abort();
-    this.#unsaved(cutShort);
+    this.#unsaved(reason);
   }
 
   #undecoded(error: string): void {

@@ -2,15 +2,21 @@
 // behind if they are cut short.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer as createHttpServer } from 'node:http';
-import { createServer } from 'node:net';
-import { afterEach, test } from 'node:test';
+import { ClientRequest, createServer as createHttpServer } from 'node:http';
+import { connect, createServer } from 'node:net';
+import { afterEach, type TestContext, test } from 'node:test';
 import { Random } from '../../base/random.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
+import { MessageEncoder } from '../../wire/peer/message-stream.js';
+import { Writer } from '../../wire/proto/writer.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { a, b, closeAll, Place, pair, snapMessage, TestDump, until, urlOf } from '../fixtures/peers.js';
 
 afterEach(closeAll);
+
+async function turns() {
+  for (let i = 0; i < 20; i++) await new Promise(setImmediate);
+}
 
 test('a snapshot is produced no faster than it is stored, and its message is delivered after it', async () => {
   const { left, right, stop } = await pair();
@@ -61,9 +67,6 @@ test('a snapshot whose handshake hangs fails soon after the dial timeout, so tha
   await once(silent, 'listening');
   const left = new Place(a);
   const transport = await left.start();
-  const turns = async () => {
-    for (let i = 0; i < 20; i++) await new Promise(setImmediate);
-  };
   t.mock.timers.enable({ apis: ['setTimeout'] });
   transport.add(b, [urlOf(silent).replace('http', 'https')]);
   const dump = new TestDump(new Uint8Array(1000));
@@ -118,6 +121,77 @@ test('a snapshot that is cut short leaves nothing behind, and both sides log it'
   equal(right.counters.of('a1').snapshotsUnreceived, 1);
   ok(right.log.has('failed to save incoming database snapshot'));
   ok(left.log.has('failed to send database snapshot'));
+  stop();
+});
+
+/** Starts a member on a mocked clock. `post` begins a snapshot whose database has 100 bytes. */
+async function receiver(t: TestContext) {
+  const place = new Place(b);
+  await place.start();
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const head = new Writer();
+  new MessageEncoder().write(head, snapMessage(a, b, new TestDump(new Uint8Array())));
+  const post = async () => {
+    const socket = connect(Number(new URL(place.url).port), '127.0.0.1').setNoDelay();
+    t.after(() => socket.destroy());
+    const sent = { socket, answer: '' };
+    socket.on('data', (bytes) => {
+      sent.answer += bytes;
+    });
+    const begun = place.intakes.length;
+    socket.write(`POST /raft/snapshot HTTP/1.1\r\nHost: b\r\nX-Etcd-Cluster-ID: 77\r\nX-Server-Version: 3.7.0\r\n`);
+    socket.write(`Content-Length: ${head.at + 100}\r\n\r\n`);
+    socket.write(head.bytes.subarray(0, head.at));
+    while (place.intakes.length === begun && sent.answer === '') await turns();
+    return sent;
+  };
+  const pass = async (ms: number) => {
+    for (let passedMs = 0; passedMs < ms; passedMs += 10) {
+      t.mock.timers.tick(10);
+      await turns();
+    }
+  };
+  return { place, post, pass };
+}
+
+test('a transfer ends after the read timeout once all of its connections are silent', async (t) => {
+  const { place, post, pass } = await receiver(t);
+  const [starved, slow, idle] = [await post(), await post(), await post()];
+  idle.socket.write(new Uint8Array(100));
+  for (let i = 0; i < 3; i++) {
+    slow.socket.write('x');
+    await pass(4000);
+  }
+  deepEqual([starved.answer, slow.answer, idle.socket.readableEnded], ['', '', false]);
+  await pass(3000);
+  for (const { answer } of [starved, slow]) ok(answer.includes('failed to save KV snapshot (i/o timeout)'), answer);
+  ok(idle.socket.readableEnded);
+  deepEqual(
+    place.intakes.map(({ aborted }) => aborted),
+    [true, true, false],
+  );
+  equal(place.counters.of('a1').snapshotsReceiving, 0);
+});
+
+test('the read timeout does not count the time that a snapshot waits for the disk', async (t) => {
+  const { place, post, pass } = await receiver(t);
+  place.intakeDelayMs = 8000;
+  const sent = await post();
+  for (let half = 0; half < 2; half++) {
+    sent.socket.write(new Uint8Array(50));
+    await pass(9000);
+  }
+  ok(sent.answer.startsWith('HTTP/1.1 204'), sent.answer);
+});
+
+test('a large value is sent in parts, so that the rate limit never pauses for long', async (t) => {
+  const { left, right, stop } = await pair();
+  const dump = new TestDump(new Random(5).bytes(3_000_000));
+  dump.next = dump.next.bind(dump, dump.sizeBytes);
+  const { mock } = t.mock.method(ClientRequest.prototype, 'write');
+  ok(await new Promise((resolve) => left.transport?.sendSnapshot(b, snapMessage(a, b, dump), dump, resolve)));
+  ok(right.intakes[0]?.kept?.equals(dump.bytes));
+  equal(Math.max(...mock.calls.map((call) => call.arguments[0].length)), 512 * 1024);
   stop();
 });
 

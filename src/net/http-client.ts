@@ -4,6 +4,7 @@
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { anyOf } from '../base/any-of.js';
+import { timerDelayMs } from '../base/timer-limit.js';
 import { HttpRoute, type RouteOptions } from './http-route.js';
 import { peerAddress } from './peers/peer-url.js';
 import type { RequestHead } from './route-agent.js';
@@ -31,7 +32,7 @@ export interface HttpReply {
 /** Rejects with Go's error text unless the whole response arrives. The original error is the `cause`. */
 export async function request(origin: string, options: HttpRequest): Promise<HttpReply> {
   const { method, path, headers = {}, body, timeoutMs, replyBytesMax = 4 << 20 } = options;
-  const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
+  const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timerDelayMs(timeoutMs));
   const signal = timeout === undefined ? options.signal : anyOf(timeout, options.signal);
   try {
     // Most runs of quoratectl make no HTTP request.

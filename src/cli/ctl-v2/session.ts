@@ -1,5 +1,6 @@
 /** The context of a running v2 command: its arguments, flags, cluster connection and output. */
 import { parseBoolean, parseDurationMs, parseInteger } from '../../base/go-text.js';
+import { timerDelayMs } from '../../base/timer-limit.js';
 import type { CommandFlag, Output } from '../command-tree.js';
 import type { Cluster, SendOptions } from './client/cluster.js';
 import type { ApiRequest, Reply } from './client/exchange.js';
@@ -62,7 +63,7 @@ export class Session {
 
   timeLimit(): AbortSignal {
     const ms = this.durationMs('total-timeout');
-    return ms > 0 ? AbortSignal.timeout(ms) : AbortSignal.abort();
+    return ms > 0 ? AbortSignal.timeout(timerDelayMs(ms)) : AbortSignal.abort();
   }
 
   print(line: string): void {

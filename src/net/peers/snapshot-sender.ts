@@ -6,7 +6,7 @@
 import type { ClientRequest } from 'node:http';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { noBytes, text } from '../../base/bytes.js';
+import { text } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { idToHex } from '../../base/ids.js';
@@ -216,14 +216,12 @@ class Sending {
   }
 
   /** Writes one piece per turn for as long as the peer keeps reading. */
-  #pump(request: ClientRequest, rest = noBytes): void {
+  #pump(request: ClientRequest): void {
     if (this.#ended || request.writableEnded) return;
-    const bytes = rest.length > 0 ? rest : this.#dump.next(pieceBytes);
-    if (bytes === undefined) return this.#endBody(request);
-    // Split large values, or the rate limit's pause after one could exceed the peer's read timeout.
-    const piece = bytes.subarray(0, 2 * pieceBytes);
+    const piece = this.#dump.next(pieceBytes);
+    if (piece === undefined) return this.#endBody(request);
     this.#checksum = checksum(piece, 0, piece.length, this.#checksum);
-    const goOn = () => this.#pace(piece.length).then(() => this.#pump(request, bytes.subarray(piece.length)));
+    const goOn = () => this.#pace(piece.length).then(() => this.#pump(request));
     if (request.write(piece)) void goOn();
     else request.once('drain', goOn);
   }

@@ -2,7 +2,7 @@
 // behind if they are cut short.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
-import { ClientRequest, createServer as createHttpServer } from 'node:http';
+import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer } from 'node:net';
 import { afterEach, type TestContext, test } from 'node:test';
 import { Random } from '../../base/random.js';
@@ -184,15 +184,12 @@ test('the read timeout does not count the time that a snapshot waits for the dis
   ok(sent.answer.startsWith('HTTP/1.1 204'), sent.answer);
 });
 
-test('a large value is sent in parts, so that the rate limit never pauses for long', async (t) => {
-  const { left, right, stop } = await pair();
-  const dump = new TestDump(new Random(5).bytes(3_000_000));
-  dump.next = dump.next.bind(dump, dump.sizeBytes);
-  const { mock } = t.mock.method(ClientRequest.prototype, 'write');
-  ok(await new Promise((resolve) => left.transport?.sendSnapshot(b, snapMessage(a, b, dump), dump, resolve)));
-  ok(right.intakes[0]?.kept?.equals(dump.bytes));
-  equal(Math.max(...mock.calls.map((call) => call.arguments[0].length)), 512 * 1024);
-  stop();
+test('a read timeout of a year does not overflow its timer', async (t) => {
+  const { place, post, pass } = await receiver(t);
+  place.timeouts.readMs = 365 * 86_400_000;
+  const sent = await post();
+  await pass(1000);
+  equal(sent.answer, '');
 });
 
 test('sending stops when the dump is lost, and raft is told', async () => {

@@ -1,6 +1,7 @@
 /** Reads the expiry times, in Unix seconds, of local certificate files and of certificates that a server presents. */
 import type { TLSSocket } from 'node:tls';
 import { silentLogger } from '../../base/logger.js';
+import { timerDelayMs } from '../../base/timer-limit.js';
 import { FileBacked } from '../file-backed.js';
 import { HttpRoute } from '../http-route.js';
 import { peerAddress } from '../peers/peer-url.js';
@@ -56,7 +57,7 @@ export async function presentedExpiry(url: string, tls: TlsSettings, timeoutMs: 
   try {
     const dialing = new SecureDialing({ ...tls, isSelfSigned: true }, silentLogger);
     const socket = (await new HttpRoute(peerAddress(url), { dialing }).dial(
-      AbortSignal.timeout(timeoutMs),
+      AbortSignal.timeout(timerDelayMs(timeoutMs)),
     )) as TLSSocket;
     const { raw } = socket.getPeerCertificate();
     // Closing before our last message has left would make the server log a failed handshake.

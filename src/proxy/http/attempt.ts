@@ -1,6 +1,7 @@
 /** One attempt to get a response from one member, with a timeout for each phase. */
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Bytes } from '../../base/bytes.js';
+import { timerDelayMs } from '../../base/timer-limit.js';
 import type { HttpHeadAsk, PeerHttp } from '../../net/peers/peer-http.js';
 import { peerAddress } from '../../net/peers/peer-url.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
@@ -80,6 +81,7 @@ export class Attempt {
 
   #limit(ms: number, what: string): void {
     clearTimeout(this.#timer);
-    if (ms > 0) this.#timer = setTimeout(() => this.#request.destroy(new Error(`${what}: i/o timeout`)), ms);
+    if (ms > 0)
+      this.#timer = setTimeout(() => this.#request.destroy(new Error(`${what}: i/o timeout`)), timerDelayMs(ms));
   }
 }

@@ -12,6 +12,7 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { faultText } from '../../base/fault.js';
 import { jsonText } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
+import { timerDelayMs } from '../../base/timer-limit.js';
 import { type AccessRules, withAccess } from '../../http/access.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { textType } from '../../http/message.js';
@@ -85,7 +86,7 @@ export class HttpProxy {
     clearTimeout(this.#next);
     this.#next = setTimeout(
       () => void this.refresh(),
-      needsQuickRefresh ? quickRefreshMs : Math.max(refreshMs, refreshMsMin),
+      needsQuickRefresh ? quickRefreshMs : timerDelayMs(Math.max(refreshMs, refreshMsMin)),
     );
   }
 

@@ -2,6 +2,7 @@
 
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
+import { timerDelayMs } from '../../base/timer-limit.js';
 import { srvEndpoints } from '../../client/srv-endpoints.js';
 import { addressOfUrl } from '../../net/address.js';
 import type { SrvResolver } from '../../net/srv-records.js';
@@ -61,6 +62,6 @@ export class SrvEndpoints {
         log.warn('failed to look up SRV records', { 'srv-server': domain, error: faultText(cause) });
       }
     };
-    return setInterval(() => void look(), everyMs);
+    return setInterval(() => void look(), timerDelayMs(everyMs));
   }
 }

@@ -15,6 +15,7 @@ import { ClientCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
+import { timerDelayMs } from '../../base/timer-limit.js';
 import type { NetAddress } from '../../net/address.js';
 import { bind } from '../../net/bind.js';
 import { type Connections, shareDescriptors } from '../../net/connections.js';
@@ -96,7 +97,7 @@ export class TcpGateway {
       nowMs: () => performance.now(),
     }).clients;
     this.#remotes.replace(options.endpoints);
-    this.#retry = setInterval(() => void this.retry(), options.retryDelayMs);
+    this.#retry = setInterval(() => void this.retry(), timerDelayMs(options.retryDelayMs));
   }
 
   get endpoints(): readonly string[] {

@@ -1,5 +1,6 @@
 /** A single HTTP request to a member. */
 import { anyOf } from '../../../base/any-of.js';
+import { timerDelayMs } from '../../../base/timer-limit.js';
 import { request } from '../../../net/http-client.js';
 import type { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { dialErrorText } from '../../../net/tls/tls-errors.js';
@@ -69,7 +70,7 @@ async function requestOnce(
   const { pathname, search, username, password } = new URL(`http://${userInfoOf(url)}host${url.slice(origin.length)}`);
   const credentials = access.login ?? (username === '' ? undefined : decodeURIComponent(`${username}:${password}`));
   const late = new AbortController();
-  const timer = headMs === 0 ? undefined : setTimeout(() => late.abort(), headMs);
+  const timer = headMs === 0 ? undefined : setTimeout(() => late.abort(), timerDelayMs(headMs));
   return request(origin, {
     ...{ method, path: pathname + search, body, dialing: access.dialing, serverName: access.domain },
     headers: {

@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
-import { timerDelayMs } from '../base/timer-limit.js';
 import { BackupError } from './errors.js';
 import { readClocks } from './member/clocks.js';
 import {
@@ -80,7 +79,7 @@ function step(event: UploaderEvent): void {
       clearTimeout(timer);
       // The less time is left in this round, the less the next round may be throttled.
       pacer.allow(action.afterMs + Math.min(2 * action.afterMs, 0.75 * settings.schedule.intervalMs, pacedMsMax));
-      timer = setTimeout(step, timerDelayMs(action.afterMs), { kind: 'wake' });
+      timer = setTimeout(step, action.afterMs, { kind: 'wake' });
     } else send(action);
     if (action.kind === 'report') report = action.report;
     if (action.kind === 'finished') repository.close();

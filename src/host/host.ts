@@ -12,6 +12,7 @@
 
 import { Counters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
+import { timerDelayMs } from '../base/timer-limit.js';
 import { missingData } from '../disk/data-dir.js';
 import { diskStorage } from '../disk/disk-storage.js';
 import { finishQuarantine, quarantineMember } from '../disk/quarantine-member.js';
@@ -203,7 +204,7 @@ async function compareWithPeers(server: Server): Promise<void> {
     };
     const workAfter = (ms: number) => {
       clearTimeout(next);
-      if (ms < Number.POSITIVE_INFINITY) next = setTimeout(work, ms);
+      if (ms < Number.POSITIVE_INFINITY) next = setTimeout(work, timerDelayMs(ms));
     };
     server.onWork(() => workAfter(0));
     server.compareAtStart(resolve);

@@ -6,6 +6,8 @@
  * Socket and disk events are handled between two calls of `work`. So a request waits at most for the call during which
  * it arrives.
  */
+
+import { timerDelayMs } from '../base/timer-limit.js';
 import type { Turn } from '../net/turn.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';
@@ -54,7 +56,7 @@ export class Loop {
     this.#rest = undefined;
     if (restMs === 0) this.#turn.begin();
     // Rounded up, because Node drops the fraction and would wake the loop too early.
-    else if (restMs < Number.POSITIVE_INFINITY) this.#rest = setTimeout(this.#wake, Math.ceil(restMs)).unref();
+    else if (restMs < Number.POSITIVE_INFINITY) this.#rest = setTimeout(this.#wake, timerDelayMs(restMs)).unref();
   }
 
   readonly #wake = () => this.#turn.begin();

@@ -5,7 +5,6 @@
  * Timers whose interval is a multiple of 100 ms all fire at the same points in time, together with the heartbeat.
  */
 import { performance } from 'node:perf_hooks';
-import { timerDelayMs } from '../base/timer-limit.js';
 
 const stepMs = 100;
 
@@ -42,7 +41,7 @@ export class Ticker {
   }
 
   #schedule(): NodeJS.Timeout {
-    const timer = setTimeout(this.#fire, timerDelayMs(alignedMs(this.#intervalMs, this.#originMs)));
+    const timer = setTimeout(this.#fire, alignedMs(this.#intervalMs, this.#originMs));
     return this.#isBackground ? timer.unref() : timer;
   }
 

@@ -5,6 +5,7 @@ import { performance } from 'node:perf_hooks';
 import { type Bytes, plainBytes } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import { Slab } from '../../base/slab.js';
+import { timerDelayMs } from '../../base/timer-limit.js';
 import { AppendOrder } from '../../wire/peer/append-order.js';
 import type { StreamDecoder } from '../../wire/peer/message-stream.js';
 import { type ResponseHead, ResponseReader } from '../../wire/peer/response-reader.js';
@@ -160,7 +161,7 @@ class Attempt {
     const { setup, status } = this;
     this.#socket = socket;
     clearTimeout(this.#timer);
-    socket.setTimeout(setup.timeouts.readMs, () => this.#unlessHeard(() => this.#end('i/o timeout')));
+    socket.setTimeout(timerDelayMs(setup.timeouts.readMs), () => this.#unlessHeard(() => this.#end('i/o timeout')));
     socket.write(
       requestText(route, path, { ...requestHeaders(setup), ...ownFeatures(setup), 'X-Raft-To': idToHex(status.id) }),
     );

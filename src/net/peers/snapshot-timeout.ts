@@ -12,14 +12,14 @@ import { Ticker } from '../wake-ups.js';
 import type { PeerSetup } from './peer-setup.js';
 
 /** Silence is counted in ticks, so a pause of this process counts as one tick at most. */
-const ticksMax = 10;
+const tickMs = 500;
 
 export class SnapshotTimeout {
   readonly #setup: PeerSetup;
   /** The latest snapshot request on each connection. */
   readonly #posts = new Map<Socket, { readonly exchange: Http1Exchange; bytesRead: number }>();
   #ticker: Ticker | undefined;
-  #silentTicks = 0;
+  #silentMs = 0;
 
   constructor(setup: PeerSetup) {
     this.#setup = setup;
@@ -29,19 +29,19 @@ export class SnapshotTimeout {
     const { socket } = exchange;
     check(socket instanceof Socket, 'a peer connection is a socket');
     this.#posts.set(socket, { exchange, bytesRead: socket.bytesRead });
-    this.#silentTicks = 0;
-    this.#ticker ??= new Ticker(this.#setup.timeouts.readMs / ticksMax, () => this.#tick()).unref();
+    this.#silentMs = 0;
+    this.#ticker ??= new Ticker(tickMs, () => this.#tick()).unref();
   }
 
   #tick(): void {
-    this.#silentTicks++;
+    this.#silentMs += tickMs;
     for (const [socket, post] of this.#posts) {
       const { ended, isPaused, isReceived } = post.exchange;
-      if (!ended && (isPaused || isReceived || socket.bytesRead > post.bytesRead)) this.#silentTicks = 0;
+      if (!ended && (isPaused || isReceived || socket.bytesRead > post.bytesRead)) this.#silentMs = 0;
       post.bytesRead = socket.bytesRead;
       if (socket.destroyed) this.#posts.delete(socket);
     }
-    if (this.#silentTicks > ticksMax) this.#expire();
+    if (this.#silentMs > this.#setup.timeouts.readMs || this.#posts.size === 0) this.#expire();
   }
 
   /** Idle connections are closed too, because the sender's next request may be stuck on one of them. */

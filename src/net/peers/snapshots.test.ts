@@ -11,6 +11,7 @@ import { MessageEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { a, b, closeAll, Place, pair, snapMessage, TestDump, until, urlOf } from '../fixtures/peers.js';
+import { Ticker } from '../wake-ups.js';
 
 afterEach(closeAll);
 
@@ -184,12 +185,16 @@ test('the read timeout does not count the time that a snapshot waits for the dis
   ok(sent.answer.startsWith('HTTP/1.1 204'), sent.answer);
 });
 
-test('a read timeout of a year does not overflow its timer', async (t) => {
+test('a read timeout of a year neither ends a transfer nor holds on to a closed connection', async (t) => {
   const { place, post, pass } = await receiver(t);
   place.timeouts.readMs = 365 * 86_400_000;
   const sent = await post();
   await pass(1000);
   equal(sent.answer, '');
+  const { mock } = t.mock.method(Ticker.prototype, 'stop');
+  sent.socket.resetAndDestroy();
+  await pass(1000);
+  equal(mock.callCount(), 1);
 });
 
 test('sending stops when the dump is lost, and raft is told', async () => {

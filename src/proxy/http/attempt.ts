@@ -76,7 +76,8 @@ export class Attempt {
   #sent(): void {
     clearTimeout(this.#timer);
     const { readMs } = this.#timeouts;
-    if (readMs > 0) this.#request.setTimeout(readMs, () => this.#request.destroy(new Error('read: i/o timeout')));
+    if (readMs > 0)
+      this.#request.setTimeout(timerDelayMs(readMs), () => this.#request.destroy(new Error('read: i/o timeout')));
   }
 
   #limit(ms: number, what: string): void {

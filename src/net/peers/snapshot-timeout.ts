@@ -46,7 +46,10 @@ export class SnapshotTimeout {
 
   /** Idle connections are closed too, because the sender's next request may be stuck on one of them. */
   #expire(): void {
-    for (const { exchange } of this.#posts.values()) {
+    const exchanges = [...this.#posts.values()].map(({ exchange }) => exchange);
+    if (exchanges.some(({ ended }) => !ended))
+      this.#setup.log.warn('ended a stalled snapshot transfer', { error: 'i/o timeout' });
+    for (const exchange of exchanges) {
       exchange.breakOff('i/o timeout');
       exchange.retireConnection();
     }

@@ -167,6 +167,7 @@ test('a transfer ends after the read timeout once all of its connections are sil
   await pass(3000);
   for (const { answer } of [starved, slow]) ok(answer.includes('failed to save KV snapshot (i/o timeout)'), answer);
   ok(idle.socket.readableEnded);
+  ok(place.log.has('ended a stalled snapshot transfer'));
   deepEqual(
     place.intakes.map(({ aborted }) => aborted),
     [true, true, false],

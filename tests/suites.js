@@ -263,12 +263,15 @@ export const suites = [
     needs: [],
     proves: 'on small file systems that fill up, members raise NOSPACE, and still delete, defragment and restart',
   },
-  {
-    name: 'matrix',
-    args: ['tests/chaos/matrix/run.js'],
+  ...[
+    { name: 'matrix', roles: ['leader'], victim: 'the leader' },
+    { name: 'matrix-rest', roles: ['follower', 'learner', 'all'], victim: 'a follower, a learner or all members' },
+  ].map(({ name, roles, victim }) => ({
+    name,
+    args: ['tests/chaos/matrix/run.js', ...roles],
     needs: ['go', 'unshare', 'mount', 'ip', 'tc', 'nft', 'setpriv', 'prlimit', 'fsfreeze', 'mkfs.ext4', 'faketime'],
-    proves: 'under each fault, users fare no worse than with Go etcd',
-  },
+    proves: `under each fault of ${victim}, users fare no worse than with Go etcd`,
+  })),
   {
     name: 'failover',
     args: nodeTest('tests/chaos/matrix/failover/cells.test.js'),

@@ -45,7 +45,7 @@ export const rules = [
   rule(
     'consensus',
     'src/raft/',
-    `raft* transcripts codec simulator* peers bad-peers members mixed failures robustness matrix soak stalled-disk preferred-leader
+    `raft* transcripts codec simulator* peers bad-peers members mixed failures robustness matrix* soak stalled-disk preferred-leader
      catch-up repair replacement replicas* departures upgrade etcd-e2e etcd-common`,
   ),
   rule(
@@ -57,7 +57,7 @@ export const rules = [
   rule(
     'leases',
     'src/lease/',
-    'leases renewals twin robustness etcd-e2e etcd-common matrix overload neighbors stalled-disk recipes client-faults upgrade',
+    'leases renewals twin robustness etcd-e2e etcd-common matrix* overload neighbors stalled-disk recipes client-faults upgrade',
   ),
   rule(
     'users and permissions',
@@ -86,14 +86,14 @@ export const rules = [
   rule(
     'storage',
     'src/disk/',
-    `wal crash damage* repair scrub soak failpoints robustness matrix failover formats upgrade directories *-disk in-place moving*
+    `wal crash damage* repair scrub soak failpoints robustness matrix* failover formats upgrade directories *-disk in-place moving*
      migrate-check snapshot utl runbooks replacement catch-up memory overload limits departures platform wine vm-power-*
      backup-repair backup-restore etcd-e2e`,
   ),
   rule(
     'connections and TLS',
     'src/net/',
-    `h2spec grpc* gateway v2 proxy network tls certificates* guards peers bad-peers mixed failures matrix failover catch-up discovery
+    `h2spec grpc* gateway v2 proxy network tls certificates* guards peers bad-peers mixed failures matrix* failover catch-up discovery
      floods limits neighbors overload watch-framing client* ctl etcd-e2e etcd-common documents tracing`,
   ),
   rule(

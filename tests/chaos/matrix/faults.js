@@ -31,7 +31,7 @@ import { Firewall } from './firewall.js';
  * @property {true} [isSilent] Requests to the victim hang. A Go follower then loses leases or not, by chance.
  * @property {true} [stopsLast] The last member is down too, so it is not judged.
  * @property {number} [electionMs] The longest election timeout of any member, if that is not the default.
- * @property {true} [needsMachine] The outcome depends on the CPU that the victim gets, so the clusters take turns.
+ * @property {true} [needsMachine] The outcome depends on the CPU that a member gets, so the clusters take turns.
  * @property {true} [faultyDevice]
  * @property {true} [faultyLinks]
  * @property {string[]} [memberFlags]
@@ -81,6 +81,7 @@ const faults = {
   'clock-jump': { title: 'clock jumps', prepare: clockJump },
   absent: {
     title: 'long absence',
+    needsMachine: true,
     seconds: 25,
     memberFlags: ['--snapshot-count=200', '--snapshot-catchup-entries=200'],
     userFlags: ['-value-bytes=16000'],
@@ -92,6 +93,7 @@ const faults = {
   'small-learner': { title: 'less memory than the data needs', roles: ['learner'], seconds: 16, prepare: smallLearner },
   distant: {
     title: 'killed, beside a distant member',
+    needsMachine: true,
     roles: ['leader'],
     faultyLinks: true,
     electionMs: 2000,

@@ -50,15 +50,19 @@ async function settled() {
       status.observedGeneration === metadata.generation && status.updatedReplicas === 3 && status.readyReplicas === 3
     );
   };
-  await vm.waitFor('the StatefulSet', isSettled, 1000).catch(async (error) => {
-    console.log(await kubectl('get', 'pods,events'));
-    console.log(await kubectl('logs', '--selector=app=quorate', '--prefix', '--tail=20').catch(String));
-    throw error;
-  });
+  await vm.waitFor('the StatefulSet', isSettled, 1000).catch(showPods);
+}
+
+/** The selector also matches the pods of hooks, whose errors Helm does not print. */
+async function showPods(error) {
+  console.log(await kubectl('get', 'pods,events'));
+  const selector = '--selector=app.kubernetes.io/instance=quorate';
+  console.log(await kubectl('logs', selector, '--prefix', '--tail=20', '--ignore-errors').catch(String));
+  throw error;
 }
 
 async function deploy(...flags) {
-  await helm('upgrade', '--install', 'quorate', chart, `--values=${values}`, '--timeout=9m', ...flags);
+  await helm('upgrade', '--install', 'quorate', chart, `--values=${values}`, '--timeout=9m', ...flags).catch(showPods);
   await settled();
 }
 

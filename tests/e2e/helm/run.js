@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { helmFolder, kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { goProgram } from '../../harness/programs.js';
 
-const all = ['chart', 'pods', 'rollouts', 'takeover'];
+const all = ['chart', 'pods', 'rollouts', 'slow-api', 'takeover'];
 const [only, pattern] = process.argv.slice(2);
 if (only !== undefined && !all.includes(only)) {
   console.error(`usage: node tests/e2e/helm/run.js [${all.join('|')}] [PATTERN]`);

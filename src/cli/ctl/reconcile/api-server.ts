@@ -10,9 +10,10 @@ import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { exitCode, Failure } from '../failure.js';
 
 const account = '/var/run/secrets/kubernetes.io/serviceaccount';
+/** The timeout of each attempt. A Job requests little CPU, so on a busy node even its TLS handshake can take seconds. */
+const jobTimeoutsMs: readonly number[] = [4000, 10_000, 30_000];
 /** Kept short, because this request delays every pod restart. */
-const timeoutMs = 4000;
-const attemptsMax = 3;
+const preStopTimeoutsMs: readonly number[] = [4000, 4000, 4000];
 
 export interface RolloutFacts {
   readonly maxUnavailable: number | string | undefined;
@@ -32,8 +33,9 @@ interface KubernetesObject {
 }
 
 /** Returns the StatefulSet's replica count, or undefined if it does not exist. */
-export async function replicasOf(statefulSet: string): Promise<number | undefined> {
-  const scale = await read('apis/apps/v1', `statefulsets/${encodeURIComponent(statefulSet)}/scale`);
+export async function replicasOf(statefulSet: string, { isPreStop = false } = {}): Promise<number | undefined> {
+  const timeoutsMs = isPreStop ? preStopTimeoutsMs : jobTimeoutsMs;
+  const scale = await read('apis/apps/v1', `statefulsets/${encodeURIComponent(statefulSet)}/scale`, timeoutsMs);
   // Kubernetes omits `replicas` when it is 0.
   return scale && (scale.spec?.replicas ?? 0);
 }
@@ -60,21 +62,28 @@ export async function configMapData(name: string): Promise<KubernetesObject['dat
 }
 
 /** With an empty `api`, the resource belongs to the server instead of this pod's namespace. */
-async function read(api: string, resource: string): Promise<KubernetesObject | undefined> {
+async function read(api: string, resource: string, timeoutsMs = jobTimeoutsMs): Promise<KubernetesObject | undefined> {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
   if (!host || !port)
     throw new Failure('this command must run in a pod, where KUBERNETES_SERVICE_HOST is set', exitCode.error);
-  for (let attempt = 1; ; attempt++) {
+  let lastError: unknown;
+  for (const timeoutMs of timeoutsMs) {
+    if (lastError !== undefined) await sleep(500);
     try {
-      return await readOnce(`https://${joinHostPort(host, Number(port))}`, api, resource);
+      return await readOnce(`https://${joinHostPort(host, Number(port))}`, api, resource, timeoutMs);
     } catch (cause) {
-      if (attempt === attemptsMax) throw new Failure(`cannot read ${resource}: ${faultText(cause)}`, exitCode.error);
-      await sleep(500);
+      lastError = cause;
     }
   }
+  throw new Failure(`cannot read ${resource}: ${faultText(lastError)}`, exitCode.error);
 }
 
-async function readOnce(origin: string, api: string, resource: string): Promise<KubernetesObject | undefined> {
+async function readOnce(
+  origin: string,
+  api: string,
+  resource: string,
+  timeoutMs: number,
+): Promise<KubernetesObject | undefined> {
   const own = (name: string) => readFileSync(`${account}/${name}`, 'utf8').trim();
   const path = api === '' ? `/${resource}` : `/${api}/namespaces/${own('namespace')}/${resource}`;
   const headers = { Authorization: `Bearer ${own('token')}`, Accept: 'application/json' };

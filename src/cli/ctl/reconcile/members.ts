@@ -21,7 +21,7 @@ const membersMs = 5000;
 
 export async function reconcileMembers(session: Session): Promise<void> {
   const statefulSet = session.onlyArgument('reconcile members needs the name of a StatefulSet');
-  const replicas = await replicasOf(statefulSet);
+  const replicas = await replicasOf(statefulSet, { isPreStop: session.isOn('if-leaving') });
   if (replicas === undefined) throw new Failure(`there is no StatefulSet ${statefulSet}`, exitCode.error);
   // Scaling to zero shuts the cluster down without changing its membership.
   if (replicas === 0 && !session.isOn('read-replicas')) return;

@@ -32,6 +32,7 @@ export async function compileEtcdSuite(suite, dir) {
   for (const name of ['go.mod', 'go.sum']) copyFileSync(join(root, 'tests', 'go', name), join(dir, name));
   await go(dir, 'get', `${tests.module}@${tests.version}`);
   await patchProxy(dir);
+  if (suite === 'robustness') await patchChecker(dir);
   const program = join(dir, `${suite}.test`);
   // The tag makes `common` start real programs instead of embedded servers.
   await go(dir, 'test', '-vet=off', '-tags=e2e', '-c', '-o', program, `${tests.module}/${suite}`);
@@ -66,15 +67,43 @@ export function execLine(command) {
  * @param {string} dir
  */
 async function patchProxy(dir) {
-  const [module, copy] = ['go.etcd.io/etcd/pkg/v3', join(dir, 'pkg')];
+  const copy = await editableCopy(dir, 'go.etcd.io/etcd/pkg/v3', 'pkg');
+  replaceIn(join(copy, 'proxy', 'server.go'), 'chan error, 16', 'chan error, 1<<16');
+}
+
+/** @param {string} dir */
+async function patchChecker(dir) {
+  const checker = join(await editableCopy(dir, tests.module, 'tests'), 'robustness', 'validate');
+  copyFileSync(join(root, 'tests', 'chaos', 'failpoints', 'log_outcomes.go'), join(checker, 'log_outcomes.go'));
+  const call = 'linearizableOperations = withOutcomesFromLog(linearizableOperations, persistedRequests)';
+  replaceIn(join(checker, 'validate.go'), 'keys := model.ModelKeys', `${call}; $&`);
+}
+
+/**
+ * Replaces a module with a copy in `dir`, and returns the copy's folder.
+ *
+ * @param {string} dir
+ * @param {string} module
+ * @param {string} name
+ */
+async function editableCopy(dir, module, name) {
+  const copy = join(dir, name);
   await go(dir, 'mod', 'download', module);
   const original = (await go(dir, 'list', '-m', '-f', '{{.Dir}}', module)).trim();
   rmSync(copy, { recursive: true, force: true });
   await outputOf(['cp', '-R', original, copy]);
   await outputOf(['chmod', '-R', 'u+w', copy]);
-  const file = join(copy, 'proxy', 'server.go');
-  const [text, channel] = [readFileSync(file, 'utf8'), 'chan error, 16'];
-  ok(text.includes(channel), `${file} has changed`);
-  writeFileSync(file, text.replace(channel, 'chan error, 1<<16'));
   await go(dir, 'mod', 'edit', `-replace=${module}=${copy}`);
+  return copy;
+}
+
+/**
+ * @param {string} file
+ * @param {string} found
+ * @param {string} replacement
+ */
+function replaceIn(file, found, replacement) {
+  const text = readFileSync(file, 'utf8');
+  ok(text.includes(found), `${file} has changed`);
+  writeFileSync(file, text.replace(found, replacement));
 }

@@ -37,3 +37,25 @@ test('the member list ends as the StatefulSet says, even if a removal has no eff
     deepEqual(await reconcile(), [], `seed ${seed}`);
   }
 });
+
+test('members that a scale-up needs again are kept, also after another was removed', async () => {
+  let members = ['db-3', 'db-2', 'db-1', 'db-0'].map((name, at) => ({
+    id: BigInt(at + 1),
+    name,
+    peerUrls: [`http://${name}.svc:2380`],
+    clientUrls: [],
+  }));
+  let [known, actual] = [1, 1];
+  const remove = async (id: bigint) => {
+    members = members.filter((member) => member.id !== id);
+    actual = 3;
+  };
+  const reread = async () => {
+    known = actual;
+  };
+  const etcd = { cluster: { members: async () => members, remove } } as unknown as Etcd;
+  const removed = [];
+  for await (const { name } of removeSurplus(etcd, (host) => (ordinalOf(host, 'db') ?? -1) >= known, reread))
+    removed.push(name);
+  deepEqual(removed, ['db-3']);
+});

@@ -21,22 +21,35 @@ const membersMs = 5000;
 
 export async function reconcileMembers(session: Session): Promise<void> {
   const statefulSet = session.onlyArgument('reconcile members needs the name of a StatefulSet');
-  const replicas = await replicasOf(statefulSet, { isPreStop: session.isOn('if-leaving') });
+  const isPreStop = session.isOn('if-leaving');
+  const replicas = await replicasOf(statefulSet, { isPreStop });
   if (replicas === undefined) throw new Failure(`there is no StatefulSet ${statefulSet}`, exitCode.error);
   // Scaling to zero shuts the cluster down without changing its membership.
   if (replicas === 0 && !session.isOn('read-replicas')) return;
-  const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= replicas;
-  if (session.isOn('if-leaving') && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
+  let wanted = replicas;
+  const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= wanted;
+  const reread = async () => {
+    // A Job can wait minutes for a quorum that only a scale-up brings back. Pods in their preStop hook stop regardless.
+    if (!isPreStop) wanted = Math.max(replicas, (await replicasOf(statefulSet)) ?? 0);
+  };
+  if (isPreStop && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
   await retryUntilDone(session, async (etcd) => {
-    for await (const removed of removeSurplus(etcd, isSurplus))
+    for await (const removed of removeSurplus(etcd, isSurplus, reread))
       session.print(`Member ${idToHex(removed.id as MemberId)} (${visibleText(hostOf(removed))}) removed\n`);
   });
 }
 
-/** Yields each member that it removes, and ends once the member list, read again, has no surplus host. */
-export async function* removeSurplus(etcd: Etcd, isSurplus: (host: string) => boolean): AsyncGenerator<Member> {
+/**
+ * Yields each member that it removes, and ends once the member list, read again, has no surplus host. `reread` brings
+ * `isSurplus` up to date just before each removal.
+ */
+export async function* removeSurplus(
+  etcd: Etcd,
+  isSurplus: (host: string) => boolean,
+  reread = async () => {},
+): AsyncGenerator<Member> {
   for (;;) {
-    const removed = await removeOne(etcd, (member) => isSurplus(hostOf(member)));
+    const removed = await removeOne(etcd, (member) => isSurplus(hostOf(member)), reread);
     if (removed === undefined) return;
     yield removed;
   }
@@ -74,7 +87,11 @@ export function ordinalOf(host: string, statefulSet: string): number | undefined
 const hostOf = ({ peerUrls: [url = ''] }: Member): string => /^\w+:\/\/([^:/]+)/.exec(url)?.[1] ?? '';
 
 /** Removes one surplus member and returns it, or returns undefined if none is left. */
-async function removeOne(etcd: Etcd, isSurplus: (member: Member) => boolean): Promise<Member | undefined> {
+async function removeOne(
+  etcd: Etcd,
+  isSurplus: (member: Member) => boolean,
+  reread: () => Promise<void>,
+): Promise<Member | undefined> {
   const members = await etcd.cluster.members();
   const surplus = members.filter(isSurplus);
   if (surplus.length === 0) return undefined;
@@ -87,6 +104,8 @@ async function removeOne(etcd: Etcd, isSurplus: (member: Member) => boolean): Pr
   // stops its container and this program with it.
   const rank = (member: Member) => (member.name === hostname() ? 2 : statuses[surplus.indexOf(member)] ? 1 : 0);
   const next = surplus.reduce((best, member) => (rank(member) < rank(best) ? member : best));
+  await reread();
+  if (!isSurplus(next)) return removeOne(etcd, isSurplus, reread);
   await etcd.cluster.remove(next.id);
   return next;
 }

@@ -1,9 +1,9 @@
 // Proves: from any member list, `reconcile members` removes exactly the surplus pods, and a second run removes nothing.
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../../base/random.js';
 import type { Etcd } from '../../../client/etcd.js';
-import { ordinalOf, removeSurplus } from './members.js';
+import { ordinalOf, podsToKeep, removeSurplus } from './members.js';
 
 test('the member list ends as the StatefulSet says, even if a removal has no effect', async () => {
   for (let seed = 1; seed <= 200; seed++) {
@@ -58,4 +58,9 @@ test('members that a scale-up needs again are kept, also after another was remov
   for await (const { name } of removeSurplus(etcd, (host) => (ordinalOf(host, 'db') ?? -1) >= known, reread))
     removed.push(name);
   deepEqual(removed, ['db-3']);
+});
+
+test('a StatefulSet that is missing or scaled to zero makes no voter surplus', () => {
+  throws(() => podsToKeep('db', undefined, false), /there is no StatefulSet db/);
+  deepEqual([podsToKeep('db', 0, false), podsToKeep('db', 0, true), podsToKeep('db', 2, false)], [Infinity, 0, 2]);
 });

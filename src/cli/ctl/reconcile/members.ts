@@ -22,21 +22,28 @@ const membersMs = 5000;
 export async function reconcileMembers(session: Session): Promise<void> {
   const statefulSet = session.onlyArgument('reconcile members needs the name of a StatefulSet');
   const isPreStop = session.isOn('if-leaving');
-  const replicas = await replicasOf(statefulSet, { isPreStop });
-  if (replicas === undefined) throw new Failure(`there is no StatefulSet ${statefulSet}`, exitCode.error);
-  // Scaling to zero shuts the cluster down without changing its membership.
-  if (replicas === 0 && !session.isOn('read-replicas')) return;
+  const read = async () =>
+    podsToKeep(statefulSet, await replicasOf(statefulSet, { isPreStop }), session.isOn('read-replicas'));
+  const replicas = await read();
+  if (replicas === Infinity) return;
   let wanted = replicas;
   const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= wanted;
   const reread = async () => {
     // A Job can wait minutes for a quorum that only a scale-up brings back. Pods in their preStop hook stop regardless.
-    if (!isPreStop) wanted = Math.max(replicas, (await replicasOf(statefulSet)) ?? 0);
+    if (!isPreStop) wanted = Math.max(replicas, await read());
   };
   if (isPreStop && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
   await retryUntilDone(session, async (etcd) => {
     for await (const removed of removeSurplus(etcd, isSurplus, reread))
       session.print(`Member ${idToHex(removed.id as MemberId)} (${visibleText(hostOf(removed))}) removed\n`);
   });
+}
+
+/** Returns how many of the StatefulSet's pods keep their members. */
+export function podsToKeep(statefulSet: string, replicas: number | undefined, areReadReplicas: boolean): number {
+  if (replicas === undefined) throw new Failure(`there is no StatefulSet ${statefulSet}`, exitCode.error);
+  // Scaling to zero shuts the cluster down without changing its membership.
+  return replicas === 0 && !areReadReplicas ? Infinity : replicas;
 }
 
 /**

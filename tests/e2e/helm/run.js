@@ -8,6 +8,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { helmFolder, kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { goProgram } from '../../harness/programs.js';
+import { shippedNode } from '../../harness/shipped.js';
 
 const all = ['chart', 'pods', 'rollouts', 'slow-api', 'takeover'];
 const [only, pattern] = process.argv.slice(2);
@@ -20,6 +21,7 @@ if (only !== undefined && !all.includes(only)) {
 const PATH = [helmFolder(), kubernetesPrograms(), process.env.PATH].join(':');
 const etcds = only === 'chart' ? [] : ['etcd', 'etcd-3.5', 'etcd-3.6'];
 for (const name of etcds) goProgram(name);
+shippedNode();
 
 for (const name of only === undefined ? all : [only]) {
   const options = ['--test-reporter=spec', ...(pattern === undefined ? [] : [`--test-name-pattern=${pattern}`])];

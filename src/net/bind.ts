@@ -5,8 +5,8 @@ import { isWildcard } from '../base/ip.js';
 import { ListenError, type NetAddress, removeStaleSocket } from './address.js';
 import { type BacklogOptions, drainBacklog } from './backlog.js';
 
-/** Go's listeners also probe idle connections every 15 seconds. */
-const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
+/** Go's defaults for TCP keepalive. They give up on an unreachable host after 150 s. */
+const probes = { idleMs: 15_000, intervalMs: 15_000, count: 9 } as const;
 
 /**
  * The accept backlog. The system caps it at its own maximum, which Go uses too. Node's default of 511 would drop
@@ -39,11 +39,9 @@ export async function bind(
   { reusePort = false, allowHalfOpen = false, isBackground = false, acceptsAtOnce = 16, connections }: BindOptions = {},
 ): Promise<Bound> {
   removeStaleSocket(address);
-  const arrived = (socket: Socket) => accepted(isBackground ? socket.unref() : socket);
-  const server = createServer({ ...socketOptions, allowHalfOpen }, arrived);
-  drainBacklog(server, { acceptsAtOnce, allowHalfOpen, connections }, (socket) =>
-    arrived(socket.setNoDelay(true).setKeepAlive(true, socketOptions.keepAliveInitialDelay)),
-  );
+  const arrived = (socket: Socket) => accepted(enableKeepalive(isBackground ? socket.unref() : socket));
+  const server = createServer({ noDelay: true, allowHalfOpen }, arrived);
+  drainBacklog(server, { acceptsAtOnce, allowHalfOpen, connections }, (socket) => arrived(socket.setNoDelay(true)));
   const host = await listen(server, address, reusePort).catch((error: Error) => {
     throw new ListenError(address, error);
   });
@@ -52,6 +50,14 @@ export async function bind(
   const local = server.address();
   const bound = local !== null && typeof local === 'object' ? { ...address, host, port: local.port } : address;
   return { server, address: bound };
+}
+
+/** Older versions of Node ignore the last two arguments. They probe ten times, once a second, and so give up after 25 s. */
+type SetKeepAlive = (this: Socket, enable: boolean, idleMs: number, intervalMs: number, count: number) => Socket;
+
+function enableKeepalive(socket: Socket): Socket {
+  const setKeepAlive: SetKeepAlive = socket.setKeepAlive;
+  return setKeepAlive.call(socket, true, probes.idleMs, probes.intervalMs, probes.count);
 }
 
 /** Resolves to the host that was bound. As in Go, a wildcard of either family accepts connections of both. */

@@ -30,6 +30,13 @@ for (const refusal of ['noLeader', 'notPrimaryLessor', 'notSupportedForLearner']
     equal(first.calls.length, 2);
   });
 
+test('a stream without a timeout goes to the next member too', async () => {
+  await using first = await ScriptedServer.start(paths, () => 'noLeader');
+  await using second = await ScriptedServer.start(paths, () => undefined);
+  equal(await ctl([first.url, second.url], 'get', 'a', '--stream', '--command-timeout=0s'), '');
+  equal(second.calls.length, 1);
+});
+
 test('a stream fails if all endpoints are learners', async () => {
   await using first = await ScriptedServer.start(paths, () => 'notSupportedForLearner');
   await using second = await ScriptedServer.start(paths, () => 'notSupportedForLearner');

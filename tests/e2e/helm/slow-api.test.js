@@ -1,10 +1,12 @@
 // Proves: the chart's Jobs outlast slow requests to the API server, while a pod that is stopping does not wait for them.
+// The quorum check notices a pod that fails during such a request.
 import { equal, match } from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Certificates } from '../../harness/certificates.js';
 import { outputOf, run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
@@ -12,8 +14,11 @@ import { defer, tempDir } from '../../harness/scope.js';
 
 await outputOf(['ip', 'link', 'set', 'lo', 'up']);
 
-/** Runs `quoratectl reconcile` as in a pod. The API server takes 6 s to report a StatefulSet without pods. */
-async function reconcile(t, ...args) {
+/** Takes 6 s to report a StatefulSet without pods. */
+const slowly = () => sleep(6000, { spec: {} }, { ref: false });
+
+/** Runs `quoratectl reconcile` as in a pod. `answer` gives the API server's object for a path. */
+async function reconcile(t, answer, ...args) {
   const dir = tempDir(t);
   const certificates = new Certificates(dir);
   certificates.issue('api', { hosts: ['127.0.0.1'] });
@@ -22,8 +27,8 @@ async function reconcile(t, ...args) {
   mkdirSync(account, { recursive: true });
   for (const [name, content] of Object.entries({ 'ca.crt': ca, namespace: 'shop', token: 'token' }))
     writeFileSync(join(account, name), content);
-  const server = createServer({ cert, key }, (_, response) => {
-    setTimeout(() => response.end('{"metadata":{},"spec":{}}'), 6000).unref();
+  const server = createServer({ cert, key }, async ({ url }, response) => {
+    response.end(JSON.stringify({ metadata: {}, ...(await answer(url)) }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   defer(t, () => void server.close());
@@ -35,12 +40,33 @@ async function reconcile(t, ...args) {
 describe('a slow API server', { concurrency: true }, () => {
   for (const command of ['check', 'members'])
     test(`does not fail reconcile ${command}`, async (t) => {
-      const { code, stderr } = await reconcile(t, command, 'quorate');
+      const { code, stderr } = await reconcile(t, slowly, command, 'quorate');
       equal(code, 0, stderr);
     });
 
+  for (const { slowPath, replicas, unready, failing } of [
+    { slowPath: '/quorate-2', replicas: 3, unready: [], failing: 'quorate-0' },
+    // With the feature gate, this scale-down to three pods can spare one of them, but not two.
+    { slowPath: '/version', replicas: 5, unready: ['quorate-0'], failing: 'quorate-1' },
+  ])
+    test(`does not hide that ${failing} fails during the request for ${slowPath}`, async (t) => {
+      const down = new Set(unready);
+      async function answer(path) {
+        if (path.endsWith(slowPath) && !down.has(failing)) {
+          await sleep(3000);
+          down.add(failing);
+          await slowly();
+        }
+        if (path === '/version') return { gitVersion: unready.length > 0 ? 'v1.37.0' : 'v1.33.0' };
+        const conditions = [{ type: 'Ready', status: down.has(path.split('/').at(-1)) ? 'False' : 'True' }];
+        return { spec: { replicas, updateStrategy: { rollingUpdate: { maxUnavailable: 1 } } }, status: { conditions } };
+      }
+      const { stderr } = await reconcile(t, answer, 'check', 'quorate', '--replicas=3');
+      match(stderr, new RegExp(`these pods are not ready: ${[...unready, failing].join(', ')}\\.`));
+    });
+
   test('does not hold up a pod that is stopping', async (t) => {
-    const { stderr } = await reconcile(t, 'members', 'quorate', '--if-leaving');
+    const { stderr } = await reconcile(t, slowly, 'members', 'quorate', '--if-leaving');
     match(stderr, /cannot read statefulsets\/quorate\/scale: context deadline exceeded/);
   });
 });

@@ -10,6 +10,9 @@ import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { configMapData, isPodReady, type RolloutFacts, replicasOf, rolloutFactsOf } from './api-server.js';
 
+/** If slow requests have made the pods' readiness older than this, it is read once more. */
+const readinessAgeMsMax = 4000;
+
 export async function checkRollout(session: Session): Promise<void> {
   const statefulSet = session.onlyArgument('reconcile check needs the name of a StatefulSet');
   const restore = session.text('restored-to');
@@ -21,13 +24,13 @@ export async function checkRollout(session: Session): Promise<void> {
     );
   // Argo CD also runs this before the first installation.
   const pods = Array.from({ length: (await replicasOf(statefulSet)) ?? 0 }, (_, i) => `${statefulSet}-${i}`);
-  const ready = await Promise.all(pods.map(isPodReady));
   const replicas = Number(session.text('replicas')) || pods.length;
-  if (
-    keepsQuorum(ready, replicas) ||
-    keepsQuorum(ready, replicas, limitsUnavailablePods(await rolloutFactsOf(statefulSet)))
-  )
-    return session.print('A rollout will not break the quorum.\n');
+  const readiness = () => Promise.all(pods.map(isPodReady));
+  const beganMs = performance.now();
+  let ready = await readiness();
+  const isLimited = !keepsQuorum(ready, replicas) && limitsUnavailablePods(await rolloutFactsOf(statefulSet));
+  if (performance.now() - beganMs > readinessAgeMsMax) ready = await readiness();
+  if (keepsQuorum(ready, replicas, isLimited)) return session.print('A rollout will not break the quorum.\n');
   const down = pods.filter((_, i) => !ready[i]).join(', ');
   throw new Failure(
     `a rollout would break the quorum, because these pods are not ready: ${down}. ` +

@@ -560,6 +560,12 @@ export const suites = [
     proves: 'leases, users, v2 keys and prefixes are restored, also from an encrypted backup and one of format 1',
   },
   {
+    name: 'unit',
+    args: ['tools/test.js'],
+    needs: ['git'],
+    proves: "the short unit tests pass on your own Node, also those that the gate runs on the release's",
+  },
+  {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: ['git'],

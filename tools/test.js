@@ -5,6 +5,8 @@
  *
  * Files named `*.long.test.ts` belong to the full tier. `--long` runs only those, one at a time, and `--all` runs them
  * after the others. A filter selects all files whose path contains it, long ones too.
+ *
+ * `TEST_CORE_NODE` names another Node for the short tests of the core and the simulator.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
@@ -38,8 +40,16 @@ if (unmatched.length > 0) {
 install();
 build();
 await bundleDashboardTests(sources.filter((path) => path.startsWith('ui/')));
+const coreNode = process.env.TEST_CORE_NODE;
+const core = coreNode ? short.filter((path) => sharedFolders.has(folderOf(path)) || folderOf(path) === 'sim') : [];
+const others = short.filter((path) => !core.includes(path));
 // Many files wait for sockets and disks, so one more than there are cores keeps all cores busy.
-const results = [passes(grouped(short), availableParallelism() + 1), passes(long.map(builtPath), 1)];
+const concurrency = availableParallelism() + 1;
+const results = [
+  passes(grouped(core), concurrency, coreNode),
+  passes(grouped(others), concurrency),
+  passes(long.map(builtPath), 1),
+];
 if (words.length === 0)
   console.log('\n"npm run test:full" runs the long tests and the suites that need more than Node.');
 process.exit(results.every(Boolean) ? 0 : 1);
@@ -66,6 +76,11 @@ function builtPath(source) {
   return built.replace(/\.ts$/, '.js');
 }
 
+/** @param {string} source */
+function folderOf(source) {
+  return /^src\/([^/]+)\//.exec(source)?.[1] ?? '';
+}
+
 /**
  * Returns the files to run. The tests of each shared folder get one process, because loading and warming up a member's
  * code takes longer than most files' tests.
@@ -73,7 +88,6 @@ function builtPath(source) {
  * @param {string[]} sources
  */
 function grouped(sources) {
-  const folderOf = (/** @type {string} */ source) => /^src\/([^/]+)\//.exec(source)?.[1] ?? '';
   mkdirSync(join(root, 'dist', 'all-tests'), { recursive: true });
   const groups = [...new Set(sources.map(folderOf))]
     .filter((folder) => sharedFolders.has(folder))
@@ -112,7 +126,7 @@ async function bundleDashboardTests(entryPoints) {
  * @param {string[]} files
  * @param {number} concurrency
  */
-function passes(files, concurrency) {
+function passes(files, concurrency, node = process.execPath) {
   if (files.length === 0) return true;
   const flags = [
     '--enable-source-maps',
@@ -121,5 +135,5 @@ function passes(files, concurrency) {
     `--test-timeout=${fileMsMax}`,
     `--test-reporter=${pathToFileURL(join(root, 'tools', 'reporter.js'))}`,
   ];
-  return spawnSync(process.execPath, [...flags, ...files], { cwd: root, stdio: 'inherit' }).status === 0;
+  return spawnSync(node, [...flags, ...files], { cwd: root, stdio: 'inherit' }).status === 0;
 }

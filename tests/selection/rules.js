@@ -27,7 +27,7 @@ const dashboards = 'dashboard* backup-dashboard diagnosis kubernetes-objects';
 export const unitTests = rule(
   'unit tests cover it',
   'src/ ui/ bench/ tools/ examples/ tests/harness/ tests/selection/',
-  'long node*',
+  'unit long node*',
 );
 
 /** @type {Rule[]} */
@@ -150,7 +150,7 @@ export const rules = [
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
   rule('the site', 'site/ tools/site/ docs/ README*.md', 'site'),
-  rule('the runner of unit tests', 'tools/test.js tools/reporter.js', 'long node* wine'),
+  rule('the runner of unit tests', 'tools/test.js tools/reporter.js', 'unit long node* wine'),
   rule('publishing', 'tools/publish.js tools/publish/', 'publish'),
   rule('the workflow', '.github/workflows/', 'workflow'),
   { subject: 'the Go programs', paths: ['tests/go/'], suites: ({ needs }) => needs.includes('go') },

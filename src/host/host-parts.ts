@@ -51,7 +51,8 @@ export class HostParts {
     });
     this.dialing = new SecureDialing(options.tls.peer ?? {}, log, options.localAddress);
     const limits = http1Limits(member.maxRequestBytes);
-    this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
+    const peerReadMs = options.peerTimeouts?.readMs ?? streamTimeoutMsMin;
+    this.ports = new Ports({ log, turn, limits, peerReadMs, reusePort, isBackground, ...shares });
     this.passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin(), memoryPlanOf(member).passwordThreads);
     this.watch = new ProcessWatch({
       clientConnections: () => shares.clients.count,

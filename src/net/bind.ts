@@ -5,8 +5,11 @@ import { isWildcard } from '../base/ip.js';
 import { ListenError, type NetAddress, removeStaleSocket } from './address.js';
 import { type BacklogOptions, drainBacklog } from './backlog.js';
 
-/** Go's defaults for TCP keepalive. They give up on an unreachable host after 150 s. */
-const probes = { idleMs: 15_000, intervalMs: 15_000, count: 9 } as const;
+/**
+ * Go's listeners also probe after 15 seconds, but Node gives up 10 seconds later. A member must not wait much longer than
+ * a proxy does, or a `Lock` call that the proxy has given up would later delete the key of its retry.
+ */
+const keepaliveDelayMsDefault = 15_000;
 
 /**
  * The accept backlog. The system caps it at its own maximum, which Go uses too. Node's default of 511 would drop
@@ -29,6 +32,8 @@ export interface BindOptions {
   readonly isBackground?: boolean;
   /** The most connections that one turn accepts. Each may begin a TLS handshake, which the connected clients wait for. */
   readonly acceptsAtOnce?: number;
+  /** How long a connection is silent before TCP keepalive probes it. */
+  readonly keepaliveDelayMs?: number;
   readonly connections?: BacklogOptions['connections'];
 }
 
@@ -36,12 +41,17 @@ export interface BindOptions {
 export async function bind(
   address: NetAddress,
   accepted: (socket: Socket) => void,
-  { reusePort = false, allowHalfOpen = false, isBackground = false, acceptsAtOnce = 16, connections }: BindOptions = {},
+  options: BindOptions = {},
 ): Promise<Bound> {
+  const { reusePort = false, allowHalfOpen = false, isBackground = false, acceptsAtOnce = 16, connections } = options;
+  const { keepaliveDelayMs = keepaliveDelayMsDefault } = options;
+  const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: keepaliveDelayMs };
   removeStaleSocket(address);
-  const arrived = (socket: Socket) => accepted(enableKeepalive(isBackground ? socket.unref() : socket));
-  const server = createServer({ noDelay: true, allowHalfOpen }, arrived);
-  drainBacklog(server, { acceptsAtOnce, allowHalfOpen, connections }, (socket) => arrived(socket.setNoDelay(true)));
+  const arrived = (socket: Socket) => accepted(isBackground ? socket.unref() : socket);
+  const server = createServer({ ...socketOptions, allowHalfOpen }, arrived);
+  drainBacklog(server, { acceptsAtOnce, allowHalfOpen, connections }, (socket) =>
+    arrived(socket.setNoDelay(true).setKeepAlive(true, keepaliveDelayMs)),
+  );
   const host = await listen(server, address, reusePort).catch((error: Error) => {
     throw new ListenError(address, error);
   });
@@ -50,14 +60,6 @@ export async function bind(
   const local = server.address();
   const bound = local !== null && typeof local === 'object' ? { ...address, host, port: local.port } : address;
   return { server, address: bound };
-}
-
-/** Older versions of Node ignore the last two arguments. They probe ten times, once a second, and so give up after 25 s. */
-type SetKeepAlive = (this: Socket, enable: boolean, idleMs: number, intervalMs: number, count: number) => Socket;
-
-function enableKeepalive(socket: Socket): Socket {
-  const setKeepAlive: SetKeepAlive = socket.setKeepAlive;
-  return setKeepAlive.call(socket, true, probes.idleMs, probes.intervalMs, probes.count);
 }
 
 /** Resolves to the host that was bound. As in Go, a wildcard of either family accepts connections of both. */

@@ -38,10 +38,7 @@ export interface DialOptions extends HostPort {
   readonly signal?: AbortSignal | undefined;
 }
 
-/**
- * Probes also keep firewalls from forgetting an idle connection. Node gives up 10 s after the first one, much sooner than
- * Go. A leader relies on that to notice a follower whose host disappears while it saves a snapshot.
- */
+/** As in Go. Probes also keep firewalls from forgetting an idle connection. */
 const keepaliveDelayMs = 15_000;
 
 /** Resolves once the connection is established, with its tunnel and its TLS handshake. */

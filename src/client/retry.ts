@@ -44,8 +44,8 @@ export function isTransient(cause: unknown): boolean {
  * Retries a call until it succeeds or fails with an error that a retry cannot fix, such as `permissionDenied`. Rejects
  * with the signal's reason on abort. After `timeoutMs`, it rejects with `contextDeadlineExceeded`, whose message and
  * `cause` describe the last failure. Your function `call` receives a signal. Pass that signal on to the client's
- * methods, so that an abort or a timeout also cancels an attempt in progress. If an attempt may have been applied, a
- * later refusal or timeout is an `outcomeUnknown` too.
+ * methods, so that an abort or a timeout also cancels an attempt in progress. If an attempt fails with
+ * `outcomeUnknown`, so does a later refusal or timeout.
  *
  *     const pair = await retry((signal) => etcd.get('config/colour', { signal }), { timeoutMs: 60_000 });
  */

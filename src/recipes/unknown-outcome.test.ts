@@ -1,4 +1,4 @@
-// Proves: a recipe that times out says whether one of its writes got no answer.
+// Proves: an addition to a queue that times out says whether its write got no answer.
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { failure } from '../client/fixtures/failure.js';

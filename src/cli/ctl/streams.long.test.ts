@@ -80,6 +80,15 @@ for (const answer of ['silence', 'timeout'] as const)
     match(await ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /TTL\(3\)\n.*expired or revoked/);
   });
 
+test('keep-alive without a timeout fails once its lease cannot have lasted', { timeout: 60_000 }, async () => {
+  await using server: ScriptedServer = await ScriptedServer.start(paths, (_, call) => {
+    const renewed = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: 3 });
+    if (server.calls.length === 1) call.send(renewed, 0, renewed.length);
+    return 'noLeader';
+  });
+  await rejects(ctl([server.url], 'lease', 'keep-alive', '1', '--command-timeout=0s'), /no leader|deadline exceeded/);
+});
+
 test('the first renewal of keep-alive tries the other endpoints, and then gives up', async () => {
   await using first = await ScriptedServer.start(paths, () => 'timeout');
   await using second = await ScriptedServer.start(paths, () => 'timeout');

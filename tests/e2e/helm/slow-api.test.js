@@ -44,10 +44,10 @@ describe('a slow API server', { concurrency: true }, () => {
       equal(code, 0, stderr);
     });
 
-  for (const { slowPath, replicas, unready, failing } of [
+  for (const { slowPath, replicas, maxUnavailable, unready, failing } of [
     { slowPath: '/quorate-2', replicas: 3, unready: [], failing: 'quorate-0' },
     // With the feature gate, this scale-down to three pods can spare one of them, but not two.
-    { slowPath: '/version', replicas: 5, unready: ['quorate-0'], failing: 'quorate-1' },
+    { slowPath: '/version', replicas: 5, maxUnavailable: 1, unready: ['quorate-0'], failing: 'quorate-1' },
   ])
     test(`does not hide that ${failing} fails during the request for ${slowPath}`, async (t) => {
       const down = new Set(unready);
@@ -57,13 +57,28 @@ describe('a slow API server', { concurrency: true }, () => {
           down.add(failing);
           await slowly();
         }
-        if (path === '/version') return { gitVersion: unready.length > 0 ? 'v1.37.0' : 'v1.33.0' };
+        if (path === '/version') return { gitVersion: 'v1.33.0' };
         const conditions = [{ type: 'Ready', status: down.has(path.split('/').at(-1)) ? 'False' : 'True' }];
-        return { spec: { replicas, updateStrategy: { rollingUpdate: { maxUnavailable: 1 } } }, status: { conditions } };
+        return { spec: { replicas, updateStrategy: { rollingUpdate: { maxUnavailable } } }, status: { conditions } };
       }
       const { stderr } = await reconcile(t, answer, 'check', 'quorate', '--replicas=3');
       match(stderr, new RegExp(`these pods are not ready: ${[...unready, failing].join(', ')}\\.`));
     });
+
+  test('does not make a scale-down look like a lost quorum, which would allow the rollout', async (t) => {
+    let replicas = 5;
+    async function answer(path) {
+      if (path === '/version' && replicas === 5) {
+        replicas = 3;
+        await slowly();
+      }
+      const ordinal = Number(path.at(-1));
+      const conditions = [{ type: 'Ready', status: ordinal > 0 && ordinal < replicas ? 'True' : 'False' }];
+      return { spec: { replicas }, status: { conditions } };
+    }
+    const { stderr } = await reconcile(t, answer, 'check', 'quorate', '--replicas=3');
+    match(stderr, /these pods are not ready: quorate-0\./);
+  });
 
   test('does not hold up a pod that is stopping', async (t) => {
     const { stderr } = await reconcile(t, slowly, 'members', 'quorate', '--if-leaving');

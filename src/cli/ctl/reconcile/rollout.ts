@@ -10,8 +10,8 @@ import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { configMapData, isPodReady, type RolloutFacts, replicasOf, rolloutFactsOf } from './api-server.js';
 
-/** If slow requests have made the pods' readiness older than this, it is read once more. */
-const readinessAgeMsMax = 4000;
+/** A check that takes longer is repeated once, because pods may have failed meanwhile. */
+const verdictAgeMsMax = 4000;
 
 export async function checkRollout(session: Session): Promise<void> {
   const statefulSet = session.onlyArgument('reconcile check needs the name of a StatefulSet');
@@ -22,21 +22,28 @@ export async function checkRollout(session: Session): Promise<void> {
       'backup.restoreTo cannot be set or changed on an installed release, and neither can backup.to while it is set',
       exitCode.error,
     );
-  // Argo CD also runs this before the first installation.
-  const pods = Array.from({ length: (await replicasOf(statefulSet)) ?? 0 }, (_, i) => `${statefulSet}-${i}`);
-  const replicas = Number(session.text('replicas')) || pods.length;
-  const readiness = () => Promise.all(pods.map(isPodReady));
+  const replicas = Number(session.text('replicas'));
   const beganMs = performance.now();
-  let ready = await readiness();
-  const isLimited = !keepsQuorum(ready, replicas) && limitsUnavailablePods(await rolloutFactsOf(statefulSet));
-  if (performance.now() - beganMs > readinessAgeMsMax) ready = await readiness();
-  if (keepsQuorum(ready, replicas, isLimited)) return session.print('A rollout will not break the quorum.\n');
-  const down = pods.filter((_, i) => !ready[i]).join(', ');
+  let down = await podsThatBlock(statefulSet, replicas);
+  if (performance.now() - beganMs > verdictAgeMsMax) down = await podsThatBlock(statefulSet, replicas);
+  if (down === undefined) return session.print('A rollout will not break the quorum.\n');
   throw new Failure(
-    `a rollout would break the quorum, because these pods are not ready: ${down}. ` +
+    `a rollout would break the quorum, because these pods are not ready: ${down.join(', ')}. ` +
       "Fix them first, or set the chart's value skipQuorumCheck for one upgrade and accept an outage",
     exitCode.error,
   );
+}
+
+/** Returns the unready pods if a rollout would break the quorum. `wanted` is the new replica count, or 0 for no change. */
+async function podsThatBlock(statefulSet: string, wanted: number): Promise<readonly string[] | undefined> {
+  // Argo CD also runs this before the first installation.
+  const pods = Array.from({ length: (await replicasOf(statefulSet)) ?? 0 }, (_, i) => `${statefulSet}-${i}`);
+  const ready = await Promise.all(pods.map(isPodReady));
+  const replicas = wanted || pods.length;
+  const isSafe =
+    keepsQuorum(ready, replicas) ||
+    keepsQuorum(ready, replicas, limitsUnavailablePods(await rolloutFactsOf(statefulSet)));
+  return isSafe ? undefined : pods.filter((_, i) => !ready[i]);
 }
 
 /**

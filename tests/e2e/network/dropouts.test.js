@@ -30,10 +30,10 @@ async function beginRequest(t, { url, peerPort }) {
     'X-Min-Cluster-Version: 3.0.0',
     'Content-Length: 2',
   ];
-  socket.write(`${head.join('\r\n')}\r\n\r\nx`);
+  socket.write(`${head.join('\r\n')}\r\n\r\n\xff`, 'latin1');
   await once(socket, 'connect');
   return () => {
-    socket.write('x');
+    socket.write('\xff', 'latin1');
     return answer;
   };
 }

@@ -12,9 +12,6 @@ const detailedErrors = ['quotaExceeded', 'rateExceeded'] as const;
 const nameOf = (text: string): ErrorName | undefined =>
   names.get(text) ?? detailedErrors.find((name) => text.startsWith(`${errors[name].text}: `));
 
-/** Timeouts that have interrupted a write. All calls with the same signal share one error, so it cannot be replaced. */
-const interruptedWrites = new WeakSet<EtcdError>();
-
 /** What the client was doing. It becomes part of the message. */
 export interface ErrorContext extends ErrorOptions {
   /** The operation that made the call, such as `semaphore 'crawlers'`. */
@@ -85,7 +82,7 @@ export class EtcdError extends Error {
   }
 
   #isClientError(name: ErrorName | ClientErrorName): boolean {
-    if (name === 'outcomeUnknown') return this.#context.isOutcomeUnknown === true || interruptedWrites.has(this);
+    if (name === 'outcomeUnknown') return this.#context.isOutcomeUnknown === true;
     if (name === 'unreachable') return this.text.startsWith(unreachableText);
     if (name === 'historyReset') return this.text.startsWith(historyResetText);
     return name === 'clientClosed' && this.text === closedText;
@@ -98,14 +95,8 @@ export class EtcdError extends Error {
   here(context: ErrorContext): EtcdError {
     // Read `cause` from the error itself, because a timeout error gets its cause after construction.
     const cause = this.cause === undefined ? {} : { cause: this.cause };
-    const isOutcomeUnknown = this.is('outcomeUnknown');
-    return errorOf(this.code, this.text, { ...this.#context, ...cause, isOutcomeUnknown, ...context });
+    return errorOf(this.code, this.text, { ...this.#context, ...cause, ...context });
   }
-}
-
-/** Called with a signal's reason if a write may have been applied. Only a timeout becomes an `outcomeUnknown`. */
-export function markOutcomeUnknown(reason: unknown): void {
-  if (reason instanceof EtcdError && reason.is('contextDeadlineExceeded')) interruptedWrites.add(reason);
 }
 
 /**

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { grpcCode } from '../wire/grpc/service.js';
 import { abortable } from './abortable.js';
 import { backoffMs } from './channel/backoff.js';
-import { EtcdError, isTooLarge, markOutcomeUnknown } from './errors.js';
+import { EtcdError, isTooLarge } from './errors.js';
 import { listenForAbort } from './listen-for-abort.js';
 import { explainTimeout, type Limits, limitsOf, signalOf } from './time-limit.js';
 
@@ -44,8 +44,8 @@ export function isTransient(cause: unknown): boolean {
  * Retries a call until it succeeds or fails with an error that a retry cannot fix, such as `permissionDenied`. Rejects
  * with the signal's reason on abort. After `timeoutMs`, it rejects with `contextDeadlineExceeded`, whose message and
  * `cause` describe the last failure. Your function `call` receives a signal. Pass that signal on to the client's
- * methods, so that an abort or a timeout also cancels an attempt in progress. If an attempt fails with
- * `outcomeUnknown`, so does a later refusal or timeout.
+ * methods, so that an abort or a timeout also cancels an attempt in progress. If an attempt may have been applied, a
+ * later refusal is an `outcomeUnknown` too.
  *
  *     const pair = await retry((signal) => etcd.get('config/colour', { signal }), { timeoutMs: 60_000 });
  */
@@ -58,10 +58,7 @@ export async function retry<Result>(
   const backoff = new Backoff();
   let last: unknown;
   let isOutcomeUnknown = false;
-  const explain = () => {
-    explainTimeout(signal?.reason, last);
-    if (isOutcomeUnknown) markOutcomeUnknown(signal?.reason);
-  };
+  const explain = () => explainTimeout(signal?.reason, last);
   try {
     for (;;) {
       try {

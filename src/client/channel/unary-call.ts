@@ -6,7 +6,7 @@ import type { ResponseHeader } from '../../gen/api.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
 import { decode } from '../../wire/proto/table-codec.js';
-import { type ErrorContext, type EtcdError, markOutcomeUnknown } from '../errors.js';
+import type { ErrorContext, EtcdError } from '../errors.js';
 import type { CallSettings } from './call.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
@@ -85,7 +85,6 @@ export class UnaryCall<Response> extends RequestCall {
 
   protected override aborted(reason: unknown): void {
     if (this.#isOpen) this.dispatcher.unanswered(this);
-    if (this.context().isOutcomeUnknown) markOutcomeUnknown(reason);
     this.reject(reason);
   }
 }

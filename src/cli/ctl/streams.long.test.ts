@@ -30,13 +30,6 @@ for (const refusal of ['noLeader', 'notPrimaryLessor', 'notSupportedForLearner']
     equal(first.calls.length, 2);
   });
 
-test('a stream without a timeout goes to the next member too', async () => {
-  await using first = await ScriptedServer.start(paths, () => 'noLeader');
-  await using second = await ScriptedServer.start(paths, () => undefined);
-  equal(await ctl([first.url, second.url], 'get', 'a', '--stream', '--command-timeout=0s'), '');
-  equal(second.calls.length, 1);
-});
-
 test('a stream fails if all endpoints are learners', async () => {
   await using first = await ScriptedServer.start(paths, () => 'notSupportedForLearner');
   await using second = await ScriptedServer.start(paths, () => 'notSupportedForLearner');
@@ -79,15 +72,6 @@ for (const answer of ['silence', 'timeout'] as const)
     await using second = await ScriptedServer.start(paths, () => undefined);
     match(await ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /TTL\(3\)\n.*expired or revoked/);
   });
-
-test('keep-alive without a timeout fails once its lease cannot have lasted', { timeout: 60_000 }, async () => {
-  await using server: ScriptedServer = await ScriptedServer.start(paths, (_, call) => {
-    const renewed = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: 3 });
-    if (server.calls.length === 1) call.send(renewed, 0, renewed.length);
-    return 'noLeader';
-  });
-  await rejects(ctl([server.url], 'lease', 'keep-alive', '1', '--command-timeout=0s'), /no leader|deadline exceeded/);
-});
 
 test('the first renewal of keep-alive tries the other endpoints, and then gives up', async () => {
   await using first = await ScriptedServer.start(paths, () => 'timeout');

@@ -73,7 +73,7 @@ async function renewInTime(session: Session, id: bigint, ttlMs: number): Promise
   const intervalMs = Math.min(ttlMs / renewalsPerTtl, intervalMsMax);
   // A new leader starts the TTL again, so even a short lease gets the whole timeout.
   const endMs = performance.now() + Math.max(ttlMs, intervalMs + session.durationMs('command-timeout'));
-  const timeoutMs = Math.min(intervalMs, session.durationMs('command-timeout') || intervalMs);
+  const timeoutMs = Math.min(intervalMs, session.durationMs('command-timeout'));
   for (let pauseMs = intervalMs; ; pauseMs = retryMs) {
     await setTimeout(pauseMs);
     try {

@@ -73,6 +73,15 @@ for (const answer of ['silence', 'timeout'] as const)
     match(await ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /TTL\(3\)\n.*expired or revoked/);
   });
 
+test('keep-alive accepts answers that take longer than a third of the TTL', async () => {
+  await using server: ScriptedServer = await ScriptedServer.start(paths, (_, call) => {
+    const answer = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: server.calls.length === 1 ? 6 : 0 });
+    setTimeout(() => call.send(answer, 0, answer.length), 2200).unref();
+    return 'silence';
+  });
+  match(await ctl([server.url], 'lease', 'keep-alive', '1'), /TTL\(6\)\n.*expired or revoked/);
+});
+
 test('the first renewal of keep-alive tries the other endpoints, and then gives up', async () => {
   await using first = await ScriptedServer.start(paths, () => 'timeout');
   await using second = await ScriptedServer.start(paths, () => 'timeout');

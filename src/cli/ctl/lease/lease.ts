@@ -73,9 +73,10 @@ async function renewInTime(session: Session, id: bigint, ttlMs: number): Promise
   const intervalMs = Math.min(ttlMs / renewalsPerTtl, intervalMsMax);
   // A new leader starts the TTL again, so even a short lease gets the whole timeout.
   const endMs = performance.now() + Math.max(ttlMs, intervalMs + session.durationMs('command-timeout'));
-  const timeoutMs = Math.min(intervalMs, session.durationMs('command-timeout'));
-  for (let pauseMs = intervalMs; ; pauseMs = retryMs) {
-    await setTimeout(pauseMs);
+  for (let isRetry = false; ; isRetry = true) {
+    await setTimeout(isRetry ? retryMs : intervalMs);
+    // The first attempt leaves time to try another member. Retries wait longer, because the link may just be slow.
+    const timeoutMs = Math.min(isRetry ? 2 * intervalMs : intervalMs, session.durationMs('command-timeout'));
     try {
       return await renew(session, id, { timeoutMs });
     } catch (cause) {

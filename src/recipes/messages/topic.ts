@@ -71,7 +71,8 @@ export class Topic<Value> {
 
   /**
    * Publishes a message exactly once, and resolves to its position. While the cluster is unavailable, it retries until
-   * `signal` aborts or `timeoutMs` elapses.
+   * `signal` aborts or `timeoutMs` elapses. If a response is lost and the outage then outlasts the retention, subscribers
+   * can get the message twice.
    */
   publish(value: Value, limits: Limits = {}): Promise<number> {
     const signal = limitOf(this.#keys, limits);

@@ -51,8 +51,7 @@ export class HostParts {
     });
     this.dialing = new SecureDialing(options.tls.peer ?? {}, log, options.localAddress);
     const limits = http1Limits(member.maxRequestBytes);
-    const peerReadMs = options.peerTimeouts?.readMs ?? streamTimeoutMsMin;
-    this.ports = new Ports({ log, turn, limits, peerReadMs, reusePort, isBackground, ...shares });
+    this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
     this.passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin(), memoryPlanOf(member).passwordThreads);
     this.watch = new ProcessWatch({
       clientConnections: () => shares.clients.count,

@@ -18,10 +18,8 @@ import type { Server } from '../server/server.js';
 import { openToClients } from './listener-fault.js';
 import type { MemberUrls } from './logging/lifecycle-log.js';
 
-/** The shortest idle timeout of peer connections. Requests have no overall timeout, because snapshots can be slow. */
-const peerSilenceMsMin = 60_000;
-/** Node gives up 10 s after its first probe, so a snapshot outlasts a dropout of up to 165 s, as in etcd. */
-const peerKeepaliveDelayMs = 155_000;
+/** The idle timeout of peer connections. Requests have no overall timeout, because snapshots can be slow. */
+const peerSilenceMs = 60_000;
 
 /** TLS settings for clients and peers. HTTP-only and metrics URLs use the client settings. */
 export interface MemberTls {
@@ -33,8 +31,6 @@ export interface PortsParts {
   readonly log: Logger;
   readonly turn: Turn;
   readonly limits: Http1Limits;
-  /** `--raft-read-timeout` */
-  readonly peerReadMs: number;
   /** Separate limits for client connections and for all other connections. */
   readonly clients: Connections;
   readonly others: Connections;
@@ -45,7 +41,6 @@ export interface PortsParts {
 
 export class Ports {
   readonly #limits: Http1Limits;
-  readonly #peerSilenceMs: number;
   readonly #turn: Turn;
   readonly #peer: Listener;
   readonly #client: Listener;
@@ -59,15 +54,13 @@ export class Ports {
   /** The configured client URLs, with the ports that the system chose. */
   readonly clientUrls: string[] = [];
 
-  constructor({ log, turn, limits, peerReadMs, clients, others, reusePort, isBackground }: PortsParts) {
+  constructor({ log, turn, limits, clients, others, reusePort, isBackground }: PortsParts) {
     this.#limits = limits;
-    this.#peerSilenceMs = Math.max(peerSilenceMsMin, peerReadMs);
     this.#turn = turn;
     const ofClients = { turn, warnings: tlsWarnings(log, 'client'), reusePort, isBackground };
     this.#peer = new Listener({
       // After a pause, the peers' new streams wait behind all the requests that they have given up on.
       acceptsAtOnce: 128,
-      keepaliveDelayMs: peerKeepaliveDelayMs,
       turn,
       connections: others,
       warnings: tlsWarnings(log, 'peer'),
@@ -109,8 +102,7 @@ export class Ports {
     const isFirst = this.#servePeers === undefined;
     this.#servePeers = serve;
     if (!isFirst) return;
-    const silenceMs = this.#peerSilenceMs;
-    const limits = { ...this.#limits, requestTimeoutMs: silenceMs, renewsTimeout: true, idleMs: silenceMs };
+    const limits = { ...this.#limits, requestTimeoutMs: peerSilenceMs, renewsTimeout: true, idleMs: peerSilenceMs };
     const latest: Http1Serve = (exchange) => (this.#servePeers ?? serve)(exchange);
     this.#peer.serve({ http1: new Http1Server(latest, limits, this.#turn) });
   }

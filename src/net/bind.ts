@@ -5,11 +5,8 @@ import { isWildcard } from '../base/ip.js';
 import { ListenError, type NetAddress, removeStaleSocket } from './address.js';
 import { type BacklogOptions, drainBacklog } from './backlog.js';
 
-/**
- * Go's listeners also probe after 15 seconds, but Node gives up 10 seconds later. A member must not wait much longer than
- * a proxy does, or a `Lock` call that the proxy has given up would later delete the key of its retry.
- */
-const keepaliveDelayMsDefault = 15_000;
+/** Go's listeners also probe idle connections every 15 seconds. */
+const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
 
 /**
  * The accept backlog. The system caps it at its own maximum, which Go uses too. Node's default of 511 would drop
@@ -32,8 +29,6 @@ export interface BindOptions {
   readonly isBackground?: boolean;
   /** The most connections that one turn accepts. Each may begin a TLS handshake, which the connected clients wait for. */
   readonly acceptsAtOnce?: number;
-  /** How long a connection is silent before TCP keepalive probes it. */
-  readonly keepaliveDelayMs?: number;
   readonly connections?: BacklogOptions['connections'];
 }
 
@@ -41,16 +36,13 @@ export interface BindOptions {
 export async function bind(
   address: NetAddress,
   accepted: (socket: Socket) => void,
-  options: BindOptions = {},
+  { reusePort = false, allowHalfOpen = false, isBackground = false, acceptsAtOnce = 16, connections }: BindOptions = {},
 ): Promise<Bound> {
-  const { reusePort = false, allowHalfOpen = false, isBackground = false, acceptsAtOnce = 16, connections } = options;
-  const { keepaliveDelayMs = keepaliveDelayMsDefault } = options;
-  const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: keepaliveDelayMs };
   removeStaleSocket(address);
   const arrived = (socket: Socket) => accepted(isBackground ? socket.unref() : socket);
   const server = createServer({ ...socketOptions, allowHalfOpen }, arrived);
   drainBacklog(server, { acceptsAtOnce, allowHalfOpen, connections }, (socket) =>
-    arrived(socket.setNoDelay(true).setKeepAlive(true, keepaliveDelayMs)),
+    arrived(socket.setNoDelay(true).setKeepAlive(true, socketOptions.keepAliveInitialDelay)),
   );
   const host = await listen(server, address, reusePort).catch((error: Error) => {
     throw new ListenError(address, error);

@@ -52,8 +52,6 @@ export interface ListenerOptions {
   readonly isBackground?: boolean;
   /** The most connections that one turn accepts on each port. */
   readonly acceptsAtOnce?: number;
-  /** How long a connection is silent before TCP keepalive probes it. */
-  readonly keepaliveDelayMs?: number;
 }
 
 export interface ListenOptions {

@@ -10,7 +10,6 @@ import { text } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { idToHex } from '../../base/ids.js';
-import { timerDelayMs } from '../../base/timer-limit.js';
 import { checksum } from '../../disk/checksum.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
@@ -28,10 +27,10 @@ import { type FileLink, filePaths, sendFiles, tokenHeader } from './snapshot-fil
 /** The number of bytes to produce and write at a time. */
 const pieceBytes = 256 * 1024;
 /**
- * The timeout for a peer that stops reading, unless `--raft-write-timeout` is longer. Once it has everything, it gets
- * `savingMs` to answer, because it may have to sync and check gigabytes first.
+ * The timeout for a peer that stops reading. Once it has everything, it gets `savingMs` to answer, because it may have
+ * to sync and check gigabytes first.
  */
-const stalledMsMin = 60_000;
+const stalledMs = 60_000;
 const savingMs = 10 * 60_000;
 const answerBytesMax = 64 * 1024;
 export const canceled = 'this member no longer leads';
@@ -130,10 +129,6 @@ class Sending {
     new MessageEncoder().write(this.#head, message);
   }
 
-  get #stalledMs(): number {
-    return Math.max(stalledMsMin, this.#setup.timeouts.writeMs);
-  }
-
   /** 0 until the size is known. */
   get totalBytes(): number {
     return this.#planned ? this.#head.at + this.#dump.sizeBytes + this.#fileBytes : 0;
@@ -171,7 +166,7 @@ class Sending {
         path,
         headers: { ...requestHeaders(this.#setup), ...own },
         body,
-        timeoutMs: timerDelayMs(2 * this.#stalledMs),
+        timeoutMs: 2 * stalledMs,
       } as const;
       const answer = await new Promise<HttpAnswer>((resolve) => http.ask(address, ask, resolve));
       if (!answer.ok || answer.status !== 200) throw new Error(answer.ok ? text(answer.body).trim() : answer.why);
@@ -213,7 +208,7 @@ class Sending {
     });
     this.#request = request;
     request.on('error', (error) => this.end(dialErrorText(error)));
-    request.setTimeout(timerDelayMs(this.#stalledMs), () => this.end('i/o timeout'));
+    request.setTimeout(stalledMs, () => this.end('i/o timeout'));
     const head = this.#head.bytes.subarray(0, this.#head.at);
     this.#checksum = checksum(head, 0, head.length, 0);
     request.write(head);

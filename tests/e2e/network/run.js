@@ -10,7 +10,7 @@ import { goProgram } from '../../harness/programs.js';
 // Go may need the network for its modules.
 for (const name of ['etcd', 'etcdctl']) goProgram(name);
 
-for (const name of ['names', 'listeners', 'proxies', 'dropouts']) {
+for (const name of ['names', 'listeners', 'proxies']) {
   const file = fileURLToPath(new URL(`${name}.test.js`, import.meta.url));
   const node = [process.execPath, '--test', '--test-reporter=spec', ...process.argv.slice(2), file];
   const { status } = spawnSync('unshare', ['--map-root-user', '--net', '--mount', ...node], { stdio: 'inherit' });

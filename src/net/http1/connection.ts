@@ -112,8 +112,11 @@ export class Http1Connection implements Flushable, Carrier {
 
   /** Handles a request that arrives too slowly: responds with an error, or closes the connection if it cannot. */
   #endSlow(): void {
-    if (this.#exchange?.ended === false) this.#exchange.answer(tooSlow);
-    else this.#finish();
+    const exchange = this.#exchange;
+    if (exchange?.ended !== false) return this.#finish();
+    exchange.answer(tooSlow);
+    // The endpoint has not answered, so it still holds what it has received, such as part of a snapshot.
+    exchange.receiver.gone?.(true);
   }
 
   #await(awaited: Awaited): void {

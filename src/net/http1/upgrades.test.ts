@@ -72,6 +72,16 @@ test('a slow request is ended', async () => {
   socket.destroy();
 });
 
+test('the endpoint of a slow request is told once, so that it frees what it has received', async () => {
+  let calls = 0;
+  const { socket, until } = connect(() => ({ gone: () => void calls++ }));
+  socket.push('POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\na');
+  await until(/Request Timeout/);
+  equal(calls, 1);
+  await new Promise((resolve) => socket.destroy().once('close', resolve));
+  equal(calls, 1);
+});
+
 test('a request that may last is not', async () => {
   const serve: Serve = (exchange) => ({ lasts: true, received: () => exchange.end(utf8('done')) });
   const lasting = connect(serve);

@@ -33,7 +33,7 @@ export interface Receiver {
   stopping?(): void;
   /** `exchange.writable` has become true again. */
   drained?(): void;
-  /** The client left, or the server closed its connection, before the response was complete. The exchange has ended. */
+  /** The client left, or the server timed out or closed the connection, before the response was complete. The exchange has ended. */
   gone?(byServer?: boolean): void;
 }
 

@@ -161,7 +161,7 @@ export class RaftEndpoints {
     }
     const sender = parseId(headerOf(exchange, 'x-server-from'));
     if (sender !== undefined) this.#addRemote(sender, exchange);
-    this.#snapshotTimeout.watch(exchange);
+    this.#snapshotTimeout.watch(exchange, sender);
     if (exchange.head.path === filePaths.list || exchange.head.path === filePaths.chunk) {
       const intake = this.#setup.events.receiveFiles?.();
       return intake

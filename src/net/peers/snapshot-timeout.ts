@@ -4,20 +4,32 @@
  *
  * A transfer uses several connections. It has stalled only if all of them are silent, because one may starve on a
  * congested link. Time spent waiting for this member's disk does not count.
+ *
+ * A new transfer ends those that it replaces at once, because it may need the space of their partial files.
  */
 import { Socket } from 'node:net';
 import { check } from '../../base/check.js';
+import type { MemberId } from '../../base/ids.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { Ticker } from '../wake-ups.js';
 import type { PeerSetup } from './peer-setup.js';
+import { filePaths } from './snapshot-files.js';
 
 /** Silence is counted in ticks, so a pause of this process counts as one tick at most. */
 const tickMs = 500;
 
+interface Post {
+  readonly exchange: Http1Exchange;
+  readonly sender: MemberId | undefined;
+  bytesRead: number;
+  /** It made no progress during the last tick. */
+  isSilent: boolean;
+}
+
 export class SnapshotTimeout {
   readonly #setup: PeerSetup;
   /** The latest snapshot request on each connection. */
-  readonly #posts = new Map<Socket, { readonly exchange: Http1Exchange; bytesRead: number }>();
+  readonly #posts = new Map<Socket, Post>();
   #ticker: Ticker | undefined;
   #silentMs = 0;
 
@@ -25,19 +37,33 @@ export class SnapshotTimeout {
     this.#setup = setup;
   }
 
-  watch(exchange: Http1Exchange): void {
-    const { socket } = exchange;
+  watch(exchange: Http1Exchange, sender: MemberId | undefined): void {
+    const { socket, head } = exchange;
     check(socket instanceof Socket, 'a peer connection is a socket');
-    this.#posts.set(socket, { exchange, bytesRead: socket.bytesRead });
+    if (head.path !== filePaths.chunk && head.path !== filePaths.records) this.#endReplaced(sender);
+    this.#posts.set(socket, { exchange, sender, bytesRead: socket.bytesRead, isSilent: false });
     this.#silentMs = 0;
     this.#ticker ??= new Ticker(tickMs, () => this.#tick()).unref();
+  }
+
+  /**
+   * The sender's own earlier transfer continues while it makes progress. etcd can send two at once, and would answer
+   * each failure with yet another one.
+   */
+  #endReplaced(newSender: MemberId | undefined): void {
+    for (const [socket, { exchange, sender, isSilent }] of this.#posts) {
+      if (exchange.ended || exchange.isReceived || (sender === newSender && !isSilent)) continue;
+      this.#posts.delete(socket);
+      exchange.breakOff('a newer snapshot transfer has begun');
+    }
   }
 
   #tick(): void {
     this.#silentMs += tickMs;
     for (const [socket, post] of this.#posts) {
       const { ended, isPaused, isReceived } = post.exchange;
-      if (!ended && (isPaused || isReceived || socket.bytesRead > post.bytesRead)) this.#silentMs = 0;
+      post.isSilent = ended || !(isPaused || isReceived || socket.bytesRead > post.bytesRead);
+      if (!post.isSilent) this.#silentMs = 0;
       post.bytesRead = socket.bytesRead;
       if (socket.destroyed) this.#posts.delete(socket);
     }

@@ -132,7 +132,7 @@ async function receiver(t: TestContext) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const head = new Writer();
   new MessageEncoder().write(head, snapMessage(a, b, new TestDump(new Uint8Array())));
-  const post = async () => {
+  const post = async (sender = 'a1', path = '/raft/snapshot') => {
     const socket = connect(Number(new URL(place.url).port), '127.0.0.1').setNoDelay();
     t.after(() => socket.destroy());
     const sent = { socket, answer: '' };
@@ -140,8 +140,8 @@ async function receiver(t: TestContext) {
       sent.answer += bytes;
     });
     const begun = place.intakes.length;
-    socket.write(`POST /raft/snapshot HTTP/1.1\r\nHost: b\r\nX-Etcd-Cluster-ID: 77\r\nX-Server-Version: 3.7.0\r\n`);
-    socket.write(`Content-Length: ${head.at + 100}\r\n\r\n`);
+    socket.write(`POST ${path} HTTP/1.1\r\nHost: b\r\nX-Etcd-Cluster-ID: 77\r\nX-Server-Version: 3.7.0\r\n`);
+    socket.write(`X-Server-From: ${sender}\r\nContent-Length: ${head.at + 100}\r\n\r\n`);
     socket.write(head.bytes.subarray(0, head.at));
     while (place.intakes.length === begun && sent.answer === '') await turns();
     return sent;
@@ -173,6 +173,41 @@ test('a transfer ends after the read timeout once all of its connections are sil
     [true, true, false],
   );
   equal(place.counters.of('a1').snapshotsReceiving, 0);
+});
+
+for (const path of ['/raft/snapshot', '/raft/snapshot/files'])
+  test(`a new leader's post to ${path} discards the former leader's partial snapshot at once`, async (t) => {
+    const { place, post, pass } = await receiver(t);
+    const former = await post();
+    await post('c3', path);
+    await pass(10);
+    ok(former.answer.includes('a newer snapshot transfer has begun'), former.answer);
+    equal(place.intakes[0]?.aborted, true);
+  });
+
+test("a former leader's late requests do not end the new leader's transfer", async (t) => {
+  const { post, pass } = await receiver(t);
+  const current = await post('c3');
+  await post('a1', '/raft/snapshot/chunk');
+  await post('a1', '/raft/snapshot/records');
+  current.socket.write(new Uint8Array(100));
+  await pass(100);
+  ok(current.answer.startsWith('HTTP/1.1 204'), current.answer);
+});
+
+test("a sender's new transfer ends its earlier one only if that is silent", async (t) => {
+  const { place, post, pass } = await receiver(t);
+  await post();
+  const slow = await post();
+  for (let i = 0; i < 6; i++) {
+    slow.socket.write('x');
+    await pass(200);
+  }
+  await post();
+  deepEqual(
+    place.intakes.map(({ aborted }) => aborted),
+    [true, false, false],
+  );
 });
 
 test('the read timeout does not count the time that a snapshot waits for the disk', async (t) => {

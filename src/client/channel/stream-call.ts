@@ -123,8 +123,12 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
   }
 
   cancel(why?: 'unanswered'): void {
-    if (why === 'unanswered' && this.link !== undefined) this.dispatcher.avoid(this.link);
+    if (why === 'unanswered') this.avoidMember();
     this.#end(EtcdError.of('contextCanceled', this.context()));
+  }
+
+  avoidMember(): void {
+    if (this.link !== undefined) this.dispatcher.avoid(this.link);
   }
 
   pause(): void {

@@ -1,10 +1,19 @@
-// Proves: an overdue renewal is scheduled without a negative delay, which Node would warn about.
-import { equal } from 'node:assert/strict';
-import { test } from 'node:test';
+// Proves: leases outlast slow and hung members, and a late answer counts only from the time of its own request.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
 import type { Caller } from '../caller.js';
 import type { Monitor } from '../channel/monitor.js';
+import { SlowMembers } from '../fixtures/slow-members.js';
 import { LeaseKeeper } from './keeper.js';
-import type { Lease } from './lease.js';
+import { Lease, type LeaseHost } from './lease.js';
+
+function keeping(t: TestContext, ttlSeconds: number, count = 1) {
+  const members = new SlowMembers(t, ttlSeconds);
+  const keeper = new LeaseKeeper(members, { on() {} } as unknown as Monitor);
+  const leases = Array.from({ length: count }, (_, i) => new Lease({} as LeaseHost, BigInt(i), ttlSeconds, 0));
+  for (const lease of leases) keeper.keep(lease, 0);
+  return { members, keeper, leases, alive: () => leases.filter(({ isAlive }) => isAlive).length };
+}
 
 test('a lease is renewed immediately after a slow grant', (t) => {
   t.mock.method(performance, 'now', () => 1200);
@@ -12,4 +21,49 @@ test('a lease is renewed immediately after a slow grant', (t) => {
   const keeper = new LeaseKeeper({} as Caller, { on() {} } as unknown as Monitor);
   keeper.keep({ id: 1n, ttlSeconds: 3, endMs: 3000 } as Lease, 0);
   equal(timer.mock.calls[0]?.arguments[1], 0);
+});
+
+for (const [ttlSeconds, answerMs] of [
+  [3, 1700],
+  [60, 6000],
+  [60, 30_000],
+] as const)
+  test(`a lease of ${ttlSeconds} s lives although each answer takes ${answerMs} ms`, (t) => {
+    const { members, keeper, alive } = keeping(t, ttlSeconds);
+    members.answerMs = () => answerMs;
+    members.pass(10 * ttlSeconds * 1000);
+    deepEqual([alive(), members.openMax], [1, 2]);
+    keeper.close();
+    equal(members.openNow, 0);
+  });
+
+test('the last of many leases is renewed too by a member that takes 50 ms for each', (t) => {
+  const { members, alive } = keeping(t, 60, 300);
+  members.answerMs = () => 50;
+  members.pass(300_000);
+  equal(alive(), 300);
+});
+
+test('the stream to a hung member is closed as soon as another member has answered', (t) => {
+  const { members, alive } = keeping(t, 3);
+  members.answerMs = (member) => (member === 0 ? 1e6 : 10);
+  members.pass(2100);
+  deepEqual([members.openMax, members.openNow], [2, 1]);
+  members.pass(10_000);
+  equal(alive(), 1);
+});
+
+test('a late answer extends a lease from the time of its own request', (t) => {
+  const { members, leases } = keeping(t, 60);
+  members.answerMs = (member) => (member === 0 ? 30_000 : 1e6);
+  members.pass(70_000);
+  equal(leases[0]?.endMs, 80_000);
+});
+
+test('a late "lease not found" does not end a lease that another member renews', (t) => {
+  const { members, alive } = keeping(t, 60);
+  members.answerMs = (member) => (member === 0 ? 6000 : 3000);
+  members.knowsLeases = (member) => member !== 0;
+  members.pass(120_000);
+  ok(alive());
 });

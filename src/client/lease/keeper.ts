@@ -2,7 +2,7 @@
  * Keeps the leases of a client alive, all on one stream.
  *
  * A lease is renewed after a third of its TTL, so two renewals may fail before it expires. If a renewal times out, the
- * stream is replaced, because a new one may reach a healthy member.
+ * stream is replaced, because a new one may reach a healthy member. Late answers on the old stream still count.
  */
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
 import { abortable } from '../abortable.js';
@@ -13,6 +13,7 @@ import type { HistoryResetError } from '../history-reset-error.js';
 import { Backoff } from '../retry.js';
 import { signalOf } from '../time-limit.js';
 import { disposalMsMax, expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
+import { OverdueStream } from './overdue-stream.js';
 
 /** Tracks background deletions of keys and leases, so that closing the client can wait for them. */
 export class Removals {
@@ -38,7 +39,7 @@ const intervalMsMax = 86_400_000;
 /** The renewals of one lease. */
 interface Renewal {
   readonly lease: Lease;
-  /** When the last request was sent. */
+  /** When the request was sent that is awaited, or that was answered last. */
   askedMs: number;
   isAnswered: boolean;
   timer: NodeJS.Timeout | undefined;
@@ -50,6 +51,9 @@ export class LeaseKeeper {
   readonly #monitor: Monitor;
   readonly #renewals = new Map<bigint, Renewal>();
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
+  /** When the unanswered requests of `#stream` were sent. A lease has one at most. */
+  #pending = new Map<bigint, number>();
+  readonly #overdue = new OverdueStream<number>();
   readonly #backoff = new Backoff();
   #retry: NodeJS.Timeout | undefined;
 
@@ -76,6 +80,8 @@ export class LeaseKeeper {
   release(lease: Lease, cause: LeaseEndedError): void {
     clearTimeout(this.#renewals.get(lease.id)?.timer);
     this.#renewals.delete(lease.id);
+    this.#pending.delete(lease.id);
+    this.#overdue.forget(lease.id);
     lease.end(cause);
     if (this.#renewals.size > 0) return;
     clearTimeout(this.#retry);
@@ -99,40 +105,60 @@ export class LeaseKeeper {
     if (performance.now() >= lease.endMs) {
       this.release(lease, notRenewed(this.#monitor.lastError));
     } else if (renewal.isAnswered) this.#ask(renewal);
-    else {
-      this.#stream?.cancel('unanswered');
-      this.#lost();
-    }
+    else this.#timedOut();
+  }
+
+  /** Repeats only the unanswered renewals. On a slow stream, they would otherwise always wait behind the others. */
+  #timedOut(): void {
+    const stream = this.#stream;
+    const pending = this.#pending;
+    this.#replaceStream(({ isAnswered }) => !isAnswered);
+    if (stream !== undefined) this.#overdue.adopt(stream, pending);
   }
 
   #ask(renewal: Renewal): void {
     if (this.#retry === undefined) this.#stream ??= this.#open();
-    renewal.askedMs = performance.now();
+    const { id } = renewal.lease;
+    renewal.askedMs = this.#pending.get(id) ?? performance.now();
     renewal.isAnswered = false;
-    this.#stream?.send({ ID: renewal.lease.id });
+    if (this.#stream !== undefined && !this.#pending.has(id)) {
+      this.#pending.set(id, renewal.askedMs);
+      this.#stream.send({ ID: id });
+    }
     this.#schedule(renewal);
   }
 
   #open(): Stream<LeaseKeepAliveRequest> {
     const stream = this.#caller.open(leaseService.leaseKeepAlive, {
       message: (response) => {
-        if (this.#stream === stream) this.#answered(response);
+        const askedMs = this.#stream === stream ? this.#settle(response.ID) : this.#overdue.confirmed(stream, response);
+        if (askedMs !== undefined) this.#answered(response, askedMs);
       },
       ended: (error) => {
         if (isClientClosed(error)) this.close();
         else if (this.#stream === stream) this.#lost(error);
+        else this.#overdue.ended(stream);
       },
     });
     return stream;
   }
 
-  #answered({ ID, TTL }: LeaseKeepAliveResponse): void {
+  /** Ends the wait for a lease on both streams, and returns when its last request was sent. */
+  #settle(id: bigint): number | undefined {
+    const askedMs = this.#pending.get(id) ?? this.#renewals.get(id)?.askedMs;
+    this.#pending.delete(id);
+    this.#overdue.forget(id);
+    return askedMs;
+  }
+
+  #answered({ ID, TTL }: LeaseKeepAliveResponse, askedMs: number): void {
     const renewal = this.#renewals.get(ID);
     if (renewal === undefined) return;
     this.#backoff.succeeded();
     if (TTL <= 0) return this.release(renewal.lease, expired());
     renewal.isAnswered = true;
-    renewal.lease.renewed(renewal.askedMs, TTL);
+    renewal.askedMs = askedMs;
+    renewal.lease.renewed(askedMs, TTL);
     // If this process was paused, the lease may have been declared expired before this response was read.
     if (!renewal.lease.isAlive) return this.release(renewal.lease, notRenewed());
     this.#schedule(renewal);
@@ -140,12 +166,17 @@ export class LeaseKeeper {
 
   /** Handles a lost stream. All leases are renewed on a new one, because pending renewals may not have arrived. */
   #lost(error?: EtcdError): void {
+    this.#replaceStream(() => true, error);
+  }
+
+  #replaceStream(repeats: (renewal: Renewal) => boolean, error?: EtcdError): void {
     this.#stream = undefined;
+    this.#pending = new Map();
     if (this.#retry !== undefined) return;
     const delayMs = this.#backoff.delayMs();
     this.#retry = setTimeout(() => {
       this.#retry = undefined;
-      for (const renewal of this.#renewals.values()) this.#ask(renewal);
+      for (const renewal of this.#renewals.values()) if (repeats(renewal)) this.#ask(renewal);
     }, delayMs);
     if (error !== undefined && !error.is('contextCanceled')) this.#monitor.retrying(error, delayMs);
   }

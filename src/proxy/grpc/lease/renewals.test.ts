@@ -4,6 +4,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Caller, Stream, StreamEvents } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
+import { SlowMembers } from '../../../client/fixtures/slow-members.js';
 import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../../gen/api.js';
 import { Renewals, type Renewer } from './renewals.js';
 
@@ -113,3 +114,23 @@ test('a refused token fails all requests at once, and another refusal only the o
     renewals.close();
   }
 });
+
+for (const answerMs of [1200, 6000])
+  test(`an answer that takes ${answerMs} ms is passed on at once, and only for the request before it`, async (t) => {
+    const members = new SlowMembers(t, 60);
+    members.answerMs = () => answerMs;
+    const renewals = new Renewals(members);
+    const answeredMs: number[] = [];
+    const renewer: Renewer = { hasLeft: false, renewed: () => void answeredMs.push(Date.now()), failed() {} };
+    const pass = (ms: number) => members.pass(ms, (nowMs) => renewals.tick(nowMs));
+    for (let i = 0; i < 2; i++) {
+      renewals.renew(1n, renewer);
+      await endOfTurn();
+      pass(100);
+    }
+    pass(answerMs);
+    deepEqual(answeredMs, [answerMs]);
+    pass(60_000);
+    deepEqual([answeredMs.length, members.openMax, members.openNow], [2, 2, 1]);
+    renewals.close();
+  });

@@ -3,10 +3,11 @@
  *
  * A member responds in order, so a stream error belongs to the oldest request. The other requests are resent on a new
  * stream. They are also resent after a timeout, because the member may be hung. The new stream goes to another member,
- * in time for even the shortest lease.
+ * in time for even the shortest lease. Late answers on the old stream still count.
  */
 import type { Caller, Stream } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
+import { OverdueStream } from '../../../client/lease/overdue-stream.js';
 import { Backoff, isTransient } from '../../../client/retry.js';
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
 import { requiresLogin } from '../identity.js';
@@ -38,6 +39,7 @@ export class Renewals {
   /** Renewals to send at the end of this turn. Requests for the same lease share one. */
   readonly #leaving = new Map<bigint, Renewal>();
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
+  readonly #overdue = new OverdueStream<Renewal>();
   #retry: NodeJS.Timeout | undefined;
   readonly #backoff = new Backoff();
   #timeoutMs = timeoutMsMin;
@@ -75,9 +77,13 @@ export class Renewals {
     this.#retry = undefined;
     this.#joinRepeated();
     const stream = this.#caller.open(leaseService.leaseKeepAlive, {
-      message: (response) => this.#answered(response),
+      message: (response) => {
+        if (this.#stream === stream) this.#answered(response);
+        else this.#answeredLate(response, this.#overdue.confirmed(stream, response));
+      },
       ended: (error) => {
         if (this.#stream === stream) this.#ended(error);
+        else this.#overdue.ended(stream);
       },
     });
     this.#stream = stream;
@@ -103,12 +109,22 @@ export class Renewals {
     this.#backoff.succeeded();
     this.#timeoutMs = timeoutMsMin;
     this.#quietSinceMs = undefined;
-    for (const renewal of this.#sent) {
-      if (renewal.id !== response.ID) continue;
-      this.#sent.delete(renewal);
-      for (const renewer of renewal.renewers) renewer.renewed(response);
-      return;
-    }
+    this.#overdue.forget(response.ID);
+    const renewal = this.#oldest(response.ID);
+    if (renewal === undefined) return;
+    this.#sent.delete(renewal);
+    for (const renewer of renewal.renewers) renewer.renewed(response);
+  }
+
+  /** Answers only the requests from before `late` was sent, because the lease may have ended since. */
+  #answeredLate(response: LeaseKeepAliveResponse, late: Renewal | undefined): void {
+    const waiting = this.#oldest(response.ID)?.renewers ?? [];
+    for (const renewer of late?.renewers ?? []) if (waiting[0] === renewer) waiting.shift()?.renewed(response);
+  }
+
+  #oldest(id: bigint): Renewal | undefined {
+    for (const renewal of this.#sent) if (renewal.id === id) return renewal;
+    return undefined;
   }
 
   #ended(error: EtcdError | undefined): void {
@@ -126,6 +142,7 @@ export class Renewals {
   }
 
   tick(nowMs: number): void {
+    if (this.#sent.size === 0) this.#overdue.close();
     if (this.#stream === undefined || this.#sent.size === 0) this.#quietSinceMs = undefined;
     else this.#quietSinceMs ??= nowMs;
     if (this.#quietSinceMs === undefined || nowMs - this.#quietSinceMs < this.#timeoutMs) return;
@@ -133,12 +150,14 @@ export class Renewals {
     this.#timeoutMs = Math.min(2 * this.#timeoutMs, timeoutMsMax);
     const stream = this.#stream;
     this.#stream = undefined;
-    stream?.cancel('unanswered');
+    const oldest = new Map([...this.#sent].reverse().map((renewal) => [renewal.id, renewal]));
+    if (stream !== undefined) this.#overdue.adopt(stream, oldest);
     this.#begin();
   }
 
   close(): void {
     clearTimeout(this.#retry);
+    this.#overdue.close();
     const stream = this.#stream;
     this.#stream = undefined;
     stream?.cancel();

@@ -21,6 +21,11 @@ import { checkLease } from './lease-permission.js';
  * Without batches, each takes a connection to the leader, and more would only use up their timeout in a queue.
  */
 const limits = { batched: { stream: 1024, all: 4096 }, single: { stream: 16, all: 128 } };
+/**
+ * Up to this many, a stream may use the room that other streams leave. Go's client repeats each unanswered renewal
+ * twice a second, so a stream that falls behind gets ever more requests.
+ */
+const spareMax = 96;
 
 class Renewal implements RenewWaiter {
   revision = 0;
@@ -87,7 +92,7 @@ class KeepAliveStream {
   get #hasRoom(): boolean {
     const { length } = this.#unanswered;
     if (this.#isUnauthorized || !this.call.writable) return false;
-    if (length === 0) return true;
+    if (length === 0 || Math.max(length, this.inFlight.count) < spareMax) return true;
     const { stream, all } = this.parts.lessor.renewsSingly ? limits.single : limits.batched;
     return length < stream && this.inFlight.count < all;
   }

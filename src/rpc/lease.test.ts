@@ -260,6 +260,24 @@ test('a follower forwards a limited number of renewals at once, and answers in o
   equal(call.status?.code, 14);
 });
 
+test("without batches, a stream uses spare room, and gives it back for other streams' shares", (t) => {
+  const server = new Server();
+  t.mock.getter(server.lessor, 'renewsSingly', () => true);
+  server.member.deadlines.demote();
+  const fill = (call: RecordingCall) => {
+    const { length } = server.renewals;
+    while (!call.paused) server.beat(call, 1n);
+    return server.renewals.length - length;
+  };
+  const [first, second] = [server.open('LeaseKeepAlive'), server.open('LeaseKeepAlive')];
+  deepEqual([fill(first), fill(second)], [96, 16]);
+  for (const renewal of server.renewals.slice(0, 20)) renewal.renewed(10);
+  equal(fill(first), 4);
+  // Answers that wait behind an unanswered renewal count too.
+  for (const renewal of server.renewals.slice(21)) renewal.renewed(10);
+  equal(fill(first), 16);
+});
+
 test('leadership is lost while a time to live is looked up', () => {
   const server = new Server();
   server.grant(1n, 10n);

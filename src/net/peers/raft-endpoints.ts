@@ -161,14 +161,16 @@ export class RaftEndpoints {
     }
     const sender = parseId(headerOf(exchange, 'x-server-from'));
     if (sender !== undefined) this.#addRemote(sender, exchange);
-    this.#snapshotTimeout.watch(exchange, sender);
     if (exchange.head.path === filePaths.list || exchange.head.path === filePaths.chunk) {
+      this.#snapshotTimeout.watch(exchange, sender);
       const intake = this.#setup.events.receiveFiles?.();
       return intake
         ? receiveFiles(exchange, intake)
         : refuse(exchange, 503, 'this member cannot accept snapshot files now');
     }
-    return new SnapshotReceiver(this.#setup, exchange, (message) => this.process(message));
+    const database = new SnapshotReceiver(this.#setup, exchange, (message) => this.process(message));
+    this.#snapshotTimeout.watch(exchange, sender, database);
+    return database;
   }
 
   /** Passes a message to the member, or returns the reason why not. */

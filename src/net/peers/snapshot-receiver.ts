@@ -49,6 +49,11 @@ export class SnapshotReceiver implements Receiver {
     this.#process = process;
   }
 
+  /** A repair's snapshot has no term. */
+  get isFromLeader(): boolean {
+    return (this.#reader.message?.term ?? 0) > 0;
+  }
+
   data(bytes: Bytes, start: number, end: number): void {
     if (this.#over) return;
     this.#checksum = checksum(bytes, start, end, this.#checksum);

@@ -5,7 +5,8 @@
  * A transfer uses several connections. It has stalled only if all of them are silent, because one may starve on a
  * congested link. Time spent waiting for this member's disk does not count.
  *
- * A new transfer ends those that it replaces at once, because it may need the space of their partial files.
+ * A new transfer ends a former leader's at once, because it may need the space of the partial file. A repair's transfer
+ * continues, because a repair can ask several peers and takes the first database that arrives.
  */
 import { Socket } from 'node:net';
 import { check } from '../../base/check.js';
@@ -14,6 +15,7 @@ import type { Http1Exchange } from '../http1/exchange.js';
 import { Ticker } from '../wake-ups.js';
 import type { PeerSetup } from './peer-setup.js';
 import { filePaths } from './snapshot-files.js';
+import type { SnapshotReceiver } from './snapshot-receiver.js';
 
 /** Silence is counted in ticks, so a pause of this process counts as one tick at most. */
 const tickMs = 500;
@@ -21,6 +23,7 @@ const tickMs = 500;
 interface Post {
   readonly exchange: Http1Exchange;
   readonly sender: MemberId | undefined;
+  readonly database: SnapshotReceiver | undefined;
   bytesRead: number;
   /** It made no progress during the last tick. */
   isSilent: boolean;
@@ -37,11 +40,11 @@ export class SnapshotTimeout {
     this.#setup = setup;
   }
 
-  watch(exchange: Http1Exchange, sender: MemberId | undefined): void {
+  watch(exchange: Http1Exchange, sender: MemberId | undefined, database?: SnapshotReceiver): void {
     const { socket, head } = exchange;
     check(socket instanceof Socket, 'a peer connection is a socket');
     if (head.path !== filePaths.chunk && head.path !== filePaths.records) this.#endReplaced(sender);
-    this.#posts.set(socket, { exchange, sender, bytesRead: socket.bytesRead, isSilent: false });
+    this.#posts.set(socket, { exchange, sender, database, bytesRead: socket.bytesRead, isSilent: false });
     this.#silentMs = 0;
     this.#ticker ??= new Ticker(tickMs, () => this.#tick()).unref();
   }
@@ -51,7 +54,8 @@ export class SnapshotTimeout {
    * each failure with yet another one.
    */
   #endReplaced(newSender: MemberId | undefined): void {
-    for (const [socket, { exchange, sender, isSilent }] of this.#posts) {
+    for (const [socket, { exchange, sender, database, isSilent }] of this.#posts) {
+      if (database?.isFromLeader !== true) continue;
       if (exchange.ended || exchange.isReceived || (sender === newSender && !isSilent)) continue;
       this.#posts.delete(socket);
       exchange.breakOff('a newer snapshot transfer has begun');

@@ -126,12 +126,12 @@ test('a snapshot that is cut short leaves nothing behind, and both sides log it'
 });
 
 /** Starts a member on a mocked clock. `post` begins a snapshot whose database has 100 bytes. */
-async function receiver(t: TestContext) {
+async function receiver(t: TestContext, term = 1) {
   const place = new Place(b);
   await place.start();
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const head = new Writer();
-  new MessageEncoder().write(head, snapMessage(a, b, new TestDump(new Uint8Array())));
+  new MessageEncoder().write(head, { ...snapMessage(a, b, new TestDump(new Uint8Array())), term });
   const post = async (sender = 'a1', path = '/raft/snapshot') => {
     const socket = connect(Number(new URL(place.url).port), '127.0.0.1').setNoDelay();
     t.after(() => socket.destroy());
@@ -193,6 +193,16 @@ test("a former leader's late requests do not end the new leader's transfer", asy
   current.socket.write(new Uint8Array(100));
   await pass(100);
   ok(current.answer.startsWith('HTTP/1.1 204'), current.answer);
+});
+
+test("a repair's second source does not end the transfer from its first", async (t) => {
+  const { post, pass } = await receiver(t, 0);
+  const first = await post();
+  await pass(2000);
+  await post('c3');
+  first.socket.write(new Uint8Array(100));
+  await pass(100);
+  ok(first.answer.startsWith('HTTP/1.1 204'), first.answer);
 });
 
 test("a sender's new transfer ends its earlier one only if that is silent", async (t) => {

@@ -34,7 +34,7 @@ import { markNoQuota } from './no-quota.js';
 import { nodeIo } from './node-io.js';
 import { convertFromEtcd, etcdOriginalDir } from './offline/conversion.js';
 import type { V2Options } from './offline/go-state.js';
-import { ReceivedDatabase, sampleReceived } from './received-database.js';
+import { discardUnused, ReceivedDatabase, sampleReceived } from './received-database.js';
 import { IndexSaver, savedIndexIn } from './saved-index.js';
 import { memberScrub, type ScrubSettings } from './scrub/member-scrub.js';
 import type { Scrub } from './scrub/scrub.js';
@@ -44,7 +44,7 @@ import { ReservedDisk } from './space/reserved-disk.js';
 import { refuseStaleLog } from './stale-log.js';
 import type { DatabaseIntake, Identity, Storage } from './storage.js';
 import { ExportedFiles } from './transfer/exported-files.js';
-import { IncomingFiles } from './transfer/incoming-files.js';
+import { type FileIntake, IncomingFiles } from './transfer/incoming-files.js';
 import { catalogIn, lmdbCatalogIn } from './values/catalog-entries.js';
 import { folderInUse } from './values/replacement.js';
 import { checkCatalog } from './values/stopped-catalog.js';
@@ -220,6 +220,8 @@ class DiskStorage implements Storage {
   readonly #parts: DiskStorageParts;
   readonly #indexSaver: IndexSaver;
   #scrub: Scrub | undefined;
+  /** A snapshot has not fitted since the last `discardReceived`. */
+  #lackedRoom = false;
 
   constructor(options: DiskStorageOptions, parts: DiskStorageParts) {
     this.#options = options;
@@ -273,7 +275,7 @@ class DiskStorage implements Storage {
         return failed();
       }
       log.info('saved snapshot to disk', { 'snapshot-index': index });
-      this.receiveFiles().removeIfAbandoned();
+      IncomingFiles.in(io, path).removeIfAbandoned();
       snaps.purge(snapshotsMax, () => snaps.releaseDatabases(index, () => {}));
       done();
     });
@@ -291,8 +293,17 @@ class DiskStorage implements Storage {
     return ExportedFiles.of(this.values, savedIndexIn(this.#parts.values.path), failed);
   }
 
-  receiveFiles(): IncomingFiles {
-    return IncomingFiles.in(this.values.io, this.#parts.snapFolder);
+  receiveFiles(): FileIntake {
+    const files = IncomingFiles.in(this.values.io, this.#parts.snapFolder);
+    return {
+      begin: async (lengths) => {
+        const begun = await files.begin(lengths);
+        this.#parts.space.forgetRefusedSnapshot();
+        return begun;
+      },
+      write: (place, bytes) => files.write(place, bytes),
+      has: (place, length, hash) => files.has(place, length, hash),
+    };
   }
 
   receiveDatabase(index: number, transfer?: string): DatabaseIntake {
@@ -300,6 +311,7 @@ class DiskStorage implements Storage {
     const { io } = this.values;
     if (!io.exists(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
     const lackedRoom = () => {
+      this.#lackedRoom = true;
       // After a transfer of files, the leader tries etcd's format, which may be smaller.
       if (transfer === undefined) space.snapshotRefused();
     };
@@ -309,6 +321,17 @@ class DiskStorage implements Storage {
 
   sampleReceived(index: number, revision: number): SnapshotSample | undefined {
     return sampleReceived(this.values.io, join(this.#parts.snapFolder, snapDbName(index)), revision);
+  }
+
+  hasReceived(index: number): boolean {
+    return this.values.io.exists(join(this.#parts.snapFolder, snapDbName(index)));
+  }
+
+  discardReceived(isUnused: (index: number) => boolean): void {
+    if (!this.#lackedRoom) return;
+    this.#lackedRoom = false;
+    const { snapFolder, space } = this.#parts;
+    if (discardUnused(this.values.io, snapFolder, isUnused, this.#options.log)) space.forgetRefusedSnapshot();
   }
 
   restore(index: number, done: () => void): void {

@@ -11,12 +11,14 @@ import { check, isBug } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
 import { faultText } from '../base/fault.js';
 import { printBytes } from '../base/go-text.js';
+import type { Logger } from '../base/logger.js';
 import type { SnapshotSample } from '../member/ports/world.js';
 import { sampleOf } from '../member/repair/snapshot-history.js';
 import { DatabaseChecker } from '../member/snapshot/database-checker.js';
 import { DatabaseImport } from '../member/snapshot/database-import.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
-import { snapDbName } from '../wire/wal/snap-file.js';
+import { hex16 } from '../wire/wal/format.js';
+import { parseSnapDbName, snapDbName } from '../wire/wal/snap-file.js';
 import { DatabaseFile } from './database-file.js';
 import { type Io, type OpenFile, writeFully } from './io.js';
 import { reportProgress } from './progress-channel.js';
@@ -184,6 +186,35 @@ export class ReceivedDatabase implements DatabaseIntake {
     this.#file = undefined;
     await file?.close();
   }
+}
+
+/**
+ * Removes unused databases, and returns whether it found any. They lose their names at once. One that has a `.snap`
+ * file stays, because raft accepted it before a crash, and a later start may begin there.
+ */
+export function discardUnused(io: Io, directory: string, isUnused: (index: number) => boolean, log: Logger): boolean {
+  const warn = (cause: unknown) => log.warn('failed to remove an unused snapshot', { error: faultText(cause) });
+  let isFound = false;
+  try {
+    const names = io.listNow(directory);
+    for (const name of names) {
+      const index = parseSnapDbName(name);
+      if (index === undefined || !isUnused(index)) continue;
+      if (names.some((each) => each.endsWith(`-${hex16(index)}.snap`))) continue;
+      const discarded = join(directory, `tmp-${io.random(2 ** 32)}-${name}`);
+      io.renameNow(join(directory, name), discarded);
+      log.info('removing an unused snapshot to make room for another', { 'snapshot-index': index });
+      isFound = true;
+      // Without the sync, a crash could leave part of a folder under its final name.
+      io.syncFolder(directory)
+        .then(() => io.remove(discarded))
+        .catch(warn);
+    }
+  } catch (cause) {
+    if (isBug(cause)) throw cause;
+    warn(cause);
+  }
+  return isFound;
 }
 
 /** Returns undefined if the file cannot be read. */

@@ -67,6 +67,9 @@ export interface Storage {
   liftQuota?(): void;
   /** See `World.sampleReceived`. */
   sampleReceived?(index: number, revision: number): SnapshotSample | undefined;
+  hasReceived?(index: number): boolean;
+  /** See `World.discardReceived`. */
+  discardReceived?(isUnused: (index: number) => boolean): void;
   /** Replaces all values by the database received for the snapshot at `index`. See `World.restore`. */
   restore(index: number, done: () => void): void;
   /** Segments of the log that end at or before `index` are no longer needed. */

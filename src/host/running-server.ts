@@ -173,6 +173,8 @@ export class RunningServer {
       sendSnapshot: (to, message, dump, done) => peers.sendSnapshot(to, message, dump, done),
       cancelSnapshot: (to) => peers.cancelSnapshot(to),
       sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
+      hasReceived: (index) => storage.hasReceived?.(index) ?? true,
+      discardReceived: (isUnused) => storage.discardReceived?.(isUnused),
       loadIndex: () => storage.loadIndex(),
       restore(index, done) {
         storage.restore(index, () => {

@@ -153,6 +153,11 @@ export class MemberSpace implements DiskSpace {
     this.#refusedSnapshotBytes = this.data.availableBytes + this.data.reservedBytes;
   }
 
+  /** Called when a snapshot may fit after all. The free space cannot show that, because the next transfer uses it. */
+  forgetRefusedSnapshot(): void {
+    this.#refusedSnapshotBytes = undefined;
+  }
+
   get fullestPath(): string {
     return (this.log.isWaiting ? this.log : this.data).path;
   }

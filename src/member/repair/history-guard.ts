@@ -2,6 +2,9 @@
  * Keeps a leader with another history from changing this member, or from confirming its reads. Each message is checked
  * against the committed entries, and the leader is asked whether it has the last of them: when it is new,
  * when it reconnects, and before each snapshot. If it cannot tell, the snapshot itself is compared.
+ *
+ * A snapshot that raft never accepts leaves its database behind, which is discarded if another needs the space.
+ * Invariant: raft accepts a snapshot only if its database is there, and that database is then never discarded.
  */
 
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -24,7 +27,7 @@ export interface HistoryGuardParts {
   readonly member: Replica;
   readonly store: Store;
   readonly mode: Mode;
-  readonly world: Pick<World, 'peers' | 'sampleReceived'>;
+  readonly world: Pick<World, 'peers' | 'sampleReceived' | 'hasReceived' | 'discardReceived'>;
   readonly boundary: Boundary;
   readonly directory: RepairDirectory | undefined;
   /** Data that a quorum has found to differ says nothing about the history. */
@@ -85,10 +88,17 @@ export class HistoryGuard {
   }
 
   #admitsSnapshot(message: Message): boolean {
+    const index = message.snapshot?.metadata.index ?? 0;
+    if (this.#isAhead(index) && this.#parts.world.hasReceived?.(index) === false) return false;
     if (message !== this.#released && this.#question === undefined) this.#meet(message.from, message.term);
     if (this.#question !== undefined) this.#question.held = message;
     else this.#parts.directory?.recordCopy(true);
     return this.#question === undefined;
+  }
+
+  /** Raft commits a snapshot's index as it accepts the snapshot. */
+  #isAhead(index: number): boolean {
+    return index > this.#parts.member.node.raft.log.committed;
   }
 
   #meet(leader: MemberId, term: number): void {
@@ -109,6 +119,8 @@ export class HistoryGuard {
     if (this.#wasConnected && !isConnected) this.#term = 0;
     this.#wasConnected = isConnected;
     if (this.#question?.isAsked === false) this.#ask(this.#question);
+    const held = this.#question?.held?.snapshot?.metadata.index;
+    this.#parts.world.discardReceived?.((index) => this.#isAhead(index) && index !== held);
   }
 
   #ask(question: Question): void {

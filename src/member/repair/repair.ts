@@ -26,7 +26,7 @@ import type { Replica } from '../replica/replica.js';
 import type { ResourceMonitor } from '../resources/resource-monitor.js';
 import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
 import type { StateCommitter } from '../state/state-committer.js';
-import { HistoryGuard, ownHistory } from './history-guard.js';
+import { HistoryGuard, type HistoryGuardParts, ownHistory } from './history-guard.js';
 import { isSpared } from './plan.js';
 import { type RevisionRange, type Revisions, readRevisions } from './revisions.js';
 import { askPeers, type RepairReport, reportJson, type Survey, surveyedOf, withPressure } from './survey.js';
@@ -38,7 +38,7 @@ const lostTicks = 3;
 export interface RepairParts {
   readonly link: LifecycleLink | undefined;
   readonly boundary: Boundary;
-  readonly world: Pick<World, 'send' | 'peers' | 'sampleReceived'>;
+  readonly world: Pick<World, 'send'> & HistoryGuardParts['world'];
   readonly log: Logger;
   readonly member: Replica;
   readonly store: Store;

@@ -148,6 +148,8 @@ export class SimHost implements PeerProcess {
         storage.release(index);
       },
       sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
+      hasReceived: (index) => storage.hasReceived?.(index) ?? true,
+      discardReceived: (isUnused) => storage.discardReceived?.(isUnused),
       loadIndex: () => {
         const saved = storage.loadIndex();
         if (saved !== undefined) world.counts.indexesKept++;

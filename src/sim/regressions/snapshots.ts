@@ -1,11 +1,91 @@
-/** A bug that Quorate once had with the databases that arrive with snapshots. */
+/** Mistakes with the databases that arrive with snapshots. */
+import { silentLogger } from '../../base/logger.js';
+import { discardUnused } from '../../disk/received-database.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { rule } from '../checkers/checker.js';
 import type { Scenario } from '../runs/scenario.js';
+import type { ScriptedCluster } from '../runs/scripted-cluster.js';
 
 const snapFolder = '/data/member/snap';
 
+/** A follower stores a database, and gets its message only after another snapshot has not fitted. */
+async function overtakenSnapshot(cluster: ScriptedCluster): Promise<void> {
+  const { follower } = cluster;
+  const host = cluster.hostOf(follower);
+  await cluster.fallBehind(follower);
+  const { received } = host;
+  let held: Message | undefined;
+  host.received = (message) => {
+    if (message.type === messageType.snap) held = message;
+    else received.call(host, message);
+  };
+  cluster.network.openAll();
+  await cluster.until(() => held !== undefined, 'a snapshot');
+  const index = held?.snapshot?.metadata.index ?? 0;
+  cluster.cutOff(follower);
+  await cluster.write(cluster.leader, 5);
+  const { disk } = follower.world;
+  disk.capacityBytes = disk.usedBytes + (3 << 20);
+  cluster.reach(host, () => host.storage.receiveDatabase(index + 1).write(new Uint8Array(2 << 20), () => {}));
+  await cluster.until(() => !host.hasDatabase(index), 'the unused database to be discarded');
+  disk.capacityBytes = Number.POSITIVE_INFINITY;
+  cluster.network.openAll();
+  cluster.reach(host, () => held && received.call(host, held));
+  await cluster.run(3000);
+  host.received = received;
+}
+
 export const snapshots: readonly Scenario[] = [
+  {
+    holds: 'a database that raft has not accepted is discarded if another needs its space',
+    fault({ storage }) {
+      storage.discardReceived = () => {};
+    },
+    seen: /the unused database to be discarded/,
+    play: overtakenSnapshot,
+  },
+  {
+    holds: 'raft does not accept a snapshot whose database was discarded',
+    fault({ storage }) {
+      storage.hasReceived = () => true;
+    },
+    seen: /a process ended itself/,
+    play: overtakenSnapshot,
+  },
+  {
+    holds: 'the database of an accepted snapshot is not discarded to make room',
+    fault({ storage, assembled: { member } }) {
+      const guard = member.historyGuard;
+      if (guard === undefined) return;
+      const { tick } = guard;
+      guard.tick = () => {
+        tick.call(guard);
+        storage.discardReceived?.((index) => index === member.node.raft.log.committed);
+      };
+    },
+    seen: /a process ended itself/,
+    async play(cluster) {
+      const { follower } = cluster;
+      const host = cluster.hostOf(follower);
+      const { storage, io } = host;
+      await cluster.fallBehind(follower);
+      const { saveSnapshot } = storage;
+      let save: (() => void) | undefined;
+      storage.saveSnapshot = (...args) => {
+        save = () => saveSnapshot.apply(storage, args);
+      };
+      cluster.network.openAll();
+      await cluster.until(() => save !== undefined, 'raft to accept a snapshot');
+      cluster.cutOff(follower);
+      // As if another snapshot were refused before each tick.
+      storage.discardReceived = (isUnused) => void discardUnused(io, snapFolder, isUnused, silentLogger);
+      await cluster.run(500);
+      storage.saveSnapshot = saveSnapshot;
+      cluster.reach(host, () => save?.());
+      await cluster.run(3000);
+      await cluster.powerFails(follower, 'drop');
+    },
+  },
   {
     holds: 'the database of an accepted snapshot is not purged because of a newer one that raft has not seen',
     cluster: { snapshotsMax: 1 },

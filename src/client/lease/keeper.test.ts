@@ -23,16 +23,16 @@ test('a lease is renewed immediately after a slow grant', (t) => {
   equal(timer.mock.calls[0]?.arguments[1], 0);
 });
 
-for (const [ttlSeconds, answerMs] of [
-  [3, 1700],
-  [60, 6000],
-  [60, 30_000],
+for (const [ttlSeconds, answerMs, streams] of [
+  [3, 1700, 2],
+  [60, 6000, 2],
+  [60, 30_000, 5],
 ] as const)
   test(`a lease of ${ttlSeconds} s lives although each answer takes ${answerMs} ms`, (t) => {
     const { members, keeper, alive } = keeping(t, ttlSeconds);
     members.answerMs = () => answerMs;
     members.pass(10 * ttlSeconds * 1000);
-    deepEqual([alive(), members.openMax], [1, 2]);
+    deepEqual([alive(), members.openMax], [1, streams]);
     keeper.close();
     equal(members.openNow, 0);
   });
@@ -42,6 +42,13 @@ test('the last of many leases is renewed too by a member that takes 50 ms for ea
   members.answerMs = () => 50;
   members.pass(300_000);
   equal(alive(), 300);
+});
+
+test('a hung member does not keep the late answers of the others from counting', (t) => {
+  const { members, alive } = keeping(t, 60);
+  members.answerMs = (member) => (member % 3 === 0 ? 1e6 : 6000);
+  members.pass(300_000);
+  equal(alive(), 1);
 });
 
 test('the stream to a hung member is closed as soon as another member has answered', (t) => {
@@ -66,4 +73,17 @@ test('a late "lease not found" does not end a lease that another member renews',
   members.knowsLeases = (member) => member !== 0;
   members.pass(120_000);
   ok(alive());
+});
+
+test('the signal aborts at the end of the TTL, also during the pause between two attempts', (t) => {
+  const members = new SlowMembers(t, 0);
+  members.answerMs = () => 1e6;
+  const lateMs: number[] = [];
+  for (let ttlSeconds = 50; ttlSeconds < 150; ttlSeconds++) {
+    const lease = new Lease({} as LeaseHost, 1n, ttlSeconds, 0);
+    lease.signal.onabort = () => lateMs.push(performance.now() - lease.endMs);
+    new LeaseKeeper(members, { on() {} } as unknown as Monitor).keep(lease, 0);
+  }
+  members.pass(160_000);
+  deepEqual(lateMs, Array(100).fill(0));
 });

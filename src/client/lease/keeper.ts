@@ -13,7 +13,7 @@ import type { HistoryResetError } from '../history-reset-error.js';
 import { Backoff } from '../retry.js';
 import { signalOf } from '../time-limit.js';
 import { disposalMsMax, expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
-import { OverdueStream } from './overdue-stream.js';
+import { OverdueStreams } from './overdue-streams.js';
 
 /** Tracks background deletions of keys and leases, so that closing the client can wait for them. */
 export class Removals {
@@ -53,7 +53,7 @@ export class LeaseKeeper {
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
   /** When the unanswered requests of `#stream` were sent. A lease has one at most. */
   #pending = new Map<bigint, number>();
-  readonly #overdue = new OverdueStream<number>();
+  readonly #overdue = new OverdueStreams<number>();
   readonly #backoff = new Backoff();
   #retry: NodeJS.Timeout | undefined;
 
@@ -94,9 +94,13 @@ export class LeaseKeeper {
   #schedule(renewal: Renewal): void {
     const { lease, askedMs, isAnswered } = renewal;
     const thirdMs = Math.min((lease.ttlSeconds * 1000) / 3, intervalMsMax);
-    const actMs = askedMs + (isAnswered ? thirdMs : Math.min(thirdMs, answerMsMax));
+    this.#actAt(renewal, askedMs + (isAnswered ? thirdMs : Math.min(thirdMs, answerMsMax)));
+  }
+
+  /** Acts at `actMs`, or at the end of the lease if that comes first. */
+  #actAt(renewal: Renewal, actMs: number): void {
     clearTimeout(renewal.timer);
-    const delayMs = Math.max(0, Math.min(actMs, lease.endMs) - performance.now());
+    const delayMs = Math.max(0, Math.min(actMs, renewal.lease.endMs) - performance.now());
     renewal.timer = setTimeout(() => this.#act(renewal), delayMs);
   }
 
@@ -105,7 +109,11 @@ export class LeaseKeeper {
     if (performance.now() >= lease.endMs) {
       this.release(lease, notRenewed(this.#monitor.lastError));
     } else if (renewal.isAnswered) this.#ask(renewal);
-    else this.#timedOut();
+    else {
+      // The lease may end during the pause before the next attempt.
+      this.#actAt(renewal, performance.now() + intervalMsMax);
+      this.#timedOut();
+    }
   }
 
   /** Repeats only the unanswered renewals. On a slow stream, they would otherwise always wait behind the others. */
@@ -137,13 +145,13 @@ export class LeaseKeeper {
       ended: (error) => {
         if (isClientClosed(error)) this.close();
         else if (this.#stream === stream) this.#lost(error);
-        else this.#overdue.ended(stream);
+        else this.#overdue.remove(stream);
       },
     });
     return stream;
   }
 
-  /** Ends the wait for a lease on both streams, and returns when its last request was sent. */
+  /** Ends the wait for a lease on all streams, and returns when its last request was sent. */
   #settle(id: bigint): number | undefined {
     const askedMs = this.#pending.get(id) ?? this.#renewals.get(id)?.askedMs;
     this.#pending.delete(id);

@@ -115,7 +115,10 @@ test('a refused token fails all requests at once, and another refusal only the o
   }
 });
 
-for (const answerMs of [1200, 6000])
+for (const [answerMs, streams] of [
+  [1200, 2],
+  [6000, 4],
+] as const)
   test(`an answer that takes ${answerMs} ms is passed on at once, and only for the request before it`, async (t) => {
     const members = new SlowMembers(t, 60);
     members.answerMs = () => answerMs;
@@ -131,6 +134,23 @@ for (const answerMs of [1200, 6000])
     pass(answerMs);
     deepEqual(answeredMs, [answerMs]);
     pass(60_000);
-    deepEqual([answeredMs.length, members.openMax, members.openNow], [2, 2, 1]);
+    deepEqual([answeredMs.length, members.openMax, members.openNow], [2, streams, 1]);
     renewals.close();
   });
+
+test('after a late answer, the next renewal again leaves a hung member in half a second', async (t) => {
+  const members = new SlowMembers(t, 60);
+  const renewals = new Renewals(members);
+  let answers = 0;
+  const renew = async (waitMs: number) => {
+    renewals.renew(1n, { hasLeft: false, renewed: () => void answers++, failed() {} });
+    await endOfTurn();
+    members.pass(waitMs, (nowMs) => renewals.tick(nowMs));
+  };
+  members.answerMs = () => 2300;
+  await renew(10_000);
+  const delaysMs = [1e6];
+  members.answerMs = () => delaysMs.shift() ?? 10;
+  await renew(600);
+  deepEqual(answers, 2);
+});

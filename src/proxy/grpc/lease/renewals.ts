@@ -7,7 +7,7 @@
  */
 import type { Caller, Stream } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
-import { OverdueStream } from '../../../client/lease/overdue-stream.js';
+import { OverdueStreams } from '../../../client/lease/overdue-streams.js';
 import { Backoff, isTransient } from '../../../client/retry.js';
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
 import { requiresLogin } from '../identity.js';
@@ -27,9 +27,14 @@ export interface Renewer {
   failed(error: EtcdError): void;
 }
 
+/** A client can have several requests for one lease, which a late answer must tell apart. */
+interface Request {
+  readonly renewer: Renewer;
+}
+
 interface Renewal {
   readonly id: bigint;
-  readonly renewers: Renewer[];
+  readonly requests: Request[];
 }
 
 export class Renewals {
@@ -39,7 +44,7 @@ export class Renewals {
   /** Renewals to send at the end of this turn. Requests for the same lease share one. */
   readonly #leaving = new Map<bigint, Renewal>();
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
-  readonly #overdue = new OverdueStream<Renewal>();
+  readonly #overdue = new OverdueStreams<Renewal>();
   #retry: NodeJS.Timeout | undefined;
   readonly #backoff = new Backoff();
   #timeoutMs = timeoutMsMin;
@@ -56,11 +61,11 @@ export class Renewals {
   renew(id: bigint, renewer: Renewer): void {
     const known = this.#leaving.get(id);
     if (known !== undefined) {
-      known.renewers.push(renewer);
+      known.requests.push({ renewer });
       return;
     }
     if (this.#leaving.size === 0) setImmediate(() => this.#send());
-    this.#leaving.set(id, { id, renewers: [renewer] });
+    this.#leaving.set(id, { id, requests: [{ renewer }] });
   }
 
   #send(): void {
@@ -83,7 +88,7 @@ export class Renewals {
       },
       ended: (error) => {
         if (this.#stream === stream) this.#ended(error);
-        else this.#overdue.ended(stream);
+        else this.#overdue.remove(stream);
       },
     });
     this.#stream = stream;
@@ -95,14 +100,14 @@ export class Renewals {
    * left.
    */
   #joinRepeated(): void {
-    const renewers = new Map<bigint, Renewer[]>();
-    for (const { id, renewers: some } of this.#sent) {
-      const all = renewers.get(id) ?? [];
-      for (const renewer of some) if (!renewer.hasLeft) all.push(renewer);
-      if (all.length > 0) renewers.set(id, all);
+    const requests = new Map<bigint, Request[]>();
+    for (const { id, requests: some } of this.#sent) {
+      const all = requests.get(id) ?? [];
+      for (const request of some) if (!request.renewer.hasLeft) all.push(request);
+      if (all.length > 0) requests.set(id, all);
     }
     this.#sent.clear();
-    for (const [id, all] of renewers) this.#sent.add({ id, renewers: all });
+    for (const [id, all] of requests) this.#sent.add({ id, requests: all });
   }
 
   #answered(response: LeaseKeepAliveResponse): void {
@@ -113,13 +118,13 @@ export class Renewals {
     const renewal = this.#oldest(response.ID);
     if (renewal === undefined) return;
     this.#sent.delete(renewal);
-    for (const renewer of renewal.renewers) renewer.renewed(response);
+    for (const { renewer } of renewal.requests) renewer.renewed(response);
   }
 
   /** Answers only the requests from before `late` was sent, because the lease may have ended since. */
   #answeredLate(response: LeaseKeepAliveResponse, late: Renewal | undefined): void {
-    const waiting = this.#oldest(response.ID)?.renewers ?? [];
-    for (const renewer of late?.renewers ?? []) if (waiting[0] === renewer) waiting.shift()?.renewed(response);
+    const waiting = this.#oldest(response.ID)?.requests ?? [];
+    for (const request of late?.requests ?? []) if (waiting[0] === request) waiting.shift()?.renewer.renewed(response);
   }
 
   #oldest(id: bigint): Renewal | undefined {
@@ -134,7 +139,7 @@ export class Renewals {
       // the leases expire.
       for (const refused of [...this.#sent].slice(0, requiresLogin(error) ? undefined : 1)) {
         this.#sent.delete(refused);
-        for (const renewer of refused.renewers) renewer.failed(error);
+        for (const { renewer } of refused.requests) renewer.failed(error);
       }
     }
     if (this.#sent.size > 0 && !isClientClosed(error))
@@ -142,7 +147,10 @@ export class Renewals {
   }
 
   tick(nowMs: number): void {
-    if (this.#sent.size === 0) this.#overdue.close();
+    if (this.#sent.size === 0) {
+      this.#overdue.close();
+      this.#timeoutMs = timeoutMsMin;
+    }
     if (this.#stream === undefined || this.#sent.size === 0) this.#quietSinceMs = undefined;
     else this.#quietSinceMs ??= nowMs;
     if (this.#quietSinceMs === undefined || nowMs - this.#quietSinceMs < this.#timeoutMs) return;

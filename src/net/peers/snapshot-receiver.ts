@@ -27,6 +27,8 @@ const faults: Readonly<Record<StreamFault, string>> = {
 };
 
 export class SnapshotReceiver implements Receiver {
+  /** Called when the message has arrived, and the database begins. */
+  onBegin: (() => void) | undefined;
   readonly #setup: PeerSetup;
   readonly #exchange: Http1Exchange;
   /** Passes the message to the member, or returns the reason why not. */
@@ -41,6 +43,7 @@ export class SnapshotReceiver implements Receiver {
   #whole = false;
   /** Why the body ended early. */
   #cut: string | undefined;
+  #isDiscarded = false;
   #over = false;
 
   constructor(setup: PeerSetup, exchange: Http1Exchange, process: (message: Message) => string | undefined) {
@@ -49,9 +52,25 @@ export class SnapshotReceiver implements Receiver {
     this.#process = process;
   }
 
-  /** A repair's snapshot has no term. */
-  get isFromLeader(): boolean {
-    return (this.#reader.message?.term ?? 0) > 0;
+  /** 0 before the message has arrived, and for a repair's snapshot. */
+  get term(): number {
+    return this.#reader.message?.term ?? 0;
+  }
+
+  /**
+   * Removes the partial file, and ignores the rest. The sender sees a snapshot that raft has ignored, because etcd would
+   * take a refusal to mean that this member is down, and then refuse changes of membership.
+   */
+  discard(): void {
+    if (this.#over || this.#whole || this.#isDiscarded) return;
+    this.#isDiscarded = true;
+    this.#setup.log.info('discarding a snapshot, because a newer transfer has begun', this.#ids());
+    if (!this.#writing) this.#removeFile();
+  }
+
+  #removeFile(): void {
+    this.#intake?.abort();
+    this.#intake = undefined;
   }
 
   data(bytes: Bytes, start: number, end: number): void {
@@ -64,7 +83,7 @@ export class SnapshotReceiver implements Receiver {
     if (fault !== undefined) return this.#undecoded(faults[fault]);
     if (message === undefined) return;
     if (before === undefined && !this.#began(message)) return;
-    if (piece.length > 0) this.#write(piece);
+    if (piece.length > 0 && !this.#isDiscarded) this.#write(piece);
   }
 
   /** Handles the message before the database. Returns false if it was refused. */
@@ -86,6 +105,7 @@ export class SnapshotReceiver implements Receiver {
       'incoming-snapshot-message-size': printBytes(this.#reader.messageBytes),
     });
     this.#count.snapshotsReceiving++;
+    this.onBegin?.();
     const { path, headers } = this.#exchange.head;
     const transfer = path === filePaths.records ? (headers[tokenHeader] ?? '') : undefined;
     this.#intake = events.receiveDatabase(snapshot.metadata.index, transfer);
@@ -98,6 +118,7 @@ export class SnapshotReceiver implements Receiver {
     this.#exchange.pause();
     this.#intake?.write(piece, (failed) => {
       this.#writing = false;
+      if (this.#isDiscarded && failed === undefined) this.#removeFile();
       if (failed !== undefined) this.#unsaved(failed);
       else if (this.#whole) this.#finish();
       else if (this.#cut !== undefined) this.#abort(this.#cut);
@@ -121,10 +142,13 @@ export class SnapshotReceiver implements Receiver {
     if (message === undefined) return;
     const given = this.#exchange.trailers[checksumTrailer.toLowerCase()];
     if (given !== undefined && given !== this.#checksum.toString(16)) {
-      this.#intake?.abort();
-      return this.#unsaved('the snapshot does not match the checksum sent with it');
+      return this.#abort('the snapshot does not match the checksum sent with it');
     }
     this.#over = true;
+    if (this.#isDiscarded) {
+      this.#count.snapshotsReceiving--;
+      return this.#confirm();
+    }
     this.#intake?.finish((failed) => {
       if (failed !== undefined) this.#unsaved(failed);
       else this.#saved(message);
@@ -150,10 +174,14 @@ export class SnapshotReceiver implements Receiver {
       count.snapshotsUnreceived++;
       return this.#exchange.answer(errorResponse(500, `failed to process raft message (${refused})`));
     }
-    this.#exchange.begin(204, {});
-    this.#exchange.end();
+    this.#confirm();
     count.snapshotsReceived++;
     count.snapshotReceiveSeconds.observe(tookMs / 1000);
+  }
+
+  #confirm(): void {
+    this.#exchange.begin(204, {});
+    this.#exchange.end();
   }
 
   /** The connection was lost before the whole body arrived. */
@@ -169,7 +197,7 @@ export class SnapshotReceiver implements Receiver {
   }
 
   #abort(reason: string): void {
-    this.#intake?.abort();
+    this.#removeFile();
     this.#unsaved(reason);
   }
 

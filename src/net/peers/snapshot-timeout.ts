@@ -5,7 +5,7 @@
  * A transfer uses several connections. It has stalled only if all of them are silent, because one may starve on a
  * congested link. Time spent waiting for this member's disk does not count.
  *
- * A new transfer ends a former leader's at once, because it may need the space of the partial file. A repair's transfer
+ * A new transfer discards a former leader's partial file at once, because it may need the space. A repair's transfer
  * continues, because a repair can ask several peers and takes the first database that arrives.
  */
 import { Socket } from 'node:net';
@@ -43,7 +43,8 @@ export class SnapshotTimeout {
   watch(exchange: Http1Exchange, sender: MemberId | undefined, database?: SnapshotReceiver): void {
     const { socket, head } = exchange;
     check(socket instanceof Socket, 'a peer connection is a socket');
-    if (head.path !== filePaths.chunk && head.path !== filePaths.records) this.#endReplaced(sender);
+    if (head.path === filePaths.list) this.#discardReplaced(sender);
+    if (database !== undefined) database.onBegin = () => this.#discardReplaced(sender, database);
     this.#posts.set(socket, { exchange, sender, database, bytesRead: socket.bytesRead, isSilent: false });
     this.#silentMs = 0;
     this.#ticker ??= new Ticker(tickMs, () => this.#tick()).unref();
@@ -51,14 +52,14 @@ export class SnapshotTimeout {
 
   /**
    * The sender's own earlier transfer continues while it makes progress. etcd can send two at once, and would answer
-   * each failure with yet another one.
+   * each loss with yet another one.
    */
-  #endReplaced(newSender: MemberId | undefined): void {
-    for (const [socket, { exchange, sender, database, isSilent }] of this.#posts) {
-      if (database?.isFromLeader !== true) continue;
-      if (exchange.ended || exchange.isReceived || (sender === newSender && !isSilent)) continue;
-      this.#posts.delete(socket);
-      exchange.breakOff('a newer snapshot transfer has begun');
+  #discardReplaced(newSender: MemberId | undefined, newDatabase?: SnapshotReceiver): void {
+    // A list of files names no term.
+    const newTerm = newDatabase?.term ?? Number.POSITIVE_INFINITY;
+    for (const { sender, database, isSilent } of this.#posts.values()) {
+      if (database === undefined || database === newDatabase || database.term === 0) continue;
+      if (database.term <= newTerm && (sender !== newSender || isSilent)) database.discard();
     }
   }
 

@@ -126,13 +126,16 @@ test('a snapshot that is cut short leaves nothing behind, and both sides log it'
 });
 
 /** Starts a member on a mocked clock. `post` begins a snapshot whose database has 100 bytes. */
-async function receiver(t: TestContext, term = 1) {
+async function receiver(t: TestContext, terms: Record<string, number> = { a1: 1, c3: 2 }) {
   const place = new Place(b);
   await place.start();
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const head = new Writer();
-  new MessageEncoder().write(head, { ...snapMessage(a, b, new TestDump(new Uint8Array())), term });
   const post = async (sender = 'a1', path = '/raft/snapshot') => {
+    const head = new Writer();
+    new MessageEncoder().write(head, {
+      ...snapMessage(a, b, new TestDump(new Uint8Array())),
+      term: terms[sender] ?? 0,
+    });
     const socket = connect(Number(new URL(place.url).port), '127.0.0.1').setNoDelay();
     t.after(() => socket.destroy());
     const sent = { socket, answer: '' };
@@ -179,30 +182,39 @@ for (const path of ['/raft/snapshot', '/raft/snapshot/files'])
   test(`a new leader's post to ${path} discards the former leader's partial snapshot at once`, async (t) => {
     const { place, post, pass } = await receiver(t);
     const former = await post();
+    place.intakeDelayMs = 20;
+    former.socket.write(new Uint8Array(50));
     await post('c3', path);
-    await pass(10);
-    ok(former.answer.includes('a newer snapshot transfer has begun'), former.answer);
+    await pass(50);
     equal(place.intakes[0]?.aborted, true);
+    // After a refusal, etcd would count this member as down.
+    former.socket.write(new Uint8Array(50));
+    await pass(50);
+    ok(former.answer.startsWith('HTTP/1.1 204'), former.answer);
+    deepEqual([place.intakes[0]?.pieces.length, place.received.length], [1, 0]);
   });
 
 test("a former leader's late requests do not end the new leader's transfer", async (t) => {
-  const { post, pass } = await receiver(t);
+  const { place, post, pass } = await receiver(t);
   const current = await post('c3');
+  await post('a1');
   await post('a1', '/raft/snapshot/chunk');
   await post('a1', '/raft/snapshot/records');
   current.socket.write(new Uint8Array(100));
   await pass(100);
   ok(current.answer.startsWith('HTTP/1.1 204'), current.answer);
+  equal(place.received.length, 1);
 });
 
 test("a repair's second source does not end the transfer from its first", async (t) => {
-  const { post, pass } = await receiver(t, 0);
+  const { place, post, pass } = await receiver(t, { a1: 0, c3: 0 });
   const first = await post();
   await pass(2000);
   await post('c3');
   first.socket.write(new Uint8Array(100));
   await pass(100);
   ok(first.answer.startsWith('HTTP/1.1 204'), first.answer);
+  equal(place.received.length, 1);
 });
 
 test("a sender's new transfer ends its earlier one only if that is silent", async (t) => {

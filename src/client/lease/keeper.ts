@@ -53,7 +53,7 @@ export class LeaseKeeper {
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
   /** When the unanswered requests of `#stream` were sent. A lease has one at most. */
   #pending = new Map<bigint, number>();
-  readonly #overdue = new OverdueStreams<number>();
+  readonly #overdue = new OverdueStreams();
   readonly #backoff = new Backoff();
   #retry: NodeJS.Timeout | undefined;
 

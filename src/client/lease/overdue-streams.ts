@@ -6,30 +6,31 @@ import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../gen/ap
 import type { Stream } from '../caller.js';
 
 type KeepAliveStream = Stream<LeaseKeepAliveRequest>;
+/** When a stream's unanswered requests were sent, by lease. */
+type Pending = Map<bigint, number>;
 
 /** Streams would otherwise pile up during an outage. The oldest are kept, because their answers come first. */
 const streamsMax = 4;
 
-/** `Pending` is what the owner needs to know about an unanswered request. */
-export class OverdueStreams<Pending> {
+export class OverdueStreams {
   /** Oldest first. */
-  readonly #streams = new Map<KeepAliveStream, Map<bigint, Pending>>();
+  readonly #streams = new Map<KeepAliveStream, Pending>();
 
-  /** Keeps or cancels `stream`, whose oldest request for each lease is in `pending`. New streams avoid its member. */
-  adopt(stream: KeepAliveStream, pending: Map<bigint, Pending>): void {
+  /** Keeps or cancels `stream`. New streams avoid its member. */
+  adopt(stream: KeepAliveStream, pending: Pending): void {
     if (this.#streams.size === streamsMax || stream.avoidMember === undefined) return stream.cancel('unanswered');
     this.#streams.set(stream, pending);
     stream.avoidMember();
   }
 
   /**
-   * Returns the request that a late response confirms. A late "lease not found" is ignored, because it may come from a
-   * member that hung before it learned of the lease.
+   * Returns when the request was sent that a late response confirms. A late "lease not found" is ignored, because it
+   * may come from a member that hung before it learned of the lease.
    */
-  confirmed(stream: KeepAliveStream, { ID, TTL }: LeaseKeepAliveResponse): Pending | undefined {
-    const pending = this.#streams.get(stream)?.get(ID);
-    if (pending !== undefined) this.forget(ID, stream);
-    return TTL > 0 ? pending : undefined;
+  confirmed(stream: KeepAliveStream, { ID, TTL }: LeaseKeepAliveResponse): number | undefined {
+    const askedMs = this.#streams.get(stream)?.get(ID);
+    if (askedMs !== undefined) this.forget(ID, stream);
+    return TTL > 0 ? askedMs : undefined;
   }
 
   /** Stops waiting for a lease on all streams, or on those up to `newest`. A stream is closed with its last lease. */
@@ -42,9 +43,5 @@ export class OverdueStreams<Pending> {
 
   remove(stream: KeepAliveStream): void {
     if (this.#streams.delete(stream)) stream.cancel();
-  }
-
-  close(): void {
-    for (const stream of this.#streams.keys()) this.remove(stream);
   }
 }

@@ -43,7 +43,6 @@ export class NamespacedCaller implements Caller {
       send: (request) => stream.send(this.#namespace.request(request as object) as Init<Request>),
       halfClose: () => stream.halfClose(),
       cancel: (why) => stream.cancel(why),
-      avoidMember: () => stream.avoidMember?.(),
       pause: () => stream.pause(),
       resume: () => stream.resume(),
     };

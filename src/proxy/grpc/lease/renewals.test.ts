@@ -4,7 +4,6 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Caller, Stream, StreamEvents } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
-import { SlowMembers } from '../../../client/fixtures/slow-members.js';
 import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../../gen/api.js';
 import { Renewals, type Renewer } from './renewals.js';
 
@@ -113,44 +112,4 @@ test('a refused token fails all requests at once, and another refusal only the o
     deepEqual(failed, expected);
     renewals.close();
   }
-});
-
-for (const [answerMs, streams] of [
-  [1200, 2],
-  [6000, 4],
-] as const)
-  test(`an answer that takes ${answerMs} ms is passed on at once, and only for the request before it`, async (t) => {
-    const members = new SlowMembers(t, 60);
-    members.answerMs = () => answerMs;
-    const renewals = new Renewals(members);
-    const answeredMs: number[] = [];
-    const renewer: Renewer = { hasLeft: false, renewed: () => void answeredMs.push(Date.now()), failed() {} };
-    const pass = (ms: number) => members.pass(ms, (nowMs) => renewals.tick(nowMs));
-    for (let i = 0; i < 2; i++) {
-      renewals.renew(1n, renewer);
-      await endOfTurn();
-      pass(100);
-    }
-    pass(answerMs);
-    deepEqual(answeredMs, [answerMs]);
-    pass(60_000);
-    deepEqual([answeredMs.length, members.openMax, members.openNow], [2, streams, 1]);
-    renewals.close();
-  });
-
-test('after a late answer, the next renewal again leaves a hung member in half a second', async (t) => {
-  const members = new SlowMembers(t, 60);
-  const renewals = new Renewals(members);
-  let answers = 0;
-  const renew = async (waitMs: number) => {
-    renewals.renew(1n, { hasLeft: false, renewed: () => void answers++, failed() {} });
-    await endOfTurn();
-    members.pass(waitMs, (nowMs) => renewals.tick(nowMs));
-  };
-  members.answerMs = () => 2300;
-  await renew(10_000);
-  const delaysMs = [1e6];
-  members.answerMs = () => delaysMs.shift() ?? 10;
-  await renew(600);
-  deepEqual(answers, 2);
 });

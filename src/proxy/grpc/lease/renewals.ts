@@ -3,11 +3,10 @@
  *
  * A member responds in order, so a stream error belongs to the oldest request. The other requests are resent on a new
  * stream. They are also resent after a timeout, because the member may be hung. The new stream goes to another member,
- * in time for even the shortest lease. Late answers on the old stream still count.
+ * in time for even the shortest lease.
  */
 import type { Caller, Stream } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
-import { OverdueStreams } from '../../../client/lease/overdue-streams.js';
 import { Backoff, isTransient } from '../../../client/retry.js';
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
 import { requiresLogin } from '../identity.js';
@@ -27,14 +26,9 @@ export interface Renewer {
   failed(error: EtcdError): void;
 }
 
-/** A client can have several requests for one lease, which a late answer must tell apart. */
-interface Request {
-  readonly renewer: Renewer;
-}
-
 interface Renewal {
   readonly id: bigint;
-  readonly requests: Request[];
+  readonly renewers: Renewer[];
 }
 
 export class Renewals {
@@ -44,7 +38,6 @@ export class Renewals {
   /** Renewals to send at the end of this turn. Requests for the same lease share one. */
   readonly #leaving = new Map<bigint, Renewal>();
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
-  readonly #overdue = new OverdueStreams<Renewal>();
   #retry: NodeJS.Timeout | undefined;
   readonly #backoff = new Backoff();
   #timeoutMs = timeoutMsMin;
@@ -61,11 +54,11 @@ export class Renewals {
   renew(id: bigint, renewer: Renewer): void {
     const known = this.#leaving.get(id);
     if (known !== undefined) {
-      known.requests.push({ renewer });
+      known.renewers.push(renewer);
       return;
     }
     if (this.#leaving.size === 0) setImmediate(() => this.#send());
-    this.#leaving.set(id, { id, requests: [{ renewer }] });
+    this.#leaving.set(id, { id, renewers: [renewer] });
   }
 
   #send(): void {
@@ -82,13 +75,9 @@ export class Renewals {
     this.#retry = undefined;
     this.#joinRepeated();
     const stream = this.#caller.open(leaseService.leaseKeepAlive, {
-      message: (response) => {
-        if (this.#stream === stream) this.#answered(response);
-        else this.#answeredLate(response, this.#overdue.confirmed(stream, response));
-      },
+      message: (response) => this.#answered(response),
       ended: (error) => {
         if (this.#stream === stream) this.#ended(error);
-        else this.#overdue.remove(stream);
       },
     });
     this.#stream = stream;
@@ -100,36 +89,26 @@ export class Renewals {
    * left.
    */
   #joinRepeated(): void {
-    const requests = new Map<bigint, Request[]>();
-    for (const { id, requests: some } of this.#sent) {
-      const all = requests.get(id) ?? [];
-      for (const request of some) if (!request.renewer.hasLeft) all.push(request);
-      if (all.length > 0) requests.set(id, all);
+    const renewers = new Map<bigint, Renewer[]>();
+    for (const { id, renewers: some } of this.#sent) {
+      const all = renewers.get(id) ?? [];
+      for (const renewer of some) if (!renewer.hasLeft) all.push(renewer);
+      if (all.length > 0) renewers.set(id, all);
     }
     this.#sent.clear();
-    for (const [id, all] of requests) this.#sent.add({ id, requests: all });
+    for (const [id, all] of renewers) this.#sent.add({ id, renewers: all });
   }
 
   #answered(response: LeaseKeepAliveResponse): void {
     this.#backoff.succeeded();
     this.#timeoutMs = timeoutMsMin;
     this.#quietSinceMs = undefined;
-    this.#overdue.forget(response.ID);
-    const renewal = this.#oldest(response.ID);
-    if (renewal === undefined) return;
-    this.#sent.delete(renewal);
-    for (const { renewer } of renewal.requests) renewer.renewed(response);
-  }
-
-  /** Answers only the requests from before `late` was sent, because the lease may have ended since. */
-  #answeredLate(response: LeaseKeepAliveResponse, late: Renewal | undefined): void {
-    const waiting = this.#oldest(response.ID)?.requests ?? [];
-    for (const request of late?.requests ?? []) if (waiting[0] === request) waiting.shift()?.renewer.renewed(response);
-  }
-
-  #oldest(id: bigint): Renewal | undefined {
-    for (const renewal of this.#sent) if (renewal.id === id) return renewal;
-    return undefined;
+    for (const renewal of this.#sent) {
+      if (renewal.id !== response.ID) continue;
+      this.#sent.delete(renewal);
+      for (const renewer of renewal.renewers) renewer.renewed(response);
+      return;
+    }
   }
 
   #ended(error: EtcdError | undefined): void {
@@ -139,7 +118,7 @@ export class Renewals {
       // the leases expire.
       for (const refused of [...this.#sent].slice(0, requiresLogin(error) ? undefined : 1)) {
         this.#sent.delete(refused);
-        for (const { renewer } of refused.requests) renewer.failed(error);
+        for (const renewer of refused.renewers) renewer.failed(error);
       }
     }
     if (this.#sent.size > 0 && !isClientClosed(error))
@@ -147,10 +126,6 @@ export class Renewals {
   }
 
   tick(nowMs: number): void {
-    if (this.#sent.size === 0) {
-      this.#overdue.close();
-      this.#timeoutMs = timeoutMsMin;
-    }
     if (this.#stream === undefined || this.#sent.size === 0) this.#quietSinceMs = undefined;
     else this.#quietSinceMs ??= nowMs;
     if (this.#quietSinceMs === undefined || nowMs - this.#quietSinceMs < this.#timeoutMs) return;
@@ -158,14 +133,12 @@ export class Renewals {
     this.#timeoutMs = Math.min(2 * this.#timeoutMs, timeoutMsMax);
     const stream = this.#stream;
     this.#stream = undefined;
-    const oldest = new Map([...this.#sent].reverse().map((renewal) => [renewal.id, renewal]));
-    if (stream !== undefined) this.#overdue.adopt(stream, oldest);
+    stream?.cancel('unanswered');
     this.#begin();
   }
 
   close(): void {
     clearTimeout(this.#retry);
-    this.#overdue.close();
     const stream = this.#stream;
     this.#stream = undefined;
     stream?.cancel();

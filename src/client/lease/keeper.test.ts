@@ -5,7 +5,7 @@ import type { Caller } from '../caller.js';
 import type { Monitor } from '../channel/monitor.js';
 import { SlowMembers } from '../fixtures/slow-members.js';
 import { LeaseKeeper } from './keeper.js';
-import { Lease, type LeaseHost } from './lease.js';
+import { expired, Lease, type LeaseHost } from './lease.js';
 
 function keeping(t: TestContext, ttlSeconds: number, count = 1) {
   const members = new SlowMembers(t, ttlSeconds);
@@ -86,4 +86,15 @@ test('the signal aborts at the end of the TTL, also during the pause between two
   }
   members.pass(160_000);
   deepEqual(lateMs, Array(100).fill(0));
+});
+
+test('a lease that is granted again with the same ID ends the former one, and outlives it', (t) => {
+  const { members, keeper, leases, alive } = keeping(t, 4);
+  members.pass(300);
+  const again = new Lease({} as LeaseHost, 0n, 4, 300);
+  keeper.keep(again, 300);
+  equal(alive(), 0);
+  for (const former of leases) keeper.release(former, expired());
+  members.pass(20_000);
+  deepEqual([again.isAlive, members.openMax], [true, 1]);
 });

@@ -67,6 +67,9 @@ export class LeaseKeeper {
   }
 
   keep(lease: Lease, askedMs: number): void {
+    // An ID can be granted again only after its lease has ended.
+    const former = this.find(lease.id);
+    if (former !== undefined) this.release(former, expired());
     const renewal: Renewal = { lease, askedMs, isAnswered: true, timer: undefined };
     this.#renewals.set(lease.id, renewal);
     this.#schedule(renewal);
@@ -78,6 +81,7 @@ export class LeaseKeeper {
 
   /** Stops renewing the lease. */
   release(lease: Lease, cause: LeaseEndedError): void {
+    if (this.find(lease.id) !== lease) return lease.end(cause);
     clearTimeout(this.#renewals.get(lease.id)?.timer);
     this.#renewals.delete(lease.id);
     this.#pending.delete(lease.id);

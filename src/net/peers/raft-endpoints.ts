@@ -37,6 +37,7 @@ export class RaftEndpoints {
   readonly #setup: PeerSetup;
   readonly #known: KnownPeers;
   readonly #snapshotTimeout: SnapshotTimeout;
+  readonly #arriving = new Set<SnapshotReceiver>();
 
   constructor(setup: PeerSetup, known: KnownPeers) {
     this.#setup = setup;
@@ -161,16 +162,14 @@ export class RaftEndpoints {
     }
     const sender = parseId(headerOf(exchange, 'x-server-from'));
     if (sender !== undefined) this.#addRemote(sender, exchange);
+    this.#snapshotTimeout.watch(exchange);
     if (exchange.head.path === filePaths.list || exchange.head.path === filePaths.chunk) {
-      this.#snapshotTimeout.watch(exchange, sender);
       const intake = this.#setup.events.receiveFiles?.();
       return intake
         ? receiveFiles(exchange, intake)
         : refuse(exchange, 503, 'this member cannot accept snapshot files now');
     }
-    const database = new SnapshotReceiver(this.#setup, exchange, (message) => this.process(message));
-    this.#snapshotTimeout.watch(exchange, sender, database);
-    return database;
+    return new SnapshotReceiver(this.#setup, exchange, this.#arriving, (message) => this.process(message));
   }
 
   /** Passes a message to the member, or returns the reason why not. */

@@ -1,6 +1,9 @@
 /**
  * Receives a posted snapshot: a message, then a database that is written to disk as it arrives, no faster than the disk
  * allows.
+ *
+ * A snapshot of a higher term discards those that are still arriving, because it may need their space, and raft would
+ * ignore them. A repair's snapshot has no term and is never discarded, because a repair can ask several peers.
  */
 
 import { performance } from 'node:perf_hooks';
@@ -27,10 +30,10 @@ const faults: Readonly<Record<StreamFault, string>> = {
 };
 
 export class SnapshotReceiver implements Receiver {
-  /** Called when the message has arrived, and the database begins. */
-  onBegin: (() => void) | undefined;
   readonly #setup: PeerSetup;
   readonly #exchange: Http1Exchange;
+  /** All of this member's receivers that are storing a leader's database, and have not got its end yet. */
+  readonly #arriving: Set<SnapshotReceiver>;
   /** Passes the message to the member, or returns the reason why not. */
   readonly #process: (message: Message) => string | undefined;
   readonly #reader = new SnapshotPostReader();
@@ -46,14 +49,19 @@ export class SnapshotReceiver implements Receiver {
   #isDiscarded = false;
   #over = false;
 
-  constructor(setup: PeerSetup, exchange: Http1Exchange, process: (message: Message) => string | undefined) {
+  constructor(
+    setup: PeerSetup,
+    exchange: Http1Exchange,
+    arriving: Set<SnapshotReceiver>,
+    process: (message: Message) => string | undefined,
+  ) {
     this.#setup = setup;
     this.#exchange = exchange;
+    this.#arriving = arriving;
     this.#process = process;
   }
 
-  /** 0 before the message has arrived, and for a repair's snapshot. */
-  get term(): number {
+  get #term(): number {
     return this.#reader.message?.term ?? 0;
   }
 
@@ -61,8 +69,8 @@ export class SnapshotReceiver implements Receiver {
    * Removes the partial file, and ignores the rest. The sender sees a snapshot that raft has ignored, because etcd would
    * take a refusal to mean that this member is down, and then refuse changes of membership.
    */
-  discard(): void {
-    if (this.#over || this.#whole || this.#isDiscarded) return;
+  #discard(): void {
+    this.#arriving.delete(this);
     this.#isDiscarded = true;
     this.#setup.log.info('discarding a snapshot, because a newer transfer has begun', this.#ids());
     if (!this.#writing) this.#removeFile();
@@ -105,7 +113,8 @@ export class SnapshotReceiver implements Receiver {
       'incoming-snapshot-message-size': printBytes(this.#reader.messageBytes),
     });
     this.#count.snapshotsReceiving++;
-    this.onBegin?.();
+    for (const other of this.#arriving) if (other.#term < this.#term) other.#discard();
+    if (this.#term > 0) this.#arriving.add(this);
     const { path, headers } = this.#exchange.head;
     const transfer = path === filePaths.records ? (headers[tokenHeader] ?? '') : undefined;
     this.#intake = events.receiveDatabase(snapshot.metadata.index, transfer);
@@ -134,6 +143,7 @@ export class SnapshotReceiver implements Receiver {
     if (this.#over) return;
     if (this.#reader.message === undefined) return this.#undecoded(this.#reader.midway ? cutShort : 'EOF');
     this.#whole = true;
+    this.#arriving.delete(this);
     if (!this.#writing) this.#finish();
   }
 
@@ -222,6 +232,7 @@ export class SnapshotReceiver implements Receiver {
   /** Refuses the post and then closes the connection, because the rest of the body may be gigabytes. */
   #refuse(status: number, why: string): void {
     this.#over = true;
+    this.#arriving.delete(this);
     this.#exchange.answer(errorResponse(status, why, { Connection: 'close' }));
   }
 

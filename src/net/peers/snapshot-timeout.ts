@@ -4,35 +4,20 @@
  *
  * A transfer uses several connections. It has stalled only if all of them are silent, because one may starve on a
  * congested link. Time spent waiting for this member's disk does not count.
- *
- * A new transfer discards a former leader's partial file at once, because it may need the space. A repair's transfer
- * continues, because a repair can ask several peers and takes the first database that arrives.
  */
 import { Socket } from 'node:net';
 import { check } from '../../base/check.js';
-import type { MemberId } from '../../base/ids.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { Ticker } from '../wake-ups.js';
 import type { PeerSetup } from './peer-setup.js';
-import { filePaths } from './snapshot-files.js';
-import type { SnapshotReceiver } from './snapshot-receiver.js';
 
 /** Silence is counted in ticks, so a pause of this process counts as one tick at most. */
 const tickMs = 500;
 
-interface Post {
-  readonly exchange: Http1Exchange;
-  readonly sender: MemberId | undefined;
-  readonly database: SnapshotReceiver | undefined;
-  bytesRead: number;
-  /** It made no progress during the last tick. */
-  isSilent: boolean;
-}
-
 export class SnapshotTimeout {
   readonly #setup: PeerSetup;
   /** The latest snapshot request on each connection. */
-  readonly #posts = new Map<Socket, Post>();
+  readonly #posts = new Map<Socket, { readonly exchange: Http1Exchange; bytesRead: number }>();
   #ticker: Ticker | undefined;
   #silentMs = 0;
 
@@ -40,35 +25,19 @@ export class SnapshotTimeout {
     this.#setup = setup;
   }
 
-  watch(exchange: Http1Exchange, sender: MemberId | undefined, database?: SnapshotReceiver): void {
-    const { socket, head } = exchange;
+  watch(exchange: Http1Exchange): void {
+    const { socket } = exchange;
     check(socket instanceof Socket, 'a peer connection is a socket');
-    if (head.path === filePaths.list) this.#discardReplaced(sender);
-    if (database !== undefined) database.onBegin = () => this.#discardReplaced(sender, database);
-    this.#posts.set(socket, { exchange, sender, database, bytesRead: socket.bytesRead, isSilent: false });
+    this.#posts.set(socket, { exchange, bytesRead: socket.bytesRead });
     this.#silentMs = 0;
     this.#ticker ??= new Ticker(tickMs, () => this.#tick()).unref();
-  }
-
-  /**
-   * The sender's own earlier transfer continues while it makes progress. etcd can send two at once, and would answer
-   * each loss with yet another one.
-   */
-  #discardReplaced(newSender: MemberId | undefined, newDatabase?: SnapshotReceiver): void {
-    // A list of files names no term.
-    const newTerm = newDatabase?.term ?? Number.POSITIVE_INFINITY;
-    for (const { sender, database, isSilent } of this.#posts.values()) {
-      if (database === undefined || database === newDatabase || database.term === 0) continue;
-      if (database.term <= newTerm && (sender !== newSender || isSilent)) database.discard();
-    }
   }
 
   #tick(): void {
     this.#silentMs += tickMs;
     for (const [socket, post] of this.#posts) {
       const { ended, isPaused, isReceived } = post.exchange;
-      post.isSilent = ended || !(isPaused || isReceived || socket.bytesRead > post.bytesRead);
-      if (!post.isSilent) this.#silentMs = 0;
+      if (!ended && (isPaused || isReceived || socket.bytesRead > post.bytesRead)) this.#silentMs = 0;
       post.bytesRead = socket.bytesRead;
       if (socket.destroyed) this.#posts.delete(socket);
     }

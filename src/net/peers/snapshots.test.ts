@@ -178,7 +178,7 @@ test('a transfer ends after the read timeout once all of its connections are sil
   equal(place.counters.of('a1').snapshotsReceiving, 0);
 });
 
-for (const path of ['/raft/snapshot', '/raft/snapshot/files'])
+for (const path of ['/raft/snapshot', '/raft/snapshot/records'])
   test(`a new leader's post to ${path} discards the former leader's partial snapshot at once`, async (t) => {
     const { place, post, pass } = await receiver(t);
     const former = await post();
@@ -198,6 +198,7 @@ test("a former leader's late requests do not end the new leader's transfer", asy
   const { place, post, pass } = await receiver(t);
   const current = await post('c3');
   await post('a1');
+  await post('a1', '/raft/snapshot/files');
   await post('a1', '/raft/snapshot/chunk');
   await post('a1', '/raft/snapshot/records');
   current.socket.write(new Uint8Array(100));
@@ -217,19 +218,12 @@ test("a repair's second source does not end the transfer from its first", async 
   equal(place.received.length, 1);
 });
 
-test("a sender's new transfer ends its earlier one only if that is silent", async (t) => {
+test('a second transfer of the same term leaves the first alone, even during a dropout', async (t) => {
   const { place, post, pass } = await receiver(t);
   await post();
-  const slow = await post();
-  for (let i = 0; i < 6; i++) {
-    slow.socket.write('x');
-    await pass(200);
-  }
+  await pass(2000);
   await post();
-  deepEqual(
-    place.intakes.map(({ aborted }) => aborted),
-    [true, false, false],
-  );
+  equal(place.intakes[0]?.aborted, false);
 });
 
 test('the read timeout does not count the time that a snapshot waits for the disk', async (t) => {

@@ -69,8 +69,6 @@ export interface Stream<Request> {
   halfClose(): void;
   /** Cancels the stream. With `unanswered`, the client also avoids this member until it responds again. */
   cancel(why?: 'unanswered'): void;
-  /** Avoids this member as `cancel('unanswered')` does, but leaves the stream open. @internal */
-  avoidMember?(): void;
   /** Stops delivering messages until `resume`. Flow control then stops the server from sending. */
   pause(): void;
   resume(): void;

@@ -67,11 +67,6 @@ export class DeferredStream<Request, Response> implements Stream<Request> {
     else this.abandon(EtcdError.of('contextCanceled'));
   }
 
-  avoidMember(): void {
-    if (this.#stream?.avoidMember === undefined) this.cancel('unanswered');
-    else this.#stream.avoidMember();
-  }
-
   pause(): void {
     this.#do((stream) => stream.pause());
   }

@@ -123,12 +123,8 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
   }
 
   cancel(why?: 'unanswered'): void {
-    if (why === 'unanswered') this.avoidMember();
+    if (why === 'unanswered' && this.link !== undefined) this.dispatcher.avoid(this.link);
     this.#end(EtcdError.of('contextCanceled', this.context()));
-  }
-
-  avoidMember(): void {
-    if (this.link !== undefined) this.dispatcher.avoid(this.link);
   }
 
   pause(): void {

@@ -2,7 +2,7 @@
  * Keeps the leases of a client alive, all on one stream.
  *
  * A lease is renewed after a third of its TTL, so two renewals may fail before it expires. If a renewal times out, the
- * stream is replaced, because a new one may reach a healthy member. Late answers on the old stream still count.
+ * stream is replaced, because a new one may reach a healthy member.
  */
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
 import { abortable } from '../abortable.js';
@@ -13,7 +13,6 @@ import type { HistoryResetError } from '../history-reset-error.js';
 import { Backoff } from '../retry.js';
 import { signalOf } from '../time-limit.js';
 import { disposalMsMax, expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
-import { OverdueStreams } from './overdue-streams.js';
 
 /** Tracks background deletions of keys and leases, so that closing the client can wait for them. */
 export class Removals {
@@ -39,7 +38,7 @@ const intervalMsMax = 86_400_000;
 /** The renewals of one lease. */
 interface Renewal {
   readonly lease: Lease;
-  /** When the request was sent that is awaited, or that was answered last. */
+  /** When the last request was sent. */
   askedMs: number;
   isAnswered: boolean;
   timer: NodeJS.Timeout | undefined;
@@ -51,9 +50,6 @@ export class LeaseKeeper {
   readonly #monitor: Monitor;
   readonly #renewals = new Map<bigint, Renewal>();
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
-  /** When the unanswered requests of `#stream` were sent. A lease has one at most. */
-  #pending = new Map<bigint, number>();
-  readonly #overdue = new OverdueStreams();
   readonly #backoff = new Backoff();
   #retry: NodeJS.Timeout | undefined;
 
@@ -67,9 +63,6 @@ export class LeaseKeeper {
   }
 
   keep(lease: Lease, askedMs: number): void {
-    // An ID can be granted again only after its lease has ended.
-    const former = this.find(lease.id);
-    if (former !== undefined) this.release(former, expired());
     const renewal: Renewal = { lease, askedMs, isAnswered: true, timer: undefined };
     this.#renewals.set(lease.id, renewal);
     this.#schedule(renewal);
@@ -81,11 +74,8 @@ export class LeaseKeeper {
 
   /** Stops renewing the lease. */
   release(lease: Lease, cause: LeaseEndedError): void {
-    if (this.find(lease.id) !== lease) return lease.end(cause);
     clearTimeout(this.#renewals.get(lease.id)?.timer);
     this.#renewals.delete(lease.id);
-    this.#pending.delete(lease.id);
-    this.#overdue.forget(lease.id);
     lease.end(cause);
     if (this.#renewals.size > 0) return;
     clearTimeout(this.#retry);
@@ -110,67 +100,49 @@ export class LeaseKeeper {
 
   #act(renewal: Renewal): void {
     const { lease } = renewal;
+    // The ID may have been granted again, and then belongs to another lease.
+    if (this.find(lease.id) !== lease) return;
     if (performance.now() >= lease.endMs) {
       this.release(lease, notRenewed(this.#monitor.lastError));
     } else if (renewal.isAnswered) this.#ask(renewal);
     else {
       // The lease may end during the pause before the next attempt.
       this.#actAt(renewal, performance.now() + intervalMsMax);
-      this.#timedOut();
+      const stream = this.#stream;
+      // On a slow stream, the unanswered renewals would always wait behind the others if those were repeated too.
+      this.#replaceStream(({ isAnswered }) => !isAnswered);
+      stream?.cancel('unanswered');
     }
-  }
-
-  /** Repeats only the unanswered renewals. On a slow stream, they would otherwise always wait behind the others. */
-  #timedOut(): void {
-    const stream = this.#stream;
-    const pending = this.#pending;
-    this.#replaceStream(({ isAnswered }) => !isAnswered);
-    if (stream !== undefined) this.#overdue.adopt(stream, pending);
   }
 
   #ask(renewal: Renewal): void {
     if (this.#retry === undefined) this.#stream ??= this.#open();
-    const { id } = renewal.lease;
-    renewal.askedMs = this.#pending.get(id) ?? performance.now();
+    renewal.askedMs = performance.now();
     renewal.isAnswered = false;
-    if (this.#stream !== undefined && !this.#pending.has(id)) {
-      this.#pending.set(id, renewal.askedMs);
-      this.#stream.send({ ID: id });
-    }
+    this.#stream?.send({ ID: renewal.lease.id });
     this.#schedule(renewal);
   }
 
   #open(): Stream<LeaseKeepAliveRequest> {
     const stream = this.#caller.open(leaseService.leaseKeepAlive, {
       message: (response) => {
-        const askedMs = this.#stream === stream ? this.#settle(response.ID) : this.#overdue.confirmed(stream, response);
-        if (askedMs !== undefined) this.#answered(response, askedMs);
+        if (this.#stream === stream) this.#answered(response);
       },
       ended: (error) => {
         if (isClientClosed(error)) this.close();
         else if (this.#stream === stream) this.#lost(error);
-        else this.#overdue.remove(stream);
       },
     });
     return stream;
   }
 
-  /** Ends the wait for a lease on all streams, and returns when its last request was sent. */
-  #settle(id: bigint): number | undefined {
-    const askedMs = this.#pending.get(id) ?? this.#renewals.get(id)?.askedMs;
-    this.#pending.delete(id);
-    this.#overdue.forget(id);
-    return askedMs;
-  }
-
-  #answered({ ID, TTL }: LeaseKeepAliveResponse, askedMs: number): void {
+  #answered({ ID, TTL }: LeaseKeepAliveResponse): void {
     const renewal = this.#renewals.get(ID);
     if (renewal === undefined) return;
     this.#backoff.succeeded();
     if (TTL <= 0) return this.release(renewal.lease, expired());
     renewal.isAnswered = true;
-    renewal.askedMs = askedMs;
-    renewal.lease.renewed(askedMs, TTL);
+    renewal.lease.renewed(renewal.askedMs, TTL);
     // If this process was paused, the lease may have been declared expired before this response was read.
     if (!renewal.lease.isAlive) return this.release(renewal.lease, notRenewed());
     this.#schedule(renewal);
@@ -183,7 +155,6 @@ export class LeaseKeeper {
 
   #replaceStream(repeats: (renewal: Renewal) => boolean, error?: EtcdError): void {
     this.#stream = undefined;
-    this.#pending = new Map();
     if (this.#retry !== undefined) return;
     const delayMs = this.#backoff.delayMs();
     this.#retry = setTimeout(() => {

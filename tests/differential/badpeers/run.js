@@ -64,6 +64,12 @@ function commandsOf(cluster) {
     async boot(peerUrls) {
       for (const [name, url] of Object.entries(peerUrls)) nodes[name].member.peerUrl = url;
       await cluster.boot(Object.values(nodes));
+      // No member can join before this. The leader decides only while all answer, which the faults could prevent.
+      for (const { member } of cluster.nodes)
+        await cluster.waitFor('the cluster version', async () => {
+          const { etcdcluster } = await (await fetch(`${member.url}/version`)).json();
+          return etcdcluster === '3.7.0';
+        });
       for (const { name } of cluster.nodes) await cluster.use(name);
       await cluster.load.command('start', { workers: 8, rate: 100, keep: 200 });
     },

@@ -52,6 +52,8 @@ export class LeaseKeeper {
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
   readonly #backoff = new Backoff();
   #retry: NodeJS.Timeout | undefined;
+  /** Whether the next attempt also renews the leases that await no answer. */
+  #repeatsAll = false;
 
   constructor(caller: Caller, monitor: Monitor) {
     this.#monitor = monitor;
@@ -110,7 +112,7 @@ export class LeaseKeeper {
       this.#actAt(renewal, performance.now() + intervalMsMax);
       const stream = this.#stream;
       // On a slow stream, the unanswered renewals would always wait behind the others if those were repeated too.
-      this.#replaceStream(({ isAnswered }) => !isAnswered);
+      this.#replaceStream();
       stream?.cancel('unanswered');
     }
   }
@@ -150,16 +152,19 @@ export class LeaseKeeper {
 
   /** Handles a lost stream. All leases are renewed on a new one, because pending renewals may not have arrived. */
   #lost(error?: EtcdError): void {
-    this.#replaceStream(() => true, error);
+    this.#repeatsAll = true;
+    this.#replaceStream(error);
   }
 
-  #replaceStream(repeats: (renewal: Renewal) => boolean, error?: EtcdError): void {
+  #replaceStream(error?: EtcdError): void {
     this.#stream = undefined;
     if (this.#retry !== undefined) return;
     const delayMs = this.#backoff.delayMs();
     this.#retry = setTimeout(() => {
       this.#retry = undefined;
-      for (const renewal of this.#renewals.values()) if (repeats(renewal)) this.#ask(renewal);
+      const repeatsAll = this.#repeatsAll;
+      this.#repeatsAll = false;
+      for (const renewal of this.#renewals.values()) if (repeatsAll || !renewal.isAnswered) this.#ask(renewal);
     }, delayMs);
     if (error !== undefined && !error.is('contextCanceled')) this.#monitor.retrying(error, delayMs);
   }

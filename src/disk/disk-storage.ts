@@ -301,7 +301,11 @@ class DiskStorage implements Storage {
         this.#parts.space.forgetRefusedSnapshot();
         return begun;
       },
-      write: (place, bytes) => files.write(place, bytes),
+      write: (place, bytes) => {
+        // A former leader's snapshot may have been refused since this transfer began.
+        this.#parts.space.forgetRefusedSnapshot();
+        return files.write(place, bytes);
+      },
       has: (place, length, hash) => files.has(place, length, hash),
     };
   }

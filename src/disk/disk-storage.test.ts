@@ -1,6 +1,7 @@
 // Proves: a database received with a snapshot replaces all values, also for the current users of the store. A start
-// finishes a replacement that a crash interrupted, and is refused if the database is missing.
-import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+// finishes a replacement that a crash interrupted, and is refused if the database is missing. A database that did not
+// fit makes the member wait for space only until value files arrive.
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +18,9 @@ import { emptyConfState } from '../raft/memory-storage.js';
 import { RecordingLogger } from '../server/fixtures/recording-logger.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { diskStorage } from './disk-storage.js';
-
+import { testIo } from './fixtures/test-io.js';
+import { nodeIo } from './node-io.js';
+import { Volume } from './space/volume.js';
 import type { Storage } from './storage.js';
 import { committed } from './values/stored-values.js';
 
@@ -27,9 +30,9 @@ after(() => rmSync(home, { recursive: true }));
 const identity = { memberId: 7n as MemberId, clusterId: 9n as ClusterId };
 const confState = { ...emptyConfState, voters: [identity.memberId] };
 
-const open = (dir: string, log = silentLogger) =>
+const open = (dir: string, log = silentLogger, io = nodeIo) =>
   diskStorage(
-    { dir, walDir: '', unsafeNoFsync: true, walsMax: 5, snapshotsMax: 5, log, counters: new DiskCounters() },
+    { dir, walDir: '', unsafeNoFsync: true, walsMax: 5, snapshotsMax: 5, log, io, counters: new DiskCounters() },
     async () => identity,
   );
 
@@ -103,4 +106,27 @@ test('a start finishes an interrupted replacement, and is refused without the da
   ok(!existsSync(path) && !existsSync(unheard));
   equal(again.takeRecovered().snapshot.index, 100);
   await again.close(undefined);
+});
+
+test("a former leader's database that does not fit is forgotten while value files arrive", async (t) => {
+  // The free space stays the same, because a gain would end the wait too.
+  const io = testIo(() => 2 ** 39);
+  const storage = await open(join(home, 'overlapping'), silentLogger, io);
+  t.after(() => storage.close(undefined));
+  const files = storage.receiveFiles?.();
+  ok(files);
+  const [first, second] = [storage.receiveDatabase(100), storage.receiveDatabase(101)];
+  for (const database of [first, second]) await new Promise((written) => database.write(utf8('db'), written));
+  const refuse = async (database: typeof first) => {
+    const full = t.mock.method(Volume.prototype, 'spareBytes', () => 0);
+    match(String(await new Promise((kept) => database.finish(kept))), /the snapshot needs more/);
+    full.mock.restore();
+    equal(storage.values.space?.isWaiting, true);
+  };
+  await refuse(first);
+  const { token } = await files.begin({ catalog: 2 });
+  equal(storage.values.space?.isWaiting, false);
+  await refuse(second);
+  await files.write({ token, name: 'catalog', offset: 0 }, utf8('a'));
+  equal(storage.values.space?.isWaiting, false);
 });

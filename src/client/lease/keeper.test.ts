@@ -1,5 +1,6 @@
 // Proves: renewals are scheduled so that a slow member reaches every lease, and a lease that is not renewed ends on time.
 import { deepEqual, equal } from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import type { Caller, StreamEvents } from '../caller.js';
 import type { Monitor } from '../channel/monitor.js';
@@ -68,4 +69,19 @@ test('a lease that is granted again with the same ID outlives the former one', (
   const again = keep(1);
   pass(20_000);
   equal(again.isAlive, true);
+});
+
+test('a connection that breaks between two attempts renews the leases that await no answer too', (t) => {
+  const pass = clock(t);
+  const sent: bigint[] = [];
+  const monitor = Object.assign(new EventEmitter(), { state: 'connecting' });
+  const open = () => ({ send: ({ ID }: { ID: bigint }) => sent.push(ID), cancel: () => monitor.emit('disconnect') });
+  const keeper = new LeaseKeeper({ open } as unknown as Caller, monitor as unknown as Monitor);
+  keeper.keep(new Lease({} as LeaseHost, 1n, 3, 0), 0);
+  keeper.keep(new Lease({} as LeaseHost, 2n, 3600, 0), 0);
+  pass(1900);
+  deepEqual(sent, [1n]);
+  // The renewal times out, and the connection breaks as its stream is canceled.
+  pass(200);
+  deepEqual(sent, [1n, 1n, 2n]);
 });

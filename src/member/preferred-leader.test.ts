@@ -2,8 +2,11 @@
 // is if that voter would lead worse, or if an operator has put it there.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { requestField } from '../apply/request-field.js';
+import type { LeaseId } from '../base/ids.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
+import { memberDefaults } from './config/options.js';
 
 const waitMs = 3000;
 
@@ -86,6 +89,41 @@ test('a disk that stalls again and again does not trade the leadership back and 
   }
   equal(leaders.length, 3, `${leaders}`);
 });
+
+for (const [name, priority, isOnlyAsLeader, transfers] of [
+  ['without priorities, a member fails every 20 s', 0, false, 0],
+  ['a preferred member fails every 20 s', 1, false, 0],
+  ['a preferred member fails within 20 s whenever it leads', 1, true, 2],
+] as const)
+  test(`${name}, for ten minutes, with the default wait`, (t) => {
+    const { few, leaders, write } = started([priority, 0, 0], memberDefaults.handOverWaitMs);
+    const failing = few.member(1);
+    const ttlSeconds = 60;
+    const dueMs = new Map<LeaseId, number>();
+    const lateMs: number[] = [];
+    const pass = (seconds: number) => {
+      for (let second = 0; second < seconds; second++) {
+        few.pass(900);
+        write(100);
+        for (const [id, atMs] of dueMs)
+          if (!few.member(2).parts.leases.has(id) && dueMs.delete(id)) lateMs.push(few.nowMs - atMs);
+      }
+    };
+    for (let round = 1; round <= 30; round++) {
+      const fails = !isOnlyAsLeader || few.leader === failing;
+      if (fails) failing.crash();
+      pass(3);
+      if (fails) failing.restart();
+      few.member(2).propose(requestField.leaseGrant, Uint8Array.of(0x08, ttlSeconds, 0x10, round));
+      dueMs.set(BigInt(round) as LeaseId, few.nowMs + 1000 * ttlSeconds);
+      pass(17);
+    }
+    equal(leaders.slice(1).filter((id) => id === 1).length, transfers, `${leaders}`);
+    pass(2 * ttlSeconds);
+    // Each change of leader gives the leases that nobody renews a full TTL again.
+    equal(lateMs.filter((ms) => ms >= 0 && ms <= 2000 * ttlSeconds).length, 30, `${lateMs}`);
+    t.diagnostic(`${name}: a lease ended at most ${Math.max(...lateMs) / 1000} s late`);
+  });
 
 test("an operator's choice stands for its time, even if the preferred voter restarts", () => {
   const { few, write, leaders } = started([1, 0, 0], 100);

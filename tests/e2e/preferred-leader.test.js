@@ -1,6 +1,6 @@
 // Proves: with real processes and the default times, the leadership moves to the voter of highest priority without a
-// failed write, also beside etcd; and a preferred member that fails again and again causes few transfers.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+// failed write, also beside etcd. Faults that repeat run on virtual time, in `src/member/preferred-leader.test.ts`.
+import { deepEqual, equal } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -66,40 +66,4 @@ describe('a preferred leader', { concurrency: true }, () => {
     await sleep(5 * firstWaitMs);
     deepEqual([(await cluster.leader()).name, transfersOf(cluster)], [chosen.name, 0]);
   });
-
-  for (const [name, priority, isOnlyAsLeader, transfersMax] of [
-    ['without priorities, a member fails every 20 s', 0, false, 0],
-    ['a preferred member fails every 20 s', 1, false, 0],
-    ['a preferred member fails within 20 s whenever it leads', 1, true, 2],
-  ])
-    test(`${name}, for ten minutes`, async (t) => {
-      const cluster = await started(t, [priority, 0, 0]);
-      const [failing, other] = cluster.members;
-      await moveTo(cluster, failing);
-      const etcd = other.connect();
-      const ttlSeconds = 60;
-      const lateness = [];
-      const abandon = async (key) => {
-        const lease = await etcd.leases.grant(ttlSeconds);
-        const dueMs = performance.now() + 1000 * ttlSeconds;
-        await etcd.put(key, '', { lease: lease.id });
-        const isGone = async () => (await sleep(250).then(() => etcd.get(key, { serializable: true }))) === undefined;
-        await waitFor('the end of a lease', isGone, 5000 * ttlSeconds);
-        lateness.push((performance.now() - dueMs) / 1000);
-      };
-      const leases = [];
-      for (let round = 0; round < 30; round++) {
-        const next = sleep(20_000);
-        if (!isOnlyAsLeader || (await cluster.leader()) === failing) await failing.restart('SIGKILL');
-        await sleep(5000);
-        leases.push(abandon(`lease/${round}`));
-        await next;
-      }
-      const transfers = transfersOf(cluster);
-      await Promise.all(leases);
-      lateness.sort((a, b) => a - b);
-      const [median, worst] = [lateness[15], lateness[29]].map((seconds) => seconds.toFixed(1));
-      t.diagnostic(`${transfers} transfers; a dead lease of 60 s ended ${median} s late (median), ${worst} s at most`);
-      ok(transfers <= transfersMax, `${transfers} transfers`);
-    });
 });

@@ -2,7 +2,7 @@
  * `node tests/e2e/client/api.js`: tests our client with a Go etcd.
  *
  * The client's own tests run against it. On a member of each kind, Go programs and ours contend for the same lock and the
- * same election. And clusters of both kinds lose members while clients watch, write and lock.
+ * same election.
  */
 
 import { startMember } from '../../harness/member.js';
@@ -11,7 +11,6 @@ import { goProgram } from '../../harness/programs.js';
 import { processScope } from '../../harness/scope.js';
 import { Verdict } from '../../harness/verdict.js';
 import { contend } from './contend.js';
-import { failover } from './failover.js';
 
 const verdict = new Verdict();
 for (const kind of ['etcd', 'quorate']) {
@@ -21,7 +20,6 @@ for (const kind of ['etcd', 'quorate']) {
     await contend(goProgram('cluster/contend'), server.port),
   );
   await server.stop();
-  verdict.add(`changes and locks while members of a cluster are killed, on ${kind}`, await failover(kind));
 }
 
 verdict.add("the client's own tests with a Go etcd", await ownTests(['client'], { TESTED_ETCD: goProgram('etcd') }));

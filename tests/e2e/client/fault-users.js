@@ -80,6 +80,13 @@ export class FaultUsers {
       if (before?.isHeld) await this.#wrong(`${before.key} seemed held, as ${lock.key} was`, () => before.isHeld);
       this.#holder = lock;
       this.turns++;
+      const token = etcd.at('holder').put(`${lock.fencingToken}`);
+      await etcd
+        .txn()
+        .if(lock.held)
+        .then(token)
+        .commit({ timeoutMs: writeMs })
+        .catch(() => {});
       // Two more writes of somebody else, or the end of the lock.
       for (const until = this.writes + 2; this.writes < until && lock.isHeld && !this.#isOver; ) await sleep(10);
       await lock.release({ timeoutMs: writeMs }).catch(() => {});
@@ -143,6 +150,11 @@ export class FaultUsers {
     for (const each of [...this.#watches, this.mirror]) await each.reached(checker.final, { timeoutMs: patienceMs });
     for (const [i, events] of this.#logs.entries()) checker.watch({ name: `watch ${i}`, events });
     this.problems.push(...checker.problems);
+    const { pairs } = await this.#open().list({ prefix: 'log/' });
+    const isSame = pairs.every(({ key, modRevision }) => this.mirror.get(key)?.modRevision === modRevision);
+    if (!isSame || pairs.length !== this.mirror.size) this.problems.push('the mirror differs from the keys');
+    const tokens = (await valuesOf(this.#open(), 'holder')).map(Number);
+    if (tokens.some((token, i) => i > 0 && token <= tokens[i - 1])) this.problems.push('a lock had two holders');
     // `close` must find the writer at work, too.
     this.#startWriter();
   }
@@ -160,4 +172,15 @@ export class FaultUsers {
 
 async function collect(watch, log) {
   for await (const change of watch) log.push(eventOf(change));
+}
+
+/** Returns all values that a key has had. */
+async function valuesOf(etcd, key) {
+  const values = [];
+  const { modRevision } = await etcd.get(key);
+  for await (const { pair, revision } of etcd.watch(key, { revision: 1 })) {
+    values.push(pair?.text());
+    if (revision === modRevision) break;
+  }
+  return values;
 }

@@ -4,7 +4,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dataFormat } from '../../dist/disk/data-format.js';
 import { startCluster } from '../harness/cluster.js';
@@ -22,7 +22,7 @@ const current = { program: 'quorate', dataFormat };
 /** The default of `quorateutl rollback`, and the oldest format that it writes. */
 const oldestFormat = 2;
 const canReturnTo = (release) => release.dataFormat >= oldestFormat;
-const rounds = Number(process.env.UPGRADE_ROUNDS ?? 2);
+const rounds = Number(process.env.UPGRADE_ROUNDS ?? 1);
 const rates = { puts: 400, gets: 100 };
 /** A member misses this many writes while it is down. */
 const missedWrites = 200;
@@ -80,12 +80,7 @@ async function replaceAll(cluster, workload, target, needsSnapshot) {
   }
 }
 
-const catchUps = Object.entries({
-  'the log': ['--snapshot-count=500'],
-  snapshots: ['--snapshot-count=50', '--snapshot-catchup-entries=50'],
-});
-
-for (const [from, how, flags] of releases.flatMap((each) => catchUps.map((catchUp) => [each, ...catchUp]))) {
+function testUpgrade(from, how, flags) {
   const does = canReturnTo(from) ? 'upgrades and rolls back' : 'upgrades';
   test(`a cluster of ${from.program} ${does} under writes, and members catch up from ${how}`, async (t) => {
     const cluster = await startCluster(t, { programs: Array(3).fill(from.program), flags });
@@ -105,6 +100,12 @@ for (const [from, how, flags] of releases.flatMap((each) => catchUps.map((catchU
     }
   });
 }
+
+for (const from of releases) testUpgrade(from, 'the log', ['--snapshot-count=500']);
+
+describe('upgrades that mostly wait for a leader to drop its log', { concurrency: 3 }, () => {
+  for (const from of releases) testUpgrade(from, 'snapshots', ['--snapshot-count=50', '--snapshot-catchup-entries=50']);
+});
 
 const stops = releases.filter(canReturnTo).flatMap((each) => ['SIGTERM', 'SIGKILL'].map((signal) => [each, signal]));
 

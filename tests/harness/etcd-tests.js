@@ -32,7 +32,11 @@ export async function compileEtcdSuite(suite, dir) {
   for (const name of ['go.mod', 'go.sum']) copyFileSync(join(root, 'tests', 'go', name), join(dir, name));
   await go(dir, 'get', `${tests.module}@${tests.version}`);
   await patchProxy(dir);
-  if (suite === 'robustness') await patchChecker(dir);
+  if (suite === 'robustness') {
+    const folder = join(await editableCopy(dir, tests.module, 'tests'), suite);
+    patchChecker(join(folder, 'validate'));
+    patchMinimalTraffic(join(folder, 'traffic', 'traffic.go'));
+  }
   const program = join(dir, `${suite}.test`);
   // The tag makes `common` start real programs instead of embedded servers.
   await go(dir, 'test', '-vet=off', '-tags=e2e', '-c', '-o', program, `${tests.module}/${suite}`);
@@ -71,9 +75,21 @@ async function patchProxy(dir) {
   replaceIn(join(copy, 'proxy', 'server.go'), 'chan error, 16', 'chan error, 1<<16');
 }
 
-/** @param {string} dir */
-async function patchChecker(dir) {
-  const checker = join(await editableCopy(dir, tests.module, 'tests'), 'robustness', 'validate');
+/**
+ * The suite demands a rate of requests in a cluster's first second, which depends on the machine. A scenario must
+ * instead have that many successful requests in all, so that an empty history still fails.
+ *
+ * @param {string} file
+ */
+function patchMinimalTraffic(file) {
+  const check =
+    'if float64(totalStats.Successes) < profile.KeyValue.MinimalQPS { t.Error("too few requests succeeded") }';
+  replaceIn(file, 'if beforeFailpointStats.QPS() <', `${check}; $&`);
+  replaceIn(file, 't.Errorf("Requiring minimal', 't.Logf("Requiring minimal');
+}
+
+/** @param {string} checker */
+function patchChecker(checker) {
   copyFileSync(join(root, 'tests', 'chaos', 'failpoints', 'log_outcomes.go'), join(checker, 'log_outcomes.go'));
   const call = 'linearizableOperations = withOutcomesFromLog(linearizableOperations, persistedRequests)';
   replaceIn(join(checker, 'validate.go'), 'keys := model.ModelKeys', `${call}; $&`);

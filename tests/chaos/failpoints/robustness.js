@@ -46,7 +46,7 @@ const { code } = await run(['prlimit', `--data=${memoryBytesMax}`, program, ...a
 const problems = code === 0 ? [] : [`the suite exited with ${code}`];
 let hasMemberLogs = false;
 for await (const line of createInterface({ input: createReadStream(logFile) })) {
-  if (/^ *--- (PASS|FAIL|SKIP)/.test(line)) console.log(line);
+  if (/^ *--- (PASS|FAIL|SKIP)|Requiring minimal/.test(line)) console.log(line);
   if (/^ *--- SKIP/.test(line)) problems.push('a scenario was skipped');
   if (reportsDamage(line)) problems.push(`a member found damage: ${line}`);
   hasMemberLogs ||= line.includes('"msg":"ready to serve client requests"');

@@ -7,16 +7,16 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { startCluster } from '../harness/cluster.js';
-import { install } from '../harness/kubernetes/programs.js';
 import { freePort } from '../harness/member.js';
 import { run, startProcess } from '../harness/processes.js';
+import { condaFolder } from '../harness/programs.js';
 import { requireRoot } from '../harness/root.js';
 import { tempDir } from '../harness/scope.js';
 import { shippedNode } from '../harness/shipped.js';
 import { waitFor } from '../harness/wait.js';
 
-const coredns = join(install(['coredns'], '1.8.4', ['coredns']), 'coredns');
-const vault = join(install(['vault'], '2.0.1', ['vault']), 'vault');
+const coredns = join(condaFolder('coredns=1.8.4'), 'coredns');
+const vault = join(condaFolder('vault=2.0.1'), 'vault');
 
 if (process.env.ONLY_LOOPBACK === undefined) {
   requireRoot('for a network namespace');

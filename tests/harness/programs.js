@@ -7,7 +7,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { shippedNode } from './shipped.js';
 
@@ -66,13 +66,41 @@ export function commandOf(name, ...args) {
  */
 export function releaseFolder(commit) {
   const folder = join(root, 'tmp', 'releases', commit);
+  const install = 'npm ci --ignore-scripts --include=dev --prefix .';
+  const build = `mkdir -p "$2" && git archive "$1" | tar -x -C "$2" && cd "$2" && ${install} && node_modules/.bin/tsc -b`;
+  return fillOnce(folder, ['sh', '-c', build, 'sh', commit, folder]);
+}
+
+/**
+ * Installs packages from conda-forge, once, and returns the folder of their programs.
+ *
+ * @param {...string} packages Each is `NAME` or `NAME=VERSION`.
+ * @returns {string}
+ */
+export function condaFolder(...packages) {
+  const prefix = join(root, 'tmp', 'conda', String(packages[0]).replace('=', '-'));
+  const channel = ['--override-channels', '--channel', 'conda-forge'];
+  return join(fillOnce(prefix, ['micromamba', 'create', '--yes', '--prefix', prefix, ...channel, ...packages]), 'bin');
+}
+
+/**
+ * Runs a command that creates `folder`, unless it has succeeded before. Suites that need the same folder wait for each other.
+ *
+ * @param {string} folder
+ * @param {Command} command
+ */
+function fillOnce(folder, command) {
   const done = join(folder, 'built');
   if (existsSync(done)) return folder;
-  mkdirSync(folder, { recursive: true });
-  const install = 'npm ci --ignore-scripts --include=dev --prefix .';
-  const script = `git archive "$1" | tar -x -C "$2" && cd "$2" && ${install} && node_modules/.bin/tsc -b && touch "$3"`;
-  const built = spawnSync('sh', ['-c', script, 'sh', commit, folder, done], { cwd: root, encoding: 'utf8' });
-  if (built.status !== 0) throw new Error(`could not build ${commit}:\n${built.stdout}${built.stderr}`);
+  mkdirSync(dirname(folder), { recursive: true });
+  const script = '[ -e "$0" ] || { "$@" && touch "$0"; }';
+  // Only Linux has flock.
+  const lock = process.platform === 'linux' ? ['flock', dirname(folder)] : [];
+  const { status, stdout, stderr } = spawnSync('env', [...lock, 'sh', '-c', script, done, ...command], {
+    cwd: root,
+    encoding: 'utf8',
+  });
+  if (status !== 0) throw new Error(`could not create ${folder}:\n${stdout}${stderr}`);
   return folder;
 }
 

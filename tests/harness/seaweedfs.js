@@ -1,30 +1,17 @@
 // @ts-check
 /** A real S3 store for tests: SeaweedFS from conda-forge, on loopback and with its telemetry off. */
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { S3Client } from '../../dist/backup/store/s3-client.js';
 import { freePort } from '../../dist/net/fixtures/free-ports.js';
 import { TestProcess } from './processes.js';
-import { root } from './programs.js';
+import { condaFolder } from './programs.js';
 import { defer, tempDir } from './scope.js';
 import { waitFor } from './wait.js';
 
 /** @import { Scope } from './scope.js' */
 
-const version = '4.18';
-
-/** Installs it once, in `tmp/`. */
-function weedProgram() {
-  const prefix = join(root, 'tmp', 'conda', `seaweedfs-${version}`);
-  const program = join(prefix, 'bin', 'weed');
-  if (existsSync(program)) return program;
-  const args = ['create', '--yes', '--prefix', prefix, '--override-channels', '--channel', 'conda-forge'];
-  const { error, status, stderr } = spawnSync('micromamba', [...args, `seaweedfs=${version}`], { encoding: 'utf8' });
-  if (error !== undefined) throw new Error(`this needs micromamba on the PATH: ${error.message}`);
-  if (status !== 0) throw new Error(`could not install SeaweedFS ${version}:\n${stderr}`);
-  return program;
-}
+const weedProgram = () => join(condaFolder('seaweedfs=4.18'), 'weed');
 
 /**
  * Starts a store that checks signatures, and waits until its bucket takes objects.

@@ -5,22 +5,15 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { outputOf } from '../../harness/processes.js';
-import { root } from '../../harness/programs.js';
+import { condaFolder, root } from '../../harness/programs.js';
 
 const folder = join(root, '.github', 'workflows');
 const workflows = readdirSync(folder).map((name) => join(folder, name));
 
-/** Installs a program from conda-forge into `tmp/`, once, and returns its path. */
-async function condaProgram(name) {
-  const prefix = join(root, 'tmp', 'conda', name);
-  const path = join(prefix, 'bin', name);
-  const channel = ['--override-channels', '--channel', 'conda-forge'];
-  if (!existsSync(path)) await outputOf(['micromamba', 'create', '--yes', '--prefix', prefix, ...channel, name]);
-  return path;
-}
+const condaProgram = (name) => join(condaFolder(name), name);
 
 test('actionlint accepts the workflows', async () => {
-  await outputOf([await condaProgram('actionlint'), ...workflows], { cwd: root });
+  await outputOf([condaProgram('actionlint'), ...workflows], { cwd: root });
 });
 
 test("the workflows' scripts and files exist", () => {
@@ -31,7 +24,7 @@ test("the workflows' scripts and files exist", () => {
 });
 
 test('Compose builds the image once', async () => {
-  const command = [await condaProgram('docker-compose'), '-f', 'deploy/compose.yaml', 'config', '--format', 'json'];
+  const command = [condaProgram('docker-compose'), '-f', 'deploy/compose.yaml', 'config', '--format', 'json'];
   const { services } = JSON.parse(await outputOf(command, { cwd: root }));
   const namesOf = (wanted) => Object.keys(services).filter((name) => wanted(services[name]));
   deepEqual(

@@ -4,7 +4,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { command } from '../../../tools/release/commands.js';
 import { cached } from '../../../tools/release/files.js';
-import { install } from '../../harness/kubernetes/programs.js';
+import { condaFolder } from '../../harness/programs.js';
 import { installed } from '../packages/tools.js';
 
 /** Returns folders for the PATH. Debian's packages are only unpacked, because installing them would start services. */
@@ -16,7 +16,7 @@ export function dockerFolders() {
       rmSync(join(cwd, name));
     }
   });
-  return [join(folder, 'usr/bin'), join(folder, 'usr/sbin'), install(['docker-compose'], '2.40.1', ['docker-compose'])];
+  return [join(folder, 'usr/bin'), join(folder, 'usr/sbin'), condaFolder('docker-compose=2.40.1')];
 }
 
 export const verdaccioScript = () => installed('verdaccio', '6.10.4', 'bin/verdaccio');

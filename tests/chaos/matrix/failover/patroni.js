@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { freePort } from '../../../harness/member.js';
 import { pageOf } from '../../../harness/page.js';
 import { outputOf, startProcess } from '../../../harness/processes.js';
-import { root } from '../../../harness/programs.js';
+import { condaFolder, root } from '../../../harness/programs.js';
 import { tempDir } from '../../../harness/scope.js';
 import { waitFor } from '../../../harness/wait.js';
 
@@ -19,7 +19,7 @@ const hash = createHash('sha256').update(readFileSync(requirements)).digest('hex
 const venv = join(root, 'tmp', 'tools', `patroni-${hash}`);
 const program = join(venv, 'bin', 'patroni');
 const postgresVersion = '17';
-const postgres = join(root, 'tmp', 'conda', `postgresql-${postgresVersion}`);
+const postgresFolder = () => condaFolder(`postgresql=${postgresVersion}`);
 /** PostgreSQL refuses to run as root, and would outlive a killed Patroni. */
 const confined = '--map-user=65534 --map-group=65534 --pid --ipc --mount-proc --kill-child'.split(' ');
 /** The shortest TTL that Patroni accepts, with nearly its default time for retries. */
@@ -27,18 +27,7 @@ const timing = { ttl: 20, loop_wait: 2, retry_timeout: 9 };
 
 /** Installs both programs below `tmp`, unless they are there. */
 export async function installPatroni() {
-  if (!existsSync(join(postgres, 'bin', 'initdb'))) {
-    const channel = ['--override-channels', '--channel', 'conda-forge'];
-    await outputOf([
-      'micromamba',
-      'create',
-      '--yes',
-      '--prefix',
-      postgres,
-      ...channel,
-      `postgresql=${postgresVersion}`,
-    ]);
-  }
+  postgresFolder();
   if (existsSync(program)) return;
   await outputOf(['python3', '-m', 'venv', venv]);
   await outputOf([join(venv, 'bin', 'pip'), 'install', '--quiet', '--requirement', requirements]);
@@ -63,7 +52,7 @@ export async function startPatroni(scope, members, logFile) {
       listen: `127.0.0.1:${postgresPort}`,
       connect_address: `127.0.0.1:${postgresPort}`,
       data_dir: join(dir, 'data'),
-      bin_dir: join(postgres, 'bin'),
+      bin_dir: postgresFolder(),
       pgpass: join(dir, 'pgpass'),
       authentication: { superuser: { username: 'postgres' }, replication: { username: 'postgres' } },
       parameters: { unix_socket_directories: '', dynamic_shared_memory_type: 'mmap', fsync: 'off' },

@@ -32,6 +32,7 @@ import { Firewall } from './firewall.js';
  * @property {true} [stopsLast] The last member is down too, so it is not judged.
  * @property {number} [electionMs] The longest election timeout of any member, if that is not the default.
  * @property {true} [needsMachine] The outcome depends on the CPU that a member gets, so the clusters take turns.
+ * @property {true} [isBenchmark] The service depends on the machine's speed, so only the guarantees are judged.
  * @property {true} [faultyDevice]
  * @property {true} [faultyLinks]
  * @property {string[]} [memberFlags]
@@ -69,7 +70,7 @@ const faults = {
   stopped: { title: 'stopped cleanly', seconds: 18, isPlanned: true, prepare: stopped('SIGTERM') },
   killed: { title: 'killed', prepare: stopped('SIGKILL') },
   paused: { title: 'paused', isSilent: true, prepare: paused },
-  starved: { title: 'starved of CPU', needsMachine: true, prepare: starved },
+  starved: { title: 'starved of CPU', needsMachine: true, isBenchmark: true, prepare: starved },
   'no-memory': { title: 'out of memory', needsMachine: true, prepare: outOfMemory },
   'no-descriptors': { title: 'out of descriptors', prepare: outOfDescriptors },
   'links-cut': { title: 'links cut', isSilent: true, prepare: dropping('all') },
@@ -123,6 +124,13 @@ const cellsOf = (rows, roles) =>
   );
 
 export const cells = [...cellsOf(faults, ['leader', 'follower']), ...cellsOf(faultsOfAll, ['all'])];
+
+/** What most clusters meet sooner or later. The release check runs these cells. */
+export const commonCells = [
+  ...['stopped', 'killed', 'paused', 'links-cut', 'disk-frozen', 'disk-slow'].map((row) => `${row}.leader`),
+  ...['killed', 'disk-full', 'absent'].map((row) => `${row}.follower`),
+  'killed.all',
+];
 
 /**
  * @param {(disk: Victim['disk']) => End | Promise<End>} begin

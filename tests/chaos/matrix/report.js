@@ -91,7 +91,7 @@ function rowOf(cell, recordings) {
   return {
     fault: cell.fault.title,
     victim: cell.role,
-    verdict: problemsOf(cell, recordings).length > 0 ? '**fails**' : 'passes',
+    verdict: problemsOf(cell, recordings).length > 0 ? '**fails**' : cell.fault.isBenchmark ? 'benchmark' : 'passes',
     Quorate: summaryOf([...harmsOf(cell, quorate), ...doctorsMistakesOf(quorate)]),
     etcd: summaryOf(harmsOf(cell, etcd)),
     ...Object.fromEntries(times),

@@ -10,14 +10,14 @@ import { goProgram, root } from '../../harness/programs.js';
 import { requireRoot } from '../../harness/root.js';
 import { shippedNode } from '../../harness/shipped.js';
 import { buildEtcdWithOwnClock } from './clock.js';
-import { cells } from './faults.js';
+import { cells, commonCells } from './faults.js';
 import { recordingsFile } from './recording.js';
 import { linesOf, withTables } from './report.js';
-import { outcomeOf, problemsOf } from './verdict.js';
+import { problemsOf } from './verdict.js';
 
 /** @import { Cell } from './faults.js' */
 
-const usage = `usage: node tests/chaos/matrix/run.js [--resume] [--write] [CELL | FAULT | leader | follower | learner | all]...
+const usage = `usage: node tests/chaos/matrix/run.js [--resume] [--write] [CELL | FAULT | leader | follower | learner | all | common | rare]...
 
   --resume  judge the cells that are recorded in tmp/matrix without running them again
   --write   put the tables into the manual, once every cell is recorded
@@ -37,30 +37,26 @@ const { chosen, resume, write } = readOptions();
 const due = chosen.filter((cell) => !(resume && isRecorded(cell)));
 if (due.length > 0) prepare();
 console.log("Times are seconds, on the members without the fault. A * marks more than 1.5 times etcd's.");
-/** @type {Record<ReturnType<typeof outcomeOf>, string[]>} */
-const outcomes = { ok: [], FAILED: [], 'known failure': [], 'passed unexpectedly': [] };
+/** @type {string[]} */
+const failed = [];
 for (const cell of chosen) {
   const errors = due.includes(cell) ? await record(cell) : [];
   const recordings = errors.length === 0 ? recordingsOf(cell) : undefined;
   const problems = recordings ? problemsOf(cell, recordings) : errors;
-  const outcome = outcomeOf(cell, problems);
-  outcomes[outcome].push(cell.name);
-  console.log(`${outcome} ${cell.name}${problems.length === 0 ? '' : `: see ${relative('', folderOf(cell))}`}`);
+  if (problems.length > 0) failed.push(cell.name);
+  console.log(problems.length === 0 ? `ok ${cell.name}` : `FAILED ${cell.name}: see ${relative('', folderOf(cell))}`);
   for (const line of recordings ? linesOf(cell, recordings) : []) console.log(`  ${line}`);
   for (const problem of problems) console.log(`  ! ${problem}`);
 }
 if (write) writeTable();
-const { ok: passed, FAILED: failed, 'known failure': known, 'passed unexpectedly': unexpected } = outcomes;
-if (unexpected.length > 0) console.log(`\nlisted as known failures, but passed: ${unexpected.join(' ')}`);
 if (failed.length > 0) console.log(`\nto run the failed cells: node tests/chaos/matrix/run.js ${failed.join(' ')}`);
-console.log(
-  `matrix: ${passed.length + unexpected.length} passed, ${known.length} failed as known, ${failed.length} failed`,
-);
+console.log(`matrix: ${chosen.length - failed.length} passed, ${failed.length} failed`);
 process.exitCode = failed.length === 0 ? 0 : 1;
 
 function readOptions() {
   /** @type {(cell: Cell, word: string) => boolean} */
-  const fits = ({ name }, word) => name === word || name.split('.').includes(word);
+  const fits = ({ name }, word) =>
+    [name, ...name.split('.'), commonCells.includes(name) ? 'common' : 'rare'].includes(word);
   try {
     const { values, positionals: words } = parseArgs({
       options: { resume: { type: 'boolean' }, write: { type: 'boolean' }, help: { type: 'boolean' } },

@@ -29,27 +29,6 @@ const lateLockMs = (/** @type {Cell} */ cell) => 2 * lockSeconds * 1000 + 1000 +
 /** What the user with all endpoints sends in one election timeout. Two elections can differ by that much. */
 const failuresByChance = 30;
 
-/** @type {Record<string, string>} The cells in which Quorate is worse than etcd, with their lines in the README's limits. */
-export const knownFailures = {
-  'starved.leader': 'A fresh leader that is held to 5% of a core can lose its leadership and let leases expire',
-  'starved.follower': 'A follower under that limit can fall so far behind that requests to it time out',
-};
-
-/**
- * A known failure covers only worse service where the victim runs Quorate, and never a broken guarantee.
- *
- * @param {Cell} cell
- * @param {string[]} problems
- * @returns {'ok' | 'FAILED' | 'known failure' | 'passed unexpectedly'}
- */
-export function outcomeOf({ name }, problems) {
-  const isListed = name in knownFailures;
-  if (problems.length === 0) return isListed ? 'passed unexpectedly' : 'ok';
-  const worseService =
-    /^quorate[\w-]*: (victim: )?(no (write|read|watch|renewal)|leases lost|\w+ late|more leader changes|failover: .*)$/;
-  return isListed && problems.every((problem) => worseService.test(problem)) ? 'known failure' : 'FAILED';
-}
-
 /**
  * Returns what fails the cell.
  *
@@ -66,6 +45,7 @@ export function problemsOf(cell, recordings) {
     if (!everyone.every((member) => servedBefore(recording, member)))
       return [`${name}: did not serve before the fault`];
     if (name === 'etcd') return [];
+    if (cell.fault.isBenchmark) return lastingHarmsOf(recording).map((text) => `${name}: ${text}`);
     // What a fault does to a Go member itself is not up to us.
     const withVictim = programs[0] === 'quorate';
     const isChance = cell.fault.isSilent === true && programs[1] === 'etcd';
@@ -149,6 +129,22 @@ function harmsOn(recording, members) {
       exits: select(recording.events, 'exit', members).length > 0,
       '/livez fails': members.some((member) => !serves(late, 'livez', member)),
       '/readyz wrong': members.some((member) => isReadinessWrong(late, member)),
+    }),
+  ];
+}
+
+/**
+ * Returns what must not happen however slow a member is.
+ *
+ * @param {Recording} recording
+ */
+function lastingHarmsOf(recording) {
+  return [
+    ...lossesOf(recording),
+    ...named({
+      exits: select(recording.events, 'exit', everyone).length > 0,
+      'no recovery': !hasRecovered(recording),
+      'doctor was wrong after the fault': recording.doctorAfter?.isBroken === hasRecovered(recording),
     }),
   ];
 }

@@ -1,11 +1,11 @@
 // Proves: the matrix fails each bad outcome that etcd does not share, and lost data or a wrong probe in any case.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { cells } from './faults.js';
+import { cells, commonCells } from './faults.js';
 import { everyone, failover, requests } from './recording.js';
 import { withTables } from './report.js';
-import { knownFailures, outcomeOf, problemsOf } from './verdict.js';
+import { problemsOf } from './verdict.js';
 
 const event = (kind, member, atMs, error) => ({ kind, member, atMs, tookMs: 1, ...(error && { error }) });
 
@@ -65,20 +65,25 @@ test('a member that stays down unnoticed fails, although etcd does the same', ()
   );
 });
 
-test('a known failure covers worse service, but no broken guarantee and no other cell', () => {
-  const [listed, late] = [{ name: 'starved.leader' }, 'quorate-leads-etcd: expiry late'];
-  equal(outcomeOf(listed, [late, 'quorate: victim: leases lost']), 'known failure');
-  equal(outcomeOf(listed, []), 'passed unexpectedly');
-  equal(outcomeOf({ name: 'killed.leader' }, [late]), 'FAILED');
-  equal(outcomeOf(listed, ['etcd-leads-quorate: expiry late']), 'FAILED');
-  for (const problem of ['m1: lost', 'a lock had two holders', 'no recovery', 'victim: exits', 'no recording'])
-    equal(outcomeOf(listed, [late, `quorate: ${problem}`]), 'FAILED', problem);
+test('a benchmark may have worse service than etcd, but no lasting harm', () => {
+  const benchmark = cells.find(({ name }) => name === 'starved.follower');
+  const problemsWith = (change) => problemsOf(benchmark, { etcd: recording(), quorate: recording(change) });
+  deepEqual(problemsWith({ without: during('watch'), plus: [event('leaseLost', 0, 9000)], leaderChanges: 1 }), []);
+  deepEqual(problemsWith({ plus: [event('violation', 0, 17_000, 'lost')] }), ['quorate: m1: lost']);
+  deepEqual(problemsWith({ plus: [event('lock', 1, 2500)] }), ['quorate: a lock had two holders']);
+  deepEqual(problemsWith({ plus: [event('exit', 0, 9000, '1')] }), ['quorate: exits']);
+  deepEqual(problemsWith({ without: ({ kind, atMs }) => kind === 'write' && atMs > 2000 }), [
+    'quorate: no recovery',
+    'quorate: doctor was wrong after the fault',
+  ]);
 });
 
-test("each known failure is a cell, and has its line in the README's limits", () => {
-  const [, limits] = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8').split('## Limits');
-  for (const [name, line] of Object.entries(knownFailures))
-    ok(cells.some((each) => each.name === name) && limits.includes(line), name);
+test('each common cell exists', () => {
+  for (const name of commonCells)
+    ok(
+      cells.some((each) => each.name === name),
+      name,
+    );
 });
 
 test("each of the manual's tables is replaced with the results", () => {

@@ -3,8 +3,9 @@
  * `npm test [-- FILTER...]`: installs the dependencies, builds the project and runs the unit tests. This needs nothing
  * but Node.
  *
- * Files named `*.long.test.ts` belong to the full tier. `--long` runs only those, one at a time, and `--all` runs them
- * after the others. A filter selects all files whose path contains it, long ones too.
+ * Two kinds of files are left out. `--simulations` runs only the slowest simulations, which belong to the gate. `--long`
+ * runs only the files named `*.long.test.ts`, one at a time. `--all` runs every kind, and so does a filter, which selects
+ * the files whose path contains it.
  *
  * `TEST_CORE_NODE` names another Node for the short tests of the core and the simulator.
  */
@@ -19,20 +20,24 @@ import { build, install, root } from './run.js';
 const fileMsMax = 20 * 60_000;
 /** The tests of these folders have no hooks, and leave nothing behind in their process. */
 const sharedFolders = new Set('apply base cluster http lease member mvcc quotas raft rpc server v2 wire'.split(' '));
+const simulations = /^src\/(sim\/(etcd-issues|regressions|runs)\/|backup\/(simulation|verdict|copies|lost-answer)\.)/;
 
 const words = process.argv.slice(2);
-const filters = words.filter((word) => word !== '--long' && word !== '--all');
-const onlyLong = words.includes('--long');
+const filters = words.filter((word) => !['--long', '--simulations', '--all'].includes(word));
+const named = ['long', 'simulations'].filter((kind) => words.includes(`--${kind}`));
+const kinds = named.length > 0 ? named : words.length > 0 ? ['short', 'simulations', 'long'] : ['short'];
 
 const known = ['src', 'ui', 'bench', 'tests/harness', 'tests/selection', 'tools'].flatMap(testsIn);
-const sources = known.filter((path) => filters.length === 0 || filters.some((part) => path.includes(part)));
-const long = words.length > 0 ? sources.filter((path) => path.includes('.long.test.')) : [];
-const short = onlyLong ? [] : sources.filter((path) => !path.includes('.long.test.'));
-const unmatched = filters.filter((part) => ![...short, ...long].some((path) => path.includes(part)));
+const sources = known.filter(
+  (path) => kinds.includes(kindOf(path)) && (filters.length === 0 || filters.some((part) => path.includes(part))),
+);
+const long = sources.filter((path) => kindOf(path) === 'long');
+const short = sources.filter((path) => kindOf(path) !== 'long');
+const unmatched = filters.filter((part) => !sources.some((path) => path.includes(part)));
 if (unmatched.length > 0) {
   console.error(`no unit test has ${unmatched.join(' or ')} in its path`);
   console.error(
-    'usage: npm test [-- [--long | --all] FILTER...]; "npm run test:full -- --list" lists the other suites',
+    'usage: npm test [-- [--long | --simulations | --all] FILTER...]; "npm run test:full -- --list" lists the other suites',
   );
   process.exit(1);
 }
@@ -41,7 +46,9 @@ install();
 build();
 await bundleDashboardTests(sources.filter((path) => path.startsWith('ui/')));
 const coreNode = process.env.TEST_CORE_NODE;
-const core = coreNode ? short.filter((path) => sharedFolders.has(folderOf(path)) || folderOf(path) === 'sim') : [];
+const isCore = (/** @type {string} */ path) =>
+  sharedFolders.has(folderOf(path)) || folderOf(path) === 'sim' || simulations.test(path);
+const core = coreNode ? short.filter(isCore) : [];
 const others = short.filter((path) => !core.includes(path));
 // Many files wait for sockets and disks, so one more than there are cores keeps all cores busy.
 const concurrency = availableParallelism() + 1;
@@ -51,7 +58,9 @@ const results = [
   passes(long.map(builtPath), 1),
 ];
 if (words.length === 0)
-  console.log('\n"npm run test:full" runs the long tests and the suites that need more than Node.');
+  console.log(
+    '\n".ci/run" adds the slowest simulations, and "npm run test:full" has the long tests and all other suites.',
+  );
 process.exit(results.every(Boolean) ? 0 : 1);
 
 /**
@@ -74,6 +83,12 @@ function testsIn(folder) {
 function builtPath(source) {
   const built = source.replace(/^src\//, 'dist/').replace(/^ui\//, 'dist/ui-tests/');
   return built.replace(/\.ts$/, '.js');
+}
+
+/** @param {string} source */
+function kindOf(source) {
+  if (source.includes('.long.test.')) return 'long';
+  return simulations.test(source) ? 'simulations' : 'short';
 }
 
 /** @param {string} source */

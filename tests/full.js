@@ -1,30 +1,23 @@
 // @ts-check
 /**
- * `npm run test:full [NAME...]`: runs the named suites of the full tier, by default all of them. `--list` describes them.
- *
- * `--changed[=BASE]` adds the suites that the changes since BASE call for, committed or not. With `--list`, it prints
- * them with the reasons and runs nothing.
- *
- * In a clean checkout, results are recorded by commit. `--resume` runs only the suites that have none yet, and `--status` runs
- * nothing. Both succeed only if every named suite has passed on this commit and has never failed on it.
- *
- * Suites run one at a time, except that two of those marked `parallel` share the machine. Each one's output goes to
- * `tmp/full/NAME.log`. A suite fails if a program that it needs is missing or if it skips a test, because either would
- * look like success.
+ * Runs suites for `npm run test:release` and `npm run test:full`. Each one's output goes to `tmp/full/NAME.log`. A suite
+ * fails if a program that it needs is missing or if it skips a test, because either would look like success.
  */
 
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { randomInt } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join, relative } from 'node:path';
 import { build, install } from '../tools/run.js';
 import { run } from './harness/processes.js';
 import { nodeProgram, root } from './harness/programs.js';
 import { requireRoot } from './harness/root.js';
 import { shippedNode } from './harness/shipped.js';
-import { cleanCommit, Results } from './results.js';
-import { changesSince, filesOf } from './selection/changes.js';
-import { choose, describe } from './selection/choice.js';
-import { suites } from './suites.js';
+import { filesOf } from './selection/changes.js';
+import { readCommandLine, refuse } from './selection/command-line.js';
+import { durations, jobs, longestFirst, plannedSeconds, writeDurations } from './selection/durations.js';
+import { Results } from './selection/results.js';
+import { gate, suites } from './suites.js';
 
 /** @import { Suite } from './suites.js' */
 
@@ -33,33 +26,22 @@ const suiteTimeoutMs = 40 * 60_000;
 const shownLines = 30;
 const logs = join(root, 'tmp', 'full');
 
-const switches = ['--resume', '--status', '--list', '--help'];
-const [resumes, showsStatus, lists, helps] = switches.map((flag) => process.argv.includes(flag));
-const changedFlag = process.argv.find((word) => /^--changed(=|$)/.test(word));
-const words = process.argv.slice(2).filter((word) => !switches.includes(word) && word !== changedFlag);
-if (helps) console.log('usage: npm run test:full -- [NAME...] [--changed[=BASE]] [--list | --resume | --status]\n');
-if (helps || (lists && changedFlag === undefined)) {
-  for (const { name, proves } of suites) console.log(`${name.padEnd(15)} ${proves}`);
+const { named, options } = readCommandLine(process.argv.slice(2));
+if (options.list) {
+  printList();
   process.exit(0);
 }
-const unknown = words.filter((word) => !suites.some(({ name }) => name === word));
-if (unknown.length > 0) {
-  console.error(`unknown suite: ${unknown.join(', ')}\nknown suites: ${suites.map(({ name }) => name).join(', ')}`);
-  process.exit(2);
+const results = existsSync(join(root, '.git')) ? new Results(root, suites, filesOf(root)) : undefined;
+if (results === undefined && (options.resume || options.status || options['write-durations']))
+  refuse('results are recorded only in a git checkout');
+if (results !== undefined && options['write-durations']) {
+  const runs = named.flatMap((suite) => results.runsOf(suite).map((each) => ({ ...each, ...suite })));
+  const passed = runs.filter(({ verdict }) => verdict === 'passed');
+  writeDurations(Object.fromEntries(passed.map(({ name, seconds }) => [name, seconds])));
+  process.exit(0);
 }
-if (changedFlag !== undefined) {
-  words.push(...chooseByChanges(changedFlag.slice('--changed='.length) || undefined));
-  if (lists || words.length === 0) process.exit(0);
-}
-const named = suites.filter(({ name }) => words.length === 0 || words.includes(name));
-const commit = cleanCommit(root);
-const results = commit === undefined ? undefined : new Results(root, commit);
-if (results === undefined && (resumes || showsStatus)) {
-  console.error('results are recorded by commit, so commit your changes first');
-  process.exit(2);
-}
-if (results !== undefined && showsStatus) process.exit(printStatus(results));
-const chosen = named.filter(({ name }) => !resumes || results?.runsOf(name).length === 0);
+if (results !== undefined && options.status) process.exit(printStatus(results));
+const chosen = named.filter((suite) => !options.resume || results?.verdictOf(suite) === 'not run');
 
 install();
 build();
@@ -72,70 +54,94 @@ mkdirSync(logs, { recursive: true });
 
 /** @type {string[]} */
 const failed = [];
-const queue = chosen.filter(({ parallel }) => parallel);
-await Promise.all([runAll(queue), runAll(queue)]);
-await runAll(chosen.filter(({ parallel }) => !parallel));
+const shared = longestFirst(chosen.filter(({ alone }) => !alone));
+await runAll(chosen.filter(({ alone }) => alone));
+await Promise.all(Array.from({ length: jobs }, () => runAll(shared)));
 if (failed.length > 0) console.log(`\nto run the failed suites again: npm run test:full ${failed.join(' ')}`);
 console.log(`\n${(performance.now() / 60_000).toFixed(1)} minutes`);
 console.log(`${chosen.length - failed.length} passed, ${failed.length} failed`);
-process.exitCode = results !== undefined && resumes ? printStatus(results) : Math.min(1, failed.length);
+process.exitCode = results !== undefined && options.resume ? printStatus(results) : Math.min(1, failed.length);
 
-/** @type {(base: string | undefined) => string[]} Prints the choice, and returns the names of the suites. */
-function chooseByChanges(base) {
-  const changes = changesSince(root, base);
-  if ('error' in changes) {
-    console.error(changes.error);
-    process.exit(2);
+/** @param {number | undefined} seconds */
+function minutes(seconds) {
+  return `${seconds === undefined ? '?' : (seconds / 60).toFixed(1)} min`.padStart(8);
+}
+
+function printList() {
+  for (const { name, release, alone, proves } of named) {
+    const marks = `${release ? 'release' : '       '} ${alone ? 'alone' : '     '}`;
+    console.log(`${name.padEnd(24)} ${minutes(durations[name])}  ${marks}  ${proves}`);
   }
-  const choice = choose(changes.paths, suites, filesOf(root));
-  for (const line of describe(choice)) console.log(line);
-  console.log(`changed files since ${changes.base}: ${changes.paths.length}`);
-  console.log(`suites to run: ${choice.size} of ${suites.length}`);
-  return [...choice.keys()];
+  const measured = named.filter(({ name }) => name in durations);
+  const others = measured.length < named.length ? `, and ${named.length - measured.length} have not been measured` : '';
+  console.log(
+    `\n${measured.length} suites take ${Math.ceil(plannedSeconds(measured) / 60)} minutes on two cores${others}`,
+  );
+}
+
+/** @type {(suite: Suite, verdict: string, run?: { seconds: number, seed?: number }) => string} */
+function lineOf({ name }, verdict, run) {
+  return `${verdict.padEnd(7)} ${minutes(run?.seconds)}  ${name}${run?.seed === undefined ? '' : ` (--seed=${run.seed})`}`;
 }
 
 /** @type {(results: Results) => number} Returns the exit code. */
 function printStatus(results) {
-  const { passed, ...others } = results.summary(named.map(({ name }) => name));
-  console.log(`${passed.length} of ${named.length} suites have passed on ${results.commit.slice(0, 8)}`);
-  for (const [verdict, names] of Object.entries(others))
-    if (names.length > 0) console.log(`${verdict}: ${names.join(' ')}`);
+  for (const suite of named) {
+    const runs = results.runsOf(suite);
+    console.log(
+      lineOf(suite, results.verdictOf(suite), runs.find(({ verdict }) => verdict === 'failed') ?? runs.at(-1)),
+    );
+  }
+  const passed = named.filter((suite) => results.verdictOf(suite) === 'passed');
+  console.log(`${passed.length} of ${named.length} suites have passed on this source`);
   return passed.length === named.length ? 0 : 1;
 }
 
 /** @param {Suite[]} queue Other calls may take suites from the same queue. */
 async function runAll(queue) {
   for (let suite = queue.shift(); suite !== undefined; suite = queue.shift()) {
-    const logFile = join(logs, `${suite.name}.log`);
-    writeFileSync(logFile, '');
-    const beganMs = performance.now();
-    const failure = await runSuite(suite, logFile).catch((/** @type {Error} */ { message }) => message);
-    const seconds = Math.round((performance.now() - beganMs) / 1000);
-    results?.record(suite.name, failure === undefined ? 'passed' : 'failed', seconds);
-    console.log(
-      `${failure === undefined ? 'ok    ' : 'FAILED'} ${String(seconds).padStart(5)} s  ${suite.name}: ${suite.proves}`,
-    );
-    if (failure === undefined) continue;
-    failed.push(suite.name);
-    const tail = chosen.length === 1 ? [] : readFileSync(logFile, 'utf8').trimEnd().split('\n').slice(-shownLines);
-    for (const line of [...tail, `${failure}; see ${relative(root, logFile)}`]) console.log(`    ${line}`);
+    const absent = missing(suite.needs);
+    // That says nothing about the source, so it is not recorded.
+    if (absent.length > 0) console.log(`${lineOf(suite, 'FAILED')}: needs ${absent.join(', ')} on the PATH`);
+    if (absent.length > 0 || !(await passes(suite))) failed.push(suite.name);
   }
+}
+
+/** @type {(suite: Suite) => Promise<boolean>} Runs a suite, and prints and records its result. */
+async function passes(suite) {
+  const seed = Number(options.seed ?? randomInt(1, 1e9));
+  const args = suite.args.map((arg) => (arg === '{seed}' ? String(seed) : arg));
+  const logFile = join(logs, `${suite.name}.log`);
+  writeFileSync(logFile, `${args.join(' ')}\n`);
+  const beganMs = performance.now();
+  const failure = await runSuite(suite, args, logFile).catch((/** @type {Error} */ { message }) => message);
+  const ran = {
+    seconds: Math.ceil((performance.now() - beganMs) / 1000),
+    ...(suite.args.includes('{seed}') && { seed }),
+  };
+  console.log(`${lineOf(suite, failure === undefined ? 'passed' : 'FAILED', ran)}: ${suite.proves}`);
+  const changed = results?.record(suite, { ...ran, verdict: failure === undefined ? 'passed' : 'failed' });
+  if (changed !== undefined) console.log(`    not recorded, because ${changed} has changed meanwhile`);
+  if (failure === undefined) return true;
+  const tail = chosen.length === 1 ? [] : readFileSync(logFile, 'utf8').trimEnd().split('\n').slice(-shownLines);
+  for (const line of [...tail, `${failure}; see ${relative(root, logFile)}`]) console.log(`    ${line}`);
+  return false;
 }
 
 /**
  * @param {Suite} suite
+ * @param {string[]} args
  * @param {string} logFile
  * @returns {Promise<string | undefined>} Why it failed.
  */
-async function runSuite({ args, needs, node, env }, logFile) {
-  const absent = missing(needs);
-  if (absent.length > 0) return `needs ${absent.join(', ')} on the PATH`;
-  const isUnitTests = args[0] === 'tools/test.js';
+async function runSuite(suite, args, logFile) {
+  const { needs, node, env } = suite;
+  const isUnitTests = args[0] === 'tools/test.js' || suite === gate;
   if (isUnitTests && process.platform === 'linux') requireRoot('for the cases that `npm test` skips without it');
   // Unit tests and installations with npm are about the user's own Node.
   const usual = needs.includes('npm') || isUnitTests ? process.execPath : releaseNode;
   const program = node === undefined ? usual : nodeProgram(node);
-  const { code, stdout } = await run([program, ...args], {
+  const { code, stdout } = await run([suite === gate ? 'bash' : program, ...args], {
     cwd: root,
     // Programs that start with `#!/usr/bin/env node` must get the same Node.
     env: { ...env, PATH: `${dirname(program)}${delimiter}${process.env.PATH}` },

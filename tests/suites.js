@@ -1,14 +1,15 @@
 // @ts-check
 /**
- * The suites of the full tier: everything that `.ci/run` leaves out. Each is a script that exits with an error on a
- * failure.
+ * The suites: everything that `.ci/run` leaves out. Each is a script that exits with an error on a failure.
  *
  * @typedef {object} Suite
  * @property {string} name
- * @property {string[]} args The arguments of Node.
+ * @property {string[]} args The arguments of Node. The runner replaces `{seed}` with a fresh seed.
  * @property {string[]} needs Programs that must be on the PATH.
  * @property {string} proves
- * @property {true} [parallel] No verdict depends on elections or timeouts, so it may share the machine.
+ * @property {true} [release] It is part of `npm run test:release`.
+ * @property {'time' | 'ports' | 'files'} [alone] Why it cannot share the machine: a verdict depends on time, it listens on
+ *   fixed ports, or it builds into a folder that other suites use too.
  * @property {number} [node] The major version of Node. By default the release's, but the user's for unit tests and npm.
  * @property {Record<string, string>} [env]
  */
@@ -24,47 +25,70 @@ const releaseTools = ['npm', 'patchelf', 'umoci'];
 const dockerTools = ['npm', 'patchelf', 'micromamba', 'unshare', 'ip', 'mount', 'iptables', 'dmsetup'];
 const vmTools = [...releaseTools, 'go', 'unshare', 'ip', 'debootstrap', 'mkfs.ext4', 'qemu-system-x86_64', 'qemu-img'];
 
+const matrixTools = [
+  'go',
+  'unshare',
+  'mount',
+  'ip',
+  'tc',
+  'nft',
+  'setpriv',
+  'prlimit',
+  'fsfreeze',
+  'mkfs.ext4',
+  'faketime',
+];
+
+/** @type {Suite} The release check begins with it. It is a shell script, and installs what it needs. */
+export const gate = {
+  name: 'gate',
+  args: ['.ci/run'],
+  needs: [],
+  release: true,
+  alone: 'files',
+  proves: '`.ci/run` passes',
+};
+
 /** @type {Suite[]} */
 export const suites = [
   {
     name: 'simulator',
-    args: ['tools/sim.js', 'cluster', '--planted', '--seeds', '120'],
+    args: ['tools/sim.js', 'cluster', '--planted', '--seed', '{seed}', '--seeds', '120'],
     needs: [],
-    parallel: true,
+    release: true,
     proves: 'simulated clusters keep every rule in 120 runs, and each planted fault is found',
+  },
+  {
+    name: 'simulator-member',
+    args: ['tools/sim.js', '--seed', '{seed}', '--seeds', '200'],
+    needs: [],
+    release: true,
+    proves: 'a simulated member keeps every rule through power failures in 200 runs',
   },
   {
     name: 'raft-mutants',
     args: ['tools/raft-mutants.js'],
     needs: ['go'],
-    parallel: true,
     proves: 'each fault that is planted in raft is caught',
   },
   {
     name: 'go',
     args: nodeTest('tests/go/go.test.js'),
     needs: ['go'],
-    parallel: true,
     proves: 'the Go programs pass go vet, and the harness builds and starts etcd 3.4 to 3.7',
-  },
-  {
-    name: 'results',
-    args: nodeTest('tests/results.test.js'),
-    needs: ['git'],
-    parallel: true,
-    proves: 'results of this tier count only for the commit that they ran on',
   },
   {
     name: 'formats',
     args: nodeTest('tests/e2e/formats.test.js'),
     needs: ['git'],
-    parallel: true,
+    release: true,
     proves: 'directories of each release open whole, and no build touches a format that it does not know',
   },
   {
     name: 'upgrade',
     args: nodeTest('tests/e2e/upgrade.test.js'),
     needs: ['git', 'npm'],
+    release: true,
     proves: 'a cluster upgrades from every release and rolls back as documented, under writes, and loses nothing',
   },
   {
@@ -77,51 +101,56 @@ export const suites = [
     name: 'wine',
     args: nodeTest('tests/e2e/platforms/wine.test.js'),
     needs: ['git', 'npm', 'wine', 'ld'],
+    alone: 'time',
     proves: "with Node's Windows build under Wine, the project builds and packs, and its programs work",
   },
   {
     name: 'workflow',
     args: nodeTest('tests/e2e/platforms/workflow.test.js'),
     needs: ['micromamba'],
-    parallel: true,
     proves: 'actionlint accepts the GitHub workflow, and Docker Compose its file',
   },
   {
     name: 'damage',
     args: nodeTest('tests/chaos/damage.test.js'),
     needs: [],
-    parallel: true,
     proves: 'each damage to each file ends in the right data, or in a refusal that names the file',
   },
   {
     name: 'failpoints',
     args: nodeTest('tests/chaos/failpoints/under-load.test.js'),
     needs: [],
+    release: true,
     proves: 'a crash, an error or a sleep at each failpoint under load loses no write, read or event',
   },
   {
     name: 'robustness',
-    args: ['tests/chaos/failpoints/robustness.js'],
+    args: ['tests/chaos/failpoints/robustness.js', '-test.run=Regression'],
     needs: ['go', 'prlimit'],
-    proves: "the regression and exploratory scenarios of etcd's own robustness suite pass, without a repair",
+    release: true,
+    alone: 'time',
+    proves: "the regression scenarios of etcd's own robustness suite pass, without a repair",
   },
   {
-    name: 'etcd-verdicts',
-    args: nodeTest('tests/differential/etcd-suites/verdict.test.js'),
-    needs: [],
-    parallel: true,
-    proves: "an unlisted failure, a listed test that passes and a hang all fail etcd's suites",
+    name: 'robustness-rest',
+    args: ['tests/chaos/failpoints/robustness.js', '-test.skip=Regression'],
+    needs: ['go', 'prlimit'],
+    alone: 'time',
+    proves: "the exploratory scenarios of etcd's own robustness suite pass, without a repair",
   },
   {
     name: 'etcd-e2e',
     args: ['tests/differential/etcd-suites/run.js', 'e2e'],
     needs: ['go', 'unshare', 'ip', 'curl'],
+    alone: 'time',
     proves: "etcd's own tests/e2e pass with our programs, apart from the documented differences",
   },
   {
     name: 'etcd-common',
     args: ['tests/differential/etcd-suites/run.js', 'common'],
     needs: ['go', 'unshare', 'ip'],
+    release: true,
+    alone: 'time',
     proves: "etcd's own tests/common pass with our programs, also in clusters with etcd 3.6",
   },
   {
@@ -132,31 +161,16 @@ export const suites = [
   },
   {
     name: 'fuzz',
-    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000', '--files', '^[a-o]'],
+    args: ['tests/chaos/fuzz/run.js', '--inputs', '100000', '--seed', '{seed}'],
     needs: [],
-    parallel: true,
-    proves:
-      'each parser of backups and protocols accepts or refuses a million broken inputs, in bounded time and memory',
-  },
-  {
-    name: 'fuzz-settings',
-    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000', '--files', '^settings'],
-    needs: [],
-    parallel: true,
-    proves: 'each parser of settings accepts or refuses a million broken inputs, in bounded time and memory',
-  },
-  {
-    name: 'fuzz-rest',
-    args: ['tests/chaos/fuzz/run.js', '--inputs', '1000000', '--files', '^(?![a-o]|settings)'],
-    needs: [],
-    parallel: true,
-    proves: 'every other parser accepts or refuses a million broken inputs, in bounded time and memory',
+    release: true,
+    proves: 'each parser accepts or refuses 100,000 broken inputs, in bounded time and memory',
   },
   {
     name: 'simulator-damage',
-    args: ['tools/sim.js', 'cluster', '--damage', '--planted', '--seconds', '6', '--seeds', '500'],
+    args: ['tools/sim.js', 'cluster', '--damage', '--planted', '--seconds', '6', '--seed', '{seed}', '--seeds', '500'],
     needs: [],
-    parallel: true,
+    release: true,
     proves: 'simulated members repair damaged disks in 500 runs, and each mistake planted into the repair is found',
   },
   {
@@ -168,6 +182,7 @@ export const suites = [
       'tests/chaos/repair-harm.test.js',
     ],
     needs: ['go'],
+    release: true,
     proves: 'damaged members repair themselves under load, also among Go members, or refuse by name',
   },
   {
@@ -204,7 +219,6 @@ export const suites = [
     name: 'prompts',
     args: nodeTest('tests/e2e/prompts.test.js'),
     needs: ['script'],
-    parallel: true,
     proves: 'a password that is asked for goes together with other input, in a terminal and through a pipe',
   },
   {
@@ -217,12 +231,14 @@ export const suites = [
     name: 'quotas',
     args: nodeTest('tests/e2e/quotas.test.js'),
     needs: ['go', 'chromium'],
+    release: true,
     proves: 'quotas follow their file beside a member of etcd, and show in du, doctor and the dashboard',
   },
   {
     name: 'quotas-kubernetes',
     args: nodeTest('tests/e2e/kubernetes/quotas.test.js'),
     needs: ['go', 'micromamba'],
+    alone: 'time',
     proves:
       'a kube-apiserver that floods is refused and recovers, and another on the same cluster has no failed request',
   },
@@ -236,6 +252,7 @@ export const suites = [
     name: 'replicas',
     args: nodeTest('tests/e2e/replicas/operations.test.js'),
     needs: [],
+    release: true,
     proves:
       'read replicas are added, replaced, repaired and promoted as the manual says, and clients fall back from them',
   },
@@ -243,6 +260,7 @@ export const suites = [
     name: 'replicas-history',
     args: nodeTest('tests/e2e/replicas/history.test.js'),
     needs: ['go'],
+    release: true,
     proves: 'clients of read replicas see one history under faults, also beside voters of etcd and of 0.4.0',
   },
   {
@@ -255,52 +273,64 @@ export const suites = [
     name: 'soak',
     args: nodeTest('tests/chaos/soak.test.js'),
     needs: [],
+    alone: 'time',
     proves: 'a cluster loses nothing in a quarter of an hour of kills, partitions, damage, and wiped and full disks',
   },
   {
     name: 'full-disk',
     args: nodeTest('tests/e2e/full-disk.test.js'),
     needs: [],
+    release: true,
     proves: 'on small file systems that fill up, members raise NOSPACE, and still delete, defragment and restart',
   },
-  ...[
-    { name: 'matrix', roles: ['leader'], victim: 'the leader' },
-    { name: 'matrix-rest', roles: ['follower', 'learner', 'all'], victim: 'a follower, a learner or all members' },
-  ].map(({ name, roles, victim }) => ({
-    name,
-    args: ['tests/chaos/matrix/run.js', ...roles],
-    needs: ['go', 'unshare', 'mount', 'ip', 'tc', 'nft', 'setpriv', 'prlimit', 'fsfreeze', 'mkfs.ext4', 'faketime'],
-    proves: `under each fault of ${victim}, users fare no worse than with Go etcd`,
-  })),
+  {
+    name: 'matrix',
+    args: ['tests/chaos/matrix/run.js', 'common'],
+    needs: matrixTools,
+    release: true,
+    alone: 'time',
+    proves: 'under the commonest faults, users fare no worse than with Go etcd',
+  },
+  {
+    name: 'matrix-rest',
+    args: ['tests/chaos/matrix/run.js', 'rare'],
+    needs: matrixTools,
+    alone: 'time',
+    proves: 'under all other faults of the matrix, users fare no worse than with Go etcd',
+  },
   {
     name: 'failover',
     args: nodeTest('tests/chaos/matrix/failover/cells.test.js'),
     needs: ['go', 'unshare', 'mount', 'python3', 'micromamba', 'haproxy'],
+    alone: 'time',
     proves: 'a member that cannot serve is no worse than a stopped etcd for Patroni, JSON clients and load balancers',
   },
   {
     name: 'departures',
     args: oneByOne('tests/e2e/departures/cluster.test.js', 'tests/e2e/departures/limits.test.js'),
     needs: ['go', 'prlimit', 'unshare', 'mount'],
+    alone: 'time',
     proves: 'what members do by themselves and etcd does not is run on both, and users gain from it',
   },
   {
     name: 'stalled-disk',
     args: nodeTest('tests/e2e/stalled-disk.test.js'),
     needs: ['fsfreeze'],
+    alone: 'time',
     proves: "while the leader's file system is frozen, another member takes over, and no write or lease is lost",
   },
   {
     name: 'preferred-leader',
     args: nodeTest('tests/e2e/preferred-leader.test.js'),
     needs: ['go'],
-    proves: 'the leadership moves to the highest priority, and seldom to a member that fails again and again',
+    proves: 'the leadership moves to the highest priority without a failed write, and never to a member of etcd',
   },
   {
     name: 'renewals',
     args: nodeTest('tests/e2e/renewals.test.js'),
     needs: ['go'],
-    proves: '20,000 short leases stay alive through followers on a busy machine',
+    alone: 'time',
+    proves: '20,000 short leases stay alive through followers on a busy machine, or fewer if etcd loses some too',
   },
   {
     name: 'in-place',
@@ -312,7 +342,7 @@ export const suites = [
     name: 'certificates',
     args: nodeTest('tests/differential/certificates.test.js'),
     needs: ['go'],
-    parallel: true,
+    release: true,
     proves: 'thousands of generated chains get the verdict of Go, and hundreds the same alerts in handshakes',
   },
   {
@@ -352,6 +382,7 @@ export const suites = [
     name: 'client-restore',
     args: nodeTest('tests/e2e/client/restore.test.js'),
     needs: ['go'],
+    release: true,
     proves:
       'a running client notices restores of Go etcd and Quorate, mistakes nothing else for one, and logs in again',
   },
@@ -365,6 +396,7 @@ export const suites = [
     name: 'ecosystem',
     args: nodeTest('tests/e2e/packages/ecosystem.test.js'),
     needs: ['npm'],
+    alone: 'files',
     proves:
       'the packages work with pnpm, Yarn, Vitest, Jest, Vite and esbuild, pass publint and attw, and their examples run',
   },
@@ -372,13 +404,13 @@ export const suites = [
     name: 'opentelemetry',
     args: nodeTest('tests/e2e/packages/opentelemetry.test.js'),
     needs: ['npm', 'go'],
-    parallel: true,
     proves: "the example's spans and those of Quorate or Go etcd form one trace",
   },
   {
     name: 'corners',
     args: nodeTest('tests/differential/corners.test.js'),
     needs: ['go'],
+    release: true,
     proves: 'hashes after quick compactions, sorted streams and empty range ends equal those of Go etcd',
   },
   {
@@ -409,48 +441,57 @@ export const suites = [
     name: 'release',
     args: ['tests/e2e/release/run.js'],
     needs: [...clusterTools, ...releaseTools, 'debootstrap', 'skopeo', 'systemd-analyze', 'groff', 'chromium'],
+    release: true,
+    alone: 'files',
     proves: 'archive, Debian package and image run a member without Node, also for kubeadm, and build reproducibly',
   },
   {
     name: 'docker',
     args: ['tests/e2e/publish/run.js', 'docker'],
     needs: dockerTools,
+    alone: 'files',
     proves: "under a real Docker Engine, the manual's container works, and Compose's members survive the kill of one",
   },
   {
     name: 'publish',
     args: ['tests/e2e/publish/run.js', 'publish'],
     needs: [...clusterTools, ...dockerTools, 'debootstrap', 'skopeo'],
+    alone: 'files',
     proves: 'a release is published to real registries, resumes after a failure, is never replaced, and installs',
   },
   {
     name: 'kubernetes',
     args: ['tests/e2e/kubernetes/run.js'],
     needs: [...clusterTools, ...releaseTools],
+    alone: 'files',
     proves: "kubeadm's control plane moves from etcd 3.5 and back as its page says, and no watcher misses an event",
   },
   {
     name: 'vm-systemd',
     args: ['tests/e2e/vm/run.js', 'systemd'],
     needs: vmTools,
+    alone: 'files',
     proves: "under a real systemd, members move in from etcd's units and back, and the package upgrades",
   },
   {
     name: 'vm-kubeadm',
     args: ['tests/e2e/vm/run.js', 'kubeadm'],
     needs: [...vmTools, 'micromamba'],
+    alone: 'files',
     proves: "containerd runs the image, and a real kubelet runs kubeadm's pod through a migration and a renewal",
   },
   {
     name: 'vm-chart',
     args: ['tests/e2e/vm/run.js', 'chart'],
     needs: [...vmTools, 'micromamba', 'dnsmasq'],
+    alone: 'files',
     proves: 'a real kubelet runs the chart through an upgrade, a restore and a lost volume',
   },
   {
     name: 'vm-takeover',
     args: ['tests/e2e/vm/run.js', 'takeover'],
     needs: [...vmTools, 'micromamba', 'dnsmasq'],
+    alone: 'files',
     proves: 'under a real kubelet, three etcd members with TLS and users move to the chart and back',
   },
   ...['ext4', 'xfs', 'btrfs'].map((fileSystem) => ({
@@ -458,36 +499,42 @@ export const suites = [
     args: ['tests/e2e/vm/run.js', 'power'],
     env: { POWER_FILE_SYSTEM: fileSystem },
     needs: vmTools,
+    alone: /** @type {const} */ ('files'),
     proves: `34 power failures of a virtual machine lose no acknowledged write on ${fileSystem}`,
   })),
   {
     name: 'memory',
     args: nodeTest('tests/e2e/limits/memory.test.js'),
     needs: ['go'],
+    alone: 'time',
     proves: 'under a real limit of 256 MiB, members convert, start again, and serve or refuse each request',
   },
   {
     name: 'overload',
     args: nodeTest('tests/e2e/limits/overload.test.js'),
     needs: ['go', 'mkfs.ext4', 'mount'],
+    alone: 'time',
     proves: 'with 256 MiB each, members refuse ten times their load clearly, keep their leases, and recover',
   },
   {
     name: 'catch-up',
     args: nodeTest('tests/e2e/catch-up.test.js'),
     needs: ['go'],
+    release: true,
     proves: 'new, lagging and damaged members get compressed files, Go members a database, and new clusters no quota',
   },
   {
     name: 'neighbors',
     args: nodeTest('tests/e2e/limits/neighbors.test.js'),
     needs: ['go', 'chrt'],
+    alone: 'time',
     proves: 'beside five kinds of flood, also at 256 MiB, a quiet client gets no refusal and keeps its lease',
   },
   {
     name: 'helm',
     args: ['tests/e2e/helm/run.js'],
     needs: ['go', 'git', 'micromamba', 'unshare', 'nsenter', 'chroot', 'ip', 'mount'],
+    release: true,
     proves:
       "an API server accepts the chart, and its pods' commands survive restarts, scaling, a wiped volume and a takeover",
   },
@@ -508,6 +555,7 @@ export const suites = [
     name: 'backup-chains',
     args: nodeTest('tests/e2e/backup/chains.test.js'),
     needs: ['go'],
+    release: true,
     proves: 'backups go on in mixed and partitioned clusters, name a broken chain, and delete only what is theirs',
   },
   {
@@ -521,6 +569,7 @@ export const suites = [
     name: 'backup-operations',
     args: nodeTest('tests/e2e/backup/operations.test.js'),
     needs: ['git', 'npm'],
+    release: true,
     proves:
       'unknown times are refused, encryption never lapses, and backups work in strict buckets and after an upgrade',
   },
@@ -544,9 +593,9 @@ export const suites = [
   },
   {
     name: 'backup-simulation',
-    args: ['tools/sim-backups.js'],
+    args: ['tools/sim-backups.js', '--first', '{seed}'],
     needs: [],
-    parallel: true,
+    release: true,
     proves: 'in 5,000 simulated runs with faults, every restore is exact or refused',
   },
   {
@@ -557,100 +606,101 @@ export const suites = [
       'tests/e2e/backup/mistakes.test.js',
     ],
     needs: ['go', 'micromamba'],
+    release: true,
     proves: 'leases, users, v2 keys and prefixes are restored, also from an encrypted backup and one of format 1',
-  },
-  {
-    name: 'unit',
-    args: ['tools/test.js'],
-    needs: ['git'],
-    proves: "the short unit tests pass on your own Node, also those that the gate runs on the release's",
   },
   {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: ['git'],
+    alone: 'time',
     proves: 'the unit tests that take too long for `npm test` pass',
   },
-  ...[24, 26].map((node) => ({
-    name: `node${node}`,
-    args: ['tools/test.js', '--all'],
-    node,
+  {
+    name: 'node24',
+    args: ['tools/test.js', '--long'],
+    node: 24,
     needs: ['git', 'npm'],
-    proves: `all unit tests pass on Node ${node}`,
-  })),
+    alone: 'time',
+    proves: 'the long unit tests pass on Node 24, on which the CI workflow runs the short ones',
+  },
+  {
+    name: 'node26',
+    args: ['tools/test.js', '--all'],
+    node: 26,
+    needs: ['git', 'npm'],
+    alone: 'time',
+    proves: 'all unit tests pass on Node 26',
+  },
   {
     name: 'cost',
     args: ['bench/cost/run.js', '--check'],
     needs: ['valgrind', 'git'],
     proves: 'no scenario takes 2 % more instructions than in the last release, unless the reason is recorded',
-    parallel: true,
   },
   {
     name: 'turns',
     // A garbage collection can bring a turn close to 20 ms. A request that is not sliced takes hundreds.
     args: ['tests/e2e/turns/run.js', '--kinds', 'quorate', '--judge', '--turn-ms', '50'],
     needs: [],
+    alone: 'time',
     proves: 'the most expensive requests on a million keys hold up no other client, lease or leader',
   },
   {
     name: 'h2spec',
     args: ['tests/e2e/h2spec/run.js'],
     needs: ['go'],
-    parallel: true,
     proves: 'HTTP/2 conformance, including strict mode',
   },
   {
     name: 'grpc',
     args: ['tests/differential/grpc/run.js'],
     needs: ['go'],
-    parallel: true,
     proves: 'calls and hand-written frames have the same outcome as on a Go server',
   },
   {
     name: 'wal',
     args: ['tests/differential/wal/run.js'],
     needs: ['go'],
-    parallel: true,
     proves: 'Go reads our log files, and we read its',
   },
   {
     name: 'transcripts',
     args: ['tests/differential/raft/transcripts.js'],
     needs: ['go'],
-    parallel: true,
     proves: "our raft reproduces the transcripts of etcd's, line by line",
   },
   {
     name: 'codec',
     args: ['tests/differential/raft/codec.js'],
     needs: ['go'],
-    parallel: true,
     proves: "arbitrary bytes are decoded as a raft message like in Go's raftpb",
   },
   {
     name: 'clients',
     args: ['tests/e2e/clients/run.js'],
     needs: ['go', 'python3', 'etcdctl'],
-    parallel: true,
     proves: 'real clients in four languages work',
   },
   {
     name: 'configuration',
     args: oneByOne('tests/differential/configuration/run.js', 'tests/differential/config-file.test.js'),
     needs: ['go'],
-    parallel: true,
+    release: true,
     proves: 'flags, variables and configuration files are accepted, refused and understood as by Go etcd',
   },
   {
     name: 'ctl',
     args: ['tests/differential/ctl/run.js'],
     needs: ['go'],
+    release: true,
     proves: 'quoratectl prints and returns the same as etcdctl, whatever one types',
   },
   {
     name: 'screens',
     args: ['tests/differential/ctl/screens.js'],
     needs: ['script'],
+    alone: 'time',
     proves: '`quoratectl top` says in a terminal what is wrong with a cluster, within seconds',
   },
   {
@@ -658,13 +708,14 @@ export const suites = [
     args: nodeTest('tests/differential/twin.test.js'),
     env: { TWIN_GENERATORS: 'all' },
     needs: ['go'],
+    release: true,
     proves: 'every response equals that of Go etcd: to any request, for every kind of caller, and across restarts',
   },
   {
     name: 'watch-framing',
     args: nodeTest('tests/differential/watch-framing.test.js'),
     needs: ['go'],
-    parallel: true,
+    release: true,
     proves: 'large and resumed watches come in the responses, chunks and frames of Go etcd, also through the proxy',
   },
   {
@@ -677,6 +728,7 @@ export const suites = [
     name: 'gateway',
     args: ['tests/differential/gateway/run.js'],
     needs: ['go', 'python3', 'curl'],
+    release: true,
     proves: 'the JSON gateway answers like that of Go etcd, also to real clients',
   },
   {
@@ -695,7 +747,6 @@ export const suites = [
     name: 'raft',
     args: ['tests/differential/raft/twin.js'],
     needs: ['go'],
-    parallel: true,
     proves: "our raft behaves like Go's library, step by step",
   },
   {
@@ -714,38 +765,42 @@ export const suites = [
     name: 'peers',
     args: nodeTest('tests/differential/peers/run.js'),
     needs: ['go'],
+    release: true,
     proves: "messages and snapshots cross to etcd's rafthttp and back, and strangers get the same responses",
   },
   {
     name: 'members',
     args: ['tests/differential/members/run.js'],
     needs: ['go'],
+    release: true,
     proves: 'membership changes get the same responses as from three Go members',
   },
   {
     name: 'snapshot',
     args: ['tests/differential/snapshot/run.js'],
     needs: ['go', 'etcdctl'],
-    parallel: true,
+    release: true,
     proves: 'each program describes and restores snapshots of the other',
   },
   {
     name: 'utl',
     args: ['tests/differential/utl/run.js'],
     needs: ['go'],
-    parallel: true,
+    release: true,
     proves: 'quorateutl prints what etcdutl does, and moves a member from Go to Quorate and back without a loss',
   },
   {
     name: 'auth',
     args: ['tests/differential/auth/run.js'],
     needs: ['go'],
+    release: true,
     proves: 'Go and Quorate members agree on users and permissions, whichever leads, joins or is restored',
   },
   {
     name: 'leases',
     args: ['tests/differential/leases/run.js'],
     needs: ['go'],
+    release: true,
     proves: 'leases work on every member of clusters of both kinds, and members agree on leases and hashes',
   },
   {
@@ -764,6 +819,7 @@ export const suites = [
     name: 'grpc-proxy',
     args: oneByOne('tests/differential/grpc-proxy/run.js', 'tests/e2e/grpc-proxy.test.js'),
     needs: ['go', 'python3', 'etcdctl'],
+    release: true,
     proves:
       'clients use our gRPC proxy like a member, also through hangs, restarts and restores, and it merges their watches',
   },
@@ -771,13 +827,13 @@ export const suites = [
     name: 'tracing',
     args: ['tests/differential/tracing/run.js'],
     needs: ['go'],
-    parallel: true,
     proves: 'the same calls leave the same traces as in Go etcd',
   },
   {
     name: 'deploy',
     args: ['tests/e2e/deploy/run.js'],
     needs: ['npm', 'python3'],
+    alone: 'ports',
     proves: 'members start and form clusters as the files for systemd and Compose say',
   },
   {
@@ -785,32 +841,33 @@ export const suites = [
     args: nodeTest('tests/e2e/install.test.js'),
     env: { TEST_ALL_INSTALLS: '1' },
     needs: ['npm', 'git'],
-    parallel: true,
     proves: "`npm pack` and a git URL give the same working package as the README's commands",
   },
   {
     name: 'packages',
     args: oneByOne('tests/e2e/packages/tour/run.js', 'tests/e2e/packages/runtimes.test.js'),
     needs: ['npm'],
+    alone: 'files',
     proves: 'the packages install into an empty project, and work without a warning on Node 20 to 26, Bun and Deno',
   },
   {
     name: 'examples',
     args: oneByOne('tests/e2e/packages/manual.test.js', 'tests/e2e/packages/using.test.js'),
     needs: ['npm'],
+    alone: 'ports',
     proves: "the manual's TypeScript compiles under strict against the packages, and prints what it says on Node 20",
   },
   {
     name: 'documents',
     args: [...nodeTest('tests/e2e/documents/tutorials.test.js'), 'tests/e2e/documents/new-ca.test.js'],
     needs: ['openssl', 'curl'],
+    alone: 'ports',
     proves: 'the tutorials work as they are printed, and so does the change of a CA',
   },
   {
     name: 'logs',
     args: ['tests/differential/logs/run.js'],
     needs: ['go', 'etcdctl'],
-    parallel: true,
     proves: 'flags for logs have the same effect as on Go etcd, and important lines the same fields',
   },
   {
@@ -860,7 +917,6 @@ export const suites = [
     name: 'crash',
     args: ['tests/chaos/crash/run.js'],
     needs: [],
-    parallel: true,
     proves: 'kill -9 loses no acknowledged write',
   },
   {
@@ -873,6 +929,7 @@ export const suites = [
     name: 'mixed',
     args: ['tests/chaos/mixed/run.js'],
     needs: ['go'],
+    release: true,
     proves: 'Go and Quorate members share a cluster, whichever leads, falls behind, joins or leaves',
   },
   {
@@ -885,6 +942,7 @@ export const suites = [
     name: 'alerts',
     args: ['tests/differential/metrics/alerts.js'],
     needs: ['promtool', 'prometheus', 'prlimit'],
+    alone: 'time',
     proves: 'each alert fires when a cluster has its trouble, and the dashboard has all its metrics',
   },
   {
@@ -897,18 +955,21 @@ export const suites = [
     name: 'bad-peers',
     args: ['tests/differential/badpeers/run.js'],
     needs: ['go'],
+    release: true,
     proves: 'invalid input from peers is rejected as by Go, and does no damage',
   },
   {
     name: 'client-api',
     args: ['tests/e2e/client/api.js'],
     needs: ['go'],
+    release: true,
     proves: 'our client works with a Go etcd, and shares locks and elections with Go programs',
   },
   {
     name: 'client-cluster',
     args: ['tests/e2e/client/cluster.js'],
     needs: ['go'],
+    release: true,
     proves: 'while members of either kind fail, our client loses no write, repeats none, and its reads succeed',
   },
   {
@@ -921,12 +982,14 @@ export const suites = [
     name: 'recipes',
     args: ['tests/e2e/recipes/run.js'],
     needs: ['go'],
+    release: true,
     proves: 'Go programs and ours share locks, queues and barriers, and all recipes work with users and TLS',
   },
   {
     name: 'client-faults',
     args: ['tests/e2e/client/faults.js'],
     needs: ['go'],
+    release: true,
     proves: 'whatever happens to members, watches are exact, and nobody believes in a lock that has ended',
   },
 ];

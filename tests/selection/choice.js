@@ -39,16 +39,24 @@ export function rulesFor(path) {
 
 /** @type {(paths: readonly string[], suites: readonly Suite[], files: Files) => Choice} */
 export function choose(paths, suites, files) {
+  const reasonsOf = chooser(suites, files);
+  /** @type {Choice} */
+  const choice = new Map(suites.map(({ name }) => [name, []]));
+  for (const path of paths)
+    for (const [{ name }, reason] of reasonsOf(path)) choice.get(name)?.push(`${path}: ${reason}`);
+  return new Map([...choice].filter(([, reasons]) => reasons.length > 0));
+}
+
+/**
+ * Returns a function that gives the suites that a path chooses, each with its reason.
+ *
+ * @type {(suites: readonly Suite[], files: Files) => (path: string) => Map<Suite, string>}
+ */
+export function chooser(suites, files) {
   const ownFiles = new OwnFiles(files);
   const own = new Map(suites.map((suite) => [suite, ownFiles.of(suite.args)]));
   const gate = ownFiles.of(files.paths.has('.ci/run') ? files.read('.ci/run').split(/\s+/) : []);
-  /** @type {Choice} */
-  const choice = new Map(suites.map(({ name }) => [name, []]));
-  for (const path of paths) {
-    const reasons = new Map(reasonsFor(path, own, gate));
-    for (const [{ name }, reason] of reasons) choice.get(name)?.push(`${path}: ${reason}`);
-  }
-  return new Map([...choice].filter(([, reasons]) => reasons.length > 0));
+  return (path) => new Map(reasonsFor(path, own, gate));
 }
 
 /**

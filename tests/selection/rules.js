@@ -27,7 +27,7 @@ const dashboards = 'dashboard* backup-dashboard diagnosis kubernetes-objects';
 export const unitTests = rule(
   'unit tests cover it',
   'src/ ui/ bench/ tools/ examples/ tests/harness/ tests/selection/',
-  'unit long node*',
+  'long node*',
 );
 
 /** @type {Rule[]} */
@@ -45,19 +45,19 @@ export const rules = [
   rule(
     'consensus',
     'src/raft/',
-    `raft* transcripts codec simulator* peers bad-peers members mixed failures robustness matrix* soak stalled-disk preferred-leader
+    `raft* transcripts codec simulator* peers bad-peers members mixed failures robustness* matrix* soak stalled-disk preferred-leader
      catch-up repair replacement replicas* departures upgrade etcd-e2e etcd-common`,
   ),
   rule(
     'the key-value store',
     'src/mvcc/',
-    `twin corners history turns watch-framing robustness etcd-e2e etcd-common mixed crash failures snapshot utl formats
+    `twin corners history turns watch-framing robustness* etcd-e2e etcd-common mixed crash failures snapshot utl formats
      upgrade memory scrub catch-up applications kubernetes client-faults backup-restore`,
   ),
   rule(
     'leases',
     'src/lease/',
-    'leases renewals twin robustness etcd-e2e etcd-common matrix* overload neighbors stalled-disk recipes client-faults upgrade',
+    'leases renewals twin robustness* etcd-e2e etcd-common matrix* overload neighbors stalled-disk recipes client-faults upgrade',
   ),
   rule(
     'users and permissions',
@@ -74,7 +74,7 @@ export const rules = [
   rule(
     'the gRPC services',
     'src/rpc/',
-    `twin corners grpc* gateway etcd-e2e etcd-common robustness client* ctl auth leases members snapshot watch-framing
+    `twin corners grpc* gateway etcd-e2e etcd-common robustness* client* ctl auth leases members snapshot watch-framing
      limits floods overload neighbors memory turns history renewals usage quotas* guards tracing metrics recipes applications kubernetes`,
   ),
   rule(
@@ -86,7 +86,7 @@ export const rules = [
   rule(
     'storage',
     'src/disk/',
-    `wal crash damage* repair scrub soak failpoints robustness matrix* failover formats upgrade directories *-disk in-place moving*
+    `wal crash damage* repair scrub soak failpoints robustness* matrix* failover formats upgrade directories *-disk in-place moving*
      migrate-check snapshot utl runbooks replacement catch-up memory overload limits departures platform wine vm-power-*
      backup-repair backup-restore etcd-e2e`,
   ),
@@ -134,7 +134,7 @@ export const rules = [
   rule(
     'the server with failpoints',
     'src/cli/fixtures/ tests/chaos/failpoints/',
-    'failpoints robustness etcd-e2e etcd-common',
+    'failpoints robustness* etcd-e2e etcd-common',
   ),
   rule('the dashboard', 'ui/ tools/page.js', `${dashboards} packages release`),
   rule(
@@ -150,15 +150,17 @@ export const rules = [
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
   rule('the site', 'site/ tools/site/ docs/ README*.md', 'site'),
-  rule('the runner of unit tests', 'tools/test.js tools/reporter.js', 'unit long node* wine'),
+  rule('the runner of unit tests', 'tools/test.js tools/reporter.js', 'long node* wine'),
   rule('publishing', 'tools/publish.js tools/publish/', 'publish'),
   rule('the workflow', '.github/workflows/', 'workflow'),
   { subject: 'the Go programs', paths: ['tests/go/'], suites: ({ needs }) => needs.includes('go') },
   { ...rule('the suite runs these unit tests', 'src/raft/', 'raft-mutants'), ofUnitTests: true },
   { ...rule('the suite runs these unit tests', 'src/disk/', 'wine'), ofUnitTests: true },
+  { ...rule('the suite runs these unit tests', 'src/client/', 'client-api'), ofUnitTests: true },
+  { ...rule('the suite runs these unit tests', 'src/recipes/', 'recipes services'), ofUnitTests: true },
   rule(
     'the gate is enough',
-    `api/ bench/ tests/selection/ tools/api* tools/api/ tools/check.js tools/gen* tools/gen/ tools/complete-lock.js
+    `api/ bench/ tests/selection/ tests/full.js tests/suites.js tests/durations.json tools/api* tools/api/ tools/check.js tools/gen* tools/gen/ tools/complete-lock.js
      tools/kubernetes-messages.js tools/put-path.js */tsconfig.json biome.json buf*.yaml .ci/run .github/ISSUE_TEMPLATE/
      CHANGELOG.md CONTRIBUTING.md SECURITY.md`,
     '',
@@ -166,15 +168,4 @@ export const rules = [
 ];
 
 /** These suites need no rule of their own: their imports, and the rules that choose every suite, cover what they test. */
-export const withoutRule = [
-  'go',
-  'results',
-  'etcd-verdicts',
-  'fuzzer',
-  'fuzz',
-  'fuzz-settings',
-  'fuzz-rest',
-  'configuration',
-  'old-options',
-  'logs',
-];
+export const withoutRule = ['go', 'fuzzer', 'fuzz', 'configuration', 'old-options', 'logs'];

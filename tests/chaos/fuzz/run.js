@@ -2,7 +2,7 @@
 /**
  * Fuzzes the parsers. See docs/internals/fault-testing.md.
  *
- *     node tests/chaos/fuzz/run.js [--inputs 1000000] [--seed 2] [--files REGEXP] [PREFIX...]
+ *     node tests/chaos/fuzz/run.js [--inputs 1000000] [--seed 2] [PREFIX...]
  */
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -15,7 +15,6 @@ const { values, positionals } = parseArgs({
   options: {
     inputs: { type: 'string', default: '4000' },
     seed: { type: 'string', default: '1' },
-    files: { type: 'string', default: '' },
   },
   allowPositionals: true,
 });
@@ -51,8 +50,7 @@ function report(name, { inputs, accepted, slowestMs, finding }) {
 }
 
 const folder = new URL('./targets/', import.meta.url);
-const files = readdirSync(folder).filter((file) => new RegExp(values.files).test(file));
-for (const file of files.sort())
+for (const file of readdirSync(folder).sort())
   await supervise({ module: new URL(file, folder).href, prefixes, seed, inputs }, report);
 if (passed + failed === 0) console.error(`no target begins with ${prefixes.join(' or ')}`);
 console.log(`\ntests: ${passed} passed, ${failed} failed`);

@@ -1,0 +1,27 @@
+// Proves: by the recorded durations, the release check fits in two hours, and the scheduled parts cover every suite.
+import { deepEqual, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { gate, suites } from '../suites.js';
+import { durations, partsOf, plannedSeconds } from './durations.js';
+
+const all = [gate, ...suites];
+const namesOf = (some) => some.map(({ name }) => name).sort();
+
+test('the suites of the release check add up to at most two hours', () => {
+  const release = all.filter((suite) => suite.release);
+  ok(plannedSeconds(release) <= 2 * 3600, `${plannedSeconds(release)} s`);
+});
+
+test('every duration belongs to a suite', () => {
+  deepEqual(
+    Object.keys(durations).filter((name) => !namesOf(all).includes(name)),
+    [],
+  );
+});
+
+test('each suite is in one part, and the parts differ by less than the longest suite', () => {
+  const parts = partsOf(suites, 6);
+  deepEqual(namesOf(parts.flat()), namesOf(suites));
+  const seconds = parts.map(plannedSeconds);
+  ok(Math.max(...seconds) - Math.min(...seconds) <= Math.max(...suites.map((suite) => plannedSeconds([suite]))));
+});

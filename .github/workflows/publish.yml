@@ -15,22 +15,11 @@ env:
   OCI_REGISTRY: ghcr.io
 
 jobs:
-  gate:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-          fetch-depth: 0
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-      - uses: actions/setup-go@v6
-        with:
-          go-version-file: tests/go/go.mod
-          cache-dependency-path: tests/go/go.sum
-      - run: .ci/run
+  check:
+    uses: ./.github/workflows/suites.yml
+    with:
+      command: npm run test:release
+      name: release
 
   build:
     runs-on: ubuntu-24.04
@@ -68,7 +57,7 @@ jobs:
 
   # This job holds the credentials, so it installs no dependencies. The runner has Docker, skopeo and Helm.
   publish:
-    needs: [gate, build]
+    needs: [check, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

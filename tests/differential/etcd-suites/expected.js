@@ -32,10 +32,12 @@ export const alone = [
 ];
 
 /**
- * These test the members with hundreds of commands under a time limit. `quoratectl` starts too slowly for that on two
+ * These test the members with many commands under a time limit. `quoratectl` starts too slowly for that on two
  * cores, so they get Go's `etcdctl`. As expected failures, they would fail the suite on a faster machine.
  */
 export const withEtcdctl = [
+  // Over 50 commands, each with a login, in 15 s. The suite `ctl` compares the same commands with those of etcdctl.
+  'TestCtlV3AuthFromKeyPerm',
   'TestCtlV3AuthCertCNWithWithConcurrentOperation',
   'TestEtcdHealthyWithTinySnapshotCatchupEntries',
 ];

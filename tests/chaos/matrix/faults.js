@@ -27,6 +27,7 @@ import { Firewall } from './firewall.js';
  * @property {string[]} [roles] By default, the leader and a follower.
  * @property {number} [seconds]
  * @property {number} [settledMs] How much of its end is judged, if that is more than the default.
+ * @property {number} [holdersDieAfterMs]
  * @property {true} [isPlanned] The other members' clients must not lose a request.
  * @property {true} [isSilent] Requests to the victim hang. A Go follower then loses leases or not, by chance.
  * @property {true} [stopsLast] The last member is down too, so it is not judged.
@@ -66,8 +67,14 @@ const faults = {
     prepare: onDisk((disk) => disk.failOneSync()),
   },
   'disk-read-only': { title: 'disk read-only', prepare: readOnly },
-  // etcd renews leases for some seconds while it stops.
-  stopped: { title: 'stopped cleanly', seconds: 18, isPlanned: true, prepare: stopped('SIGTERM') },
+  // etcd goes on leading for 7 s while it stops. A lease that is due just then would end or get a new TTL by chance.
+  stopped: {
+    title: 'stopped cleanly',
+    seconds: 18,
+    holdersDieAfterMs: 2000,
+    isPlanned: true,
+    prepare: stopped('SIGTERM'),
+  },
   killed: { title: 'killed', prepare: stopped('SIGKILL') },
   paused: { title: 'paused', isSilent: true, prepare: paused },
   starved: { title: 'starved of CPU', needsMachine: true, isBenchmark: true, prepare: starved },

@@ -91,7 +91,7 @@ export class Trial {
     const beganMs = Date.now();
     const ends = await Promise.all(this.#faults.map((begin) => begin()));
     const lasting = sleep((this.#cell.fault.seconds ?? faultSeconds) * 1000 - settledMs);
-    await sleep(holdersDieAfterMs);
+    await sleep(this.#cell.fault.holdersDieAfterMs ?? holdersDieAfterMs);
     const holdersDiedMs = Date.now();
     this.#users?.signal('SIGUSR1');
     await lasting;

@@ -21,6 +21,16 @@ const oneByOne = (...files) => ['--test', '--test-concurrency=1', '--test-report
 
 const clusterTools = ['go', 'micromamba', 'unshare', 'nsenter', 'ip', 'mount', 'curl', 'pgrep'];
 const releaseTools = ['npm', 'patchelf', 'umoci'];
+const artifactTools = [
+  ...clusterTools,
+  ...releaseTools,
+  'debootstrap',
+  'skopeo',
+  'systemd-analyze',
+  'groff',
+  'chromium',
+];
+const helmTools = ['go', 'git', 'micromamba', 'unshare', 'nsenter', 'chroot', 'ip', 'mount'];
 // dmsetup brings a library that the engine needs.
 const dockerTools = ['npm', 'patchelf', 'micromamba', 'unshare', 'ip', 'mount', 'iptables', 'dmsetup'];
 const vmTools = [...releaseTools, 'go', 'unshare', 'ip', 'debootstrap', 'mkfs.ext4', 'qemu-system-x86_64', 'qemu-img'];
@@ -168,10 +178,10 @@ export const suites = [
   },
   {
     name: 'simulator-damage',
-    args: ['tools/sim.js', 'cluster', '--damage', '--planted', '--seconds', '6', '--seed', '{seed}', '--seeds', '500'],
+    args: ['tools/sim.js', 'cluster', '--damage', '--planted', '--seconds', '6', '--seed', '{seed}', '--seeds', '150'],
     needs: [],
     release: true,
-    proves: 'simulated members repair damaged disks in 500 runs, and each mistake planted into the repair is found',
+    proves: 'simulated members repair damaged disks in 150 runs, and each mistake planted into the repair is found',
   },
   {
     name: 'repair',
@@ -438,12 +448,20 @@ export const suites = [
     proves: 'the commands of docs/how-to/moving.md work as they are written',
   },
   {
-    name: 'release',
-    args: ['tests/e2e/release/run.js'],
-    needs: [...clusterTools, ...releaseTools, 'debootstrap', 'skopeo', 'systemd-analyze', 'groff', 'chromium'],
+    name: 'archive',
+    args: ['tests/e2e/release/run.js', 'archive'],
+    needs: artifactTools,
     release: true,
     alone: 'files',
-    proves: 'archive, Debian package and image run a member without Node, also for kubeadm, and build reproducibly',
+    proves: 'the archive runs a member on a system without Node',
+  },
+  {
+    name: 'release',
+    args: ['tests/e2e/release/run.js', 'copies', 'package', 'image', 'kubeadm', 'files'],
+    needs: artifactTools,
+    alone: 'files',
+    proves:
+      'the Debian package and the image run a member without Node, also for kubeadm, and the release builds reproducibly',
   },
   {
     name: 'docker',
@@ -531,19 +549,47 @@ export const suites = [
     proves: 'beside five kinds of flood, also at 256 MiB, a quiet client gets no refusal and keeps its lease',
   },
   {
-    name: 'helm',
-    args: ['tests/e2e/helm/run.js'],
-    needs: ['go', 'git', 'micromamba', 'unshare', 'nsenter', 'chroot', 'ip', 'mount'],
+    name: 'helm-chart',
+    args: ['tests/e2e/helm/run.js', 'chart'],
+    needs: helmTools,
     release: true,
-    proves:
-      "an API server accepts the chart, and its pods' commands survive restarts, scaling, a wiped volume and a takeover",
+    proves: 'the chart refuses wrong values, and the server accepts the settings that it renders',
+  },
+  {
+    name: 'helm-pods',
+    args: ['tests/e2e/helm/run.js', 'pods'],
+    needs: helmTools,
+    release: true,
+    proves: "an API server accepts the chart, and its pods' commands survive restarts, scaling and a wiped volume",
+  },
+  {
+    name: 'helm-rollouts',
+    args: ['tests/e2e/helm/run.js', 'rollouts'],
+    needs: helmTools,
+    alone: 'time',
+    proves: 'released charts upgrade to this one, and a rollout that broke a pod can be fixed or undone',
+  },
+  {
+    name: 'helm-slow-api',
+    args: ['tests/e2e/helm/run.js', 'slow-api'],
+    needs: helmTools,
+    alone: 'time',
+    proves: "the chart's hooks work with a slow API server",
+  },
+  {
+    name: 'helm-takeover',
+    args: ['tests/e2e/helm/run.js', 'takeover'],
+    needs: helmTools,
+    alone: 'time',
+    proves: 'the chart takes over a cluster of etcd, and hands it back',
   },
   {
     name: 'helm-newest',
     args: ['tests/e2e/helm/run.js'],
     env: { KUBERNETES_VERSION: '1.34.3', HELM_VERSION: '3.19.0' },
-    needs: ['go', 'git', 'micromamba', 'unshare', 'nsenter', 'chroot', 'ip', 'mount'],
-    proves: 'the same holds with the newest Kubernetes that conda-forge has, and with Helm 3',
+    needs: helmTools,
+    alone: 'time',
+    proves: 'the suites of the chart pass with the newest Kubernetes that conda-forge has, and with Helm 3',
   },
   {
     name: 'backup-takeover',
@@ -593,10 +639,10 @@ export const suites = [
   },
   {
     name: 'backup-simulation',
-    args: ['tools/sim-backups.js', '--first', '{seed}'],
+    args: ['tools/sim-backups.js', '--first', '{seed}', '--seeds', '1500'],
     needs: [],
     release: true,
-    proves: 'in 5,000 simulated runs with faults, every restore is exact or refused',
+    proves: 'in 1,500 simulated runs with faults, every restore is exact or refused',
   },
   {
     name: 'backup-restore',

@@ -19,7 +19,7 @@
 /** @type {(subject: string, paths: string, suites: string) => Rule} Takes lists that are separated by spaces. */
 const rule = (subject, paths, suites) => ({ subject, paths: paths.split(/\s+/), suites: suites.match(/\S+/g) ?? [] });
 
-const deployed = 'release deploy docker publish kubernetes helm* vm-*';
+const deployed = 'archive release deploy docker publish kubernetes helm* vm-*';
 const packed = 'packages ecosystem examples opentelemetry platform wine';
 const dashboards = 'dashboard* backup-dashboard diagnosis kubernetes-objects';
 
@@ -109,7 +109,7 @@ export const rules = [
   ),
   rule('quotas', 'src/quotas/', 'quotas* alerts simulator*'),
   rule('the cost of a request', 'bench/cost/ src/raft/ src/mvcc/ src/lease/ src/rpc/ src/disk/ src/net/', 'cost'),
-  rule('backups', 'src/backup/', 'backup-* helm* vm-chart release'),
+  rule('backups', 'src/backup/', 'backup-* helm* vm-chart archive release'),
   rule(
     'the rules of doctor',
     'src/diagnosis/',
@@ -136,7 +136,7 @@ export const rules = [
     'src/cli/fixtures/ tests/chaos/failpoints/',
     'failpoints robustness* etcd-e2e etcd-common',
   ),
-  rule('the dashboard', 'ui/ tools/page.js', `${dashboards} packages release`),
+  rule('the dashboard', 'ui/ tools/page.js', `${dashboards} packages archive release`),
   rule(
     'the deployment files',
     'deploy/ tools/manifests.js tools/alerts.js tests/harness/kubernetes/etcd-chart/',
@@ -146,7 +146,7 @@ export const rules = [
   rule(
     'the npm packages',
     'tools/pack.js tools/pack/ tools/prepare.js tools/start.js examples/',
-    `${packed} installs deploy release publish`,
+    `${packed} installs deploy archive release publish`,
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
   rule('the site', 'site/ tools/site/ docs/ README*.md', 'site'),

@@ -35,7 +35,7 @@ const results = existsSync(join(root, '.git')) ? new Results(root, suites, files
 if (results === undefined && (options.resume || options.status || options['write-durations']))
   refuse('results are recorded only in a git checkout');
 if (results !== undefined && options['write-durations']) {
-  const runs = named.flatMap((suite) => results.runsOf(suite).map((each) => ({ ...each, ...suite })));
+  const runs = [gate, ...suites].flatMap((suite) => results.runsOf(suite).map((each) => ({ ...each, ...suite })));
   const passed = runs.filter(({ verdict }) => verdict === 'passed');
   writeDurations(Object.fromEntries(passed.map(({ name, seconds }) => [name, seconds])));
   process.exit(0);

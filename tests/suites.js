@@ -730,8 +730,8 @@ export const suites = [
   },
   {
     name: 'configuration',
-    args: oneByOne('tests/differential/configuration/run.js', 'tests/differential/config-file.test.js'),
-    needs: ['go'],
+    args: ['tests/differential/configuration/isolated.js'],
+    needs: ['go', 'unshare', 'ip'],
     release: true,
     proves: 'flags, variables and configuration files are accepted, refused and understood as by Go etcd',
   },

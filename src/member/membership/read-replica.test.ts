@@ -93,6 +93,20 @@ test('the leader waits for a learner that lags, but not for a replica', () => {
   }
 });
 
+test('the leader keeps its log for an absent replica, but only for a while', () => {
+  const { few, leader, learner, published } = withLearner({ readReplica: true });
+  const { loop } = leader.replica;
+  published();
+  few.settle();
+  few.isolate(4);
+  leader.put('key');
+  few.pass(3000);
+  loop.unreachable(id);
+  equal(loop.neededAfter('replicas'), learner.replica.committed);
+  few.nowMs += 15 * 60_000;
+  equal(loop.neededAfter('replicas'), Number.POSITIVE_INFINITY);
+});
+
 test('a replica that exceeds its quota raises no alarm', () => {
   for (const readReplica of [true, false]) {
     const { few, leader, published } = withLearner({ readReplica, quotaBytes: 1 });

@@ -20,6 +20,9 @@ import { PeerMessages, type PeerMessagesParts } from '../peers/peer-messages.js'
 import type { LogReaders } from '../state/state-committer.js';
 import { KnownLeader } from './known-leader.js';
 
+/** Long enough for a replica's machine to reboot, or for its pod to move. */
+const absentReplicaMsMax = 15 * 60_000;
+
 export interface RaftLoopParts extends Omit<PeerMessagesParts, 'isInstalling'> {
   readonly node: RawNode;
   readonly storage: MemoryStorage;
@@ -52,6 +55,7 @@ export class RaftLoop {
   committed: number;
   isStopped = false;
   readonly #parts: RaftLoopParts;
+  readonly #absentReplicas = new Map<MemberId, { readonly match: number; readonly sinceMs: number }>();
   #isDriving = false;
   #hasCampaigned = false;
 
@@ -176,7 +180,8 @@ export class RaftLoop {
 
   /**
    * The last index that the slowest reachable follower has, or will have after a snapshot. It will need the entries
-   * after that. `Infinity` if there is no such follower. Read replicas are counted apart from all others.
+   * after that. `Infinity` if there is no such follower. Read replicas are counted apart from all others, and
+   * also for a while after they have become unreachable.
    */
   neededAfter(readers: LogReaders): number {
     const { memberId, snapshotSends, members, world } = this.#parts;
@@ -184,9 +189,20 @@ export class RaftLoop {
     const counts = (id: MemberId) => id !== memberId && isReplica(id) === (readers === 'replicas');
     let lowest = snapshotSends.neededAfter(counts);
     for (const { id, match, state, recentActive } of this.leader.isOwn ? this.node.status().progress : []) {
-      if (counts(id) && match > 0 && (recentActive || state === 'replicate')) lowest = Math.min(lowest, match);
+      if (!counts(id) || match === 0) continue;
+      if (recentActive || state === 'replicate' || (isReplica(id) && this.#mayReturn(id, match)))
+        lowest = Math.min(lowest, match);
     }
     return lowest;
+  }
+
+  /** Whether the log is still kept for an unreachable replica. The time counts from the first snapshot that it misses. */
+  #mayReturn(id: MemberId, match: number): boolean {
+    const nowMs = this.#parts.world.nowMs();
+    const known = this.#absentReplicas.get(id);
+    const absence = known?.match === match ? known : { match, sinceMs: nowMs };
+    this.#absentReplicas.set(id, absence);
+    return nowMs - absence.sinceMs < absentReplicaMsMax && !this.needsSnapshot(id);
   }
 
   /** Whether this member leads, and has yet to find where the follower's log continues its own. */

@@ -45,7 +45,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     disk && repairDirectory({ ...disk, dir: urls.dataDir, isEnabled: member.autoRepair && !forceNewCluster, log });
   try {
     // 1. Bind the ports, so that a busy one stops the start before any data is written. Connections wait until
-    //    their port is served, but a restarted member of a cluster holds clients only for an election timeout.
+    //    their port is served, but a restarted member of a cluster sends clients away while another voter serves.
     await parts.ports.bind(urls, options.tls);
 
     // 2. Read what the last process has left unfinished in the data directory: a quarantine, a repair or a conflict.

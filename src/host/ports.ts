@@ -127,9 +127,9 @@ export class Ports {
     for (const listener of [this.#client, this.#clientHttp]) listener.serve({ http1: this.#http1(serve) });
   }
 
-  /** From now on, clients that arrive before `serveClients` or `standBy` are disconnected. */
-  stopHoldingClients(): void {
-    for (const listener of [this.#client, this.#clientHttp]) listener.stopHolding();
+  /** Sets whether clients wait for `serveClients` or `standBy`, or are disconnected. */
+  holdClients(holds: boolean): void {
+    for (const listener of [this.#client, this.#clientHttp]) listener.hold(holds);
   }
 
   /** Serves calls in flight for up to `graceMs`, then closes all client connections. */

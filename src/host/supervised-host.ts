@@ -3,6 +3,7 @@
  * the process and its ports stay up.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { check } from '../base/check.js';
 import { nodeIo } from '../disk/node-io.js';
 import { damageIn } from '../disk/repair-directory.js';
@@ -10,6 +11,7 @@ import { stoppedFiles } from '../disk/scrub/stopped-files.js';
 import { bodiless, type Serve } from '../http/exchange.js';
 import { scrapeHandler } from '../http/metrics/scrape.js';
 import { repairFamilies, repairingPort, stoppedPeerPort } from '../http/repair.js';
+import { requestTimeoutMsOf } from '../member/config/options.js';
 import type { RepairDirectory } from '../member/damage/directory.js';
 import type { Damage } from '../member/damage/status.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
@@ -20,6 +22,7 @@ import { type Stored, type SupervisedMachine, type SupervisedMember, Supervisor 
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';
+import { doesAnotherVoterServe, holdOrSendAway } from './bootstrap/waiting-clients.js';
 import type { HostOptions } from './host-options.js';
 import type { HostParts } from './host-parts.js';
 import { failureOf } from './repair/damage-advice.js';
@@ -85,9 +88,21 @@ export class SupervisedHost implements Host, SupervisedMachine {
     this.#peerPort = stoppedPeerPort(this.#supervisor);
     this.#ticker = new Ticker(heartbeatMs, () => this.#attempt(() => this.#supervisor.tick()));
     if (options.isBackground === true) this.#ticker.unref();
-    // Clients of a member that has peers are better off with one of those than with a start that takes long.
-    if (directory?.knowsPeers === true) setTimeout(() => parts.ports.stopHoldingClients(), electionMs).unref();
+    if (directory?.knowsPeers === true && options.forceNewCluster !== true) this.#holdOrSendAway(directory, electionMs);
     this.#supervisor.start(options.forceNewCluster === true);
+  }
+
+  #holdOrSendAway({ identity }: RepairDirectory, electionMs: number): void {
+    check(identity !== undefined, 'a member with peers has a stored identity');
+    const { dialing, ports } = this.#parts;
+    const { signal } = this.#stopping;
+    holdOrSendAway({
+      isStarting: () => this.#clients === 'unserved' && !signal.aborted,
+      isServedElsewhere: () =>
+        doesAnotherVoterServe(identity, { dialing, signal, timeoutMs: requestTimeoutMsOf(electionMs) }),
+      pause: () => sleep(electionMs, undefined, { ref: false }),
+      hold: (holds) => ports.holdClients(holds),
+    }).catch(this.#fail);
   }
 
   #storedIn(directory: RepairDirectory | undefined): Stored | undefined {

@@ -10,7 +10,7 @@ import { peerAddress } from './peers/peer-url.js';
 import type { RequestHead } from './route-agent.js';
 import { dialErrorText } from './tls/tls-errors.js';
 
-export interface RequestOptions extends RouteOptions {
+export interface RequestOptions extends RouteOptions, Pick<RequestHead, 'signal'> {
   /** The timeout for the whole request and response. Default: none. */
   readonly timeoutMs?: number | undefined;
 }

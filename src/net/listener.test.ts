@@ -310,15 +310,17 @@ test("a quiet connection's grace period counts from the drain, not from its last
   await closed;
 });
 
-test('a listener that has stopped holding closes its connections until it serves', async () => {
+test('a listener that has stopped holding closes its connections until it holds again', async () => {
   const listener = new Listener();
   const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });
   const held = await dial(port);
   while (listener.connections === 0) await new Promise(setImmediate);
-  listener.stopHolding();
+  listener.hold(false);
   deepEqual([await held.toArray(), await (await dial(port)).toArray()], [[], []]);
-  listener.serve({ grpc: createGrpcServer(services) });
+  listener.hold(true);
   const served = await dial(port);
+  while (listener.connections === 0) await new Promise(setImmediate);
+  listener.serve({ grpc: createGrpcServer(services) });
   served.write(preface);
   await once(served, 'data');
   served.destroy();

@@ -124,10 +124,10 @@ export class Listener {
     this.#held.clear();
   }
 
-  /** Closes the connections that wait for `serve`, and those that arrive before it. */
-  stopHolding(): void {
-    this.#holds = false;
-    for (const socket of this.#held.keys()) socket.destroy();
+  /** Sets whether connections wait for `serve`. If not, they are closed, and so are those that wait already. */
+  hold(holds: boolean): void {
+    this.#holds = holds;
+    if (!holds) for (const socket of this.#held.keys()) socket.destroy();
   }
 
   #drain(): void {

@@ -119,6 +119,7 @@ const faults = {
 /** @type {Record<string, Fault>} */
 const faultsOfAll = {
   killed: { title: 'killed', needsMachine: true, prepare: crashed },
+  staggered: { title: 'killed, and one returns before the others', needsMachine: true, prepare: staggered },
   'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: slowDisk },
 };
 
@@ -218,6 +219,25 @@ function crashed({ member }) {
   return () => {
     member.process?.signal('SIGKILL');
     return () => {};
+  };
+}
+
+/**
+ * The first member returns at once, and the others when the fault ends. The users redial without a backoff, so one more
+ * client checks that it is not sent away while there is nowhere to go.
+ *
+ * @param {Victim} victim
+ */
+function staggered({ cluster, member }) {
+  return async () => {
+    await member.stop('SIGKILL');
+    if (member !== cluster.members[0]) return () => void cluster.start(member);
+    await cluster.start(member).process?.logged('restarting local member');
+    const answer = fetch(`http://127.0.0.1:${member.port}/version`, { signal: AbortSignal.timeout(60_000) }).then(
+      ({ status }) => status,
+      (error) => String(error.cause ?? error),
+    );
+    return async () => equal(await answer, 200, `${member.program} has not held a client until it could serve`);
   };
 }
 

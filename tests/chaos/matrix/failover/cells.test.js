@@ -1,5 +1,6 @@
 // Proves: while a member is full, under repair, starting or stopping, Patroni, JSON clients and the clients of our TCP
-// gateway and of HAProxy fare no worse than with a stopped etcd. `--test-name-pattern=repair` selects cells.
+// gateway and of HAProxy fare no worse than with a stopped or starting etcd.
+// `--test-name-pattern=repair` selects cells.
 import { deepEqual } from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -33,7 +34,7 @@ for (const cell of cells) {
     const recordings = await Promise.all(ends.map(async (end) => ({ enteredMs, clients: await end() })));
     writeFileSync(join(folder, 'recordings.json'), JSON.stringify(recordings));
     await checkLasted();
-    const { lines, problems } = verdictOf(...recordings);
+    const { lines, problems } = verdictOf(...recordings, cell.state.isShared);
     for (const line of lines) t.diagnostic(line);
     deepEqual(problems, []);
   });

@@ -1,5 +1,5 @@
 // @ts-check
-/** The states in which a member exists but cannot serve, and the stop of an etcd that each is compared with. */
+/** The states in which a member exists but cannot serve, and what is done to an etcd for comparison. */
 import { ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -24,6 +24,7 @@ import { waitFor } from '../../../harness/wait.js';
  * @property {(victim: Victim) => Promise<unknown>} stopEtcd
  * @property {readonly string[]} [flags] For Quorate's members.
  * @property {boolean} [faultyLinks]
+ * @property {boolean} [isShared] etcd's member is put into the same state, and not stopped.
  *
  * @typedef {{ name: string, state: State, victimLeads: boolean }} Cell
  */
@@ -68,10 +69,16 @@ const repair = {
   },
 };
 
-/** @type {State} The member has bound its ports, and cannot reach its peers to publish its URLs. */
+/**
+ * The member has bound its ports, and cannot reach its peers to publish its URLs. It cannot know that they serve, so it
+ * holds its clients, as a starting etcd does.
+ *
+ * @type {State}
+ */
 const starting = {
   faultyLinks: true,
-  stopEtcd: kill,
+  isShared: true,
+  stopEtcd: (victim) => starting.enter(victim),
   async enter(victim) {
     const { cluster, member } = victim;
     await kill(victim);

@@ -29,7 +29,7 @@ const pauseMs = 200;
  */
 export async function startTrial(scope, { state, victimLeads }, { program, logs }) {
   const isOurs = program === 'quorate';
-  const { flags = [], faultyLinks = false } = isOurs ? state : {};
+  const { flags = [], faultyLinks = false } = isOurs || state.isShared ? state : {};
   const cluster = await createCluster(scope, { programs: Array(3).fill(program), dir: logs, flags, faultyLinks });
   const { members } = cluster;
   /** @type {Map<Member, SmallDisk>} */

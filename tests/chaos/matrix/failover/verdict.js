@@ -36,9 +36,10 @@ function summaryOf(attempts, enteredMs) {
 /**
  * @param {Recording} ours
  * @param {Recording} etcd
+ * @param {boolean} [isShared] Both members are in the same state.
  * @returns {{ lines: string[], problems: string[] }}
  */
-export function verdictOf(ours, etcd) {
+export function verdictOf(ours, etcd, isShared = false) {
   const [lines, problems] = /** @type {[string[], string[]]} */ ([[], []]);
   for (const [client, attempts] of Object.entries(ours.clients)) {
     const [own, its] = [summaryOf(attempts, ours.enteredMs), summaryOf(etcd.clients[client] ?? [], etcd.enteredMs)];
@@ -46,7 +47,10 @@ export function verdictOf(ours, etcd) {
     const counts = `failed ${own.failed} / ${its.failed}, once settled ${own.late.length} / ${its.late.length}`;
     lines.push(`${client.padEnd(30)} ${counts}, longest gap ${gaps} s`);
     if (!isJudged(client)) continue;
-    if (own.late.length > its.late.length) problems.push(`${client} keeps failing: ${own.late[0]?.error ?? 'timeout'}`);
+    // If a client times out again and again in both clusters, either recording may have room for one more attempt.
+    const byChance = isShared && its.late.length > 0 ? 1 : 0;
+    if (own.late.length > its.late.length + byChance)
+      problems.push(`${client} keeps failing: ${own.late[0]?.error ?? 'timeout'}`);
     if (own.gapMs > its.gapMs + gapAllowanceMs) problems.push(`${client} had no success for too long: ${gaps} s`);
   }
   return { lines, problems };

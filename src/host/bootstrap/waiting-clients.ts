@@ -1,0 +1,36 @@
+/**
+ * Decides what a restarted member does with its clients until it can serve them. It holds their connections, as etcd
+ * does, unless another voter is known to serve. Each closed connection lengthens a client's backoff, so a client that is
+ * sent away with nowhere to go returns long after the quorum has.
+ */
+import type { StoredIdentity } from '../../member/damage/identity-file.js';
+import type { RequestOptions } from '../../net/http-client.js';
+import { currentStateOf } from './peer-states.js';
+
+export interface WaitingClients {
+  isStarting(): boolean;
+  isServedElsewhere(): Promise<boolean>;
+  /** Resolves after an election timeout. */
+  pause(): Promise<void>;
+  hold(holds: boolean): void;
+}
+
+export async function holdOrSendAway({ isStarting, isServedElsewhere, pause, hold }: WaitingClients): Promise<void> {
+  for (let wasServed = false; isStarting(); await pause()) {
+    const isServed = await isServedElsewhere();
+    // One answer is not enough, because a quorum that has just formed is about to let this member serve too.
+    hold(!(wasServed && isServed));
+    wasServed = isServed;
+  }
+}
+
+/** Whether another voter of this cluster completes a linearizable read. */
+export function doesAnotherVoterServe(own: StoredIdentity, ask: RequestOptions): Promise<boolean> {
+  const voters = own.members.filter(({ id, isLearner }) => id !== own.memberId && !isLearner);
+  const answers = voters.map(async (voter) => {
+    const state = await currentStateOf(voter, ask);
+    if (state?.kind !== 'running' || state.cluster.id !== own.clusterId) throw new Error('it does not serve');
+    return true;
+  });
+  return Promise.any(answers).catch(() => false);
+}

@@ -76,6 +76,13 @@ export const suites = [
     proves: 'a simulated member keeps every rule through power failures in 200 runs',
   },
   {
+    name: 'simulator-snapshots',
+    args: ['tools/sim-snapshots.js', '--planted', '--seed', '{seed}', '--seeds', '200'],
+    needs: [],
+    release: true,
+    proves: 'a member with room for one snapshot catches up in 200 runs, and each planted mistake is found',
+  },
+  {
     name: 'raft-mutants',
     args: ['tools/raft-mutants.js'],
     needs: ['go'],

@@ -1,8 +1,8 @@
 // Proves: a database received with a snapshot replaces all values, also for the current users of the store. A start
-// finishes a replacement that a crash interrupted, and is refused if the database is missing. A database that did not
-// fit makes the member wait for space only until value files arrive.
-import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+// finishes a replacement that a crash interrupted, and is refused if the database is missing. An unused database is removed,
+// and a disk that fails meanwhile ends the member.
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -16,11 +16,9 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { emptyConfState } from '../raft/memory-storage.js';
 import { RecordingLogger } from '../server/fixtures/recording-logger.js';
-import { snapDbName } from '../wire/wal/snap-file.js';
+import { snapDbName, snapName } from '../wire/wal/snap-file.js';
 import { diskStorage } from './disk-storage.js';
-import { testIo } from './fixtures/test-io.js';
 import { nodeIo } from './node-io.js';
-import { Volume } from './space/volume.js';
 import type { Storage } from './storage.js';
 import { committed } from './values/stored-values.js';
 
@@ -108,25 +106,35 @@ test('a start finishes an interrupted replacement, and is refused without the da
   await again.close(undefined);
 });
 
-test("a former leader's database that does not fit is forgotten while value files arrive", async (t) => {
-  // The free space stays the same, because a gain would end the wait too.
-  const io = testIo(() => 2 ** 39);
-  const storage = await open(join(home, 'overlapping'), silentLogger, io);
+test('a received database is removed, whether it is a file or a folder', async (t) => {
+  const dir = join(home, 'unused');
+  const storage = await open(dir);
   t.after(() => storage.close(undefined));
-  const files = storage.receiveFiles?.();
-  ok(files);
-  const [first, second] = [storage.receiveDatabase(100), storage.receiveDatabase(101)];
-  for (const database of [first, second]) await new Promise((written) => database.write(utf8('db'), written));
-  const refuse = async (database: typeof first) => {
-    const full = t.mock.method(Volume.prototype, 'spareBytes', () => 0);
-    match(String(await new Promise((kept) => database.finish(kept))), /the snapshot needs more/);
-    full.mock.restore();
-    equal(storage.values.space?.isWaiting, true);
-  };
-  await refuse(first);
-  const { token } = await files.begin({ catalog: 2 });
-  equal(storage.values.space?.isWaiting, false);
-  await refuse(second);
-  await files.write({ token, name: 'catalog', offset: 0 }, utf8('a'));
-  equal(storage.values.space?.isWaiting, false);
+  const folder = join(dir, 'member', 'snap');
+  mkdirSync(join(folder, snapDbName(8)));
+  for (const name of [snapName(2, 6), ...[5, 6, 7].map(snapDbName), join(snapDbName(8), 'db')])
+    writeFileSync(join(folder, name), '');
+  for (const index of [7, 8]) storage.snapshotSpace?.removeDatabase(index);
+  deepEqual(storage.snapshotSpace?.databases(), [
+    { index: 5, hasSnapFile: false },
+    { index: 6, hasSnapFile: true },
+  ]);
+  while (readdirSync(folder).some((name) => name.startsWith('tmp'))) await new Promise(setImmediate);
+});
+
+test('a failed sync during that removal ends the member, and its next start frees the space', async () => {
+  const dir = join(home, 'unsynced');
+  const io = { ...nodeIo };
+  const exited = new Promise((resolve) => {
+    io.exit = resolve;
+  });
+  const storage = await open(dir, silentLogger, io);
+  receive(dir, 7);
+  io.syncFolder = () => Promise.reject(new Error('input/output error'));
+  storage.snapshotSpace?.removeDatabase(7);
+  equal(await exited, 74);
+  io.syncFolder = nodeIo.syncFolder;
+  await storage.close(undefined);
+  await (await open(dir)).close(undefined);
+  ok(!readdirSync(join(dir, 'member', 'snap')).some((name) => name.endsWith('.snap.db')));
 });

@@ -34,13 +34,14 @@ import { markNoQuota } from './no-quota.js';
 import { nodeIo } from './node-io.js';
 import { convertFromEtcd, etcdOriginalDir } from './offline/conversion.js';
 import type { V2Options } from './offline/go-state.js';
-import { discardUnused, ReceivedDatabase, sampleReceived } from './received-database.js';
+import { ReceivedDatabase, sampleReceived } from './received-database.js';
 import { IndexSaver, savedIndexIn } from './saved-index.js';
 import { memberScrub, type ScrubSettings } from './scrub/member-scrub.js';
 import type { Scrub } from './scrub/scrub.js';
 import type { LogHold } from './space/log-trimmer.js';
 import { MemberSpace } from './space/member-space.js';
 import { ReservedDisk } from './space/reserved-disk.js';
+import { SnapshotSpace } from './space/snapshot-space.js';
 import { refuseStaleLog } from './stale-log.js';
 import type { DatabaseIntake, Identity, Storage } from './storage.js';
 import { ExportedFiles } from './transfer/exported-files.js';
@@ -216,12 +217,12 @@ class DiskStorage implements Storage {
   readonly identity: Identity;
   readonly values: StoredValues;
   readonly append: (batch: WalBatch) => void;
+  readonly snapshotSpace: SnapshotSpace;
   readonly #options: DiskStorageOptions;
   readonly #parts: DiskStorageParts;
   readonly #indexSaver: IndexSaver;
   #scrub: Scrub | undefined;
-  /** A snapshot has not fitted since the last `discardReceived`. */
-  #lackedRoom = false;
+  #isClosed = false;
 
   constructor(options: DiskStorageOptions, parts: DiskStorageParts) {
     this.#options = options;
@@ -231,7 +232,21 @@ class DiskStorage implements Storage {
     this.append = parts.memberLog.append;
     const freeBytes = () => parts.space.data.headroomBytes;
     this.#indexSaver = new IndexSaver({ folder: parts.values.path, values: this.values, log: options.log, freeBytes });
+    const { snapFolder: folder, space } = parts;
+    this.snapshotSpace = new SnapshotSpace({
+      io: this.values.io,
+      folder,
+      space,
+      log: options.log,
+      diskFailed: this.#snapFolderFailed,
+    });
   }
+
+  /** A snapshot may still be checked after `close`, when a program that embeds the member has deleted the folder. */
+  readonly #snapFolderFailed = (cause: unknown): void => {
+    const { faults, snapFolder: path } = this.#parts;
+    if (!this.#isClosed) faults.failed({ message: 'the disk failed; stopping', path, cause });
+  };
 
   get openFiles(): number {
     return this.values.openFiles;
@@ -275,7 +290,6 @@ class DiskStorage implements Storage {
         return failed();
       }
       log.info('saved snapshot to disk', { 'snapshot-index': index });
-      IncomingFiles.in(io, path).removeIfAbandoned();
       snaps.purge(snapshotsMax, () => snaps.releaseDatabases(index, () => {}));
       done();
     });
@@ -294,32 +308,14 @@ class DiskStorage implements Storage {
   }
 
   receiveFiles(): FileIntake {
-    const files = IncomingFiles.in(this.values.io, this.#parts.snapFolder);
-    return {
-      begin: async (lengths) => {
-        const begun = await files.begin(lengths);
-        this.#parts.space.forgetRefusedSnapshot();
-        return begun;
-      },
-      write: (place, bytes) => {
-        // A former leader's snapshot may have been refused since this transfer began.
-        this.#parts.space.forgetRefusedSnapshot();
-        return files.write(place, bytes);
-      },
-      has: (place, length, hash) => files.has(place, length, hash),
-    };
+    return IncomingFiles.in(this.values.io, this.#parts.snapFolder);
   }
 
   receiveDatabase(index: number, transfer?: string): DatabaseIntake {
     const { snapFolder, faults, space } = this.#parts;
     const { io } = this.values;
     if (!io.exists(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
-    const lackedRoom = () => {
-      this.#lackedRoom = true;
-      // After a transfer of files, the leader tries etcd's format, which may be smaller.
-      if (transfer === undefined) space.snapshotRefused();
-    };
-    const parts = { io, counters: this.#options.counters, room: space.data, lackedRoom };
+    const parts = { io, counters: this.#options.counters, room: space.data, diskFailed: this.#snapFolderFailed };
     return new ReceivedDatabase(snapFolder, index, parts, transfer);
   }
 
@@ -329,13 +325,6 @@ class DiskStorage implements Storage {
 
   hasReceived(index: number): boolean {
     return this.values.io.exists(join(this.#parts.snapFolder, snapDbName(index)));
-  }
-
-  discardReceived(isUnused: (index: number) => boolean): void {
-    if (!this.#lackedRoom) return;
-    this.#lackedRoom = false;
-    const { snapFolder, space } = this.#parts;
-    if (discardUnused(this.values.io, snapFolder, isUnused, this.#options.log)) space.forgetRefusedSnapshot();
   }
 
   restore(index: number, done: () => void): void {
@@ -376,6 +365,7 @@ class DiskStorage implements Storage {
   }
 
   async close(hardState: HardState | undefined): Promise<void> {
+    this.#isClosed = true;
     this.#parts.space.close();
     await this.#scrub?.stop();
     await this.#indexSaver.stop();

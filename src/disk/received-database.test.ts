@@ -1,22 +1,21 @@
 // Proves: a received database gets its final name only if it is complete and can be imported. Otherwise nothing of it
 // is left.
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { type Bytes, concatBytes, utf8 } from '../base/bytes.js';
 import { DiskCounters } from '../base/counters.js';
 import type { MemberId } from '../base/ids.js';
-import { silentLogger } from '../base/logger.js';
 import { Random } from '../base/random.js';
 import { beginDump } from '../member/snapshot/dump.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { emptyConfState } from '../raft/memory-storage.js';
 import { KeyValue } from '../wire/messages/key-value.js';
-import { snapDbName, snapName } from '../wire/wal/snap-file.js';
+import { snapDbName } from '../wire/wal/snap-file.js';
 import { nodeIo } from './node-io.js';
-import { discardUnused, ReceivedDatabase } from './received-database.js';
+import { ReceivedDatabase } from './received-database.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-received-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -93,15 +92,4 @@ test('an aborted database is removed', async () => {
   await new Promise((written) => intake.write(utf8('begin'), written));
   intake.abort();
   while (readdirSync(directory).length > 0) await new Promise((resolve) => setTimeout(resolve, 1));
-});
-
-test('unused databases are discarded, but not one that raft accepted before a crash', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-unused-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const kept = [snapName(2, 6), snapDbName(5), snapDbName(6)];
-  mkdirSync(join(folder, snapDbName(8)));
-  for (const name of [...kept, snapDbName(7), join(snapDbName(8), 'db')]) writeFileSync(join(folder, name), '');
-  discardUnused(nodeIo, folder, (at) => at > 5, silentLogger);
-  while (readdirSync(folder).some((name) => name.startsWith('tmp'))) await new Promise(setImmediate);
-  deepEqual(readdirSync(folder).sort(), kept);
 });

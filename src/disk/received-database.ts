@@ -11,18 +11,16 @@ import { check, isBug } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
 import { faultText } from '../base/fault.js';
 import { printBytes } from '../base/go-text.js';
-import type { Logger } from '../base/logger.js';
 import type { SnapshotSample } from '../member/ports/world.js';
 import { sampleOf } from '../member/repair/snapshot-history.js';
 import { DatabaseChecker } from '../member/snapshot/database-checker.js';
 import { DatabaseImport } from '../member/snapshot/database-import.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
-import { hex16 } from '../wire/wal/format.js';
-import { parseSnapDbName, snapDbName } from '../wire/wal/snap-file.js';
+import { snapDbName } from '../wire/wal/snap-file.js';
 import { DatabaseFile } from './database-file.js';
 import { type Io, type OpenFile, writeFully } from './io.js';
 import { reportProgress } from './progress-channel.js';
-import { type DiskReserve, isDiskFull, noSpaceError } from './space/room.js';
+import { type DiskReserve, noSpaceError } from './space/room.js';
 import type { DatabaseIntake } from './storage.js';
 import { IncomingFiles } from './transfer/incoming-files.js';
 import { databaseOfReceived, isReceivedFolder, newestRowIn } from './transfer/received-folder.js';
@@ -41,8 +39,8 @@ export interface ReceivedDatabaseParts {
   readonly io: Io;
   readonly counters: DiskCounters;
   readonly room?: DiskReserve;
-  /** Called if the database is refused because it does not fit. */
-  readonly lackedRoom?: () => void;
+  /** Called if the folder cannot be synced. Unlike a file that has failed, it cannot be discarded. */
+  readonly diskFailed?: (cause: unknown) => void;
 }
 
 export class ReceivedDatabase implements DatabaseIntake {
@@ -59,7 +57,7 @@ export class ReceivedDatabase implements DatabaseIntake {
   #file: OpenFile | undefined;
   #busy = false;
   readonly #room: DiskReserve | undefined;
-  readonly #lackedRoom: (() => void) | undefined;
+  readonly #diskFailed: ReceivedDatabaseParts['diskFailed'];
   #sizeBytes = 0;
   #checkedBytes = 0;
 
@@ -67,8 +65,8 @@ export class ReceivedDatabase implements DatabaseIntake {
 
   /** `transfer` is the token of the file transfer that delivered the revisions, if there was one. */
   constructor(directory: string, index: number, parts: ReceivedDatabaseParts, transfer?: string) {
-    const { io, counters, room, lackedRoom } = parts;
-    this.#lackedRoom = lackedRoom;
+    const { io, counters, room, diskFailed } = parts;
+    this.#diskFailed = diskFailed;
     this.#io = io;
     this.#beganMs = io.nowMs();
     this.#transfer = transfer;
@@ -83,13 +81,12 @@ export class ReceivedDatabase implements DatabaseIntake {
 
   write(piece: Bytes, written: Callback): void {
     this.#step(async () => {
-      // Remove the files of an interrupted transfer, to free space for the full database.
-      if (this.#sizeBytes === 0 && this.#transfer === undefined)
-        await IncomingFiles.in(this.#io, this.#directory).remove();
+      // The files of an interrupted transfer may be on their way out, to make room for this database.
+      if (this.#sizeBytes === 0) await IncomingFiles.in(this.#io, this.#directory).settled();
       this.#file ??= await this.#io.open(this.#unfinished, 'replace');
       await this.#append(this.#file, piece);
       reportProgress();
-      if (this.#sizeBytes - this.#checkedBytes >= checkBytes) this.#checkRoom();
+      if (this.#sizeBytes - this.#checkedBytes >= this.#io.scaled(checkBytes)) this.#checkRoom();
     }, written);
   }
 
@@ -124,7 +121,10 @@ export class ReceivedDatabase implements DatabaseIntake {
       await checkDatabase(this.#io, this.#unfinished, this.#index);
       if (this.#transfer === undefined) await this.#name(this.#unfinished);
       else await IncomingFiles.in(this.#io, this.#directory).take(this.#transfer, (folder) => this.#joinFiles(folder));
-      await this.#io.syncFolder(this.#directory);
+      await this.#io.syncFolder(this.#directory).catch((cause: unknown) => {
+        this.#diskFailed?.(cause);
+        throw cause;
+      });
       this.#counters.snapDbSaveSeconds.observe((this.#io.nowMs() - this.#beganMs) / 1000);
     }, kept);
   }
@@ -167,11 +167,7 @@ export class ReceivedDatabase implements DatabaseIntake {
     };
     act().then(
       () => over(undefined),
-      (cause: unknown) =>
-        this.#discard().then(() => {
-          if (isDiskFull(cause)) this.#lackedRoom?.();
-          over(faultText(cause));
-        }),
+      (cause: unknown) => this.#discard().then(() => over(faultText(cause))),
     );
   }
 
@@ -186,35 +182,6 @@ export class ReceivedDatabase implements DatabaseIntake {
     this.#file = undefined;
     await file?.close();
   }
-}
-
-/**
- * Removes unused databases, and returns whether it found any. They lose their names at once. One that has a `.snap`
- * file stays, because raft accepted it before a crash, and a later start may begin there.
- */
-export function discardUnused(io: Io, directory: string, isUnused: (index: number) => boolean, log: Logger): boolean {
-  const warn = (cause: unknown) => log.warn('failed to remove an unused snapshot', { error: faultText(cause) });
-  let isFound = false;
-  try {
-    const names = io.listNow(directory);
-    for (const name of names) {
-      const index = parseSnapDbName(name);
-      if (index === undefined || !isUnused(index)) continue;
-      if (names.some((each) => each.endsWith(`-${hex16(index)}.snap`))) continue;
-      const discarded = join(directory, `tmp-${io.random(2 ** 32)}-${name}`);
-      io.renameNow(join(directory, name), discarded);
-      log.info('removing an unused snapshot to make room for another', { 'snapshot-index': index });
-      isFound = true;
-      // Without the sync, a crash could leave part of a folder under its final name.
-      io.syncFolder(directory)
-        .then(() => io.remove(discarded))
-        .catch(warn);
-    }
-  } catch (cause) {
-    if (isBug(cause)) throw cause;
-    warn(cause);
-  }
-  return isFound;
 }
 
 /** Returns undefined if the file cannot be read. */

@@ -14,6 +14,7 @@ import type { LogFiles } from '../wire/wal/entry-reader.js';
 import type { DamageHandler } from './faults.js';
 import type { ScrubSettings } from './scrub/member-scrub.js';
 import type { LogHold } from './space/log-trimmer.js';
+import type { SnapshotSpace } from './space/snapshot-space.js';
 import type { ExportedFiles } from './transfer/exported-files.js';
 import type { FileIntake } from './transfer/incoming-files.js';
 
@@ -68,8 +69,7 @@ export interface Storage {
   /** See `World.sampleReceived`. */
   sampleReceived?(index: number, revision: number): SnapshotSample | undefined;
   hasReceived?(index: number): boolean;
-  /** See `World.discardReceived`. */
-  discardReceived?(isUnused: (index: number) => boolean): void;
+  readonly snapshotSpace?: SnapshotSpace;
   /** Replaces all values by the database received for the snapshot at `index`. See `World.restore`. */
   restore(index: number, done: () => void): void;
   /** Segments of the log that end at or before `index` are no longer needed. */

@@ -18,8 +18,7 @@ import type { HostOptions } from './host-options.js';
 import type { HostParts } from './host-parts.js';
 import { LifecycleLog } from './logging/lifecycle-log.js';
 import { Loop } from './loop.js';
-import { reportingFileIntake, reportingIntake } from './repair/repair-intake.js';
-import { closeStorage, watchStorage } from './server-storage.js';
+import { closeStorage, snapshotStoreOf, watchStorage } from './server-storage.js';
 
 /** The grace period for in-flight calls at shutdown. */
 const closeGraceMs = 5000;
@@ -174,7 +173,6 @@ export class RunningServer {
       cancelSnapshot: (to) => peers.cancelSnapshot(to),
       sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
       hasReceived: (index) => storage.hasReceived?.(index) ?? true,
-      discardReceived: (isUnused) => storage.discardReceived?.(isUnused),
       loadIndex: () => storage.loadIndex(),
       restore(index, done) {
         storage.restore(index, () => {
@@ -195,8 +193,7 @@ export class RunningServer {
       received: (message) => this.server.received(message),
       unreachable: (id) => this.server.assembled.member.loop.unreachable(id),
       removedByPeer: () => this.server.assembled.departure.removedByPeer(),
-      receiveDatabase: (index, transfer) => reportingIntake(storage.receiveDatabase(index, transfer), directory),
-      receiveFiles: () => reportingFileIntake(storage.receiveFiles?.(), directory),
+      ...snapshotStoreOf(storage, () => this.server, directory),
       exportFiles: () => storage.exportFiles?.((cause) => this.server.assembled.boundary.caught(cause)),
       isRemoved: (id) => this.server.assembled.members.isRemoved(id),
     };

@@ -1,4 +1,5 @@
 /** The work that storage does by itself beside a running server, and its orderly end. The simulator uses this too. */
+
 import { fileBytesOf, type Io } from '../disk/io.js';
 import { nodeIo } from '../disk/node-io.js';
 import type { FileCheck } from '../disk/scrub/file-check.js';
@@ -6,8 +7,10 @@ import type { Storage } from '../disk/storage.js';
 import type { RepairDirectory } from '../member/damage/directory.js';
 import { decodeIdentity, identityFileIn } from '../member/damage/identity-file.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
+import type { SnapshotStore } from '../net/peers/peer-setup.js';
 import type { Server } from '../server/server.js';
 import { adviceFor } from './repair/damage-advice.js';
+import { reportingFileIntake, reportingIntake } from './repair/repair-intake.js';
 
 /** Starts the scrub and the saving of the key index, which run until the storage is closed, and reports damage. */
 export function watchStorage(
@@ -45,6 +48,34 @@ export function watchStorage(
     },
     advice: () => adviceFor(directory, autoRepair),
   });
+}
+
+/** `server` returns undefined until there is one, because the transport is created first. */
+export function snapshotStoreOf(
+  storage: Storage,
+  server: () => Server | undefined,
+  directory: RepairDirectory | undefined,
+  io = nodeIo,
+): SnapshotStore {
+  return {
+    receiveDatabase: (index, transfer) => reportingIntake(storage.receiveDatabase(index, transfer), directory, io),
+    receiveFiles: () => reportingFileIntake(storage.receiveFiles?.(), directory, io),
+    removeFiles: () => storage.snapshotSpace?.removeFiles(),
+    space: storage.snapshotSpace,
+    position() {
+      const assembled = server()?.assembled;
+      if (assembled === undefined || assembled.mode.current === 'halted') return undefined;
+      const { member, committer } = assembled;
+      const { term, log } = member.node.raft;
+      return {
+        term,
+        lastIndex: log.lastIndex(),
+        committed: log.committed,
+        durable: committer.durable,
+        held: member.historyGuard?.heldIndex,
+      };
+    },
+  };
 }
 
 /** Call this after `server.stop`. It saves all that the next start would otherwise have to rebuild. */

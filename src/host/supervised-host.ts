@@ -26,7 +26,7 @@ import { doesAnotherVoterServe, holdOrSendAway } from './bootstrap/waiting-clien
 import type { HostOptions } from './host-options.js';
 import type { HostParts } from './host-parts.js';
 import { failureOf } from './repair/damage-advice.js';
-import { rebuildFileIntake, rebuildIntake } from './repair/repair-intake.js';
+import { haltedSnapshotStore } from './repair/repair-intake.js';
 import type { RunningServer } from './running-server.js';
 
 export interface Host {
@@ -201,8 +201,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
       received: (message) => this.#attempt(() => this.#supervisor.received(message)),
       unreachable() {},
       removedByPeer: () => this.#supervisor.report({ kind: 'end', ending: { why: 'removed' } }),
-      receiveDatabase: (index, transfer) => rebuildIntake({ io: nodeIo, directory, counters }, index, transfer),
-      receiveFiles: () => rebuildFileIntake({ io: nodeIo, directory, counters }),
+      ...haltedSnapshotStore({ io: nodeIo, directory, counters }),
       isRemoved: () => false,
     });
     this.#peers = transport;

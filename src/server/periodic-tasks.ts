@@ -51,8 +51,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     // Commits the applied state every 0.1 to 1 s while it changes, and takes a snapshot every --snapshot-count entries.
     { run: (nowMs) => committer.tick(nowMs) },
 
-    // Asks a new or reconnected leader whether it has this member's history, for up to 30 s. Discards unused snapshots
-    // if another has not fitted.
+    // Asks a new or reconnected leader whether it has this member's history, for up to 30 s.
     { run: () => member.historyGuard?.tick() },
     // Keeps the list of peers in the data directory current, for a repair that has nothing else to go by.
     { needs: ['store'], run: () => repair.recordMembers() },

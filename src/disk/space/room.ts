@@ -29,6 +29,10 @@ export function isDiskFull(cause: unknown): boolean {
   return ['ENOSPC', 'EDQUOT', `Unknown system error -${constants.errno.EDQUOT}`].includes(codeOf(cause));
 }
 
+/** Whether an error's text, which may be a peer's, tells of a full disk or quota. */
+export const saysDiskFull = (error: string): boolean =>
+  /no space left on device|EDQUOT|Unknown system error -(122|69)\b/.test(error);
+
 /** The error that a member ends with when it has waited for space, and the others can do without it. */
 export class DiskFull extends Error {
   override readonly name = 'DiskFull';

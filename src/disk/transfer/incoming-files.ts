@@ -19,7 +19,6 @@ const validName = /^(catalog|index|[\da-f]{16}\.values)$/;
 const marginBytes = 16 << 20;
 const chunkBytesMax = 64 << 20;
 const syncBytes = 8 << 20;
-const abandonedMs = 10 * 60_000;
 
 export const incomingFolderIn = (snapFolder: string): string => join(snapFolder, 'incoming');
 export const hashOfChunk = (bytes: Bytes): string => createHash('sha256').update(bytes).digest('hex');
@@ -48,7 +47,6 @@ export class IncomingFiles implements FileIntake {
   #last: Promise<unknown> = Promise.resolve();
   /** The sync that runs while the next chunks are written. If it fails, it removes its file and fails the transfer. */
   #syncing: Promise<void> = Promise.resolve();
-  #usedMs: number;
 
   static in(io: Io, snapFolder: string): IncomingFiles {
     const folder = resolve(incomingFolderIn(snapFolder));
@@ -62,12 +60,9 @@ export class IncomingFiles implements FileIntake {
   private constructor(
     private readonly io: Io,
     readonly folder: string,
-  ) {
-    this.#usedMs = io.nowMs();
-  }
+  ) {}
 
   #inOrder<T>(act: () => Promise<T>): Promise<T> {
-    this.#usedMs = this.io.nowMs();
     const done = this.#last.then(act);
     this.#last = done.catch(() => {});
     return done;
@@ -191,15 +186,14 @@ export class IncomingFiles implements FileIntake {
     });
   }
 
-  /**
-   * Removes the files of an abandoned transfer. Called while the member is applying entries, and so needs no snapshot.
-   */
-  removeIfAbandoned(): void {
-    if (this.io.nowMs() - this.#usedMs >= abandonedMs) void this.remove();
+  /** Resolves when the operations that have begun so far are over. */
+  settled(): Promise<unknown> {
+    return this.#last;
   }
 
-  remove(): Promise<void> {
-    return this.#inOrder(async () => {
+  /** Removes the files in the background. After a failure, the next snapshot or the next start tries again. */
+  remove(): void {
+    void this.#inOrder(async () => {
       await this.#endTransfer();
       return this.io.remove(this.folder);
     });

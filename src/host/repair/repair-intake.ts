@@ -7,17 +7,17 @@ import type { Io } from '../../disk/io.js';
 import { makeDurableFolders } from '../../disk/make-folders.js';
 import { nodeIo } from '../../disk/node-io.js';
 import { ReceivedDatabase } from '../../disk/received-database.js';
+import { saysDiskFull } from '../../disk/space/room.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
 import { type FileIntake, IncomingFiles } from '../../disk/transfer/incoming-files.js';
 import { freeBytesOf } from '../../disk/values/held-files.js';
 import type { RepairDirectory } from '../../member/damage/directory.js';
 import { snapFolderIn } from '../../member/damage/replacement.js';
 import { noSpaceFailure } from '../../member/damage/status.js';
+import type { SnapshotStore } from '../../net/peers/peer-setup.js';
 
 /** Smaller changes in free space are ignored, because other programs can cause them. */
 const notableBytes = 1 << 20;
-/** Node has no name for EDQUOT before version 22. */
-const lackOfSpace = /no space left on device|EDQUOT|Unknown system error -(122|69)\b/;
 
 /** Returns `intake` itself unless a repair is under way. */
 export function reportingIntake(
@@ -31,7 +31,7 @@ export function reportingIntake(
   // Keep reporting the failure until noticeably more space is free.
   if (freeBytes > (progress.status?.freeBytes ?? 0) + notableBytes) progress.unblocked();
   const note = (failed: string) =>
-    progress.blocked(lackOfSpace.test(failed) ? noSpaceFailure : 'the received database was refused', freeBytes);
+    progress.blocked(saysDiskFull(failed) ? noSpaceFailure : 'the received database was refused', freeBytes);
   return {
     write: (piece, written) =>
       intake.write(piece, (failed) => {
@@ -54,8 +54,20 @@ export interface RebuildParts {
   readonly counters: DiskCounters;
 }
 
+export function haltedSnapshotStore(parts: RebuildParts): SnapshotStore {
+  const { io, directory } = parts;
+  return {
+    receiveDatabase: (index, transfer) => rebuildIntake(parts, index, transfer),
+    receiveFiles: () => rebuildFileIntake(parts),
+    removeFiles() {
+      if (directory.progress.status?.phase === 'receiving')
+        IncomingFiles.in(io, snapFolderIn(directory.options)).remove();
+    },
+  };
+}
+
 /** Receives a database while the server is halted. It accepts only a database that the member has requested. */
-export function rebuildIntake(parts: RebuildParts, index: number, transfer?: string): DatabaseIntake {
+function rebuildIntake(parts: RebuildParts, index: number, transfer?: string): DatabaseIntake {
   const { io, directory } = parts;
   if (directory.progress.status?.phase === 'receiving')
     return reportingIntake(countedIntake(parts, index, transfer), directory, io);
@@ -97,7 +109,7 @@ function countedIntake(
 }
 
 /** Like `rebuildIntake`, but for the files that are transferred before the database. */
-export function rebuildFileIntake({ io, directory }: RebuildParts): FileIntake | undefined {
+function rebuildFileIntake({ io, directory }: RebuildParts): FileIntake | undefined {
   if (directory.progress.status?.phase !== 'receiving') return undefined;
   makeDurableFolders(snapFolderIn(directory.options), io);
   return reportingFileIntake(IncomingFiles.in(io, snapFolderIn(directory.options)), directory, io);
@@ -111,7 +123,7 @@ export function reportingFileIntake(
   if (intake === undefined || directory?.progress.isActive !== true) return intake;
   const { progress, options } = directory;
   const note = (cause: unknown) => {
-    if (lackOfSpace.test(faultText(cause))) progress.blocked(noSpaceFailure, freeBytesOf(snapFolderIn(options), io));
+    if (saysDiskFull(faultText(cause))) progress.blocked(noSpaceFailure, freeBytesOf(snapFolderIn(options), io));
     throw cause;
   };
   const count = (bytes: number) => progress.update({ receivedBytes: (progress.status?.receivedBytes ?? 0) + bytes });

@@ -13,7 +13,7 @@ for (const isReadable of [true, false])
   test(`a follower returns to a leader whose log is ${isReadable ? '' : 'not '}readable`, async (t) => {
     const cluster = await ScriptedCluster.start(1, { member: { catchUpEntries: 5000, logBytesMax: 2000 } });
     const { leader, follower } = cluster;
-    const snapshots = t.mock.method(cluster.hostOf(follower), 'receivedSnapshot');
+    const snapshots = t.mock.method(cluster.hostOf(follower).storage, 'receiveDatabase');
     await cluster.fallBehind(follower, async () => {
       for (let i = 0; i < 60; i++) {
         cluster.clientOf(leader).put('large', `${i}`.padEnd(3000));

@@ -15,6 +15,11 @@ export interface PeerRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Bytes;
   readonly timeoutMs: number;
+  /**
+   * Also tries the URLs that the member has named in its own requests. That reaches one which has joined or moved while
+   * this member was away. The caller must check who answers.
+   */
+  readonly triesAnnouncedUrls?: boolean;
 }
 
 export interface PeerAnswer {

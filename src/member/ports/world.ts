@@ -58,8 +58,6 @@ export interface World {
   sampleReceived?(index: number, revision: number): SnapshotSample | undefined;
   /** Whether the database of the snapshot at `index` is stored. */
   hasReceived?(index: number): boolean;
-  /** If a snapshot has not fitted since the last call, removes the received databases that are unused. */
-  discardReceived?(isUnused: (index: number) => boolean): void;
   /** The key index that came with the values of the last `restore`, if any did. */
   loadIndex?(): SavedIndex | undefined;
   /** For reading the log back. A member in memory has none. */

@@ -3,8 +3,7 @@
  * against the committed entries, and the leader is asked whether it has the last of them: when it is new,
  * when it reconnects, and before each snapshot. If it cannot tell, the snapshot itself is compared.
  *
- * A snapshot that raft never accepts leaves its database behind, which is discarded if another needs the space.
- * Invariant: raft accepts a snapshot only if its database is there, and that database is then never discarded.
+ * Invariant: raft accepts a snapshot only if its database is there.
  */
 
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -27,7 +26,7 @@ export interface HistoryGuardParts {
   readonly member: Replica;
   readonly store: Store;
   readonly mode: Mode;
-  readonly world: Pick<World, 'peers' | 'sampleReceived' | 'hasReceived' | 'discardReceived'>;
+  readonly world: Pick<World, 'peers' | 'sampleReceived' | 'hasReceived'>;
   readonly boundary: Boundary;
   readonly directory: RepairDirectory | undefined;
   /** Data that a quorum has found to differ says nothing about the history. */
@@ -63,6 +62,10 @@ export class HistoryGuard {
     this.#parts = parts;
   }
 
+  get heldIndex(): number | undefined {
+    return this.#question?.held?.snapshot?.metadata.index;
+  }
+
   /** Whether raft may see a well-formed message now. */
   admits(message: Message): boolean {
     const { type, term, from } = message;
@@ -89,16 +92,12 @@ export class HistoryGuard {
 
   #admitsSnapshot(message: Message): boolean {
     const index = message.snapshot?.metadata.index ?? 0;
-    if (this.#isAhead(index) && this.#parts.world.hasReceived?.(index) === false) return false;
+    const isAhead = index > this.#parts.member.node.raft.log.committed;
+    if (isAhead && this.#parts.world.hasReceived?.(index) === false) return false;
     if (message !== this.#released && this.#question === undefined) this.#meet(message.from, message.term);
     if (this.#question !== undefined) this.#question.held = message;
     else this.#parts.directory?.recordCopy(true);
     return this.#question === undefined;
-  }
-
-  /** Raft commits a snapshot's index as it accepts the snapshot. */
-  #isAhead(index: number): boolean {
-    return index > this.#parts.member.node.raft.log.committed;
   }
 
   #meet(leader: MemberId, term: number): void {
@@ -119,8 +118,6 @@ export class HistoryGuard {
     if (this.#wasConnected && !isConnected) this.#term = 0;
     this.#wasConnected = isConnected;
     if (this.#question?.isAsked === false) this.#ask(this.#question);
-    const held = this.#question?.held?.snapshot?.metadata.index;
-    this.#parts.world.discardReceived?.((index) => this.#isAhead(index) && index !== held);
   }
 
   #ask(question: Question): void {
@@ -128,7 +125,9 @@ export class HistoryGuard {
     const { mark } = question;
     const leader = this.#leader;
     question.isAsked = true;
-    askPeer({ peers: world.peers, own: member, timeoutMs, mark }, leader, ({ state, history }) => {
+    const ask: typeof world.peers.ask = (id, request, answered) =>
+      world.peers.ask(id, { ...request, triesAnnouncedUrls: true }, answered);
+    askPeer({ peers: { ask }, own: member, timeoutMs, mark }, leader, ({ state, history }) => {
       if (history === 'conflict')
         return this.#report(`leader ${idToHex(leader)} lacks what this member has committed`, mark);
       question.isAsked = false;

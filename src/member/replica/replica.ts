@@ -105,7 +105,7 @@ export class Replica implements MemberApi {
   readonly #entries: CommittedEntries;
 
   /** Keeps the messages of a leader with another history from raft. */
-  historyGuard: { admits(message: Message): boolean; tick(): void } | undefined;
+  historyGuard: { readonly heldIndex: number | undefined; admits(message: Message): boolean; tick(): void } | undefined;
   turns = 0;
 
   constructor(config: ReplicaConfig, parts: ReplicaParts) {

@@ -5,25 +5,35 @@ import type { ClusterId, MemberId } from '../../base/ids.js';
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion, minClusterVersion } from '../../base/version.js';
+import type { SnapshotSpace } from '../../disk/space/snapshot-space.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import type { FileIntake } from '../../disk/transfer/incoming-files.js';
 import { peerFeatures } from '../../member/ports/peers.js';
+import type { RaftPosition } from '../../member/snapshot/incoming-snapshots.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { SecureDialing } from '../tls/secure-dialing.js';
 import type { Turn } from '../turn.js';
 
+/** Where incoming snapshots go. */
+export interface SnapshotStore {
+  /** Stores the database of the snapshot at `index`. */
+  receiveDatabase(index: number, transfer?: string): DatabaseIntake;
+  /** Returns undefined if this member cannot accept snapshot files now. */
+  receiveFiles?(): FileIntake | undefined;
+  removeFiles?(): void;
+  /** Undefined for a member that is halted or in memory. */
+  readonly space?: SnapshotSpace | undefined;
+  position?(): RaftPosition | undefined;
+}
+
 /** The callbacks from the transport to the member. */
-export interface PeerEvents {
+export interface PeerEvents extends SnapshotStore {
   received(message: Message): void;
   /** The last messages to `id` have probably not arrived. */
   unreachable(id: MemberId): void;
   /** A peer says that this member was removed from the cluster. */
   removedByPeer(): void;
-  /** Stores the database of the snapshot at `index`. */
-  receiveDatabase(index: number, transfer?: string): DatabaseIntake;
-  /** Returns undefined if this member cannot accept snapshot files now. */
-  receiveFiles?(): FileIntake | undefined;
   /** Exports the current value files, if they are large enough to send as files. */
   exportFiles?(): ExportedFiles | undefined;
   /** Whether the member `id` was removed from the cluster. */

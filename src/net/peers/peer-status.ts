@@ -1,8 +1,10 @@
 /** Whether a peer is active, according to its connections. Changes are logged. */
+
 import { performance } from 'node:perf_hooks';
 import type { PeerCount } from '../../base/counters.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { SendAttempts } from '../../member/snapshot/transfer-progress.js';
 
 /** etcd's names for the message transports, as used in its log lines. */
 export type Carrier = 'stream MsgApp v2' | 'stream Message' | 'pipeline' | 'sendMsgSnap';
@@ -12,11 +14,7 @@ export class PeerStatus {
   activeSinceMs: number | undefined;
   /** The features that the peer announced on its most recent stream. */
   features: readonly string[] = [];
-  /**
-   * True if the peer had no space for our value files. The next snapshot then uses etcd's format, which omits dropped
-   * rows.
-   */
-  lackedRoomForFiles = false;
+  readonly snapshotAttempts = new SendAttempts();
 
   constructor(
     readonly id: MemberId,

@@ -7,23 +7,24 @@
 import { Socket } from 'node:net';
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { idToHex, type MemberId } from '../../base/ids.js';
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { apiVersion } from '../../base/version.js';
 import { incompatibility } from '../../cluster/peer-check.js';
 import { bodiless, type Exchange, type Receiver } from '../../http/exchange.js';
 import { errorResponse, textType } from '../../http/message.js';
+import { transferTickMs } from '../../member/snapshot/transfer-progress.js';
 import { describeMessageType } from '../../raft/describe.js';
 import { isValidMessage } from '../../wire/peer/validate.js';
 import { decodeMessage } from '../../wire/raftpb/codec.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
+import { Ticker } from '../wake-ups.js';
 import type { Peer, StreamKind } from './peer.js';
 import { featuresHeader, ownFeatures, type PeerSetup } from './peer-setup.js';
 import { PostedMessage } from './posted-message.js';
 import { logUnlessRepeated } from './repeats.js';
-import { filePaths, receiveFiles } from './snapshot-files.js';
-import { SnapshotReceiver } from './snapshot-receiver.js';
-import { SnapshotTimeout } from './snapshot-timeout.js';
+import { filePaths } from './snapshot-files.js';
+import { SnapshotInbox } from './snapshot-inbox.js';
 
 /** etcd's name in the metrics for snapshots from an unknown sender. */
 const unknownSender = 'UNKNOWN_SNAPSHOT_SENDER';
@@ -36,13 +37,22 @@ export interface KnownPeers {
 export class RaftEndpoints {
   readonly #setup: PeerSetup;
   readonly #known: KnownPeers;
-  readonly #snapshotTimeout: SnapshotTimeout;
-  readonly #arriving = new Set<SnapshotReceiver>();
+  readonly #snapshots: SnapshotInbox;
+  readonly #ticker: Ticker;
 
   constructor(setup: PeerSetup, known: KnownPeers) {
     this.#setup = setup;
     this.#known = known;
-    this.#snapshotTimeout = new SnapshotTimeout(setup);
+    this.#snapshots = new SnapshotInbox({ ...setup, store: setup.events, process: (message) => this.process(message) });
+    this.#ticker = new Ticker(transferTickMs, () => {
+      if (this.#snapshots.connections > 0) setup.turn.begin();
+      this.#snapshots.tick(setup.timeouts.readMs);
+    }).unref();
+  }
+
+  stop(): void {
+    this.#ticker.stop();
+    this.#snapshots.stop();
   }
 
   /** Serves a Raft endpoint. Returns undefined for any other path. */
@@ -162,14 +172,7 @@ export class RaftEndpoints {
     }
     const sender = parseId(headerOf(exchange, 'x-server-from'));
     if (sender !== undefined) this.#addRemote(sender, exchange);
-    this.#snapshotTimeout.watch(exchange);
-    if (exchange.head.path === filePaths.list || exchange.head.path === filePaths.chunk) {
-      const intake = this.#setup.events.receiveFiles?.();
-      return intake
-        ? receiveFiles(exchange, intake)
-        : refuse(exchange, 503, 'this member cannot accept snapshot files now');
-    }
-    return new SnapshotReceiver(this.#setup, exchange, this.#arriving, (message) => this.process(message));
+    return this.#snapshots.serve(exchange, sender ?? noMember);
   }
 
   /** Passes a message to the member, or returns the reason why not. */

@@ -24,7 +24,8 @@ export const tokenHeader = 'x-quorate-transfer';
 const chunkHeader = 'x-quorate-chunk';
 const inFlightMax = 4;
 
-export function receiveFiles(exchange: Exchange, intake: FileIntake): Receiver {
+/** Calls `handled` just before the response. */
+export function receiveFiles(exchange: Exchange, intake: FileIntake, handled?: (error?: string) => void): Receiver {
   const { path, headers } = exchange.head;
   const handle = async (body: Bytes) => {
     if (path === filePaths.list) return intake.begin(JSON.parse(text(body)));
@@ -35,10 +36,14 @@ export function receiveFiles(exchange: Exchange, intake: FileIntake): Receiver {
     await intake.write(place, body);
     return true;
   };
-  const refuse = (why: string) => exchange.answer(errorResponse(500, why, { Connection: 'close' }));
+  const refuse = (why: string) => {
+    handled?.(why);
+    exchange.answer(errorResponse(500, why, { Connection: 'close' }));
+  };
   const room = takeChunkBuffer(chunkBytes);
   const answer = (result: unknown) => {
     releaseChunkBuffer(room);
+    handled?.();
     exchange.answer(jsonResponse(JSON.stringify(result)));
   };
   const read = (body: Bytes) => handle(body).then(answer, (cause) => refuse(faultText(cause)));

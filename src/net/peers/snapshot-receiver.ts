@@ -1,9 +1,6 @@
 /**
  * Receives a posted snapshot: a message, then a database that is written to disk as it arrives, no faster than the disk
  * allows.
- *
- * A snapshot of a higher term discards those that are still arriving, because it may need their space, and raft would
- * ignore them. A repair's snapshot has no term and is never discarded, because a repair can ask several peers.
  */
 
 import { performance } from 'node:perf_hooks';
@@ -13,14 +10,15 @@ import { printBytes, printDuration } from '../../base/go-text.js';
 import { idToHex, noMember } from '../../base/ids.js';
 import { checksum } from '../../disk/checksum.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
-import type { Receiver } from '../../http/exchange.js';
+import type { Exchange, Receiver } from '../../http/exchange.js';
 import { errorResponse } from '../../http/message.js';
+import type { PostedDatabase } from '../../member/snapshot/incoming-snapshots.js';
 import { describeMessageType } from '../../raft/describe.js';
 import type { StreamFault } from '../../wire/peer/message-stream.js';
 import { SnapshotPostReader } from '../../wire/peer/snapshot-post.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
-import { checksumTrailer, type PeerSetup } from './peer-setup.js';
+import { checksumTrailer, type PeerSetup, type SnapshotStore } from './peer-setup.js';
 import { filePaths, tokenHeader } from './snapshot-files.js';
 
 const cutShort = 'unexpected EOF';
@@ -29,13 +27,30 @@ const faults: Readonly<Record<StreamFault, string>> = {
   malformed: 'proto: cannot parse invalid wire-format data',
 };
 
-export class SnapshotReceiver implements Receiver {
-  readonly #setup: PeerSetup;
-  readonly #exchange: Http1Exchange;
-  /** All of this member's receivers that are storing a leader's database, and have not got its end yet. */
-  readonly #arriving: Set<SnapshotReceiver>;
+export interface SnapshotExchange
+  extends Exchange,
+    Pick<Http1Exchange, 'trailers' | 'isPaused' | 'isReceived' | 'breakOff' | 'retireConnection'> {
+  readonly socket: { readonly destroyed: boolean };
+}
+
+export interface ReceiverSetup extends Pick<PeerSetup, 'memberId' | 'log' | 'counters'> {
+  readonly store: SnapshotStore;
   /** Passes the message to the member, or returns the reason why not. */
-  readonly #process: (message: Message) => string | undefined;
+  process(message: Message): string | undefined;
+}
+
+export interface ReceiverListener {
+  began(database: PostedDatabase): void;
+  received(): void;
+  stored(): void;
+  /** Called just before the response. */
+  ended(error?: string): void;
+}
+
+export class SnapshotReceiver implements Receiver {
+  readonly #setup: ReceiverSetup;
+  readonly #exchange: SnapshotExchange;
+  readonly #listener: ReceiverListener;
   readonly #reader = new SnapshotPostReader();
   readonly #beganMs = performance.now();
   #intake: DatabaseIntake | undefined;
@@ -49,30 +64,19 @@ export class SnapshotReceiver implements Receiver {
   #isDiscarded = false;
   #over = false;
 
-  constructor(
-    setup: PeerSetup,
-    exchange: Http1Exchange,
-    arriving: Set<SnapshotReceiver>,
-    process: (message: Message) => string | undefined,
-  ) {
+  constructor(setup: ReceiverSetup, exchange: SnapshotExchange, listener: ReceiverListener) {
     this.#setup = setup;
     this.#exchange = exchange;
-    this.#arriving = arriving;
-    this.#process = process;
-  }
-
-  get #term(): number {
-    return this.#reader.message?.term ?? 0;
+    this.#listener = listener;
   }
 
   /**
    * Removes the partial file, and ignores the rest. The sender sees a snapshot that raft has ignored, because etcd would
    * take a refusal to mean that this member is down, and then refuse changes of membership.
    */
-  #discard(): void {
-    this.#arriving.delete(this);
+  discard(): void {
     this.#isDiscarded = true;
-    this.#setup.log.info('discarding a snapshot, because a newer transfer has begun', this.#ids());
+    this.#setup.log.info('discarding a snapshot, because its sender no longer leads', this.#ids());
     if (!this.#writing) this.#removeFile();
   }
 
@@ -96,7 +100,7 @@ export class SnapshotReceiver implements Receiver {
 
   /** Handles the message before the database. Returns false if it was refused. */
   #began(message: Message): boolean {
-    const { log, events } = this.#setup;
+    const { log, store } = this.#setup;
     const ids = this.#ids();
     this.#count.receivedBytes += this.#reader.messageBytes;
     const { snapshot } = message;
@@ -113,11 +117,10 @@ export class SnapshotReceiver implements Receiver {
       'incoming-snapshot-message-size': printBytes(this.#reader.messageBytes),
     });
     this.#count.snapshotsReceiving++;
-    for (const other of this.#arriving) if (other.#term < this.#term) other.#discard();
-    if (this.#term > 0) this.#arriving.add(this);
     const { path, headers } = this.#exchange.head;
     const transfer = path === filePaths.records ? (headers[tokenHeader] ?? '') : undefined;
-    this.#intake = events.receiveDatabase(snapshot.metadata.index, transfer);
+    this.#intake = store.receiveDatabase(snapshot.metadata.index, transfer);
+    this.#listener.began({ term: message.term, index: snapshot.metadata.index, usesFiles: transfer !== undefined });
     return true;
   }
 
@@ -143,7 +146,7 @@ export class SnapshotReceiver implements Receiver {
     if (this.#over) return;
     if (this.#reader.message === undefined) return this.#undecoded(this.#reader.midway ? cutShort : 'EOF');
     this.#whole = true;
-    this.#arriving.delete(this);
+    this.#listener.received();
     if (!this.#writing) this.#finish();
   }
 
@@ -178,10 +181,12 @@ export class SnapshotReceiver implements Receiver {
       'incoming-snapshot-size': printBytes(bytes),
       'download-took': printDuration(tookMs),
     });
-    const refused = this.#process(message);
+    this.#listener.stored();
+    const refused = this.#setup.process(message);
     if (refused !== undefined) {
       this.#setup.log.warn('failed to process Raft message', { ...this.#ids(), error: refused });
       count.snapshotsUnreceived++;
+      this.#listener.ended(refused);
       return this.#exchange.answer(errorResponse(500, `failed to process raft message (${refused})`));
     }
     this.#confirm();
@@ -190,6 +195,7 @@ export class SnapshotReceiver implements Receiver {
   }
 
   #confirm(): void {
+    this.#listener.ended();
     this.#exchange.begin(204, {});
     this.#exchange.end();
   }
@@ -232,7 +238,7 @@ export class SnapshotReceiver implements Receiver {
   /** Refuses the post and then closes the connection, because the rest of the body may be gigabytes. */
   #refuse(status: number, why: string): void {
     this.#over = true;
-    this.#arriving.delete(this);
+    this.#listener.ended(why);
     this.#exchange.answer(errorResponse(status, why, { Connection: 'close' }));
   }
 

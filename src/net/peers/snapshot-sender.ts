@@ -11,12 +11,15 @@ import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { idToHex } from '../../base/ids.js';
 import { checksum } from '../../disk/checksum.js';
+import { saysDiskFull } from '../../disk/space/room.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
+import { type SendOutcome, StallDetector, transferTickMs } from '../../member/snapshot/transfer-progress.js';
 import { MessageEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import { dialErrorText } from '../tls/tls-errors.js';
+import { Ticker } from '../wake-ups.js';
 import { gather, type HttpAnswer, headerOf, type PeerHttp } from './peer-http.js';
 import { checksumTrailer, type PeerSetup, requestHeaders } from './peer-setup.js';
 import type { PeerStatus } from './peer-status.js';
@@ -26,12 +29,6 @@ import { type FileLink, filePaths, sendFiles, tokenHeader } from './snapshot-fil
 
 /** The number of bytes to produce and write at a time. */
 const pieceBytes = 256 * 1024;
-/**
- * The timeout for a peer that stops reading. Once it has everything, it gets `savingMs` to answer, because it may have
- * to sync and check gigabytes first.
- */
-const stalledMs = 60_000;
-const savingMs = 10 * 60_000;
 const answerBytesMax = 64 * 1024;
 export const canceled = 'this member no longer leads';
 
@@ -87,7 +84,7 @@ export class SnapshotSender {
     count.snapshotsUnsent++;
     if (error === canceled) return;
     // The other format must go to the URL that has answered. With two URLs, it would always go to the other one.
-    if (!this.#status.lackedRoomForFiles) this.#picker.unreachable(address);
+    if (!this.#status.snapshotAttempts.lackedRoomForFiles) this.#picker.unreachable(address);
     this.#status.deactivate('sendMsgSnap', 'post', error);
     this.#setup.events.unreachable(id);
     count.sendFailures++;
@@ -106,6 +103,10 @@ class Sending {
   /** When the rate limit allows the next bytes. */
   #dueMs = 0;
   #request: ClientRequest | undefined;
+  /** Cancels each request for files that has no answer yet. */
+  readonly #unanswered = new Set<() => void>();
+  readonly #stall = new StallDetector();
+  readonly #ticker = new Ticker(transferTickMs, () => this.#tick());
   #planned = false;
   #checksum = 0;
   #ended = false;
@@ -124,7 +125,9 @@ class Sending {
     this.#over = over;
     // Export the files in the same turn as the dump was opened, so that both show the same state.
     this.#files =
-      status.features.includes('format-4') && !status.lackedRoomForFiles ? setup.events.exportFiles?.() : undefined;
+      status.features.includes('format-4') && !status.snapshotAttempts.lackedRoomForFiles
+        ? setup.events.exportFiles?.()
+        : undefined;
     if (this.#files !== undefined) dump.omitRevisions();
     new MessageEncoder().write(this.#head, message);
   }
@@ -156,6 +159,18 @@ class Sending {
     setImmediate(plan);
   }
 
+  #tick(): void {
+    const { readMs, writeMs } = this.#setup.timeouts;
+    const { writableEnded = false, writableNeedDrain = false } = this.#request ?? {};
+    const waitsForPeer = this.#unanswered.size > 0 || writableNeedDrain || writableEnded;
+    const timeoutMs = this.#status.snapshotAttempts.timeoutMs(
+      Math.max(readMs, writeMs),
+      writableEnded ? this.totalBytes : 0,
+    );
+    if (!waitsForPeer) this.#stall.progressed();
+    else if (this.#stall.tick(timeoutMs)) this.end('i/o timeout', 'stalled');
+  }
+
   async #sendFiles(files: ExportedFiles, http: PeerHttp, address: PeerAddress): Promise<void> {
     const bytes = Object.values(files.lengths).reduce((sum, length) => sum + length);
     this.#setup.log.info('sending value files', { ...this.fields(), bytes, size: printBytes(bytes) });
@@ -166,9 +181,16 @@ class Sending {
         path,
         headers: { ...requestHeaders(this.#setup), ...own },
         body,
-        timeoutMs: 2 * stalledMs,
+        timeoutMs: 0,
       } as const;
-      const answer = await new Promise<HttpAnswer>((resolve) => http.ask(address, ask, resolve));
+      const answer = await new Promise<HttpAnswer>((resolve) => {
+        const cancel = http.ask(address, ask, (answered) => {
+          this.#unanswered.delete(cancel);
+          this.#stall.progressed();
+          resolve(answered);
+        });
+        this.#unanswered.add(cancel);
+      });
       if (!answer.ok || answer.status !== 200) throw new Error(answer.ok ? text(answer.body).trim() : answer.why);
       this.#fileBytes += body?.length ?? 0;
       return answer.body;
@@ -203,12 +225,11 @@ class Sending {
         const { status, statusText, body } = answer;
         const clusterId = headerOf(answer.headers, 'x-etcd-cluster-id');
         const said = { url: address.url + path, status, statusText, clusterId, body: text(body) };
-        this.end(postRefusal(this.#setup, this.#status.id, said));
+        this.end(postRefusal(this.#setup, this.#status.id, said), outcomeOf(status === 204 ? undefined : said.body));
       });
     });
     this.#request = request;
     request.on('error', (error) => this.end(dialErrorText(error)));
-    request.setTimeout(stalledMs, () => this.end('i/o timeout'));
     const head = this.#head.bytes.subarray(0, this.#head.at);
     this.#checksum = checksum(head, 0, head.length, 0);
     request.write(head);
@@ -218,6 +239,7 @@ class Sending {
   /** Writes one piece per turn for as long as the peer keeps reading. */
   #pump(request: ClientRequest): void {
     if (this.#ended || request.writableEnded) return;
+    this.#stall.progressed();
     const piece = this.#dump.next(pieceBytes);
     if (piece === undefined) return this.#endBody(request);
     this.#checksum = checksum(piece, 0, piece.length, this.#checksum);
@@ -226,20 +248,25 @@ class Sending {
     else request.once('drain', goOn);
   }
 
-  /** Ends the body. The longer timeout applies from here on. */
   #endBody(request: ClientRequest): void {
     request.addTrailers({ [checksumTrailer]: this.#checksum.toString(16) });
     request.end();
-    request.setTimeout(savingMs);
   }
 
   /** Reports the end once, and in a later turn, so that `send` has returned by then. */
-  end(failed: string | undefined): void {
+  end(failed: string | undefined, outcome = outcomeOf(failed)): void {
     if (this.#ended) return;
     this.#ended = true;
+    this.#ticker.stop();
+    for (const cancel of this.#unanswered) cancel();
     this.#request?.destroy();
     this.#files?.close();
-    this.#status.lackedRoomForFiles = this.#files !== undefined && failed?.includes('no space left') === true;
+    this.#status.snapshotAttempts.ended(outcome, this.#files !== undefined);
     setImmediate(this.#over, failed);
   }
+}
+
+export function outcomeOf(error: string | undefined): SendOutcome {
+  if (error === undefined) return 'arrived';
+  return saysDiskFull(error) ? 'noRoom' : 'failed';
 }

@@ -7,11 +7,12 @@ import { connect, createServer } from 'node:net';
 import { afterEach, type TestContext, test } from 'node:test';
 import { Random } from '../../base/random.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
+import { getRequest } from '../../member/ports/peers.js';
 import { MessageEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { a, b, closeAll, Place, pair, snapMessage, TestDump, until, urlOf } from '../fixtures/peers.js';
-import { Ticker } from '../wake-ups.js';
+import { a, b, badPeer, closeAll, Place, pair, snapMessage, TestDump, until, urlOf } from '../fixtures/peers.js';
+import { SnapshotInbox } from './snapshot-inbox.js';
 
 afterEach(closeAll);
 
@@ -105,6 +106,26 @@ test('a peer that is short of space is offered both formats, although one of its
   stop();
 });
 
+test("a peer that has room for the value files, but not for their records, is offered etcd's format", async (t) => {
+  const { left, stop } = await pair();
+  const paths: unknown[] = [];
+  const full = createHttpServer((request, response) => {
+    if (request.method === 'POST') paths.push(request.url);
+    const [status, body] = request.url?.endsWith('/files') ? [200, '{"token":"t"}'] : [500, 'no space left on device'];
+    request.resume().on('end', () => response.writeHead(status).end(body));
+  });
+  t.after(() => full.close());
+  await once(full.listen(0, '127.0.0.1'), 'listening');
+  left.files = { lengths: { catalog: 0 }, chunks: () => [], close() {} } as unknown as ExportedFiles;
+  left.transport?.update(b, [urlOf(full)]);
+  for (let i = 0; i < 2; i++) {
+    const dump = new TestDump(new Uint8Array(10));
+    await new Promise((resolve) => left.transport?.sendSnapshot(b, snapMessage(a, b, dump), dump, resolve));
+  }
+  deepEqual(paths, ['/raft/snapshot/files', '/raft/snapshot/records', '/raft/snapshot']);
+  stop();
+});
+
 test('a snapshot that is cut short leaves nothing behind, and both sides log it', async () => {
   const { left, right, stop } = await pair();
   right.intakeDelayMs = 10;
@@ -128,8 +149,8 @@ test('a snapshot that is cut short leaves nothing behind, and both sides log it'
 /** Starts a member on a mocked clock. `post` begins a snapshot whose database has 100 bytes. */
 async function receiver(t: TestContext, terms: Record<string, number> = { a1: 1, c3: 2 }) {
   const place = new Place(b);
-  await place.start();
   t.mock.timers.enable({ apis: ['setTimeout'] });
+  await place.start();
   const post = async (sender = 'a1', path = '/raft/snapshot') => {
     const head = new Writer();
     new MessageEncoder().write(head, {
@@ -146,7 +167,8 @@ async function receiver(t: TestContext, terms: Record<string, number> = { a1: 1,
     socket.write(`POST ${path} HTTP/1.1\r\nHost: b\r\nX-Etcd-Cluster-ID: 77\r\nX-Server-Version: 3.7.0\r\n`);
     socket.write(`X-Server-From: ${sender}\r\nContent-Length: ${head.at + 100}\r\n\r\n`);
     socket.write(head.bytes.subarray(0, head.at));
-    while (place.intakes.length === begun && sent.answer === '') await turns();
+    do await turns();
+    while (place.fileIntake === undefined && place.intakes.length === begun && sent.answer === '');
     return sent;
   };
   const pass = async (ms: number) => {
@@ -158,25 +180,79 @@ async function receiver(t: TestContext, terms: Record<string, number> = { a1: 1,
   return { place, post, pass };
 }
 
-test('a transfer ends after the read timeout once all of its connections are silent', async (t) => {
+test('a database ends after the read timeout, although another one keeps arriving', async (t) => {
   const { place, post, pass } = await receiver(t);
-  const [starved, slow, idle] = [await post(), await post(), await post()];
-  idle.socket.write(new Uint8Array(100));
+  const [stalled, slow] = [await post(), await post()];
+  for (let i = 0; i < 2; i++) {
+    slow.socket.write('x');
+    await pass(3500);
+  }
+  ok(stalled.answer.includes('failed to save KV snapshot (i/o timeout)'), stalled.answer);
+  ok(place.log.has('ended a stalled snapshot transfer'));
+  deepEqual(
+    place.intakes.map(({ aborted }) => aborted),
+    [true, false],
+  );
+  equal(place.counters.of('a1').snapshotsReceiving, 1);
+});
+
+test('a transfer of files ends after the read timeout once all of its connections are silent', async (t) => {
+  const { place, post, pass } = await receiver(t);
+  place.fileIntake = { begin: async () => ({ token: '', present: {} }), write: async () => {}, has: async () => true };
+  const [starved, slow] = [await post('a1', '/raft/snapshot/chunk'), await post('a1', '/raft/snapshot/chunk')];
+  const idle = connect(Number(new URL(place.url).port), '127.0.0.1').resume();
+  t.after(() => idle.destroy());
+  idle.write('POST /raft/snapshot/chunk HTTP/1.1\r\nHost: b\r\nX-Etcd-Cluster-ID: 77\r\nX-Server-Version: 3.7.0\r\n');
+  idle.write('X-Server-From: a1\r\nContent-Length: 0\r\n\r\n');
   for (let i = 0; i < 3; i++) {
     slow.socket.write('x');
     await pass(4000);
   }
-  deepEqual([starved.answer, slow.answer, idle.socket.readableEnded], ['', '', false]);
+  deepEqual([starved.answer, slow.answer, idle.readableEnded], ['', '', false]);
   await pass(3000);
-  for (const { answer } of [starved, slow]) ok(answer.includes('failed to save KV snapshot (i/o timeout)'), answer);
-  ok(idle.socket.readableEnded);
-  ok(place.log.has('ended a stalled snapshot transfer'));
-  deepEqual(
-    place.intakes.map(({ aborted }) => aborted),
-    [true, true, false],
-  );
-  equal(place.counters.of('a1').snapshotsReceiving, 0);
+  for (const { answer } of [starved, slow]) ok(answer.includes('i/o timeout'), answer);
+  ok(idle.readableEnded);
 });
+
+for (const [what, bytes] of [
+  ['the list of files', 0],
+  ['the middle of a database', 50e6],
+  ['its end', 10],
+] as const)
+  test(`the sender gives up after twice the read timeout if a transfer stalls at ${what}`, async (t) => {
+    const { place, pass } = await receiver(t);
+    const silent = await badPeer((socket) => socket.pause());
+    place.transport?.add(a, [silent.url]);
+    const peer = place.transport?.peer(a);
+    ok(peer);
+    peer.status.features = ['format-4'];
+    if (bytes === 0) place.files = { lengths: { catalog: 0 }, close() {} } as unknown as ExportedFiles;
+    const dump = new TestDump(new Uint8Array(bytes));
+    const results: boolean[] = [];
+    peer.sendSnapshot(snapMessage(b, a, dump), dump, (arrived) => results.push(arrived));
+    await pass(8000);
+    equal(results.length, 0);
+    await pass(12_000);
+    deepEqual(results, [false]);
+  });
+
+for (const [what, urls] of [
+  ['joined', undefined],
+  ['moved', []],
+] as const)
+  test(`a leader that has ${what} unnoticed can be asked at the URL that came with its snapshot`, async () => {
+    const [left, right] = [new Place(a), new Place(b)];
+    const [leader, follower] = [await left.start(), await right.start()];
+    leader.add(b, [right.url]);
+    if (urls !== undefined) follower.add(a, urls);
+    const dump = new TestDump(new Uint8Array(10));
+    await new Promise((resolve) => leader.sendSnapshot(b, snapMessage(a, b, dump), dump, resolve));
+    const ask = (triesAnnouncedUrls: boolean) =>
+      new Promise((resolve) =>
+        follower.ask(a, { ...getRequest('/raft/probing', 0), triesAnnouncedUrls }, (answer) => resolve(answer?.status)),
+      );
+    deepEqual([await ask(false), await ask(true)], [undefined, 200]);
+  });
 
 for (const path of ['/raft/snapshot', '/raft/snapshot/records'])
   test(`a new leader's post to ${path} discards the former leader's partial snapshot at once`, async (t) => {
@@ -243,10 +319,12 @@ test('a read timeout of a year neither ends a transfer nor holds on to a closed 
   const sent = await post();
   await pass(1000);
   equal(sent.answer, '');
-  const { mock } = t.mock.method(Ticker.prototype, 'stop');
+  const { mock } = t.mock.method(SnapshotInbox.prototype, 'tick');
   sent.socket.resetAndDestroy();
   await pass(1000);
-  equal(mock.callCount(), 1);
+  const inbox = mock.calls[0]?.this;
+  ok(inbox instanceof SnapshotInbox);
+  equal(inbox.connections, 0);
 });
 
 test('sending stops when the dump is lost, and raft is told', async () => {

@@ -27,6 +27,7 @@ export class PeerTransport implements Peers {
   readonly #peers = new Map<MemberId, Peer>();
   /** Senders that are not in our membership yet. A member that is catching up must be able to answer them. */
   readonly #remotes = new Map<MemberId, Remote>();
+  readonly #announcedUrls = new Map<MemberId, readonly string[]>();
   readonly #endpoints: RaftEndpoints;
   #stopped = false;
 
@@ -58,13 +59,18 @@ export class PeerTransport implements Peers {
     if (peer === undefined) return this.#setup.log.warn('skipped removing already removed peer', named);
     peer.stop();
     this.#peers.delete(id);
+    this.#announcedUrls.delete(id);
     this.#setup.log.info('removed remote peer', named);
   }
 
-  /** Adds a sender that claims to be a member but is not in our membership yet. */
+  /** Notes the URLs of a sender that claims to be a member, and adds it if it is not in our membership yet. */
   addRemote(id: MemberId, peerUrls: readonly string[]): void {
-    if (this.#stopped || id === this.#setup.memberId || this.#peers.has(id) || this.#remotes.has(id)) return;
-    if (this.#remotes.size >= remotesMax || !peerUrls.every((url) => /^(https?|unixs?):\/\/[^/]+$/.test(url))) return;
+    if (this.#stopped || id === this.#setup.memberId) return;
+    const isKnown = this.#peers.has(id) || this.#remotes.has(id);
+    if (!isKnown && this.#remotes.size >= remotesMax) return;
+    if (!peerUrls.every((url) => /^(https?|unixs?):\/\/[^/]+$/.test(url))) return;
+    this.#announcedUrls.set(id, peerUrls);
+    if (isKnown) return;
     this.#remotes.set(id, new Remote(this.#setup, this.#http, id, peerUrls));
     this.#setup.log.info('added new remote peer', this.#named('remote', id, peerUrls));
   }
@@ -111,7 +117,10 @@ export class PeerTransport implements Peers {
   }
 
   ask(id: MemberId, request: PeerRequest, answered: (answer: PeerAnswer | undefined) => void): void {
-    const addresses = this.#peers.get(id)?.picker.addresses ?? [];
+    const known = this.#peers.get(id)?.picker.addresses ?? [];
+    const announced =
+      request.triesAnnouncedUrls === true ? new UrlPicker(this.#announcedUrls.get(id) ?? []).addresses : [];
+    const addresses = [...known, ...announced.filter(({ url }) => !known.some((each) => each.url === url))];
     if (addresses.length > 0) this.#askAt(addresses, request, answered);
     else setImmediate(answered, undefined);
   }
@@ -138,6 +147,7 @@ export class PeerTransport implements Peers {
 
   stop(): void {
     this.#stopped = true;
+    this.#endpoints.stop();
     for (const peer of this.#peers.values()) peer.stop();
     for (const remote of this.#remotes.values()) remote.stop();
     this.#peers.clear();

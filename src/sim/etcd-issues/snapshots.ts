@@ -1,6 +1,8 @@
 /** etcd issues about members that are restored from the leader's snapshot. */
+
 import { snapDbName } from '../../wire/wal/snap-file.js';
 import { rule } from '../checkers/checker.js';
+import type { SnapshotTransfer } from '../network/snapshots.js';
 import type { EtcdIssue } from '../runs/scenario.js';
 import { defragment } from './crashes.js';
 
@@ -45,15 +47,25 @@ export const snapshots: readonly EtcdIssue[] = [
     async play(cluster) {
       const { follower } = cluster;
       await cluster.fallBehind(follower);
-      // The disk is so slow that the leader times out several times, and sends a newer snapshot each time.
-      follower.diskMs = 8000;
+      // The restore is slow to begin. The leader misses the response, and sends a newer snapshot meanwhile.
+      const { storage, io } = cluster.hostOf(follower);
+      const { restore } = storage;
+      storage.restore = (index, done) => {
+        storage.restore = restore;
+        io.after(5000, () => storage.restore(index, done));
+      };
+      let first: SnapshotTransfer | undefined;
+      cluster.network.onTransfer = (transfer) => {
+        first ??= transfer;
+      };
       cluster.network.openAll();
-      for (let seconds = 0; seconds < 50; seconds++) {
-        await cluster.run(1000);
+      await cluster.until(() => cluster.hostOf(follower).hasDatabase(cluster.checker.lastIndex), 'a snapshot');
+      first?.reset();
+      for (let seconds = 0; seconds < 5; seconds++) {
         await cluster.write(cluster.leader, 5);
+        await cluster.run(1000);
       }
       rule(cluster.network.snapshots > 1, () => 'no second snapshot arrived');
-      follower.diskMs = 0.3;
       await cluster.settle();
     },
   },

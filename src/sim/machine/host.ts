@@ -10,9 +10,7 @@ import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { Storage } from '../../disk/storage.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
-import type { FileIntake } from '../../disk/transfer/incoming-files.js';
-import { reportingFileIntake, reportingIntake } from '../../host/repair/repair-intake.js';
-import { closeStorage, watchStorage } from '../../host/server-storage.js';
+import { closeStorage, snapshotStoreOf, watchStorage } from '../../host/server-storage.js';
 import type { Assembled } from '../../member/assembly.js';
 import { type MemberOptions, memberDefaults, requestDefaults } from '../../member/config/options.js';
 import type { RepairDirectory } from '../../member/damage/directory.js';
@@ -21,6 +19,7 @@ import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { PeerAnswer, PeerRequest } from '../../member/ports/peers.js';
 import type { World } from '../../member/ports/world.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
+import type { SnapshotInbox } from '../../net/peers/snapshot-inbox.js';
 import { noProcess } from '../../server/fixtures/no-process.js';
 import { plainPasswords } from '../../server/fixtures/plain-passwords.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
@@ -32,9 +31,9 @@ import { MemberInvariants } from '../checkers/member-invariants.js';
 import { simulatedQuotas } from '../checkers/quota-usage.js';
 import { promisesSettled } from '../schedule.js';
 import type { SimIo } from './io.js';
-import { answerPeer, type PeerProcess, type PostedSnapshot } from './peer-process.js';
+import { answerPeer, type PeerProcess } from './peer-process.js';
 import { snapFolder } from './repairs.js';
-import { openStorage, takeSnapshot, watchChanges, watchViews } from './storage.js';
+import { openStorage, snapshotInboxOf, watchChanges, watchViews } from './storage.js';
 import type { LogObserver, SimWorld } from './world.js';
 
 const indexOptions = { chunkPagesLog2: 2, chunkRecordsLog2: 7 };
@@ -56,6 +55,7 @@ export interface HostParts {
 export class SimHost implements PeerProcess {
   /** The server that production runs. */
   readonly server: Server;
+  readonly snapshots: SnapshotInbox;
   readonly invariants: MemberInvariants;
   readonly io: SimIo;
   readonly storage: Storage;
@@ -111,6 +111,10 @@ export class SimHost implements PeerProcess {
       passwords: plainPasswords,
       link,
     });
+    this.snapshots = snapshotInboxOf(
+      this,
+      snapshotStoreOf(storage, () => this.server, directory, io),
+    );
     this.invariants = new MemberInvariants(this.server);
     if (options.fault === 'votesTooEarly') this.assembled.member.node.abstains = false;
     if (options.fault === 'conflictIgnored') this.assembled.member.historyGuard = undefined;
@@ -149,7 +153,6 @@ export class SimHost implements PeerProcess {
       },
       sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
       hasReceived: (index) => storage.hasReceived?.(index) ?? true,
-      discardReceived: (isUnused) => storage.discardReceived?.(isUnused),
       loadIndex: () => {
         const saved = storage.loadIndex();
         if (saved !== undefined) world.counts.indexesKept++;
@@ -288,16 +291,6 @@ export class SimHost implements PeerProcess {
 
   received(message: Message): void {
     this.server.received(message);
-  }
-
-  receivedSnapshot(posted: PostedSnapshot, done: (isKept: boolean) => void): void {
-    const intakeOf = (index: number, transfer: string | undefined) =>
-      reportingIntake(this.storage.receiveDatabase(index, transfer), this.#directory, this.io);
-    takeSnapshot(this, intakeOf, posted, done);
-  }
-
-  receiveFiles(): FileIntake | undefined {
-    return reportingFileIntake(this.storage.receiveFiles?.(), this.#directory, this.io);
   }
 
   exportFiles(): ExportedFiles | undefined {

@@ -8,6 +8,7 @@
  * Input for a sleeping process is queued, like bytes in a socket. The process checks its timers only after it wakes,
  * when all of them are late.
  */
+
 import { check, isBug } from '../../base/check.js';
 import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
@@ -18,7 +19,9 @@ import { damageIn } from '../../disk/repair-directory.js';
 import type { Storage } from '../../disk/storage.js';
 import { memberDefaults } from '../../member/config/options.js';
 import type { Ending } from '../../member/lifecycle/lifecycle.js';
+import { transferTickMs } from '../../member/snapshot/transfer-progress.js';
 import { type SupervisedMachine, Supervisor } from '../../member/supervisor.js';
+import { streamTimeoutMsMin } from '../../net/peers/peer-setup.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { rule, Violation } from '../checkers/checker.js';
 import type { ClusterChecker } from '../checkers/cluster-checker.js';
@@ -78,6 +81,7 @@ export class Machine implements NetworkHost {
   /** What the lifecycle has asked for, to be done once the member's current call has returned. */
   #pending: (() => void) | undefined;
   #lives = 0;
+  #ticks = 0;
   #held: DeferredAction[] = [];
   #tickDue = false;
   #turnDue = false;
@@ -218,6 +222,7 @@ export class Machine implements NetworkHost {
     const { checker, begun } = this.#parts;
     const { world } = this;
     const assembled = (host: SimHost) => {
+      this.#halted?.snapshots?.stop();
       this.host = host;
       this.#halted = undefined;
       begun(host);
@@ -242,6 +247,7 @@ export class Machine implements NetworkHost {
   #close(io: SimIo, done: () => void): void {
     const { host, world } = this;
     check(this.#supervisor !== undefined, 'a process runs');
+    (host ?? this.#halted)?.snapshots?.stop();
     this.host = undefined;
     this.#halted = new HaltedProcess(world, io, this.#supervisor);
     this.#beginLife();
@@ -374,6 +380,7 @@ export class Machine implements NetworkHost {
 
   #leave(host: SimHost): void {
     this.#isLeaving = true;
+    host.snapshots.stop();
     const left = host.io.guard(() => {
       this.#pending = () => this.#end('stopped', () => this.world.kill());
     });
@@ -501,6 +508,8 @@ export class Machine implements NetworkHost {
     if (this.life !== life) return;
     this.deliver((running) => {
       running.tick();
+      if (++this.#ticks % (transferTickMs / memberDefaults.heartbeatMs) === 0)
+        running.snapshots?.tick(streamTimeoutMsMin);
       this.#supervisor?.tick();
     });
   }

@@ -1,19 +1,12 @@
 /** A process as the other members see it: a member that runs, or one that waits for its repair. */
-import { type Bytes, utf8 } from '../../base/bytes.js';
+import { utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
-import type { FileIntake } from '../../disk/transfer/incoming-files.js';
 import type { Serve } from '../../http/exchange.js';
 import { ask } from '../../http/fixtures/value-exchange.js';
 import type { PeerAnswer, PeerRequest } from '../../member/ports/peers.js';
+import type { SnapshotInbox } from '../../net/peers/snapshot-inbox.js';
 import type { Message } from '../../wire/raftpb/types.js';
-
-export interface PostedSnapshot {
-  readonly message: Message;
-  readonly database: Bytes;
-  /** The token of the file transfer that delivered the revisions, if there was one. */
-  readonly transfer: string | undefined;
-}
 
 export interface PeerProcess {
   /** The machine's own clock, and how far it advances while the world's clock advances by 1. */
@@ -21,10 +14,9 @@ export interface PeerProcess {
   readonly rate: number;
   tick(): void;
   received(message: Message): void;
-  /** Stores the database of a snapshot, and then handles its message. */
-  receivedSnapshot(posted: PostedSnapshot, done: (isKept: boolean) => void): void;
+  /** Undefined if the process has nowhere to store a snapshot. */
+  readonly snapshots: SnapshotInbox | undefined;
   /** See `PeerEvents`. */
-  receiveFiles(): FileIntake | undefined;
   exportFiles(): ExportedFiles | undefined;
   /** Handles a request from another member to this one's peer port. */
   serve(request: PeerRequest, answer: (answer: PeerAnswer) => void): void;

@@ -2,21 +2,22 @@
 
 import { DiskCounters } from '../../base/counters.js';
 import { crc32c } from '../../base/crc32c.js';
+import type { MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { stoppedFiles } from '../../disk/scrub/stopped-files.js';
-import type { FileIntake } from '../../disk/transfer/incoming-files.js';
-import { type RebuildParts, rebuildFileIntake, rebuildIntake } from '../../host/repair/repair-intake.js';
+import { haltedSnapshotStore } from '../../host/repair/repair-intake.js';
 import { stoppedPeerPort } from '../../http/repair.js';
 import { RepairDirectory } from '../../member/damage/directory.js';
 import type { PeerAnswer, PeerRequest } from '../../member/ports/peers.js';
 import type { StoppedFiles } from '../../member/repair/examination.js';
 import type { Supervisor } from '../../member/supervisor.js';
+import type { SnapshotInbox } from '../../net/peers/snapshot-inbox.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { Disk, DiskFile } from '../../wire/wal/disk.js';
 import type { SimDisk } from './disk.js';
 import type { SimIo } from './io.js';
-import { answerPeer, type PeerProcess, type PostedSnapshot } from './peer-process.js';
-import { takeSnapshot } from './storage.js';
+import { answerPeer, type PeerProcess } from './peer-process.js';
+import { snapshotInboxOf } from './storage.js';
 import { dataDir, type SimWorld } from './world.js';
 
 export const memberFolder = `${dataDir}/member`;
@@ -60,11 +61,21 @@ export function readingOnly(disk: SimDisk): Disk {
 
 /** A process between two servers, as its peers see it. */
 export class HaltedProcess implements PeerProcess {
+  readonly snapshots: SnapshotInbox | undefined;
+
   constructor(
     private readonly world: SimWorld,
     readonly io: SimIo,
     private readonly supervisor: Supervisor,
-  ) {}
+  ) {
+    const { directory } = supervisor;
+    this.snapshots =
+      directory && snapshotInboxOf(this, haltedSnapshotStore({ io, directory, counters: new DiskCounters() }));
+  }
+
+  get id(): MemberId {
+    return this.world.site.own.id;
+  }
 
   get rate(): number {
     return this.world.clockRate;
@@ -80,23 +91,7 @@ export class HaltedProcess implements PeerProcess {
     this.supervisor.received(message);
   }
 
-  receivedSnapshot(posted: PostedSnapshot, done: (isKept: boolean) => void): void {
-    const parts = this.#rebuildParts;
-    if (parts === undefined) return done(false);
-    takeSnapshot(this, (index, transfer) => rebuildIntake(parts, index, transfer), posted, done);
-  }
-
-  receiveFiles(): FileIntake | undefined {
-    const parts = this.#rebuildParts;
-    return parts && rebuildFileIntake(parts);
-  }
-
   exportFiles(): undefined {}
-
-  get #rebuildParts(): RebuildParts | undefined {
-    const { directory } = this.supervisor;
-    return directory && { io: this.io, directory, counters: new DiskCounters() };
-  }
 
   serve(request: PeerRequest, answer: (answer: PeerAnswer) => void): void {
     answerPeer(stoppedPeerPort(this.supervisor), request, answer);

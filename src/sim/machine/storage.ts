@@ -1,17 +1,21 @@
 /** Opens the production storage of a simulated process, and lets the checker see what goes into it. */
-import { check } from '../../base/check.js';
-import { DiskCounters } from '../../base/counters.js';
+
+import { DiskCounters, PeerCounters } from '../../base/counters.js';
 import { crc32c } from '../../base/crc32c.js';
+import type { MemberId } from '../../base/ids.js';
 import { type Fields, type Logger, silentLogger } from '../../base/logger.js';
 import { DamagedFile } from '../../disk/damage.js';
 import { diskStorage } from '../../disk/disk-storage.js';
-import type { DatabaseIntake, Storage } from '../../disk/storage.js';
+import type { Storage } from '../../disk/storage.js';
 import { buckets } from '../../mvcc/buckets.js';
 import type { ValueStore, ValuesView } from '../../mvcc/value-store.js';
+import type { SnapshotStore } from '../../net/peers/peer-setup.js';
+import { SnapshotInbox } from '../../net/peers/snapshot-inbox.js';
+import type { Message } from '../../wire/raftpb/types.js';
 import { Violation } from '../checkers/checker.js';
 import { plantBeforeOpening, plantInStorage } from '../faults/storage-faults.js';
 import type { SimIo } from './io.js';
-import type { PeerProcess, PostedSnapshot } from './peer-process.js';
+import type { PeerProcess } from './peer-process.js';
 import { dataDir, type SimWorld } from './world.js';
 
 export async function openStorage(world: SimWorld, io: SimIo): Promise<Storage> {
@@ -89,22 +93,12 @@ export function watchViews(values: ValueStore): () => boolean {
   };
 }
 
-/** Stores a received database and then hands over its message, as the transport does. */
-export function takeSnapshot(
-  receiver: Pick<PeerProcess, 'received'> & { readonly io: SimIo },
-  intakeOf: (index: number, transfer: string | undefined) => DatabaseIntake,
-  { message, database, transfer }: PostedSnapshot,
-  done: (isKept: boolean) => void,
-): void {
-  check(message.snapshot !== undefined, 'a snapshot message carries one');
-  const { io } = receiver;
-  const intake = intakeOf(message.snapshot.metadata.index, transfer);
-  const kept = io.guard((failed: string | undefined) => {
-    if (failed === undefined) receiver.received(message);
-    done(failed === undefined);
-  });
-  intake.write(
-    database,
-    io.guard((failed) => (failed === undefined ? intake.finish(kept) : kept(failed))),
-  );
+/** Receives snapshots as the transport does. */
+export function snapshotInboxOf(
+  receiver: Pick<PeerProcess, 'received'> & { readonly io: SimIo; readonly id: MemberId },
+  store: SnapshotStore,
+): SnapshotInbox {
+  const received = receiver.io.guard((message: Message) => receiver.received(message));
+  const process = (message: Message) => void received(message);
+  return new SnapshotInbox({ memberId: receiver.id, log: silentLogger, counters: new PeerCounters(), store, process });
 }

@@ -8,10 +8,12 @@
  *
  * A link has one direction. `LinkQuality` decides how much is lost or delayed.
  */
+
 import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/ports/peers.js';
+import { SendAttempts } from '../../member/snapshot/transfer-progress.js';
 import { AppendDecoder, AppendEncoder } from '../../wire/peer/append-stream.js';
 import { MessageDecoder, MessageEncoder } from '../../wire/peer/message-stream.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
@@ -19,7 +21,7 @@ import type { PeerProcess } from '../machine/peer-process.js';
 import type { SimPort } from '../machine/site.js';
 import type { Schedule } from '../schedule.js';
 import { Post, Stream } from './link.js';
-import { sendSnapshotOver } from './snapshots.js';
+import { SnapshotTransfer } from './snapshots.js';
 
 /** A machine as the network sees it. */
 export interface NetworkHost {
@@ -59,6 +61,9 @@ export class SimNetwork {
   unannounced: readonly PeerFeature[] = [];
   /** Called for each message when it is sent. */
   onSend: (from: MemberId, message: Message) => void = () => {};
+  /** Called for each snapshot before any of it is sent. */
+  onTransfer: (transfer: SnapshotTransfer) => void = () => {};
+  newAttempts = () => new SendAttempts();
   messages = 0;
   snapshots = 0;
   /** For each request in flight, what fails it, and the member that is to answer it. */
@@ -122,6 +127,7 @@ export class SimNetwork {
       this.onSend(station.id, message);
       this.link(station, other).send(message);
     };
+    const attemptsByPeer = new Map<MemberId, SendAttempts>();
     const sendSnapshot = (to: MemberId, message: Message, dump: DatabaseDump, done: (arrived: boolean) => void) => {
       const other = this.#stations.get(to);
       if (other === undefined || peers.removed.has(to)) {
@@ -131,9 +137,11 @@ export class SimNetwork {
       }
       this.snapshots++;
       this.onSend(station.id, message);
+      const attempts = attemptsByPeer.get(to) ?? this.newAttempts();
+      attemptsByPeer.set(to, attempts);
       // The files are exported in the same turn as the dump was opened, so that both show the same state.
-      const files = peers.supports(to, 'format-4') ? host.exportFiles() : undefined;
-      sendSnapshotOver(this.link(station, other), { message, dump, files }, done);
+      const files = peers.supports(to, 'format-4') && !attempts.lackedRoomForFiles ? host.exportFiles() : undefined;
+      this.onTransfer(new SnapshotTransfer(this.link(station, other), { message, dump, files, attempts }, done));
     };
     return { send, sendSnapshot, peers };
   }
@@ -201,7 +209,7 @@ class SimPeers implements Peers {
     const fail = () => answer(undefined);
     network.requests.set(fail, id);
     network.schedule.after(request.timeoutMs / this.host.rate, fail);
-    if (other === undefined || !this.#known.has(id)) {
+    if (other === undefined || !(this.#known.has(id) || request.triesAnnouncedUrls === true)) {
       network.schedule.after(0, () => answer(undefined));
       return;
     }

@@ -1,101 +1,171 @@
 /** Sends a snapshot over a link: first the value files, if there are any, and then the database. */
-import { type Bytes, concatBytes, noBytes, text } from '../../base/bytes.js';
-import type { Random } from '../../base/random.js';
+
+import { type Bytes, noBytes, text } from '../../base/bytes.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
-import { type FileLink, receiveFiles, sendFiles } from '../../net/peers/snapshot-files.js';
+import {
+  type SendAttempts,
+  type SendOutcome,
+  StallDetector,
+  transferTickMs,
+} from '../../member/snapshot/transfer-progress.js';
+import { streamTimeoutMsMin } from '../../net/peers/peer-setup.js';
+import { type FileLink, filePaths, sendFiles, tokenHeader } from '../../net/peers/snapshot-files.js';
+import { outcomeOf } from '../../net/peers/snapshot-sender.js';
 import { writeUint64 } from '../../wire/peer/message-stream.js';
-import { SnapshotPostReader } from '../../wire/peer/snapshot-post.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { messageSize, writeMessage } from '../../wire/raftpb/codec.js';
 import type { Message } from '../../wire/raftpb/types.js';
-import { answerPeer } from '../machine/peer-process.js';
+import type { PeerProcess } from '../machine/peer-process.js';
 import type { Link } from './network.js';
+import { SnapshotPost } from './snapshot-post.js';
 
 /** How much of a database is read, and how much is planned, in one step. */
 const pieceBytes = 16 << 10;
 const planBytes = 64 << 10;
-const answerWithinMs = 10_000;
 
 interface OutgoingSnapshot {
   readonly message: Message;
   readonly dump: DatabaseDump;
   readonly files: ExportedFiles | undefined;
+  readonly attempts: SendAttempts;
 }
 
-/** The dump is read piece by piece, and the receiver uses the database only once it is complete. */
-export function sendSnapshotOver(
-  link: Link,
-  { message, dump, files }: OutgoingSnapshot,
-  done: (arrived: boolean) => void,
-): void {
-  const { from, to, network } = link;
-  const { schedule, random } = network;
-  const [fromLife, toLife] = [from.life, to.life];
-  const reader = new SnapshotPostReader();
-  const pieces: Bytes[] = [];
-  let open = true;
-  const inSender = (ms: number, act: () => void) =>
-    schedule.after(ms, () => from.life === fromLife && from.deliver(() => open && act()));
-  const isBroken = () => link.blocked || link.lost || to.life !== toLife || toLife === 0;
-  const end = (arrived: boolean) => {
-    open = false;
+/** The receiver runs production code. The sender shares its rules for stalls and formats with production. */
+export class SnapshotTransfer {
+  /** The time that each piece of the database takes, beyond the link's latency. */
+  pieceMs = 0;
+  /** Nothing passes in either direction any more, and neither end is told. */
+  isStalled = false;
+  /** The share of the database that has been sent. */
+  sentShare = 0;
+  outcome: SendOutcome | undefined;
+  readonly #fromLife: number;
+  readonly #toLife: number;
+  readonly #stall = new StallDetector();
+  readonly #posts: SnapshotPost[] = [];
+
+  constructor(
+    readonly link: Link,
+    readonly snapshot: OutgoingSnapshot,
+    private readonly done: (arrived: boolean) => void,
+  ) {
+    this.#fromLife = link.from.life;
+    this.#toLife = link.to.life;
+    if (snapshot.files !== undefined) snapshot.dump.omitRevisions();
+    snapshot.dump.whenLost(() => this.#end('failed'));
+    this.#inSender(link.latencyMs(), () => this.#plan());
+    this.#tick();
+  }
+
+  get isOpen(): boolean {
+    return this.outcome === undefined && this.link.from.life === this.#fromLife;
+  }
+
+  /** The sender sees its connections fail, and the receiver hears nothing more. */
+  reset(): void {
+    this.isStalled = true;
+    this.#inSender(0, () => this.#end('failed'));
+  }
+
+  #tick(): void {
+    this.#inSender(transferTickMs, () => {
+      if (!this.isStalled && this.link.to.life !== this.#toLife) this.#end('failed');
+      else if (this.#stall.tick(this.snapshot.attempts.timeoutMs(streamTimeoutMsMin, 0))) this.#end('stalled');
+      else this.#tick();
+    });
+  }
+
+  #plan(): void {
+    const { dump, files } = this.snapshot;
+    this.#stall.progressed();
+    if (!dump.plan(planBytes)) return this.#inSender(this.link.latencyMs(), () => this.#plan());
+    if (files === undefined) return this.#postDatabase('/raft/snapshot', {});
+    sendFiles(files, { post: this.#postFiles, pace: async () => {} }).then(
+      (token) =>
+        this.#inSender(0, () => {
+          files.close();
+          this.#postDatabase(filePaths.records, { [tokenHeader]: token });
+        }),
+      (cause) => this.#inSender(0, () => this.#end(outcomeOf(String(cause)))),
+    );
+  }
+
+  readonly #postFiles: FileLink['post'] = (path, headers, body = noBytes) =>
+    new Promise((resolve, reject) => {
+      const post = new SnapshotPost(path, headers, (answer) =>
+        this.#toSender(() => (answer.status === 200 ? resolve(answer.body) : reject(new Error(text(answer.body))))),
+      );
+      this.#open(post, body, () => post.complete());
+    });
+
+  #postDatabase(path: string, headers: Record<string, string>): void {
+    const { dump } = this.snapshot;
+    const [message] = this.link.tampered(this.snapshot.message);
+    if (message === undefined) return this.#end('failed');
+    const post = new SnapshotPost(path, headers, ({ status, body }) =>
+      this.#toSender(() => this.#end(outcomeOf(status === 204 ? undefined : text(body)))),
+    );
+    const next = () =>
+      this.#inSender(this.pieceMs, () => {
+        this.#stall.progressed();
+        const piece = dump.next(1 + this.link.network.random.below(pieceBytes))?.slice();
+        if (piece !== undefined) this.sentShare += piece.length / dump.sizeBytes;
+        this.#toReceiver(() => (piece === undefined ? post.complete() : post.take(piece, next)));
+      });
+    const head = headOf(message);
+    const cut = this.link.network.random.below(head.length);
+    this.#open(post, head.subarray(0, cut), () => post.take(head.subarray(cut), next));
+  }
+
+  #open(post: SnapshotPost, first: Bytes, taken: () => void): void {
+    this.#posts.push(post);
+    this.#toReceiver(({ snapshots }) => {
+      if (snapshots === undefined) return this.reset();
+      if (post.ended) return;
+      post.receiver = snapshots.serve(post, this.link.from.id);
+      post.take(first, taken);
+    });
+  }
+
+  #end(outcome: SendOutcome): void {
+    const { dump, files, attempts } = this.snapshot;
+    const { from, network } = this.link;
+    if (!this.isOpen) return;
+    this.outcome = outcome;
+    attempts.ended(outcome, files !== undefined);
     files?.close();
     dump.close();
-    schedule.after(0, () => from.life === fromLife && from.deliver(() => done(arrived)));
-  };
-  const post: FileLink['post'] = (path, headers, body = noBytes) =>
-    new Promise((resolve, reject) => {
-      const fail = () => reject(new Error('the request has failed'));
-      inSender(answerWithinMs, fail);
-      inSender(link.latencyMs(), () => {
-        if (isBroken()) return fail();
-        schedule.after(0, () =>
-          to.deliver((host) => {
-            const intake = host.receiveFiles();
-            if (intake === undefined) return inSender(link.latencyMs(), fail);
-            const request = { method: 'POST', path, headers, body, timeoutMs: answerWithinMs } as const;
-            answerPeer(
-              (exchange) => receiveFiles(exchange, intake),
-              request,
-              (answer) =>
-                inSender(link.latencyMs(), () =>
-                  answer.status === 200 ? resolve(answer.body) : reject(new Error(text(answer.body))),
-                ),
-            );
-          }),
-        );
-      });
+    this.#toReceiver(() => {
+      for (const post of this.#posts) post.abort();
     });
-  const plan = () => {
-    if (isBroken()) return end(false);
-    if (!dump.plan(planBytes)) return inSender(link.latencyMs(), plan);
-    if (files === undefined) return send(headOf(message), undefined);
-    sendFiles(files, { post, pace: async () => {} }).then(
-      (token) =>
-        inSender(0, () => {
-          files.close();
-          send(headOf(message), token);
-        }),
-      () => inSender(0, () => end(false)),
+    network.schedule.after(
+      0,
+      () => from.life === this.#fromLife && from.deliver(() => this.done(outcome === 'arrived')),
     );
-  };
-  const send = (piece: Bytes | undefined, transfer: string | undefined): void => {
-    if (isBroken()) return end(false);
-    if (piece !== undefined) {
-      for (const part of cut(piece.slice(), random)) pieces.push(reader.add(part));
-      return inSender(link.latencyMs(), () => send(dump.next(1 + random.below(pieceBytes)), transfer));
-    }
-    const [arrived] = reader.message === undefined ? [] : link.tampered(reader.message);
-    if (arrived === undefined) return end(false);
-    // A missing response counts as a failure.
-    inSender(answerWithinMs, () => end(false));
-    const posted = { message: arrived, database: concatBytes(pieces), transfer };
-    to.deliver((host) => host.receivedSnapshot(posted, (isKept) => inSender(link.latencyMs(), () => end(isKept))));
-  };
-  if (files !== undefined) dump.omitRevisions();
-  dump.whenLost(() => open && end(false));
-  inSender(link.latencyMs(), plan);
+  }
+
+  #toReceiver(act: (process: PeerProcess) => void): void {
+    const { link } = this;
+    link.network.schedule.after(link.latencyMs(), () => {
+      if (this.isStalled) return;
+      if (link.blocked || link.lost || link.to.life !== this.#toLife || this.#toLife === 0) this.reset();
+      else link.to.deliver(act);
+    });
+  }
+
+  #toSender(act: () => void): void {
+    this.#inSender(this.link.latencyMs(), () => {
+      if (this.isStalled) return;
+      this.#stall.progressed();
+      act();
+    });
+  }
+
+  #inSender(ms: number, act: () => void): void {
+    const { from, network } = this.link;
+    network.schedule.after(ms, () => this.isOpen && from.deliver(() => this.isOpen && act()));
+  }
 }
 
 function headOf(message: Message): Uint8Array {
@@ -104,10 +174,4 @@ function headOf(message: Message): Uint8Array {
   writeUint64(writer, size);
   writeMessage(writer, message);
   return writer.copy();
-}
-
-function* cut(bytes: Uint8Array, random: Random): Iterable<Uint8Array> {
-  const at = random.below(bytes.length + 1);
-  if (at > 0) yield bytes.subarray(0, at);
-  if (at < bytes.length) yield bytes.subarray(at);
 }

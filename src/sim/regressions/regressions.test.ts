@@ -7,8 +7,9 @@ import { hashes } from './hashes.js';
 import { leases } from './leases.js';
 import { slowReaders } from './slow-readers.js';
 import { snapshots } from './snapshots.js';
+import { transfers } from './transfers.js';
 
-for (const scenario of [...leases, ...snapshots, ...hashes, ...slowReaders]) {
+for (const scenario of [...leases, ...snapshots, ...transfers, ...hashes, ...slowReaders]) {
   test(scenario.holds, () => runScenario(scenario));
   test(`fails with the mistake planted: ${scenario.holds}`, async () => ok(await detectsMistake(scenario)));
 }

@@ -1,12 +1,24 @@
 /** Mistakes with the databases that arrive with snapshots. */
-import { silentLogger } from '../../base/logger.js';
-import { discardUnused } from '../../disk/received-database.js';
+
+import { utf8 } from '../../base/bytes.js';
+import { filePaths } from '../../net/peers/snapshot-files.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { rule } from '../checkers/checker.js';
+import { deciding, without } from '../faults/snapshot-faults.js';
+import type { SimHost } from '../machine/host.js';
+import { SnapshotPost } from '../network/snapshot-post.js';
 import type { Scenario } from '../runs/scenario.js';
 import type { ScriptedCluster } from '../runs/scripted-cluster.js';
 
 const snapFolder = '/data/member/snap';
+
+function offerTooMuch(cluster: ScriptedCluster, host: SimHost): void {
+  const post = new SnapshotPost(filePaths.list, {}, () => {});
+  cluster.reach(host, () => {
+    post.receiver = host.snapshots.serve(post, cluster.leader.id);
+    post.take(utf8(JSON.stringify({ index: 2 ** 40 })), () => post.complete());
+  });
+}
 
 /** A follower stores a database, and gets its message only after another snapshot has not fitted. */
 async function overtakenSnapshot(cluster: ScriptedCluster): Promise<void> {
@@ -24,11 +36,8 @@ async function overtakenSnapshot(cluster: ScriptedCluster): Promise<void> {
   const index = held?.snapshot?.metadata.index ?? 0;
   cluster.cutOff(follower);
   await cluster.write(cluster.leader, 5);
-  const { disk } = follower.world;
-  disk.capacityBytes = disk.usedBytes + (3 << 20);
-  cluster.reach(host, () => host.storage.receiveDatabase(index + 1).write(new Uint8Array(2 << 20), () => {}));
+  offerTooMuch(cluster, host);
   await cluster.until(() => !host.hasDatabase(index), 'the unused database to be discarded');
-  disk.capacityBytes = Number.POSITIVE_INFINITY;
   cluster.network.openAll();
   cluster.reach(host, () => held && received.call(host, held));
   await cluster.run(3000);
@@ -38,9 +47,7 @@ async function overtakenSnapshot(cluster: ScriptedCluster): Promise<void> {
 export const snapshots: readonly Scenario[] = [
   {
     holds: 'a database that raft has not accepted is discarded if another needs its space',
-    fault({ storage }) {
-      storage.discardReceived = () => {};
-    },
+    fault: without('removeDatabase'),
     seen: /the unused database to be discarded/,
     play: overtakenSnapshot,
   },
@@ -54,20 +61,12 @@ export const snapshots: readonly Scenario[] = [
   },
   {
     holds: 'the database of an accepted snapshot is not discarded to make room',
-    fault({ storage, assembled: { member } }) {
-      const guard = member.historyGuard;
-      if (guard === undefined) return;
-      const { tick } = guard;
-      guard.tick = () => {
-        tick.call(guard);
-        storage.discardReceived?.((index) => index === member.node.raft.log.committed);
-      };
-    },
+    fault: deciding((step) => (event, raft) => step(event, raft && { ...raft, committed: raft.durable })),
     seen: /a process ended itself/,
     async play(cluster) {
       const { follower } = cluster;
       const host = cluster.hostOf(follower);
-      const { storage, io } = host;
+      const { storage } = host;
       await cluster.fallBehind(follower);
       const { saveSnapshot } = storage;
       let save: (() => void) | undefined;
@@ -77,8 +76,7 @@ export const snapshots: readonly Scenario[] = [
       cluster.network.openAll();
       await cluster.until(() => save !== undefined, 'raft to accept a snapshot');
       cluster.cutOff(follower);
-      // As if another snapshot were refused before each tick.
-      storage.discardReceived = (isUnused) => void discardUnused(io, snapFolder, isUnused, silentLogger);
+      offerTooMuch(cluster, host);
       await cluster.run(500);
       storage.saveSnapshot = saveSnapshot;
       cluster.reach(host, () => save?.());

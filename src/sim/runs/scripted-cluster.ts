@@ -33,6 +33,7 @@ export interface ScriptedClusterOptions {
   readonly snapshotCount?: number;
   readonly snapshotsMax?: number;
   readonly compactionBatchLimit?: number;
+  readonly repairs?: boolean;
   readonly member?: Partial<MemberOptions>;
 }
 
@@ -236,7 +237,7 @@ export class ScriptedCluster {
 }
 
 function worldOptions(options: ScriptedClusterOptions, fault: ScriptedFault) {
-  const { snapshotCount = 20, snapshotsMax = 2, compactionBatchLimit = 1000, member } = options;
+  const { snapshotCount = 20, snapshotsMax = 2, compactionBatchLimit = 1000, repairs = false, member } = options;
   return {
     fault: typeof fault === 'function' ? ('none' as const) : fault,
     snapshotCount,
@@ -248,6 +249,7 @@ function worldOptions(options: ScriptedClusterOptions, fault: ScriptedFault) {
     snapshotsMax,
     compactionBatchLimit,
     diskPace: 3,
+    repairs,
     ...(member && { member }),
   };
 }

@@ -1,0 +1,74 @@
+/** The space that received snapshots take on a running member's disk. `IncomingSnapshots` decides what is removed. */
+import { join } from 'node:path';
+import { isBug } from '../../base/check.js';
+import { faultText } from '../../base/fault.js';
+import type { Logger } from '../../base/logger.js';
+import type { StoredDatabase } from '../../member/snapshot/incoming-snapshots.js';
+import { hex16 } from '../../wire/wal/format.js';
+import { parseSnapDbName, snapDbName } from '../../wire/wal/snap-file.js';
+import type { Io } from '../io.js';
+import { IncomingFiles } from '../transfer/incoming-files.js';
+import type { MemberSpace } from './member-space.js';
+
+export interface SnapshotSpaceParts {
+  readonly io: Io;
+  readonly folder: string;
+  readonly space: MemberSpace;
+  readonly log: Logger;
+  /** Ends the member. Its next start removes what is left. */
+  readonly diskFailed: (cause: unknown) => void;
+}
+
+export class SnapshotSpace {
+  readonly #parts: SnapshotSpaceParts;
+
+  constructor(parts: SnapshotSpaceParts) {
+    this.#parts = parts;
+  }
+
+  get areWritesBlocked(): boolean {
+    return this.#parts.space.data.isWaiting;
+  }
+
+  setWaiting(isWaiting: boolean): void {
+    if (isWaiting) this.#parts.space.snapshotRefused();
+    else this.#parts.space.forgetRefusedSnapshot();
+  }
+
+  databases(): StoredDatabase[] {
+    const { io, folder } = this.#parts;
+    const names = this.#attempt(() => io.listNow(folder)) ?? [];
+    return names
+      .flatMap((name) => parseSnapDbName(name) ?? [])
+      .map((index) => ({ index, hasSnapFile: names.some((name) => name.endsWith(`-${hex16(index)}.snap`)) }));
+  }
+
+  /** The database loses its name at once. */
+  removeDatabase(index: number): void {
+    const { io, folder, log, diskFailed } = this.#parts;
+    const discarded = join(folder, `tmp-${io.random(2 ** 32)}-${snapDbName(index)}`);
+    this.#attempt(() => {
+      io.renameNow(join(folder, snapDbName(index)), discarded);
+      log.info('removing an unused snapshot to make room for another', { 'snapshot-index': index });
+      // Without the sync, a crash could leave part of a folder under its final name.
+      io.syncFolder(folder)
+        .then(() => io.remove(discarded))
+        .catch(diskFailed);
+    });
+  }
+
+  removeFiles(): void {
+    IncomingFiles.in(this.#parts.io, this.#parts.folder).remove();
+  }
+
+  /** A call that fails here has changed nothing, and is repeated when the next snapshot does not fit. */
+  #attempt<T>(act: () => T): T | undefined {
+    try {
+      return act();
+    } catch (cause) {
+      if (isBug(cause)) throw cause;
+      this.#parts.log.warn('failed to remove an unused snapshot', { error: faultText(cause) });
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,244 @@
+/**
+ * Decides about the snapshots that arrive at a member. `net/peers/snapshot-inbox.ts` carries the decisions out.
+ *
+ * A transfer is either one post of a database, or all of one sender's requests for value files:
+ *
+ *     open -> database -> checking -> stored          open <-> files
+ *                `-> open (ignored)
+ *
+ * 1. Transfers run side by side. A database is ignored once a higher term is known, because raft would ignore it.
+ * 2. A transfer ends when it has made no progress for the read timeout, whatever the others do.
+ * 3. If one does not fit, the databases that raft does not need are removed, and its sender tries again.
+ * 4. The member waits for space, and so may exit, only if a snapshot that it needs did not fit by itself.
+ * 5. If the member's own writes wait for space, all transfers give way.
+ *
+ * So a member with room for one snapshot catches up once the faults end, and no discarded transfer keeps its space.
+ */
+import type { MemberId } from '../../base/ids.js';
+import { StallDetector } from './transfer-progress.js';
+
+export type TransferId = number;
+
+export interface RaftPosition {
+  readonly term: number;
+  readonly lastIndex: number;
+  /** Raft commits a snapshot's index as it accepts the snapshot. */
+  readonly committed: number;
+  /** The value store durably has the entries up to here. */
+  readonly durable: number;
+  /** The index of a snapshot that waits for the comparison of histories. */
+  readonly held: number | undefined;
+}
+
+export interface StoredDatabase {
+  readonly index: number;
+  /** Raft has accepted it, perhaps before a crash, and a later start may begin there. */
+  readonly hasSnapFile: boolean;
+}
+
+export interface PostedDatabase {
+  /** 0 for a repair's snapshot, which is never ignored, because a repair can ask several peers. */
+  readonly term: number;
+  readonly index: number;
+  /** It has only the records. The revisions came as value files. */
+  readonly usesFiles: boolean;
+}
+
+export type TransferEvent =
+  | { readonly kind: 'opened'; readonly id: TransferId; readonly from: MemberId }
+  | { readonly kind: 'databaseBegan'; readonly id: TransferId; readonly database: PostedDatabase }
+  | { readonly kind: 'progressed' | 'filesAccepted' | 'received' | 'stored' | 'ended'; readonly id: TransferId }
+  | { readonly kind: 'lackedRoom'; readonly id: TransferId; readonly stored: readonly StoredDatabase[] }
+  | { readonly kind: 'writesBlocked'; readonly stored: readonly StoredDatabase[] }
+  | { readonly kind: 'tick'; readonly timeoutMs: number }
+  | { readonly kind: 'stopped' };
+
+export type BreakReason = 'stalled' | 'noRoom' | 'stopped';
+
+export type TransferEffect =
+  /** Removes the partial database, and reads the rest without storing it. */
+  | { readonly do: 'ignore'; readonly id: TransferId }
+  | { readonly do: 'breakOff'; readonly id: TransferId; readonly why: BreakReason }
+  /**
+   * Tells the leader how far the log reaches. After a repair or a lost acknowledgment it does not know, and would keep
+   * sending snapshots to a member that it could serve from its log.
+   */
+  | { readonly do: 'reportPosition'; readonly to: MemberId; readonly term: number }
+  | { readonly do: 'removeDatabase'; readonly index: number }
+  | { readonly do: 'removeFiles' | 'waitForSpace' | 'stopWaiting' };
+
+interface Transfer {
+  readonly id: TransferId;
+  readonly from: MemberId;
+  readonly stall: StallDetector;
+  /** An open transfer takes no space. */
+  phase: 'open' | 'files' | 'database' | 'checking';
+  database: PostedDatabase | undefined;
+  /** Whether another transfer has ever taken space beside this one. */
+  hasSharedDisk: boolean;
+}
+
+export class IncomingSnapshots {
+  readonly #transfers = new Map<TransferId, Transfer>();
+  /** The end of the log when value files last arrived. Undefined at first, because an earlier process may have left some. */
+  #filesLastIndex: number | undefined;
+  /** The index of the snapshot for which the member waits for space. */
+  #awaitedIndex = Number.POSITIVE_INFINITY;
+  /** The value files have fitted, but their records have not. More files are then no sign of room. */
+  #lackedRoomForRecords = false;
+
+  /** `raft` is undefined while the member is halted. No complete database is removed then: it may be the last copy. */
+  step(event: TransferEvent, raft: RaftPosition | undefined): TransferEffect[] {
+    switch (event.kind) {
+      case 'opened': {
+        const { id, from } = event;
+        const stall = new StallDetector();
+        this.#transfers.set(id, { id, from, stall, phase: 'open', database: undefined, hasSharedDisk: false });
+        return [];
+      }
+      case 'tick':
+        return [
+          ...this.#breakOff('stalled', ({ stall }) => stall.tick(event.timeoutMs)),
+          ...this.#ignoreBelow(raft?.term ?? 0),
+          ...(raft === undefined ? [] : this.#expireFiles(raft)),
+          ...((raft?.committed ?? 0) >= this.#awaitedIndex ? this.#stopWaiting() : []),
+        ];
+      case 'writesBlocked':
+        return [
+          ...this.#breakOff('noRoom', takesSpace),
+          ...this.#removeFiles(),
+          ...this.#removeUnused(event.stored, raft),
+        ];
+      case 'stopped':
+        return this.#breakOff('stopped', () => true);
+      case 'progressed':
+        this.#transfers.get(event.id)?.stall.progressed();
+        return [];
+      case 'filesAccepted':
+        return this.#with(event.id, (transfer) => this.#filesAccepted(transfer, raft));
+      case 'databaseBegan':
+        return this.#with(event.id, (transfer) => this.#databaseBegan(transfer, event.database));
+      case 'received':
+        return this.#with(event.id, (transfer) => {
+          if (transfer.phase === 'database') transfer.phase = 'checking';
+          return [];
+        });
+      case 'lackedRoom':
+        return this.#with(event.id, (transfer) => this.#lackedRoom(transfer, event.stored, raft));
+      case 'stored':
+        return this.#stopWaiting();
+      case 'ended':
+        this.#transfers.delete(event.id);
+        return [];
+    }
+  }
+
+  /** The disk may still report on a transfer that was broken off. */
+  #with(id: TransferId, decide: (transfer: Transfer) => TransferEffect[]): TransferEffect[] {
+    const transfer = this.#transfers.get(id);
+    return transfer === undefined ? [] : decide(transfer);
+  }
+
+  get #all(): Transfer[] {
+    return [...this.#transfers.values()];
+  }
+
+  /** There is one folder for value files, and it belongs to the sender that began last. */
+  #filesAccepted(transfer: Transfer, raft: RaftPosition | undefined): TransferEffect[] {
+    if (transfer.phase === 'files') return [];
+    for (const other of this.#all) if (other.phase === 'files') other.phase = 'open';
+    transfer.phase = 'files';
+    this.#filesLastIndex = raft?.lastIndex;
+    this.#noteSharing();
+    return this.#lackedRoomForRecords ? [] : this.#stopWaiting();
+  }
+
+  #databaseBegan(transfer: Transfer, database: PostedDatabase): TransferEffect[] {
+    for (const other of this.#all) if (other.phase === 'files' && other.from === transfer.from) other.phase = 'open';
+    transfer.phase = 'database';
+    transfer.database = database;
+    this.#noteSharing();
+    const ignored = this.#ignoreBelow(Math.max(...this.#all.map((each) => each.database?.term ?? 0)));
+    // A whole database has no use for the files of an interrupted transfer, and may need their space.
+    return [...ignored, ...this.#removeFiles()];
+  }
+
+  #noteSharing(): void {
+    const sharing = this.#all.filter(takesSpace);
+    if (sharing.length > 1) for (const transfer of sharing) transfer.hasSharedDisk = true;
+  }
+
+  #lackedRoom(transfer: Transfer, stored: readonly StoredDatabase[], raft: RaftPosition | undefined): TransferEffect[] {
+    const { database, hasSharedDisk } = transfer;
+    transfer.phase = 'open';
+    const removals = this.#removeUnused(stored, raft);
+    // After value files, the sender tries etcd's format, which may be smaller.
+    if (raft === undefined || database === undefined || database.term === 0 || database.term < raft.term)
+      return removals;
+    const wasAlone = !hasSharedDisk && removals.length === 0 && !stored.some(({ index }) => isInUse(index, raft));
+    const waiting = wasAlone && database.index > raft.committed ? this.#waitForSpace(database) : [];
+    return [...removals, ...waiting, { do: 'reportPosition', to: transfer.from, term: database.term }];
+  }
+
+  /** Records get a second chance, because etcd's format follows them too. Version 0.5.0 sends the same again instead. */
+  #waitForSpace({ index, usesFiles }: PostedDatabase): TransferEffect[] {
+    const isFinal = !usesFiles || this.#lackedRoomForRecords;
+    this.#lackedRoomForRecords ||= usesFiles;
+    this.#awaitedIndex = index;
+    return isFinal ? [{ do: 'waitForSpace' }] : [];
+  }
+
+  #stopWaiting(): TransferEffect[] {
+    this.#lackedRoomForRecords = false;
+    this.#awaitedIndex = Number.POSITIVE_INFINITY;
+    return [{ do: 'stopWaiting' }];
+  }
+
+  #ignoreBelow(newestTerm: number): TransferEffect[] {
+    return this.#all.flatMap((transfer) => {
+      const term = transfer.database?.term ?? 0;
+      if (transfer.phase !== 'database' || term === 0 || term >= newestTerm) return [];
+      transfer.phase = 'open';
+      return { do: 'ignore', id: transfer.id };
+    });
+  }
+
+  /** A database that has arrived completely no longer depends on its sender, and is left to finish. */
+  #breakOff(why: BreakReason, isChosen: (transfer: Transfer) => boolean): TransferEffect[] {
+    const chosen = this.#all.filter((transfer) => transfer.phase !== 'checking' && isChosen(transfer));
+    for (const { id } of chosen) this.#transfers.delete(id);
+    return chosen.map(({ id }) => ({ do: 'breakOff', id, why }));
+  }
+
+  #removeUnused(stored: readonly StoredDatabase[], raft: RaftPosition | undefined): TransferEffect[] {
+    if (raft === undefined) return [];
+    const isChecked = (index: number) =>
+      this.#all.some(({ phase, database }) => phase === 'checking' && database?.index === index);
+    return stored
+      .filter(({ index, hasSnapFile }) => index <= raft.durable || !hasSnapFile)
+      .filter(({ index }) => !isInUse(index, raft) && !isChecked(index))
+      .map(({ index }) => ({ do: 'removeDatabase', index }));
+  }
+
+  /** The files of an interrupted transfer are kept for the next attempt, until the log has grown without them. */
+  #expireFiles({ lastIndex }: RaftPosition): TransferEffect[] {
+    this.#filesLastIndex ??= lastIndex;
+    // An open transfer may be about to claim them.
+    return lastIndex > this.#filesLastIndex && this.#transfers.size === 0 ? this.#removeFiles() : [];
+  }
+
+  #removeFiles(): TransferEffect[] {
+    if (this.#all.some(needsFiles)) return [];
+    this.#filesLastIndex = Number.POSITIVE_INFINITY;
+    return [{ do: 'removeFiles' }];
+  }
+}
+
+const takesSpace = ({ phase }: Transfer): boolean => phase !== 'open';
+
+const needsFiles = (transfer: Transfer): boolean =>
+  transfer.phase === 'files' || (takesSpace(transfer) && transfer.database?.usesFiles === true);
+
+/** Whether raft is about to get the snapshot at `index`, or may be installing it. */
+const isInUse = (index: number, { held, durable, committed }: RaftPosition): boolean =>
+  index === held || (index > durable && index <= committed);

@@ -1,0 +1,46 @@
+/** When a snapshot's transfer has stalled, for both of its ends, and what the sender changes after a failure. */
+
+/** Silence is counted in ticks, so a pause of this process counts as one tick at most. */
+export const transferTickMs = 500;
+
+export class StallDetector {
+  #silentMs = 0;
+
+  /** Bytes have moved, or the transfer is waiting for this member and not for the network. */
+  progressed(): void {
+    this.#silentMs = 0;
+  }
+
+  /** Returns whether the transfer has stalled. */
+  tick(timeoutMs: number): boolean {
+    this.#silentMs += transferTickMs;
+    return this.#silentMs > timeoutMs;
+  }
+}
+
+export type SendOutcome = 'arrived' | 'stalled' | 'noRoom' | 'failed';
+
+/** A receiver that has everything syncs and checks it before it answers. This allows for a slow disk. */
+const savedBytesPerMs = 4000;
+const doublingsMax = 4;
+
+/** What a sender has learned from its attempts to reach one peer. */
+export class SendAttempts {
+  /** The next snapshot then uses etcd's format, which omits dropped rows. */
+  lackedRoomForFiles = false;
+  #stalls = 0;
+
+  /**
+   * The sender cannot tell a stall from a slow link or a slow disk at the receiver. So it waits twice as long as the
+   * receiver, and twice as long again after each stall. `savingBytes` is the snapshot's size once all of it is sent.
+   */
+  timeoutMs(readMs: number, savingBytes: number): number {
+    return (2 * readMs + savingBytes / savedBytesPerMs) * 2 ** Math.min(this.#stalls, doublingsMax);
+  }
+
+  ended(outcome: SendOutcome, hadFiles: boolean): void {
+    this.lackedRoomForFiles = hadFiles && outcome === 'noRoom';
+    if (outcome === 'stalled') this.#stalls++;
+    else if (outcome === 'arrived') this.#stalls = 0;
+  }
+}

@@ -1,0 +1,34 @@
+/** Mistakes in `IncomingSnapshots`. Each changes what the state machine is told, or what it answers. */
+import type { IncomingSnapshots, TransferEffect } from '../../member/snapshot/incoming-snapshots.js';
+import type { Plant } from '../runs/scripted-cluster.js';
+
+type Step = IncomingSnapshots['step'];
+
+export const deciding =
+  (change: (step: Step) => Step): Plant =>
+  ({ snapshots: { decisions } }) => {
+    decisions.step = change(decisions.step.bind(decisions));
+  };
+
+export const without = (omitted: TransferEffect['do']): Plant =>
+  deciding((step) => (event, raft) => step(event, raft).filter((effect) => effect.do !== omitted));
+
+export const exits = /a process ended itself/;
+export const staysBehind = /has not caught up/;
+export const keepsSpace = /a discarded transfer keeps its space/;
+export const keepsWaiting = /has caught up waits for space/;
+
+/** Random runs must find these. */
+export const snapshotFaults = {
+  stallNotEnded: { plant: without('breakOff'), seen: [keepsSpace, staysBehind, exits] },
+  unusedDatabaseKept: { plant: without('removeDatabase'), seen: [staysBehind, exits] },
+  filesKept: { plant: without('removeFiles'), seen: [keepsSpace, staysBehind, exits] },
+  /** The member waits for space whenever a snapshot does not fit, even beside another one. */
+  everyRefusalCounts: {
+    plant: deciding((step) => (event, raft) => [
+      ...step(event, raft),
+      ...(event.kind === 'lackedRoom' ? [{ do: 'waitForSpace' } as const] : []),
+    ]),
+    seen: [exits, keepsWaiting],
+  },
+} satisfies Record<string, { readonly plant: Plant; readonly seen: readonly RegExp[] }>;

@@ -177,7 +177,7 @@ export function coverageRows(chain: Chain, { ranges, unlisted }: Inventory, all:
   if (unlisted)
     rows.push([
       'not checked',
-      `the files of revisions ${unlisted.from.revision} to ${unlisted.to.revision}: use backup list --all-files`,
+      `the files of revisions ${unlisted.from.revision} to ${unlisted.to.revision}: use quorateutl backup list --all-files`,
     ]);
   if (chain.coverage === undefined) return [...rows, ['times', `not exact: the chain ${format1Warning}`]];
   const { spans, gaps } = timesOf(chain, ranges, all);

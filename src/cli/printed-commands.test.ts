@@ -103,7 +103,9 @@ test('a size is converted only for a flag that counts bytes', () => {
     valueHint('integer', name, '1MiB').endsWith(' is 1048576'),
   );
   ok(converted.some(({ name }) => name === 'quota-backend-bytes'));
-  const others = converted.filter(({ name, help }) => !/bytes|ignored|^$/.test(help) && !name.includes('bytes'));
+  const others = converted.filter(({ name, help }) => !/\bbytes|ignored|^$/.test(help) && !name.endsWith('-bytes'));
   deepEqual(others, []);
   equal(valueHint('integer', 'quota-backend-bytes', '8GB').split(' ').at(-1), '8000000000');
+  const inMegabytes = (size: string) => valueHint('integer', 'snapshot-send-rate-megabytes', size).split(' ').at(-1);
+  deepEqual(['100MB', '2G', '10kB'].map(inMegabytes), ['100', '2000', '1']);
 });

@@ -19,8 +19,11 @@ export function hiddenSpaceHint(text: string): string | undefined {
 /** `name` is that of the flag, and `text` its refused value. */
 export function valueHint(kind: ValueKind, name: string, text: string): string {
   const [, amount, unit = '', binary] = /^(\d+(?:\.\d+)?) ?([kmgt])(i?)b?$/i.exec(text) ?? [];
-  if (kind !== 'integer' || amount === undefined || !/bytes|size/.test(name))
+  if (kind !== 'integer' || amount === undefined || !/bytes$|map-size$/.test(name))
     return hiddenSpaceHint(text) ?? expected[kind];
   const bytes = Number(amount) * (binary ? 1024 : 1000) ** (1 + 'kmgt'.indexOf(unit.toLowerCase()));
+  // Rounding down could give 0, which turns such a flag off.
+  if (name.endsWith('megabytes'))
+    return `expected a whole number of megabytes without a unit, such as ${Math.ceil(bytes / 1e6)}`;
   return `expected a number of bytes without a unit: ${text} is ${Math.round(bytes)}`;
 }

@@ -108,3 +108,10 @@ test('--require-data starts only on data', async () => {
   await program.line('serving client traffic');
   await program.stop();
 });
+
+test('a member with a separate WAL is referred to a command that converts it', async () => {
+  const dir = await filled();
+  renameSync(join(dir, 'member', 'wal'), `${dir}.wal`);
+  await refuses(dir, /use "quorateutl export" with --wal-dir/);
+  equal((await runUtility('export', dir, '--wal-dir', `${dir}.wal`, '--data-dir', `${dir}.new`)).code, 0);
+});

@@ -12,11 +12,12 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { compareVersions, parseVersion, shortVersion, type Version, versionText } from '../../cluster/version.js';
 import { hasGoDatabase } from '../go-data-dir.js';
-import { valuesFolderOf } from '../member-folders.js';
+import { logFolderOf, valuesFolderOf } from '../member-folders.js';
 import { removeEmpty, revertFolderOf } from '../new-directory.js';
 import { renameNow, syncFolderNow } from '../platform.js';
 import { folderInUse } from '../values/replacement.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
+import { logExists } from '../wal.js';
 import { appliedInDatabase } from './conversion.js';
 import { exportDirectory, type MoveOptions } from './moved-directory.js';
 
@@ -69,6 +70,11 @@ export async function exportAside(
 ): Promise<{ readonly kept: string; readonly hasV2Store: boolean }> {
   // The directory may have changed while this waited for the lock.
   if (revertStep(revertStateOf(dataDir)) !== 'export') throw new Error(`${dataDir} has changed; try again`);
+  const logFolder = logFolderOf({ dataDir, walDir: '' });
+  if (!logExists(logFolder))
+    throw new Error(
+      `there is no log in ${logFolder}. If the member keeps it elsewhere, use "quorateutl export" with --wal-dir instead`,
+    );
   const to = revertFolderOf(dataDir);
   for (const name of ['member', 'unfinished']) rmSync(join(to, name), { recursive: true, force: true });
   const { clusterVersion = '', hasV2Store } = await exportDirectory({ from: dataDir, walDir: '', to, progress });

@@ -24,6 +24,18 @@ export function CopyButton({ text, kind = '' }: { text: string; kind?: string })
   );
 }
 
+/** Where a word that fits on no line may wrap, in order of preference: before a value, and before a port. */
+const breaks = [/(?<=[=,])/, /(?=:\d+(?:[,/']|$))/];
+
+function Word({ text, level = 0 }: { text: string; level?: number }) {
+  const at = breaks[level];
+  return (
+    <span class="word">
+      {at === undefined ? text : text.split(at).map((part, i) => <Word key={i} text={part} level={level + 1} />)}
+    </span>
+  );
+}
+
 /** A copyable command line. Connection flags for this member and user are added to each `quoratectl` call. */
 export function Command({ text }: { text: string }) {
   // A shell would truncate the argument at the NUL byte, and so address a different key.
@@ -35,15 +47,7 @@ export function Command({ text }: { text: string }) {
       <code>
         {pieces.map((piece, at) => (
           <span key={at} class={piece.isAdded ? 'added' : undefined}>
-            {piece.text.split(/(?<= )(--\S+)/).map((part, i) =>
-              i % 2 === 0 ? (
-                part
-              ) : (
-                <span key={i} class="word">
-                  {part}
-                </span>
-              ),
-            )}
+            {piece.text.split(/(\S+)/).map((part, i) => (i % 2 === 0 ? part : <Word key={i} text={part} />))}
           </span>
         ))}
       </code>

@@ -51,8 +51,8 @@ test('each program of a pipe gets them, and nothing in a key does', () => {
 
 test('the password is read first if a command has its input or output redirected', () => {
   equal(
-    line('quoratectl put a < value  # note', { user: 'u' }),
-    "(printf 'Password: ' >&2; IFS= read -rs ETCDCTL_PASSWORD; export ETCDCTL_PASSWORD; quoratectl --user=u put a < value)  # note",
+    line('quoratectl put a < value', { user: 'u' }),
+    "(printf 'Password: ' >&2; IFS= read -rs ETCDCTL_PASSWORD; export ETCDCTL_PASSWORD; quoratectl --user=u put a < value)",
   );
 });
 

@@ -38,24 +38,22 @@ export interface Piece {
 }
 
 /** Matches shell syntax. Quoted strings match first, so that the contents of a key are never mistaken for syntax. */
-const syntax = /'[^']*'|\\.|(?<=^|^\w+=.* |\| |\$\()quoratectl(?= )| --endpoints\b|[|<>]|\$\(| {2}# .*/g;
+const syntax = /'[^']*'|\\.|(?<=^|^\w+=.* |\| |\$\()quoratectl(?= )| --endpoints\b|[|<>]|\$\(/g;
 
 export function withConnection(command: string, connection: Connection): readonly Piece[] {
   const found = [...command.matchAll(syntax)];
   const programs = found.filter(([text]) => text === 'quoratectl');
   const hasEndpoints = found.some(([text]) => text === ' --endpoints');
   const flags = shellCommand('', { ...connection, ...(hasEndpoints && { endpoints: false }) });
-  const end = found.find(([text]) => text.startsWith('  #'))?.index ?? command.length;
   const cuts = [0, ...programs.map(({ 0: text, index }) => index + text.length)];
   const pieces = cuts.flatMap((from, i) => [
     ...(i === 0 ? [] : [added(flags)]),
-    { text: command.slice(from, cuts[i + 1] ?? end), isAdded: false },
+    { text: command.slice(from, cuts[i + 1]), isAdded: false },
   ]);
-  const comment = { text: command.slice(end), isAdded: false };
   // quoratectl cannot prompt for a password if its input or output is redirected.
   const isRedirected = found.some(([text]) => /^([|<>]|\$\()$/.test(text));
-  if (programs.length === 0 || connection.user === undefined || !isRedirected) return [...pieces, comment];
-  return [added(`(${askingPassword}; `), ...pieces, added(')'), comment];
+  if (programs.length === 0 || connection.user === undefined || !isRedirected) return pieces;
+  return [added(`(${askingPassword}; `), ...pieces, added(')')];
 }
 
 const added = (text: string): Piece => ({ text, isAdded: true });

@@ -172,6 +172,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
       />
       <div class="under">
         <Command text={putCommand(version === undefined ? name : shownKey(version.key), over)} />
+        <span class="quiet">{t('overwrites unconditionally')}</span>
       </div>
       <div class="under">
         <span class={fault === undefined ? 'quiet grow' : 'bad grow'} role="status">
@@ -216,7 +217,7 @@ function asBefore(text: string, version: Version | undefined): string {
 }
 
 const putCommand = (key: string, over: number): string =>
-  `${shellCommand('quoratectl put', { 'ignore-lease': over !== 0 }, typedKey(key))} < value  # ${t('overwrites unconditionally')}`;
+  `${shellCommand('quoratectl put', { 'ignore-lease': over !== 0 }, typedKey(key))} < value`;
 
 const savedHow = (revision: number): string =>
   revision === 0

@@ -3,6 +3,7 @@
 import { signal } from '@preact/signals';
 import type { MetricName, Row } from '../../src/http/ui-api/views';
 import { cluster } from '../api/cluster';
+import { nameOf } from '../api/membership';
 import { drawnRowOf } from './time-range';
 import { recordedIds, secondsShown } from './time-series';
 
@@ -61,10 +62,10 @@ export function annotations(): readonly Annotation[] {
     const [before, now] = [compacted[at - 1] ?? null, compacted[at] ?? null];
     if (before !== null && now !== null && now > before) found.push({ at, kind: 'compacted', name: '' });
   }
-  for (const { id, name } of members) {
-    const leads = drawnRowOf(id, 'leads');
+  for (const member of members) {
+    const leads = drawnRowOf(member.id, 'leads');
     for (let at = 1; at < secondsShown; at++)
-      if (leads[at - 1] === 0 && leads[at] === 1) found.push({ at, kind: 'led', name });
+      if (leads[at - 1] === 0 && leads[at] === 1) found.push({ at, kind: 'led', name: nameOf(member) });
   }
   return found;
 }

@@ -5,6 +5,7 @@ import type { Row } from '../../src/http/ui-api/views';
 import { isLight } from '../app/session';
 import { t } from '../app/texts';
 import { type Annotation, annotations, cursorIndex, niceTop } from './chart-data';
+import { type Label, placeLabels } from './chart-labels';
 import { secondsShown } from './time-series';
 
 export type Tone = 'lead' | 'ink' | 'soft';
@@ -128,6 +129,7 @@ function drawAnnotations(plot: uPlot, found: readonly Annotation[], isNamed: boo
   ctx.lineWidth = pixel;
   ctx.font = `${11 * pixel}px ${colorOf('--sans')}`;
   ctx.setLineDash([2 * pixel, 3 * pixel]);
+  const labels: Label[] = [];
   for (const { at, kind, name } of found) {
     const x = Math.round(plot.valToPos(at, 'x', true));
     ctx.beginPath();
@@ -135,13 +137,11 @@ function drawAnnotations(plot: uPlot, found: readonly Annotation[], isNamed: boo
     ctx.lineTo(x, bbox.top + bbox.height);
     ctx.stroke();
     if (!isNamed) continue;
-    const isLate = x > bbox.left + bbox.width * 0.85;
-    ctx.textAlign = isLate ? 'right' : 'left';
-    ctx.fillText(
-      kind === 'compacted' ? t('compacted') : t('{name} elected', { name }),
-      x + (isLate ? -5 : 5) * pixel,
-      bbox.top + 17 * pixel,
-    );
+    const text = kind === 'compacted' ? t('compacted') : t('{name} elected', { name });
+    labels.push({ text, x, width: ctx.measureText(text).width });
   }
+  ctx.textAlign = 'left';
+  for (const { text, left, row } of placeLabels(labels, bbox, 5 * pixel))
+    ctx.fillText(text, left, bbox.top + (17 + 14 * row) * pixel);
   ctx.restore();
 }

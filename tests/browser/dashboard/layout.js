@@ -37,6 +37,12 @@ export function layoutFaults() {
     const lines = Array.from(range.getClientRects());
     if (lines.length > 8 && lines.every(({ width }) => width < 64))
       squeezed.push(`"${text}" is squeezed into a narrow column`);
+    if (parent.closest('.command'))
+      for (const { 0: word, index } of node.textContent?.matchAll(/(?<!\S)--?[a-z-]+|:\d{4,5}(?![\w:\]])/g) ?? []) {
+        range.setStart(node, index);
+        range.setEnd(node, index + word.length);
+        if (range.getClientRects().length > 1) squeezed.push(`a command wraps inside "${word}"`);
+      }
     for (const whole of lines) {
       // A line's box is taller than its letters.
       const inset = whole.height / 5;

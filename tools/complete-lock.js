@@ -49,7 +49,9 @@ console.log(`completed ${completed} native packages of other platforms in packag
  */
 function entryOf(spec, dev) {
   const { status, stdout } = spawnSync(...npmCommand(['view', spec, '--json']), { encoding: 'utf8' });
-  const { version, dist, cpu, libc, license, os, engines } = status === 0 ? JSON.parse(stdout || '{}') : Object();
+  // npm 12 prints a list even for one version.
+  const [found = {}] = status === 0 ? [JSON.parse(stdout || '{}')].flat() : [];
+  const { version, dist, cpu, libc, license, os, engines } = found;
   if (dist?.integrity !== undefined)
     return { version, integrity: dist.integrity, cpu, dev, libc, license, optional: true, os, engines };
   console.error(`the registry does not have ${spec}: choose a version that is published for all platforms`);

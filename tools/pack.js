@@ -1,6 +1,6 @@
 /**
  * `npm run pack`: builds the project and makes the packages to publish, `dist/quorate.tgz` and
- * `dist/quorate-client.tgz`. `npm publish ./dist/quorate.tgz` publishes one. `node tools/pack.js FOLDER` writes them
+ * `dist/quorate-client.tgz`. `node tools/pack.js FOLDER` writes them
  * there instead of `dist/`.
  *
  * `quorate` has the same files as the result of `npm pack`. Its manifest and its documents lose what only works in a
@@ -102,7 +102,8 @@ function npmPack(folder, ...flags) {
     encoding: 'utf8',
   });
   if (status !== 0) throw new Error(`npm pack: ${stderr}`);
-  return JSON.parse(stdout)[0];
+  // npm 12 prints an object by package name, and older versions print a list.
+  return Object.values(JSON.parse(stdout))[0];
 }
 
 function archive(name, folder) {

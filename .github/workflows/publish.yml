@@ -13,6 +13,8 @@ concurrency: publish
 
 env:
   OCI_REGISTRY: ghcr.io
+  NPM_PACKAGE: ${{ vars.NPM_PACKAGE }}
+  NPM_CLIENT_PACKAGE: ${{ vars.NPM_CLIENT_PACKAGE }}
 
 jobs:
   check:

@@ -54,7 +54,6 @@ export const client = {
   readmeEdits: [
     [/^# .*/, '# quorate-client'],
     [/ It is not on npm yet, .*/, ''],
-    ['PATH_OF_CLONE/dist/quorate-client.tgz', 'quorate-client'],
     [/ The examples in this guide import from .*/, ''],
   ],
   pages: [

@@ -7,6 +7,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { chartName, imageName, repositoryUrl } from '../release/addresses.js';
 import { installCommands, installInstructions } from './instructions.js';
+import { serverPackage } from './npm-names.js';
 
 /** @type {(command: string) => string} */
 const block = (command) => `\`\`\`sh\n${command}\n`;
@@ -14,6 +15,11 @@ const block = (command) => `\`\`\`sh\n${command}\n`;
 /** @type {[path: string, passage: RegExp, replacement: string][]} */
 const edits = [
   ['README.md', /Quorate is not on npm yet\. In a clone:/, `${installInstructions}\n\nOr build it in a clone:`],
+  [
+    'README.md',
+    /Save this as .* in the clone, .*/,
+    `Run \`npm install ${serverPackage}\`, save this as \`hello.mts\`, and run \`npx tsx hello.mts\`:`,
+  ],
   ['README.zh-CN.md', /项目尚未发布到 npm，/, ''],
   ['docs/how-to/install.md', /Nothing is published yet, so you build/, `${installInstructions}\n\nYou can also build`],
   ['docs/how-to/client.md', / It is not on npm yet, .*\n\n```sh\n.*\n/, `\n\n${block(installCommands['Client only'])}`],

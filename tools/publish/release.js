@@ -7,6 +7,7 @@ import { command, ReleaseError } from '../release/commands.js';
 import { sha256Of } from '../release/files.js';
 import { npmNames } from '../release/npm-packages.js';
 import { targets, version } from '../release/targets.js';
+import { installCommands } from './instructions.js';
 
 /**
  * @typedef {object} Release
@@ -76,4 +77,8 @@ function checkAddresses(folder) {
   const { repository } = JSON.parse(read(`quorate-${version}.tgz`, 'package/package.json'));
   if (repository?.url !== npmRepository?.url || !read(chartFile, 'quorate/values.yaml').includes(` ${imageName}\n`))
     throw new ReleaseError(`${folder} was not built with this GITHUB_SERVER_URL, GITHUB_REPOSITORY and OCI_REGISTRY`);
+  // Otherwise the manual would send users to the names that were set during the build, which nobody has checked.
+  const shown = read(`quorate-${version}.tgz`, 'package/README.md').match(/^npm install .*@\d.*/gm) ?? [];
+  if (!shown.every((line) => Object.values(installCommands).includes(line)))
+    throw new ReleaseError(`${folder} was not built with this NPM_PACKAGE and NPM_CLIENT_PACKAGE`);
 }

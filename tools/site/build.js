@@ -2,6 +2,7 @@
 /** `npm run docs`: installs the generator in `site/`, and builds the manual as a static site in `dist/site`. */
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { withPublishedNames } from '../publish/npm-names.js';
 import { install, node, root } from '../run.js';
 import { images, pages, sitePathOf, textOf } from './pages.js';
 
@@ -23,7 +24,7 @@ for (const page of pages) {
   const copy = join(staged, sitePathOf(page));
   mkdirSync(dirname(copy), { recursive: true });
   // The site shows HTML as text, which would reveal the comments around generated tables.
-  writeFileSync(copy, textOf(page).replace(/^<!--.*?-->$/gms, ''));
+  writeFileSync(copy, withPublishedNames(textOf(page)).replace(/^<!--.*?-->$/gms, ''));
 }
 node(join(site, 'node_modules', 'vitepress', 'bin', 'vitepress.js'), ['build', site], {
   env: { ...process.env, SITE_BASE: ['', ...segments, ''].join('/') },

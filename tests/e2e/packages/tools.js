@@ -2,7 +2,7 @@
 /** The tools and runtimes of these suites. Each is installed once, at a fixed version, into a folder of `tmp/tools/`. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { root } from '../../harness/programs.js';
 
 /** @import { Command } from '../../harness/programs.js' */
@@ -69,6 +69,8 @@ const script = (name, version, file) => () => [runtimes['Node 24']()[0], install
 
 /** Several of these need a newer Node than Quorate does. */
 export const tools = {
+  npm10: script('npm', '10.9.4', 'bin/npm-cli.js'),
+  npm12: script('npm', '12.2.3', 'bin/npm-cli.js'),
   pnpm: script('pnpm', '12.30.1', 'bin/pnpm.mjs'),
   yarn: script('@yarnpkg/cli-dist', '4.19.0', 'bin/yarn.js'),
   yarnClassic: script('yarn', '1.22.22', 'bin/yarn.js'),
@@ -77,3 +79,13 @@ export const tools = {
   vitest: script('vitest', '5.1.2', 'vitest.mjs'),
   jest: script('jest', '30.5.2', 'bin/jest.js'),
 };
+
+/**
+ * A `PATH` on which `npm` is this version, with a Node that it supports.
+ *
+ * @type {(name: 'npm10' | 'npm12') => string}
+ */
+export function pathWith(name) {
+  const [program, cli = ''] = tools[name]();
+  return [dirname(program), join(cli, '../../../.bin'), process.env.PATH].join(delimiter);
+}

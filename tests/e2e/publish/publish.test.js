@@ -103,12 +103,14 @@ test('a run that fails half-way announces nothing, and the next one does the res
   await outputOf(['docker', 'login', OCI_REGISTRY, '--username', owner.name, '--password-stdin'], {
     input: owner.password,
   });
+  equal(await failed(/needs an npm login/), '');
+  appendFileSync(join(home, '.npmrc'), `//${new URL(NPM_REGISTRY).host}/:_authToken=${npmToken}\n`);
   github.failingUpload = `quorate-client-${version}.tgz`;
   await failed(/returned 502/);
   github.failingUpload = '';
-  match(await failed(/ENEEDAUTH/), /^upload quorate-client/);
+  // Outside a workflow, npm fails when it is asked for provenance.
+  match(await failed(/provenance/, { env: { NPM_CONFIG_PROVENANCE: 'true' } }), /^upload quorate-client/);
   equal(github.releases[0].draft, true);
-  appendFileSync(join(home, '.npmrc'), `//${new URL(NPM_REGISTRY).host}/:_authToken=${npmToken}\n`);
   const rest = [
     `publish quorate@${version} on npm as latest`,
     `publish quorate-client@${version} on npm as latest`,

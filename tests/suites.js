@@ -893,8 +893,21 @@ export const suites = [
     name: 'installs',
     args: nodeTest('tests/e2e/install.test.js'),
     env: { TEST_ALL_INSTALLS: '1' },
-    needs: ['npm', 'git'],
-    proves: "`npm pack` and a git URL give the same working package as the README's commands",
+    needs: ['npm', 'git', 'zsh'],
+    proves: "with npm 12, `npm pack` and a git URL give the same working package as the README's commands",
+  },
+  {
+    name: 'npm-names',
+    args: nodeTest('tests/e2e/publish/names.test.js'),
+    needs: ['npm'],
+    alone: 'files',
+    proves: 'publishing refuses npm names that are not ours, and the packages work under other names',
+  },
+  {
+    name: 'languages',
+    args: nodeTest('tests/e2e/documents/languages.test.js'),
+    needs: ['go', 'python3', 'java', 'mvn', 'curl', 'jq', 'zsh'],
+    proves: "the manual's examples in Go, Python, Java and curl work as they are printed",
   },
   {
     name: 'packages',
@@ -913,9 +926,9 @@ export const suites = [
   {
     name: 'documents',
     args: [...nodeTest('tests/e2e/documents/tutorials.test.js'), 'tests/e2e/documents/new-ca.test.js'],
-    needs: ['openssl', 'curl'],
+    needs: ['openssl', 'curl', 'zsh'],
     alone: 'ports',
-    proves: 'the tutorials work as they are printed, and so does the change of a CA',
+    proves: 'the tutorials work when pasted into bash and zsh, and so does the change of a CA',
   },
   {
     name: 'logs',

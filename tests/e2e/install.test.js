@@ -10,7 +10,13 @@ import { pageOf } from '../harness/page.js';
 import { outputOf, run, TestProcess } from '../harness/processes.js';
 import { root } from '../harness/programs.js';
 import { defer, tempDir } from '../harness/scope.js';
+import { pasted } from '../harness/shells.js';
 import { waitFor } from '../harness/wait.js';
+import { pathWith } from './packages/tools.js';
+
+// The gate uses bash and this machine's npm. The suite `installs` uses zsh and the newest npm.
+const shell = process.env.TEST_ALL_INSTALLS ? 'zsh' : 'bash';
+if (process.env.TEST_ALL_INSTALLS) process.env.PATH = pathWith('npm12');
 
 const work = join(tempDir({ after }), 'with space');
 const repository = join(work, 'repository');
@@ -57,7 +63,10 @@ test('a package that was made without scripts says so', async (t) => {
 });
 
 test('a global install from a git URL is refused with a way out', async () => {
-  const { code, stderr } = await run(['npm', 'install', '--global', `git+file://${repository}`], { cwd: work, env });
+  const { code, stderr } = await run(['npm', 'install', '--global', '--allow-git=all', `git+file://${repository}`], {
+    cwd: work,
+    env,
+  });
   notEqual(code, 0);
   match(stderr, /cannot install Quorate globally from a git URL/);
 });
@@ -74,7 +83,7 @@ test('package.json denies the install script of every dependency', () => {
 
 test('npm run pack, as the README has it', async (t) => {
   const cwd = await freshClone('readme');
-  for (const { command } of readmeCommands('Install it')) await outputOf(['sh', '-c', command], { cwd, env });
+  for (const command of readmeCommands('Install it')) await outputOf(pasted(shell, command), { cwd, env, group: true });
   match(await outputOf([join(prefix, 'bin', 'quoratectl'), 'version']), /^quoratectl version: /);
   ok(existsSync(join(cwd, 'dist', 'quorate-client.tgz')));
   await t.test('the README runs a member', (t) => checkReadmeRun(t, cwd));
@@ -101,7 +110,7 @@ if (process.env.TEST_ALL_INSTALLS) {
     await checkInstall(t, '--ignore-scripts', join(cwd, printed.trim()));
   });
 
-  test('a git URL', (t) => checkInstall(t, '--omit=dev', `git+file://${repository}`));
+  test('a git URL', (t) => checkInstall(t, '--omit=dev', '--allow-git=all', `git+file://${repository}`));
 
   test('all ways give the same files', () => {
     ok(fileLists.size >= 2, 'fewer than two ways have installed a package');
@@ -119,24 +128,19 @@ async function freshClone(name) {
   return join(work, name);
 }
 
-/** The commands below a heading of the README, each with the lines that its comment says it prints. */
+/** The commands below a heading of the README. */
 function readmeCommands(heading) {
   const sections = readFileSync(join(repository, 'README.md'), 'utf8').split(/^## /m);
   const blocks = sections.find((text) => text.startsWith(`${heading}\n`)).matchAll(/^```sh\n(.*?)\n```$/gms);
-  return [...blocks]
-    .flatMap(([, block]) => block.split('\n'))
-    .map((command) => ({ command, prints: /# prints (.*)/.exec(command)?.[1].split(' and ') }));
+  return [...blocks].flatMap(([, block]) => block.split('\n'));
 }
 
 /** The ports come from the environment, so the commands run as they are printed. */
 async function checkReadmeRun(t, cwd) {
   const [server, ...clients] = readmeCommands('Run it');
-  const { port } = await startServer(t, ['sh', '-c', server.command], cwd);
-  ok(clients.length > 0);
-  for (const { command, prints } of clients) {
-    const printed = await outputOf(['sh', '-c', command], { cwd, env: { ETCDCTL_ENDPOINTS: `127.0.0.1:${port}` } });
-    deepEqual(printed.trimEnd().split('\n'), prints);
-  }
+  const { port } = await startServer(t, pasted(shell, server), cwd);
+  const options = { cwd, env: { ETCDCTL_ENDPOINTS: `127.0.0.1:${port}` }, group: true };
+  equal(await outputOf(pasted(shell, clients.join('\n')), options), 'OK\ngreeting\nhello\n');
 }
 
 /** Starts a program that stops with the test, and waits until it is healthy on `port`. */

@@ -20,7 +20,7 @@
 const rule = (subject, paths, suites) => ({ subject, paths: paths.split(/\s+/), suites: suites.match(/\S+/g) ?? [] });
 
 const deployed = 'archive release deploy docker publish kubernetes helm* vm-*';
-const packed = 'packages ecosystem examples opentelemetry platform wine';
+const packed = 'packages npm-names ecosystem examples opentelemetry platform wine';
 const dashboards = 'dashboard* backup-dashboard diagnosis kubernetes-objects';
 
 /** It adds to the other rules, and never makes up for a missing one. */
@@ -149,9 +149,10 @@ export const rules = [
     `${packed} installs deploy archive release publish`,
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
+  rule('examples in other languages', 'docs/how-to/languages.md', 'languages'),
   rule('the site', 'site/ tools/site/ docs/ README*.md', 'site'),
   rule('the runner of unit tests', 'tools/test.js tools/reporter.js', 'long node* wine'),
-  rule('publishing', 'tools/publish.js tools/publish/', 'publish'),
+  rule('publishing', 'tools/publish.js tools/publish/', 'publish npm-names'),
   rule('the workflow', '.github/workflows/', 'workflow'),
   { subject: 'the Go programs', paths: ['tests/go/'], suites: ({ needs }) => needs.includes('go') },
   { ...rule('the suite runs these unit tests', 'src/raft/', 'raft-mutants'), ofUnitTests: true },

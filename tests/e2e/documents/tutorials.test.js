@@ -1,5 +1,6 @@
 // Proves: the commands of the tour, in English and in Chinese, and of the first cluster print what the page shows. Those of
-// the tutorial on TLS and users set up a cluster that enforces its permissions. Only the ports are changed.
+// the tutorial on TLS and users set up a cluster that enforces its permissions. They are pasted into bash
+// and zsh, and only the ports are changed.
 import { equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,6 +14,7 @@ import { freePort, startMember } from '../../harness/member.js';
 import { run, startProcess } from '../../harness/processes.js';
 import { commandOf, root } from '../../harness/programs.js';
 import { defer, tempDir } from '../../harness/scope.js';
+import { pasted, shells } from '../../harness/shells.js';
 import { waitFor } from '../../harness/wait.js';
 
 /** A busy machine may need longer than the default for a command. */
@@ -31,21 +33,22 @@ async function interrupted(t, command, env, lines) {
 }
 
 describe('the tour', { concurrency: true }, () => {
-  for (const page of ['docs/tutorials/tour.md', 'README.zh-CN.md']) {
-    test(page, async (t) => {
+  const pages = ['docs/tutorials/tour.md', 'README.zh-CN.md'];
+  for (const [page, name] of pages.flatMap((page) => shells.map((name) => [page, name]))) {
+    test(`${page} in ${name}`, async (t) => {
       const { endpoint } = await startMember(t);
       const env = { ...commandTimeout, ETCDCTL_ENDPOINTS: endpoint };
-      const setup = `exec 2>&1; quoratectl() { ${commandOf('quoratectl').map(shellWord).join(' ')} "$@"; }`;
+      const setup = `quoratectl() { ${commandOf('quoratectl').map(shellWord).join(' ')} "$@" 2>&1; }`;
       const steps = blocksOf(page).flatMap(({ code }) => sessionOf(code));
       ok(steps.length > 10);
       let lease;
       for (const { command, output } of steps) {
         const typed = command.replace('localhost:2379', endpoint).replace(/(?<=--lease=)\w+/, lease);
-        const shell = ['bash', '-c', `${setup}; ${typed}`];
+        const shell = pasted(name, `${setup}; ${typed}`);
         const shown = output.filter((line) => line !== '^C' && line !== '...');
         const { stdout } = output.includes('^C')
           ? await interrupted(t, shell, env, shown.length)
-          : await run(shell, { env });
+          : await run(shell, { env, group: true });
         lease = leaseIn(stdout) ?? lease;
         const printed = output[0] === '...' ? stdout.trimEnd().split('\n').slice(-shown.length).join('\n') : stdout;
         equal(masked(printed), masked(shown.join('\n')), command);
@@ -80,8 +83,10 @@ test('the first cluster', async (t) => {
   const runNext = async () => {
     const { command, output: shown } = steps.shift();
     const line = command.replace('quoratectl', commandOf('quoratectl').map(shellWord).join(' '));
-    const { stdout } = await run(['bash', '-c', line], { env });
-    ok(stdout.startsWith(shown.filter((each) => each !== '...').join('\n')), `${command}:\n${stdout}`);
+    for (const shell of shells) {
+      const { stdout } = await run(pasted(shell, line), { env, group: true });
+      ok(stdout.startsWith(shown.filter((each) => each !== '...').join('\n')), `${command}:\n${stdout}`);
+    }
   };
   await printed(/all 3 members serve/);
   await runNext();
@@ -97,19 +102,28 @@ test('the first cluster', async (t) => {
   equal((await closed)[0], 0);
 });
 
-test('a cluster with TLS and users', async (t) => {
-  const ports = new Map();
-  for (let port = 2379; port <= 2384; port++) ports.set(String(port), await freePort());
-  // In one pass, because a free port may contain the digits of another one of these.
-  const commands = blocksOf('docs/tutorials/secure-cluster.md')
-    .map(({ code }) => code.replace(/\b23\d\d\b/g, (port) => ports.get(port) ?? port))
-    .join('');
-  const cwd = tempDir(t);
-  symlinkSync(join(root, 'bin'), join(cwd, 'bin'));
-  const script = `set -e\ntrap 'kill $(jobs -p); wait' EXIT\n${commands}\nif as shop get other; then exit 3; fi`;
-  const env = { ...commandTimeout, ETCD_ELECTION_TIMEOUT: '10000' };
-  const { code, stdout, stderr } = await run(['bash', '-c', script], { cwd, env });
-  equal(code, 0, `${stdout}${stderr}`);
-  match(stdout, /OK\nshop\/apples\n12\n/);
-  match(stderr, /permission denied/);
-});
+for (const shell of shells)
+  test(`a cluster with TLS and users, in ${shell}`, async (t) => {
+    const ports = new Map();
+    for (let port = 2379; port <= 2384; port++) ports.set(String(port), await freePort());
+    // In one pass, because a free port may contain the digits of another one of these.
+    const blocks = blocksOf('docs/tutorials/secure-cluster.md').map(({ code }) =>
+      code.replace(/\b23\d\d\b/g, (port) => ports.get(port) ?? port),
+    );
+    const cwd = tempDir(t);
+    symlinkSync(join(root, 'bin'), join(cwd, 'bin'));
+    const stop = blocks.pop();
+    const askPeerPort = (name) =>
+      `curl -s -o /dev/null -w '${name}: %{http_code}\\n' --cacert certs/ca.crt --cert certs/${name}.crt --key certs/${name}.key https://127.0.0.1:${ports.get('2380')}/members`;
+    const checks = ['as shop get other', ...['b', 'shop', 'root'].map(askPeerPort)];
+    const script = ['set -e', ...blocks, 'set +e', ...checks, stop, 'wait', 'echo stopped'].join('\n');
+    const env = { ...commandTimeout, ETCD_ELECTION_TIMEOUT: '10000' };
+    const child = startProcess(t, pasted(shell, script), { cwd, env, group: true });
+    await waitFor(
+      () => `the end of:\n${child.tail}`,
+      () => child.stdout.endsWith('stopped\n'),
+      240_000,
+    );
+    match(child.stdout, /OK\nshop\/apples\n12\nb: 200\nshop: 000\nroot: 000\n/);
+    match(child.stderr, /permission denied/);
+  });

@@ -5,6 +5,7 @@ import { defineConfig } from 'vitepress';
 import { repositoryUrl } from '../../tools/site/pages.js';
 import { sidebar } from '../../tools/site/sidebar.js';
 import { repositoryMarkdown } from './markdown.js';
+import { tables, withRowsAsSections } from './tables.js';
 
 const base = process.env.SITE_BASE ?? '/';
 const repository = repositoryUrl(process.env);
@@ -23,7 +24,7 @@ export default defineConfig({
     html: false,
     attrs: { disable: true },
     anchor: { slugify: slug },
-    config: repositoryMarkdown,
+    config: (md) => void md.use(repositoryMarkdown).use(tables),
   },
   // The search index is one large chunk, which is loaded only for a search.
   vite: { build: { chunkSizeWarningLimit: 4000 } },
@@ -42,9 +43,16 @@ export default defineConfig({
       provider: 'local',
       options: {
         detailedView: true,
+        _render: (source, env, md) => withRowsAsSections(md.render(source, env)),
         miniSearch: {
           searchOptions: {
             combineWith: 'AND',
+            // Every word must match, so drop what surrounds a pasted error: its callers' prefixes, addresses and IDs.
+            tokenize: (query) =>
+              query
+                .replace(/^.*\bdesc = |^.*\b(?:Error|x509|bind|connect): |\S+:\d{2,5}\S*|\b[\da-f]{14,16}\b/g, '')
+                .split(/[\s\p{P}]+/u)
+                .filter(Boolean),
             boostDocument: (id) => (/\/internals\/|\/CHANGELOG/.test(id) ? 0.4 : 1),
           },
         },

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import { extname, join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../tools/run.js';
-import { pages, resolveLink, sitePathOf } from '../../tools/site/pages.js';
+import { pages, resolveLink, sitePathOf, textOf } from '../../tools/site/pages.js';
 import { closePage, openBrowser, openPage } from '../harness/browser.js';
 import { outputOf, run } from '../harness/processes.js';
 
@@ -79,30 +79,64 @@ test('the site', async (t) => {
       await closePage(page);
     });
 
-  await t.test('every page is linked, fits a phone, and has working links and images', async () => {
-    const { page, faults } = await openPage(browser, home, { viewport: screens.phone, javaScriptEnabled: false });
-    const visited = new Map();
-    for (const source of pages) {
-      const url =
-        home +
-        sitePathOf(source)
-          .replace(/\/index\.md$/, '/')
-          .replace(/\.md$/, '.html')
-          .slice(1);
-      ok((await page.goto(url)).ok(), url);
-      visited.set(url, await page.evaluate(inspectPage));
+  await t.test('a pasted error leads to its remedy', async () => {
+    const { page } = await openPage(browser, home, { viewport: screens.desktop });
+    await page.waitForFunction(() => document.querySelector('#app').__vue_app__);
+    for (const [error, remedy] of [
+      ['Error: etcdserver: mvcc: database space exceeded', /Free space/],
+      [
+        'rpc error: code = OutOfRange desc = etcdserver: mvcc: required revision has been compacted',
+        /keep more history/,
+      ],
+      ['listen tcp 127.0.0.1:2379: bind: address already in use', /Stop the program/],
+      ['Error: context deadline exceeded', /doctor/],
+      ['tls: failed to verify certificate: x509: certificate signed by unknown authority', /--cacert/],
+      ['member 8e9e05c52164694d has already been bootstrapped', /Replace a member/],
+    ]) {
+      await page.getByRole('button', { name: 'Search' }).click();
+      await page.locator('#localsearch-input').fill(error);
+      const first = page.locator('.VPLocalSearchBox li:first-child a.result', { hasText: error.slice(-14) });
+      const [, id] = (await first.getAttribute('href')).split('#');
+      await first.click();
+      match(await page.locator(`main [id="${id}"]`).textContent(), remedy);
     }
-    for (const [url, { links, problems }] of visited) {
-      faults.push(...problems.map((problem) => `${url}: ${problem}`));
-      if (!visited.get(home).links.includes(url)) faults.push(`${url} is not in the navigation`);
-      for (const link of links) {
-        const [target, anchor] = decodeURI(link).split('#');
-        const ids = visited.get(target)?.ids;
-        if (!ids || (anchor && !ids.includes(anchor))) faults.push(`${url}: broken link to ${link}`);
-      }
-    }
-    deepEqual(faults, []);
+    await closePage(page);
   });
+
+  await t.test(
+    'every page is linked, fits a phone, shows its tables whole on a laptop, and has working links and images',
+    async () => {
+      const { page, faults } = await openPage(browser, home, { viewport: screens.phone, javaScriptEnabled: false });
+      const visited = new Map();
+      for (const source of pages) {
+        const url =
+          home +
+          sitePathOf(source)
+            .replace(/\/index\.md$/, '/')
+            .replace(/\.md$/, '.html')
+            .slice(1);
+        ok((await page.goto(url)).ok(), url);
+        if (textOf(source).includes('\n| ')) {
+          await page.setViewportSize({ width: 1400, height: 900 });
+          const isCut = () =>
+            [...document.querySelectorAll('table')].some((table) => table.scrollWidth > table.clientWidth + 1);
+          if (await page.evaluate(isCut)) faults.push(`${url}: a table is cut off`);
+          await page.setViewportSize(screens.phone);
+        }
+        visited.set(url, await page.evaluate(inspectPage));
+      }
+      for (const [url, { links, problems }] of visited) {
+        faults.push(...problems.map((problem) => `${url}: ${problem}`));
+        if (!visited.get(home).links.includes(url)) faults.push(`${url} is not in the navigation`);
+        for (const link of links) {
+          const [target, anchor] = decodeURI(link).split('#');
+          const ids = visited.get(target)?.ids;
+          if (!ids || (anchor && !ids.includes(anchor))) faults.push(`${url}: broken link to ${link}`);
+        }
+      }
+      deepEqual(faults, []);
+    },
+  );
 });
 
 /** Runs in the browser. */

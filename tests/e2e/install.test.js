@@ -62,10 +62,11 @@ test('a package that was made without scripts says so', async (t) => {
   match(stderr, /is not built: .*--ignore-scripts/);
 });
 
-test('a global install from a git URL is refused with a way out', async () => {
-  const { code, stderr } = await run(['npm', 'install', '--global', '--allow-git=all', `git+file://${repository}`], {
+test('a global install from a git URL, which only npm 12 can do, is refused with a way out', async () => {
+  const PATH = Number.parseInt(await outputOf(['npm', '--version']), 10) < 12 ? process.env.PATH : pathWith('npm10');
+  const { code, stderr } = await run(['npm', 'install', '--global', `git+file://${repository}`], {
     cwd: work,
-    env,
+    env: { ...env, PATH },
   });
   notEqual(code, 0);
   match(stderr, /cannot install Quorate globally from a git URL/);

@@ -2,14 +2,13 @@
  * Finds the IPv4 address of the interface that the default route uses. Works on Linux only, and is undefined elsewhere.
  */
 import { readFileSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
+import { localAddresses } from './local-addresses.js';
 
 const upAndGateway = 0x3;
 
 export function defaultHost(): string | undefined {
   const device = defaultRouteDevice();
-  const addresses = device === undefined ? undefined : new Map(Object.entries(networkInterfaces())).get(device);
-  return addresses?.find((address) => address.family === 'IPv4')?.address;
+  return device === undefined ? undefined : localAddresses(device).find((address) => !address.includes(':'));
 }
 
 function defaultRouteDevice(): string | undefined {

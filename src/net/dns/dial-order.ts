@@ -1,5 +1,5 @@
 /** Orders a host's addresses for dialing, using the rules of RFC 6724 that need no routing table. */
-import { networkInterfaces } from 'node:os';
+import { localAddresses } from '../local-addresses.js';
 
 const isIpv6 = (address: string) => address.includes(':');
 const isLoopback = (address: string) => address === '::1' || address.startsWith('127.');
@@ -10,7 +10,7 @@ const isGlobalIpv6 = (address: string) => /^[23]...:/.test(address);
  * Orders the addresses of a dual-stack host, omitting a family that this machine lacks. Node allows only 250 ms for
  * each address but the last, so an unusable address must not follow a slow one. `own` returns the local addresses.
  */
-export function inDialOrder(addresses: readonly string[], own = ownAddresses): readonly string[] {
+export function inDialOrder(addresses: readonly string[], own = localAddresses): readonly string[] {
   if (addresses.every(isIpv6) || !addresses.some(isIpv6)) return addresses;
   const sources = own();
   const canReach = (address: string) =>
@@ -24,13 +24,4 @@ export function inDialOrder(addresses: readonly string[], own = ownAddresses): r
     address === '::1' || (isGlobalIpv6(address) && sources.some(isGlobalIpv6)) ? 0 : isIpv6(address) ? 2 : 1;
   const reachable = addresses.filter(canReach);
   return (reachable.length > 0 ? reachable : addresses).toSorted((a, b) => rank(a) - rank(b));
-}
-
-function ownAddresses(): readonly string[] {
-  try {
-    return Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address));
-  } catch {
-    // Some sandboxes forbid listing the network interfaces.
-    return [];
-  }
 }

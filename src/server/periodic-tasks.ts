@@ -107,6 +107,8 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     { needs: ['leader'], run: () => background.publication.tick() },
     // The leader decides the cluster's version every 4 s, and checks for the end of a downgrade every --downgrade-check-time (5 s).
     { needs: ['leadership'], run: (nowMs) => background.versions.tick(nowMs) },
+    // After a canceled downgrade, tries every 4 s to restore the cluster's version.
+    { needs: ['leader', 'store'], run: (nowMs) => parts.downgrades.tick(nowMs) },
     // Disarms the alarms of removed members.
     { needs: ['leader', 'store'], run: () => background.removedAlarms.check() },
     // With --auto-compaction-retention, every member notes revisions, and the leader compacts: once per period

@@ -129,6 +129,8 @@ test('a canceled downgrade restores the version from before it, and no higher on
     );
     equal(versionsOf(few)[0], `${target}.0`);
     runs(few, { 3: atCancel });
+    // This server stands for one that is older or down, and would otherwise go by its true version.
+    few.member(3).parts.downgrades.tick = () => {};
     equal(
       request(few, (downgrades, ended) => downgrades.cancel(ended)),
       undefined,
@@ -139,6 +141,37 @@ test('a canceled downgrade restores the version from before it, and no higher on
   equal(afterCancel('3.6.9', '3.5', '3.6.9'), '3.6.0');
   equal(afterCancel('3.7.1', '3.6', '3.6.9'), '3.6.0');
   equal(afterCancel('3.7.1', '3.6', ''), '3.6.0');
+});
+
+for (const [state, atCancel] of [
+  ['down', ''],
+  ['already older', '3.6.9'],
+] as const)
+  test(`a downgrade that is canceled while a server is ${state} is undone when it returns`, () => {
+    const few = led({});
+    request(few, (downgrades, ended) => downgrades.enable('3.6', ended));
+    runs(few, { 3: atCancel });
+    few.member(3).crash();
+    request(few, (downgrades, ended) => downgrades.cancel(ended));
+    few.member(2).crash();
+    few.member(2).restart();
+    few.pass(20_000);
+    equal(versionsOf(few)[0], '3.6.0');
+    runs(few, {});
+    few.member(3).restart();
+    few.pass(10_000);
+    deepEqual(versionsOf(few), ['3.7.0', '3.7.0', '3.7.0']);
+  });
+
+test('a downgrade that a member only passes through while it catches up does not finalize a move', () => {
+  const few = led({ 3: '3.6.9' });
+  runs(few, {});
+  const { members, downgrades } = few.member(2).parts;
+  members.setDowngrade({ enabled: true, targetVersion: '3.6.0' });
+  downgrades.tick(few.nowMs);
+  members.setDowngrade({ enabled: false, targetVersion: '' });
+  few.pass(10_000);
+  deepEqual(versionsOf(few), ['3.6.0', '3.6.0', '3.6.0']);
 });
 
 test('canceling a downgrade that has not lowered the version changes nothing', () => {

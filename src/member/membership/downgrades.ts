@@ -1,6 +1,10 @@
 /**
  * Downgrades of the cluster by one minor version. A client requests a downgrade, the leader prepares it, and starting
  * older servers completes it. The way up is here too, because the version rises only on request.
+ *
+ * In the log, a canceled downgrade looks like a completed one. But none can complete while this server runs, because it
+ * is newer than the target. So each member that has seen a downgrade in progress undoes it once it has ended, and keeps
+ * trying until all servers support the earlier version. A restart forgets this, and leaves it to the other members.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
@@ -25,10 +29,16 @@ import type { MemberApi } from '../ports/member-api.js';
 import { type Ended, proposeOwn } from '../ports/own-requests.js';
 import { askVersions, type VersionParts } from './server-versions.js';
 
+const retryMs = 4000;
+
 export class Downgrades {
   readonly #member: MemberApi;
   readonly #members: MembershipStore;
   readonly #parts: VersionParts;
+  /** The target of a downgrade that was in progress while this server ran, until it is undone. */
+  #seenTarget: string | undefined;
+  #nextUndoMs = 0;
+  #isBusy = false;
 
   constructor(parts: VersionParts) {
     this.#parts = parts;
@@ -57,15 +67,40 @@ export class Downgrades {
     this.#confirmed(ended, () => {
       const { enabled, targetVersion } = this.#members.downgrade;
       if (!enabled) return ended('noDowngrade');
-      this.#set({ enabled: false }, (error) => {
-        ended(error);
-        if (error === undefined)
-          this.#setVersion(
-            (known) => afterCanceledDowngrade(known, targetVersion),
-            () => {},
-          );
-      });
+      this.#seenTarget = targetVersion;
+      this.#set({ enabled: false }, ended);
     });
+  }
+
+  tick(nowMs: number): void {
+    if (this.#isBusy) return;
+    const { enabled, targetVersion } = this.#members.downgrade;
+    if (enabled && targetVersion !== this.#seenTarget) this.#noteTarget();
+    if (enabled || this.#seenTarget === undefined || nowMs < this.#nextUndoMs) return;
+    this.#nextUndoMs = nowMs + retryMs;
+    this.#undo(this.#seenTarget);
+  }
+
+  /** A member that replays the log also passes through downgrades that were completed long ago. */
+  #noteTarget(): void {
+    this.#isBusy = true;
+    const ended = (error?: ErrorName) => {
+      this.#isBusy = false;
+      const { enabled, targetVersion } = this.#members.downgrade;
+      if (error === undefined && enabled) this.#seenTarget = targetVersion;
+    };
+    this.#confirmed(ended, () => ended());
+  }
+
+  #undo(target: string): void {
+    this.#isBusy = true;
+    this.#setVersion(
+      (known) => afterCanceledDowngrade(known, target),
+      () => {
+        this.#isBusy = false;
+        if (this.#members.version !== target) this.#seenTarget = undefined;
+      },
+    );
   }
 
   /** Raises the cluster's version to that of its oldest server. It stays if a server is silent. */

@@ -192,7 +192,7 @@ export class RunningServer {
     return {
       received: (message) => this.server.received(message),
       unreachable: (id) => this.server.assembled.member.loop.unreachable(id),
-      removedByPeer: () => this.server.assembled.departure.removedByPeer(),
+      removedByPeer: (peer) => this.server.assembled.departure.removedByPeer(peer),
       ...snapshotStoreOf(storage, () => this.server, directory),
       exportFiles: () => storage.exportFiles?.((cause) => this.server.assembled.boundary.caught(cause)),
       isRemoved: (id) => this.server.assembled.members.isRemoved(id),

@@ -18,6 +18,7 @@ import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import type { Ending } from '../member/lifecycle/lifecycle.js';
 import { Verdicts } from '../member/proposals/admission.js';
 import type { PeerConnection } from '../member/repair/contacts.js';
+import { warnOfReportedRemoval } from '../member/state/permanent-stop.js';
 import { type Stored, type SupervisedMachine, type SupervisedMember, Supervisor } from '../member/supervisor.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Ticker } from '../net/wake-ups.js';
@@ -200,7 +201,10 @@ export class SupervisedHost implements Host, SupervisedMachine {
     const transport = this.#parts.connect(directory.identity, {
       received: (message) => this.#attempt(() => this.#supervisor.received(message)),
       unreachable() {},
-      removedByPeer: () => this.#supervisor.report({ kind: 'end', ending: { why: 'removed' } }),
+      removedByPeer: (peer) => {
+        warnOfReportedRemoval(this.#parts.log, peer);
+        this.#supervisor.report({ kind: 'end', ending: { why: 'removed' } });
+      },
       ...haltedSnapshotStore({ io: nodeIo, directory, counters }),
       isRemoved: () => false,
     });

@@ -165,7 +165,7 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
   const position = appliedPosition(values, recovered);
 
   const roster = new PeerSync(options.memberId, members, world.peers);
-  const departure = new PermanentStop(log, nowMs);
+  const departure = new PermanentStop(log, nowMs, (id) => members.member(id)?.name);
   const storageVersion = new StorageVersion(options, { values, members, log });
   const events = new ClusterEvents(options, { members, roster, departure, storageVersion, log });
   const skipped = new SkippedEntries(options.skippedEntries, { values, log });

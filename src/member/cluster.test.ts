@@ -283,7 +283,8 @@ test('a removed member learns of it and stops, and the others ignore it', () => 
   ok(leader.peerChanges.includes(`remove ${gone.id}`));
   // The leader sends it nothing more. The transport tells it why its own messages are rejected.
   few.lose = ({ from, to }) => {
-    if (few.member(Number(to)).parts.members.isRemoved(from)) few.member(Number(from)).parts.departure.removedByPeer();
+    if (few.member(Number(to)).parts.members.isRemoved(from))
+      few.member(Number(from)).parts.departure.removedByPeer(to);
     return false;
   };
   few.until(() => gone.hasLeft, 'its own removal');

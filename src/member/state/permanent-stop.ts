@@ -5,6 +5,8 @@
  * A member also stops if its data contains something that this server version must not serve. It then stops at once and
  * reports why.
  */
+
+import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { Unservable } from '../../base/unservable.js';
 
@@ -14,15 +16,30 @@ import type { Unservable } from '../../base/unservable.js';
  */
 const lingerMs = 1000;
 
+/**
+ * A peer that was forced into a new cluster also says that the others were removed, although only they may have the
+ * latest writes. So a peer's word is no reason to delete data, as etcd advises.
+ */
+export function warnOfReportedRemoval(log: Logger, peer: MemberId, name = ''): void {
+  log.warn('a peer reports that this member was removed', {
+    'remote-peer-id': idToHex(peer),
+    ...(name !== '' && { 'remote-peer-name': name }),
+    'what-to-do':
+      'keep the data directory: if that peer was started with --force-new-cluster, this member may have writes that it lacks; see docs/how-to/recovery.md',
+  });
+}
+
 export class PermanentStop {
   readonly #log: Logger;
   readonly #nowMs: () => number;
+  readonly #nameOf: (id: MemberId) => string | undefined;
   #leaveAtMs = Number.POSITIVE_INFINITY;
   #left = false;
   readonly #onLeave: ((refusal?: Unservable) => void)[] = [];
 
-  constructor(log: Logger, nowMs: () => number) {
+  constructor(log: Logger, nowMs: () => number, nameOf: (id: MemberId) => string | undefined) {
     this.#log = log;
+    this.#nameOf = nameOf;
     this.#nowMs = nowMs;
   }
 
@@ -40,8 +57,9 @@ export class PermanentStop {
   }
 
   /** A peer answered that this member was removed. */
-  removedByPeer(): void {
-    this.#leave();
+  removedByPeer(peer: MemberId): void {
+    const isInOwnLog = Number.isFinite(this.#leaveAtMs);
+    this.#leave(isInOwnLog ? undefined : peer);
   }
 
   /** This server version must not serve the member's data. */
@@ -55,11 +73,12 @@ export class PermanentStop {
     if (nowMs >= this.#leaveAtMs) this.#leave();
   }
 
-  #leave(): void {
+  #leave(reporter?: MemberId): void {
     if (this.#left) return;
     this.#left = true;
     this.#log.warn('server error', { error: 'the member has been permanently removed from the cluster' });
-    this.#log.warn('data-dir used by this member must be removed');
+    if (reporter === undefined) this.#log.warn('data-dir used by this member must be removed');
+    else warnOfReportedRemoval(this.#log, reporter, this.#nameOf(reporter));
     for (const listener of this.#onLeave) listener();
   }
 }

@@ -33,7 +33,7 @@ export interface PeerEvents extends SnapshotStore {
   /** The last messages to `id` have probably not arrived. */
   unreachable(id: MemberId): void;
   /** A peer says that this member was removed from the cluster. */
-  removedByPeer(): void;
+  removedByPeer(peer: MemberId): void;
   /** Exports the current value files, if they are large enough to send as files. */
   exportFiles?(): ExportedFiles | undefined;
   /** Whether the member `id` was removed from the cluster. */

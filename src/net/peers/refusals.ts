@@ -18,7 +18,7 @@ export function streamRefusal(
 ): string {
   const ids = { 'local-member-id': idToHex(setup.memberId), 'remote-peer-id': idToHex(peer) };
   if (status === 410) {
-    setup.events.removedByPeer();
+    setup.events.removedByPeer(peer);
     return removedText;
   }
   if (status === 404) return `peer ${idToHex(peer)} failed to find local node ${idToHex(setup.memberId)}`;
@@ -55,7 +55,7 @@ export function postRefusal(setup: PeerSetup, peer: MemberId, answer: PostAnswer
   const { status, body } = answer;
   if (status === 204) return undefined;
   if (status === 403) {
-    setup.events.removedByPeer();
+    setup.events.removedByPeer(peer);
     return removedText;
   }
   if (status !== 412) return `unexpected http status ${answer.statusText} while posting to ${quote(answer.url)}`;

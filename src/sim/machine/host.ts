@@ -307,8 +307,8 @@ export class SimHost implements PeerProcess {
     return this.assembled.members.isRemoved(id);
   }
 
-  removedByPeer(): void {
-    this.assembled.departure.removedByPeer();
+  removedByPeer(peer: MemberId): void {
+    this.assembled.departure.removedByPeer(peer);
   }
 
   unreachable(id: MemberId): void {

@@ -21,7 +21,7 @@ export interface PeerProcess {
   /** Handles a request from another member to this one's peer port. */
   serve(request: PeerRequest, answer: (answer: PeerAnswer) => void): void;
   isRemoved(id: MemberId): boolean;
-  removedByPeer(): void;
+  removedByPeer(peer: MemberId): void;
   unreachable(id: MemberId): void;
 }
 

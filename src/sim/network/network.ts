@@ -306,7 +306,7 @@ class Link {
     const { life } = this.from;
     this.network.schedule.after(this.latencyMs(), () => {
       const { from, to, network } = this;
-      if (from.life === life && !network.isBlocked(to.id, from.id)) from.deliver((host) => host.removedByPeer());
+      if (from.life === life && !network.isBlocked(to.id, from.id)) from.deliver((host) => host.removedByPeer(to.id));
     });
   }
 

@@ -48,6 +48,10 @@ func removed(r *run) error {
 			if strings.HasPrefix(line, "ended with") {
 				continue
 			}
+			// Unlike etcd, a member that has only a peer's word for its removal does not advise deleting its data.
+			if line == "data-dir used by this member must be removed" && slices.Contains(ours, reportedRemoval) {
+				continue
+			}
 			if !slices.Contains(ours, line) {
 				r.s.Wrong("%s Go logs %q, Quorate does not; Go: %q, Quorate: %q", when, line, theirs, ours)
 			}
@@ -56,6 +60,8 @@ func removed(r *run) error {
 	}
 	return r.c.Verify()
 }
+
+const reportedRemoval = "a peer reports that this member was removed"
 
 // comeBack starts a removed member on its old data. It returns how the process ended, and which of the significant
 // lines it logged.
@@ -69,7 +75,7 @@ func (r *run) comeBack(node *Node) []string {
 	log := node.Log()[before:]
 	for _, line := range []string{
 		"the member has been permanently removed from the cluster", "data-dir used by this member must be removed",
-		"server error", "removed member", "closed etcd server", "closing etcd server", "discovery failed",
+		"server error", "removed member", "closed etcd server", "closing etcd server", "discovery failed", reportedRemoval,
 	} {
 		if strings.Contains(log, `"msg":"`+line+`"`) {
 			said = append(said, line)

@@ -247,20 +247,26 @@ func strictness(t *twin) {
 			if err := s.member(name).Start(s.initial("m1", "m2", "m3", "m5"), "existing"); err != nil {
 				return err.Error()
 			}
-			return s.ended(name)
+			// Unlike etcd, a member that has only a peer's word for its removal does not advise deleting its data.
+			if s.kind == fleet.Go {
+				return s.ended(name, deleteData)
+			}
+			return s.ended(name, "a peer reports that this member was removed")
 		})
 	}
 }
 
-// ended returns how a removed member ended.
-func (s *side) ended(name string) string {
+const deleteData = "data-dir used by this member must be removed"
+
+// ended returns how a removed member ended, and whether it logged the expected advice.
+func (s *side) ended(name, advice string) string {
 	end := s.member(name).WaitEnd(endTimeout)
 	if s.kind == fleet.Go && end == "1" {
 		// If etcd is removed before it serves, it exits with 0 or 1, depending on which of two goroutines runs first.
 		end = "0"
 	}
-	said := s.logged(name, []string{"server error", "data-dir used by this member must be removed"}, "level", "error")
-	return end + " " + said
+	said := s.logged(name, []string{"server error", advice}, "level", "error")
+	return end + " " + strings.ReplaceAll(said, advice, "ADVICE")
 }
 
 func wrongStarts(t *twin) {
@@ -321,7 +327,7 @@ func removal(t *twin) {
 	t.both("remove the leader, asked of a follower", func(s *side) string {
 		leader := s.leader()
 		answer := s.remove(s.follower(), s.id(leader))
-		end := s.ended(leader)
+		end := s.ended(leader, deleteData)
 		err := until("another leads", func() bool { return s.leader() != leader && s.leader() != "unknown" })
 		s.learn("gone", s.id(leader))
 		s.forget(leader)

@@ -1,7 +1,7 @@
 // Proves: a replica is added only if every member that has run is known to allow it and one more learner.
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { replicaLimitFault } from './replica-limit.js';
+import { learnerLimitFault, limitForNewMember, replicaLimitFault, withUnknownLimit } from './replica-limit.js';
 
 const member = (name: string, learnersMax: number | undefined, isLearner = false) => ({
   ...{ name, learnersMax, isLearner },
@@ -21,4 +21,22 @@ test('five replicas are the limit', () => {
   const replicas = Array.from({ length: 5 }, () => member('r', 9, true));
   equal(replicaLimitFault([member('a', 9), ...replicas.slice(1)]), undefined);
   match(replicaLimitFault([member('a', 9), ...replicas]) ?? '', /at most 5 replicas/);
+});
+
+test('a learner is refused only for a limit that is known to be too low', () => {
+  const beside = (limit: number | undefined) => [member('a', 6), member('b', limit), member('r', 6, true)];
+  match(learnerLimitFault(beside(1)) ?? '', /--max-learners=2 or more on every member, but b has 1$/);
+  equal(learnerLimitFault(beside(2)), undefined);
+  equal(learnerLimitFault(beside(undefined)), undefined);
+  equal(withUnknownLimit([...beside(undefined), member('', undefined)]).join(), 'b');
+});
+
+test('a cluster with the default limit everywhere is left to refuse by itself', () => {
+  equal(learnerLimitFault([member('a', 1), member('', undefined, true)]), undefined);
+  match(learnerLimitFault([member('a', 1), member('r', undefined, true)]) ?? '', /a has 1/);
+});
+
+test('a new member gets the highest known limit, and no guess', () => {
+  equal(limitForNewMember([member('a', 1), member('b', 6), member('c', undefined)]), 6);
+  equal(limitForNewMember([member('c', undefined)]), undefined);
 });

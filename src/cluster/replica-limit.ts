@@ -1,5 +1,5 @@
 /**
- * Whether a cluster has room for another read replica.
+ * Whether a cluster has room for another learner or read replica, and which limit a new member needs.
  *
  * Each member checks `--max-learners` when it applies an addition, so members with different limits can end up with
  * different memberships. Every member needs the number of replicas plus one, which leaves room to replace a voter.
@@ -14,20 +14,49 @@ export interface MemberLimit extends Pick<Member, 'name' | 'peerUrls' | 'clientU
   readonly learnersMax: number | undefined;
 }
 
+type Limits = readonly MemberLimit[];
+
+const learnersIn = (members: Limits): number => members.filter(({ isLearner }) => isLearner).length;
+const nameOf = ({ name, peerUrls }: MemberLimit): string => name || peerUrls.join(', ');
+/** A member that has never run does not count, because it refuses to start above its limit. */
+const isUnknown = ({ learnersMax, clientUrls }: MemberLimit): boolean =>
+  learnersMax === undefined && clientUrls.length > 0;
+const shortfall = (member: MemberLimit, needed: number): string[] =>
+  (member.learnersMax ?? needed) < needed ? [`${nameOf(member)} has ${member.learnersMax}`] : [];
+const refusal = (kind: string, needed: number, faults: readonly string[]): string | undefined =>
+  faults.length === 0
+    ? undefined
+    : `another ${kind} needs --max-learners=${needed} or more on every member, but ${faults.join(', ')}`;
+
 /** Explains why no replica may be added beside these members, or returns undefined. Every learner counts as one. */
-export function replicaLimitFault(members: readonly MemberLimit[]): string | undefined {
-  const learners = members.filter(({ isLearner }) => isLearner).length;
+export function replicaLimitFault(members: Limits): string | undefined {
+  const learners = learnersIn(members);
   if (learners >= replicasMax)
     return `the cluster has ${learners} learners, and at most ${replicasMax} replicas are supported`;
   const needed = learners + 2;
-  const faults = members.flatMap((member) => {
-    const { name, peerUrls, clientUrls, learnersMax } = member;
-    const shown = name || peerUrls.join(', ');
-    if (learnersMax !== undefined) return learnersMax < needed ? `${shown} has ${learnersMax}` : [];
-    // A member that has never run refuses to start above its limit.
-    return clientUrls.length > 0 ? `${shown} could not be asked` : [];
-  });
-  return faults.length === 0
-    ? undefined
-    : `another replica needs --max-learners=${needed} or more on every member, but ${faults.join(', ')}`;
+  const faults = members.flatMap((member) =>
+    isUnknown(member) ? `${nameOf(member)} could not be asked` : shortfall(member, needed),
+  );
+  return refusal('replica', needed, faults);
+}
+
+/** The same for a plain learner. An unknown limit is no obstacle, so that a dead voter can be replaced. */
+export function learnerLimitFault(members: Limits): string | undefined {
+  // With etcd's default everywhere, all members agree, and refuse a second learner with etcd's error.
+  if (members.every((member) => !isUnknown(member) && (member.learnersMax ?? 1) === 1)) return undefined;
+  const needed = learnersIn(members) + 1;
+  return refusal(
+    'learner',
+    needed,
+    members.flatMap((member) => shortfall(member, needed)),
+  );
+}
+
+/** Names the members whose limit an operator has to check. */
+export const withUnknownLimit = (members: Limits): readonly string[] => members.filter(isUnknown).map(nameOf);
+
+/** The highest reported limit, because a new member replays additions that any of the others may have accepted. */
+export function limitForNewMember(members: readonly Partial<Pick<MemberLimit, 'learnersMax'>>[]): number | undefined {
+  const limits = members.flatMap(({ learnersMax }) => learnersMax ?? []);
+  return limits.length === 0 ? undefined : Math.max(...limits);
 }

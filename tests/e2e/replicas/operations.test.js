@@ -192,3 +192,32 @@ test('a replica repairs itself, and a conflict of histories stops only the repli
   deepEqual(await etcd.maintenance.alarms(), []);
   match(await ctl(voter, 'doctor'), /may have lost acknowledged writes that it still has/);
 });
+
+test('every addition beside a replica gets the limit, and a learner must fit into the known ones', async (t) => {
+  const { voters, replicas } = await startWithReplicas(t, { replicas: 1, flags: ['--enable-v2'] });
+  const [first, second] = /** @type {Three} */ (voters);
+  const [replica] = /** @type {[Member]} */ (replicas);
+  const newUrl = async () => (await Member.create(t)).peerUrl;
+  const add = (/** @type {string[]} */ ...flags) =>
+    waitFor('a healthy cluster', async () => {
+      const said = await ctl(first, 'member', 'add', 'new', `--peer-urls=${await newUrl()}`, ...flags);
+      return !/unhealthy|no leader|leader changed/.test(said) && said;
+    });
+  const removeAdded = async () => {
+    const { cluster } = first.connect();
+    for (const { id, name } of await cluster.members()) if (name === '') await cluster.remove(id);
+  };
+  match(await add(), /\nETCD_MAX_LEARNERS="2"\n$/);
+  await removeAdded();
+  const ofV2 = commandOf('quoratectl', `--endpoints=${first.url}`, 'member', 'add', 'new', await newUrl());
+  match((await run(ofV2, { env: { ETCDCTL_API: '2' } })).stdout, /\nETCD_MAX_LEARNERS="2"\n$/);
+  await removeAdded();
+
+  second.flags = [];
+  await second.restart();
+  match(await add('--learner'), /--max-learners=2 or more on every member, but m2 has 1; nothing was changed/);
+  second.flags = first.flags;
+  await second.restart();
+  await replica.stop();
+  match(await add('--learner'), /ETCD_MAX_LEARNERS="2"\nWarning: the --max-learners of m4 is unknown/);
+});

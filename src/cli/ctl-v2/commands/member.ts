@@ -2,8 +2,12 @@
 
 import { quote } from '../../../base/go-text.js';
 import { shellCommand } from '../../../base/shell-word.js';
+import { limitForNewMember } from '../../../cluster/replica-limit.js';
+import { samplesIn, totalOf, vitalsOf } from '../../../diagnosis/vitals.js';
+import { exchange } from '../client/exchange.js';
 import { addMember, leaderOf, listMembers, type Member, removeMember, updateMember } from '../client/members.js';
 import type { Command, Group } from '../command-line/command.js';
+import { accessOf } from '../connect.js';
 import { adminAction, exitCode, Failure, refused } from '../failure.js';
 import type { Session } from '../session.js';
 import { noArguments, onlyArgument } from './only-arguments.js';
@@ -47,7 +51,22 @@ const addCommand = memberCommand('add', 'add a new member to the etcd cluster', 
   session.print(`\nETCD_NAME=${quote(name)}`);
   session.print(`ETCD_INITIAL_CLUSTER=${quote(urls.join())}`);
   session.print('ETCD_INITIAL_CLUSTER_STATE="existing"');
+  const learnersMax = await limitBesideLearners(session, members);
+  if (learnersMax !== undefined) session.print(`ETCD_MAX_LEARNERS="${learnersMax}"`);
 });
+
+/** The `--max-learners` for a new member, if a learner is running. The v2 API reports neither, but the metrics do. */
+async function limitBesideLearners(session: Session, members: readonly Member[]): Promise<number | undefined> {
+  const limits = { signal: session.timeLimit(), headMs: 0 };
+  const metricsAt = (url: string) =>
+    exchange(url, { method: 'GET', path: '/metrics' }, accessOf(session), limits).then(
+      ({ body }) => samplesIn(body),
+      () => samplesIn(''),
+    );
+  const all = await Promise.all(members.flatMap(({ clientURLs }) => clientURLs.map(metricsAt)));
+  const hasLearner = all.some((samplesOf) => totalOf(samplesOf('etcd_server_is_learner')) === 1);
+  return hasLearner ? limitForNewMember(all.map(vitalsOf)) : undefined;
+}
 
 const about = 'remove an existing member from the etcd cluster';
 const removeCommand = memberCommand('remove', about, '<memberID>', async (session) => {

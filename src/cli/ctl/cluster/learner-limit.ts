@@ -6,7 +6,9 @@ import type { Member } from '../../../gen/api.js';
 import { fetchPage } from '../metrics.js';
 import type { Session } from '../session.js';
 
-const timeoutMs = 3000;
+/** The metrics take about ten round trips on a new TLS connection, and a member may be far away. */
+const metricsMs = 6000;
+const reportMs = 3000;
 
 /** Either port may be closed to this program. An answer counts only with the member's ID, because a URL may lead elsewhere. */
 export function learnersMaxOf(session: Session, { ID, clientURLs, peerURLs }: Member): Promise<number | undefined> {
@@ -15,11 +17,11 @@ export function learnersMaxOf(session: Session, { ID, clientURLs, peerURLs }: Me
     return limit;
   };
   const fromMetrics = clientURLs.map(async (url) => {
-    const samplesOf = samplesIn(await fetchPage(session, url, '/metrics', timeoutMs));
+    const samplesOf = samplesIn(await fetchPage(session, url, '/metrics', metricsMs));
     return ofMember(samplesOf('etcd_server_id')[0]?.[0].server_id, vitalsOf(samplesOf).learnersMax);
   });
   const fromReport = async (url: string) => {
-    const report = parseJson(await fetchPage(session, url, '/quorate/repair', timeoutMs));
+    const report = parseJson(await fetchPage(session, url, '/quorate/repair', reportMs));
     return ofMember(fieldOf(report, 'memberId'), fieldOf(report, 'learnersMax'));
   };
   return Promise.any(fromMetrics)

@@ -22,7 +22,7 @@ import { memberId } from '../ids.js';
 import { messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { checkedLearnersMax } from './replica-check.js';
+import { limitSetting, requireRoom } from './learner-check.js';
 
 /** Formats an ID padded to 16 characters, as etcdctl does. */
 const shownId = (id = 0n): string => idToHex(id).padStart(16);
@@ -58,11 +58,12 @@ const addCommand: Command = {
     const name = newName(session);
     const urls = givenUrls(session);
     const isReplica = session.isOn('replica');
-    const limit = isReplica && (await checkedLearnersMax(session));
-    const request = { peerURLs: urls, isLearner: isReplica || session.isOn('learner') };
-    const response = await session.call(clusterService.memberAdd, request);
+    const isLearner = isReplica || session.isOn('learner');
+    const limits = isLearner ? await requireRoom(session, isReplica) : undefined;
+    const response = await session.call(clusterService.memberAdd, { peerURLs: urls, isLearner });
     const { header, member, members } = response;
-    const ofReplica = isReplica ? `ETCD_MAX_LEARNERS="${limit}"\nQUORATE_REPLICA="true"\n` : '';
+    const limit = await limitSetting(session, response, limits);
+    const ofReplica = isReplica ? 'QUORATE_REPLICA="true"\n' : '';
     const as = member?.isLearner ? 'as learner ' : '';
     const named = members.map((each) => (each.ID === member?.ID ? { ...each, name } : each));
     const cluster = named.flatMap((each) => each.peerURLs.map((url) => `${each.name}=${url}`)).join(',');
@@ -73,7 +74,7 @@ ETCD_NAME=${quote(name)}
 ETCD_INITIAL_CLUSTER=${quote(cluster)}
 ETCD_INITIAL_ADVERTISE_PEER_URLS=${quote(urls.join(','))}
 ETCD_INITIAL_CLUSTER_STATE="existing"
-${ofReplica}`,
+${limit}${ofReplica}`,
       ...memberFormats(clusterService.memberAdd.response, response, session.isHex),
     });
   }),

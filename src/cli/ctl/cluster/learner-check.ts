@@ -1,0 +1,58 @@
+/** Keeps `member add` within every member's `--max-learners`, and passes that limit on to the new member. */
+import { visibleText } from '../../../base/visible-text.js';
+import {
+  learnerLimitFault,
+  limitForNewMember,
+  type MemberLimit,
+  replicaLimitFault,
+  withUnknownLimit,
+} from '../../../cluster/replica-limit.js';
+import { clusterService, type Member, type MemberAddResponse } from '../../../gen/api.js';
+import { exitCode, Failure } from '../failure.js';
+import type { Session } from '../session.js';
+import { learnersMaxOf } from './learner-limit.js';
+
+type Limits = readonly MemberLimit[];
+
+const hasLearner = (members: readonly Member[]): boolean => members.some(({ isLearner }) => isLearner);
+
+const limitsOf = (session: Session, members: readonly Member[]): Promise<Limits> =>
+  Promise.all(
+    members.map(async (member) => {
+      const { name, isLearner, peerURLs: peerUrls, clientURLs: clientUrls } = member;
+      return { name, isLearner, peerUrls, clientUrls, learnersMax: await learnersMaxOf(session, member) };
+    }),
+  );
+
+/** Throws unless there is room for another learner or replica. Returns the limits, if it had to ask for them. */
+export async function requireRoom(session: Session, isReplica: boolean): Promise<Limits | undefined> {
+  const { members } = await session.call(clusterService.memberList, { linearizable: true });
+  if (!isReplica && !hasLearner(members)) return undefined;
+  if (members.some(({ ID }) => ID === 0n))
+    throw new Failure('a proxy does not list the members: set --endpoints to the members themselves', exitCode.error);
+  const limits = await limitsOf(session, members);
+  const fault = isReplica ? replicaLimitFault(limits) : learnerLimitFault(limits);
+  if (fault === undefined) return limits;
+  const byHand = fault.includes('could not be asked')
+    ? '. Members of etcd and of version 0.4.0 do not report it: check their flags, and then use --learner instead of --replica'
+    : '';
+  throw new Failure(`${visibleText(fault)}; nothing was changed${byHand}`, exitCode.error);
+}
+
+/** Returns the line that sets the new member's limit, if it needs one, and warns of limits that are unknown. */
+export async function limitSetting(
+  session: Session,
+  { member, members }: MemberAddResponse,
+  known: Limits | undefined,
+): Promise<string> {
+  const others = members.filter(({ ID }) => ID !== member?.ID);
+  const limits = known ?? (hasLearner(others) ? await limitsOf(session, others) : []);
+  const unknown = visibleText(withUnknownLimit(limits).join(', '));
+  const needed = members.filter(({ isLearner }) => isLearner).length;
+  if (unknown !== '')
+    session.output.err(
+      `Warning: the --max-learners of ${unknown} is unknown. All members, including the new one, need the same limit, of ${needed} or more.\n`,
+    );
+  const limit = limitForNewMember(limits);
+  return limit === undefined ? '' : `ETCD_MAX_LEARNERS="${limit}"\n`;
+}

@@ -35,10 +35,6 @@ export class MemberCalls {
     this.#account = name && password ? { name, password } : undefined;
   }
 
-  get hasPassword(): boolean {
-    return this.#account !== undefined;
-  }
-
   /** Calls the given endpoint. If none is given, the first successful response from any endpoint is returned. */
   async call<Request, Response>(
     method: Method<Request, Response>,

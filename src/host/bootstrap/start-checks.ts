@@ -14,8 +14,8 @@ import { loadMembers } from '../../member/records/recorded-members.js';
 import { clusterAt } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
-/** The timeout is short, because lost members never respond. */
-const timeoutMs = 1000;
+/** Lost members never respond, but one on another continent needs about two seconds over TLS. */
+const timeoutMs = 3500;
 
 function otherMembersOf({ identity, values }: Pick<Storage, 'identity' | 'values'>): readonly Member[] {
   const store = new MembershipStore(Number.POSITIVE_INFINITY);

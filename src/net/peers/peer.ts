@@ -127,6 +127,11 @@ export class Peer {
     (kind === 'msgapp' ? this.#appends : this.#messages).attach(socket);
   }
 
+  /** The network's round-trip time to this peer, or 0 if it is not known yet. */
+  get distanceMs(): number {
+    return Math.min(...this.#probers.map(({ distanceMs }) => distanceMs));
+  }
+
   stop(): void {
     const named = { 'remote-peer-id': idToHex(this.id) };
     this.#setup.log.info('stopping remote peer', named);

@@ -36,6 +36,7 @@ export class Prober {
   #healthy = false;
   #error = '';
   #roundTripMs = 0;
+  #recentMs: readonly number[] = [];
   #driftMs = 0;
   #giveUp: () => void = () => {};
 
@@ -54,6 +55,11 @@ export class Prober {
     this.#count = peer.count;
     this.#probes = new Ticker(probeEveryMs, () => this.#probe());
     this.#reportTimer = setTimeout(() => this.#report(), reportSoonMs);
+  }
+
+  /** The shortest recent round trip, which a pause of either member does not inflate. It is 0 until the second probe. */
+  get distanceMs(): number {
+    return this.#recentMs.length < 2 ? 0 : Math.min(...this.#recentMs);
   }
 
   stop(): void {
@@ -87,6 +93,7 @@ export class Prober {
     }
     this.#error = '';
     this.#count.probes.observe(tookMs);
+    this.#recentMs = [...this.#recentMs.slice(-3), tookMs];
     this.#roundTripMs = this.#roundTripMs * (1 - newestShare) + tookMs * newestShare;
     this.#driftMs = Date.now() - serverMs - tookMs / 2;
   }

@@ -121,7 +121,10 @@ export class PeerTransport implements Peers {
     const announced =
       request.triesAnnouncedUrls === true ? new UrlPicker(this.#announcedUrls.get(id) ?? []).addresses : [];
     const addresses = [...known, ...announced.filter(({ url }) => !known.some((each) => each.url === url))];
-    if (addresses.length > 0) this.#askAt(addresses, request, answered);
+    const peer = this.#peers.get(id);
+    // Callers choose their timeouts for a nearby peer. A request on a new TLS connection takes up to four round trips.
+    const timeoutMs = request.timeoutMs && request.timeoutMs + 4 * Math.floor(peer?.distanceMs ?? 0);
+    if (addresses.length > 0) this.#askAt(addresses, { ...request, timeoutMs }, answered);
     else setImmediate(answered, undefined);
   }
 

@@ -154,7 +154,7 @@ export async function fetchMemberInfo(
 ): Promise<readonly MemberInfo[]> {
   const all = await Promise.all(
     members.map(async (member) =>
-      withCluster(session, await findMember(session, member, members.length === 1, timeoutMs)),
+      withCluster(session, await findMember(session, member, members.length === 1, timeoutMs), timeoutMs),
     ),
   );
   if (!isRepeated) refuseUnrelatedClusters(session, all);
@@ -221,8 +221,8 @@ async function askMember(session: Session, member: Member, timeoutMs: number): P
   };
   try {
     const first = await ask();
-    // Measure again if the first call was slow, because it may have included password hashing.
-    const status = calls.hasPassword && tookMs() > thresholds.answerMs ? await ask() : first;
+    // Measure again if the first call was slow, because it may have included connecting or password hashing.
+    const status = tookMs() > thresholds.answerMs ? await ask().catch(() => first) : first;
     return { ...known, status, tookMs: tookMs(), fault: '', clusterId: status.header?.clusterId };
   } catch (cause) {
     requireUser(cause);
@@ -241,15 +241,13 @@ function faultOf(cause: unknown, endpoint: string): string {
 }
 
 /** Adds the cluster ID of an unresponsive member by querying its peer port, which works without a leader. */
-async function withCluster(session: Session, facts: MemberInfo): Promise<MemberInfo> {
+async function withCluster(session: Session, facts: MemberInfo, timeoutMs: number): Promise<MemberInfo> {
   const [url] = facts.peerUrls;
   if (facts.status !== undefined || url === undefined) return facts;
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
-  const asked = await clusterAt(url, { timeoutMs: peerTimeoutMs, dialing }).catch(() => undefined);
+  const asked = await clusterAt(url, { timeoutMs, dialing }).catch(() => undefined);
   return { ...facts, clusterId: asked?.ok ? asked.value.id : undefined };
 }
-
-const peerTimeoutMs = 1_000;
 
 /** Leaves out the members at whose address another cluster answers, because what they report is about that one. */
 export function withoutForeign(members: readonly MemberInfo[]): readonly MemberInfo[] {

@@ -1,5 +1,6 @@
 /** Adds what the gRPC API does not report to each member's status: metrics, repair progress and certificate expiry. */
 import { performance } from 'node:perf_hooks';
+import { thresholds } from '../../../diagnosis/thresholds.js';
 import { type Expirations, samplesIn, vitalsOf } from '../../../diagnosis/vitals.js';
 import { fetchPage, fetchRepairProgress } from '../metrics.js';
 import type { Session } from '../session.js';
@@ -10,6 +11,8 @@ import type { MemberInfo } from './member-info.js';
 /** Rate-limits the handshakes of `top`, because a member may log each one that it rejects. */
 const handshakeEveryMs = 15_000;
 const silentMs = 500;
+/** On a new TLS connection, the metrics take about this many round trips, because TCP starts slowly. */
+const roundTrips = 10;
 
 export class MetricsCollector {
   readonly #session: Session;
@@ -28,8 +31,9 @@ export class MetricsCollector {
 
   async #one(member: MemberInfo): Promise<MemberInfo> {
     const { status, endpoint, fault } = member;
-    const repairNow = (timeoutMs = this.#timeoutMs) => fetchRepairProgress(this.#session, endpoint, timeoutMs);
-    const metricsNow = (timeoutMs = this.#timeoutMs) =>
+    const usualMs = this.#timeoutMs + Math.round(roundTrips * Math.min(member.tookMs, thresholds.answerMs));
+    const repairNow = (timeoutMs = usualMs) => fetchRepairProgress(this.#session, endpoint, timeoutMs);
+    const metricsNow = (timeoutMs = usualMs) =>
       fetchPage(this.#session, endpoint, '/metrics', timeoutMs).catch(() => undefined);
     if (status === undefined) {
       // A member that repairs itself serves only HTTP, and so does one of version 0.4.0 that waits for space. The timeout

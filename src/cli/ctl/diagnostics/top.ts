@@ -68,7 +68,8 @@ class View {
     const asked = this.#members;
     void this.#follow();
     const isRepeated = this.samples.length > 0;
-    const found = await fetchMemberInfo(this.#session, asked, intervalMs, { isRepeated });
+    // The first poll also has to connect.
+    const found = await fetchMemberInfo(this.#session, asked, isRepeated ? intervalMs : 2 * intervalMs, { isRepeated });
     const usage = this.#readUsage(found);
     const members = await this.#collector.all(found);
     this.#ownCertificates ??= await clientCertificateExpirations(this.#session);

@@ -23,6 +23,9 @@ export class ServerCounters {
   isLeader = 0;
   isLearner = 0;
   isReplica = 0;
+  replicaVotes = 0;
+  peerPortAcceptsClients = 0;
+  hasOnlyV2Auth = 0;
   learnersMax = 0;
   leaderChangesSeen = 0;
   heartbeatSendFailures = 0;

@@ -268,6 +268,37 @@ export const advice = {
     text: 'A lost voter cannot be replaced by way of a learner.',
     steps: [{ text: 'Restart one member at a time with --max-learners={n} or more.' }],
   },
+  replicaVotes: {
+    title: '{name} runs with --replica, but is a voter.',
+    text: 'It counts toward the quorum, so writes can depend on it. This happens after a restore or a promotion.',
+    steps: [
+      { text: 'If it should vote, restart it without --replica.' },
+      { needs: 'otherVoters', text: 'To make it a replica again, remove it:', command: '{remove}' },
+      {
+        needs: 'otherVoters',
+        text: 'Move its data directory aside, and start it with the settings that this prints:',
+        command: '{add}',
+      },
+    ],
+  },
+  peerPortOpen: {
+    title: "The peer port of {name} accepts clients' certificates.",
+    text: 'That port checks no permissions, so any user with a certificate can read all data there.',
+    steps: [
+      {
+        text: "Restart one member at a time with the common names of all members' certificates in --peer-cert-allowed-cn, or give the members their own CA: see docs/how-to/tls.md.",
+      },
+      { text: 'With the Helm chart, set tls.peerCommonName. With the manifests, apply deploy/kubernetes/tls-closed.' },
+    ],
+  },
+  onlyV2Auth: {
+    title: 'Authentication is enabled for the v2 API, but not for v3.',
+    text: 'Any client can save a v3 snapshot, which contains the v2 keys and password hashes.',
+    steps: [
+      { text: 'Create v3 users for root and for any v3 clients:', command: 'quoratectl user add root' },
+      { command: 'quoratectl auth enable' },
+    ],
+  },
   quotasUnusable: {
     title: 'The quotas file of {name} is unusable.',
     text: 'The previous rules stay in force until the member restarts. After that, it has none.',

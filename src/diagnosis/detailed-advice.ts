@@ -51,7 +51,7 @@ export const detailedAdvice = {
   },
   noQuorum: {
     title: 'No quorum. Writes are blocked.',
-    text: 'Members responding: {up} of {all}. A quorum needs {needed}.',
+    text: 'Voters responding: {up} of {all}. A quorum needs {needed}.',
     steps: [{ text: 'Start the missing members.' }, { text: 'If their disks are lost, see docs/how-to/recovery.md.' }],
   },
   noSpare: { title: '{up} of {all} voting members are responding: one more failure will block writes.', steps: [] },

@@ -41,6 +41,20 @@ test('a replica may be far away, is no third member, and must leave room for a l
   equal(kinds([{ vitals: { learnersMax: 1 } }, {}, { ...replica, vitals: {} }]), 'slowFollower');
 });
 
+test('unsafe settings are reported once', () => {
+  equal(ofVitals({ peerPortAcceptsClients: 0, hasOnlyV2Auth: 0, replicaVotes: 0 }), '');
+  const open = { peerPortAcceptsClients: 1, hasOnlyV2Auth: 1 };
+  equal(ofVitals(open, open, { replicaVotes: 1 }), 'peerPortOpen,onlyV2Auth,replicaVotes');
+});
+
+test('nobody is told to remove a replica that has become the only voter', () => {
+  const members = [member(1, { vitals: { replicaVotes: 1 } })];
+  const steps = diagnose({ now, alarms: [], members })
+    .filter(isAdvised)
+    .flatMap(({ kind, values }) => stepsOf(advice[kind], values));
+  deepEqual(steps, [{ text: 'If it should vote, restart it without --replica.' }]);
+});
+
 const limits: readonly (readonly [kind: string, fine: number, bad: number, (value: number) => string])[] = [
   ['lagging', 5000, 5001, (behindEntries) => kinds([{ behindEntries }])],
   ['nearlyFull', 8e8 - 1, 8e8, (bytes) => kinds([{ database: database(bytes, 5e8) }])],

@@ -3,6 +3,8 @@
  *
  * The most urgent comes first: members that are gone, then data and alarms, then what will become a problem.
  */
+
+import { accessFindings } from './access.js';
 import { backupFindings } from './backups.js';
 import { certificateFindings } from './certificates.js';
 import { dataFindings, integrityFindings } from './data.js';
@@ -16,6 +18,7 @@ import {
   quorumAmong,
   quorumFindings,
   versionFindings,
+  votingReplicaFindings,
 } from './membership.js';
 import { quotaFindings } from './quotas.js';
 import { resourceFindings, spaceFindings } from './space.js';
@@ -49,6 +52,8 @@ export function diagnose(cluster: ClusterState): readonly Finding[] {
     ...quotaFindings(own.members),
     ...speedFindings(own),
     ...backupFindings(own),
+    ...accessFindings(own.members),
+    ...votingReplicaFindings(own.members),
     ...learnerLimitFindings(own.members),
     ...versionFindings(own),
   ];

@@ -52,6 +52,21 @@ export function learnerLimitFindings(members: Members): Finding[] {
   return low.length === 0 ? [] : [risky('learnerLimit', { name: namesOf(low), n: replicas + 1 })];
 }
 
+/** A restore makes a voter of every member that it lists. The flag may also be left over from a promotion. */
+export function votingReplicaFindings(members: Members): Finding[] {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  return voters
+    .filter(({ vitals }) => vitals?.replicaVotes === 1)
+    .map(({ id, name, fullName = name, peerUrls }) =>
+      risky('replicaVotes', {
+        name,
+        otherVoters: voters.length - 1,
+        remove: shellCommand('quoratectl member remove', id),
+        add: shellCommand('quoratectl member add', fullName, { 'peer-urls': peerUrls.join(), replica: true }),
+      }),
+    );
+}
+
 export function absence(member: MemberState, hasQuorum: boolean): Finding[] {
   // A repair and a wait for disk space are reported as such.
   if (member.answers || member.repair !== undefined || member.vitals?.waitsForSpace === 1) return [];

@@ -14,6 +14,7 @@ import type { PeerTransport } from '../net/peers/transport.js';
 import { Server } from '../server/server.js';
 import type { StartState } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
+import { watchPeerTrust } from './credentials/peer-trust.js';
 import type { HostOptions } from './host-options.js';
 import type { HostParts } from './host-parts.js';
 import { LifecycleLog } from './logging/lifecycle-log.js';
@@ -134,6 +135,7 @@ export class RunningServer {
         endpoints: {
           ...options.endpoints,
           certificates: watchCertificates(options.tls, urls, log),
+          peerPortAcceptsClients: watchPeerTrust(options.tls, urls, log),
           advertisePeerUrls: urls.advertisePeerUrls,
         },
         grpc: { inflate: inflaters, ...options.grpc },

@@ -57,6 +57,7 @@ export interface EndpointOptions {
   readonly settings?: readonly Setting[] | undefined;
   /** When the certificates in use expire. Called for each scrape. */
   readonly certificates?: () => Expirations;
+  readonly peerPortAcceptsClients?: () => boolean;
   readonly advertisePeerUrls?: readonly string[];
   /** The debug pages exist only with a profiler. */
   readonly profiler?: Profiler | undefined;
@@ -125,6 +126,7 @@ export function endpointsOf(
     versions: () => ({ cluster: members.version, storage: storageVersion.current }),
     families() {
       readMetrics(assembled, counters);
+      counters.server.peerPortAcceptsClients = options.peerPortAcceptsClients?.() ? 1 : 0;
       return [
         ...etcdFamilies(counters, identity, options.extensiveMetrics),
         ...repairFamilies(assembled.repair.directory?.progress, counters.server),

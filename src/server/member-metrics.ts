@@ -13,6 +13,8 @@ export function readMetrics(
   server.isLeader = member.isLeader ? 1 : 0;
   server.isLearner = events.isLearner ? 1 : 0;
   server.isReplica = events.isReadReplica ? 1 : 0;
+  server.replicaVotes = options.readReplica && !events.isReadReplica ? 1 : 0;
+  server.hasOnlyV2Auth = background.v2.hasOnlyV2Auth ? 1 : 0;
   server.learnersMax = options.learnersMax;
   server.leaderChangesSeen = background.leaderChanges;
   server.proposalsCommitted = member.committed;

@@ -5,6 +5,8 @@
  * and takes one for a change of the other.
  */
 import { jsonText } from '../base/json.js';
+import { privateRoot } from './node.js';
+import type { V2Store } from './store.js';
 
 type List = readonly string[] | null;
 export type Permissions = { readonly kv: { readonly read: List; readonly write: List } };
@@ -25,6 +27,9 @@ export interface UserFault {
 }
 export const userFault = (status: number, why: string): UserFault => ({ status, why });
 export const isUserFault = <Other extends object>(answer: Other | UserFault): answer is UserFault => 'why' in answer;
+
+export const enabledPath = `${privateRoot}/enabled`;
+export const isAuthEnabled = (v2: V2Store): boolean => v2.hasPrivateNodes && v2.valueOf(enabledPath) === 'true';
 
 export const rootName = 'root';
 export const guestName = 'guest';

@@ -29,8 +29,10 @@ test('a replica on the dashboard', async (t) => {
   await page.getByRole('button', { name: 'Run' }).click();
   await page.getByRole('log').filter({ hasText: 'm2 has 2' }).waitFor();
 
-  await replicas[0].stop();
+  replicas[0].pause();
   await page.goto(`${voters[0].url}/ui/#/members`);
   await cell('not responding');
+  const times = page.getByRole('row', { name: /^Response time/ }).getByRole('cell');
+  equal(await times.last().textContent(), '–');
   equal(await promotions(), 0);
 });

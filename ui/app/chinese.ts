@@ -405,7 +405,7 @@ export const chinese = {
   'If none loads, the other members are down. Start them.': '都打不开？说明它们已停机，请启动它们。',
   'no quorum': '无法定人数',
   'No quorum. Writes are blocked.': '未达法定人数，写入等待中。',
-  'Members responding: {up} of {all}. A quorum needs {needed}.': '{all} 个成员中有 {up} 个应答，需要 {needed} 个。',
+  'Voters responding: {up} of {all}. A quorum needs {needed}.': '{all} 个投票成员中有 {up} 个应答，需要 {needed} 个。',
   '{name}: slow disk': '{name}：磁盘慢',
   'The disk of {name} is slow.': '{name} 的磁盘很慢。',
   'Every write has to wait for it.': '每次写入都要等待它。',
@@ -589,6 +589,31 @@ export const chinese = {
     '它已停在修订版本 {own}。其他成员位于修订版本 {others}，可能丢失了它仍保存的已确认写入。',
   'The replicas leave no room for another learner on {name}.': '只读副本已占满 {name} 上的学习者名额。',
   'A lost voter cannot be replaced by way of a learner.': '无法通过学习者替换丢失的投票成员。',
+  '{name} runs with --replica, but is a voter.': '{name} 以 --replica 运行，但它是投票成员。',
+  'It counts toward the quorum, so writes can depend on it. This happens after a restore or a promotion.':
+    '它计入法定人数，因此写入可能依赖于它。恢复备份或提升成员后会出现这种情况。',
+  'If it should vote, restart it without --replica.': '如果它应当投票，请去掉 --replica 后重启。',
+  'To make it a replica again, remove it:': '要让它重新成为只读副本，请先移除它：',
+  'Move its data directory aside, and start it with the settings that this prints:':
+    '移走它的数据目录，再用此命令输出的设置启动它：',
+  "The peer port of {name} accepts clients' certificates.": '{name} 的对等端口接受客户端证书。',
+  'That port checks no permissions, so any user with a certificate can read all data there.':
+    '该端口不检查权限，任何持有证书的用户都能从中读取全部数据。',
+  "Restart one member at a time with the common names of all members' certificates in --peer-cert-allowed-cn, or give the members their own CA: see docs/how-to/tls.md.":
+    '请在 --peer-cert-allowed-cn 中列出所有成员证书的通用名称并逐个重启成员，或为成员使用单独的 CA：见 docs/how-to/tls.md。',
+  'With the Helm chart, set tls.peerCommonName. With the manifests, apply deploy/kubernetes/tls-closed.':
+    '使用 Helm chart 时，请设置 tls.peerCommonName。使用清单文件时，请应用 deploy/kubernetes/tls-closed。',
+  'Authentication is enabled for the v2 API, but not for v3.': 'v2 API 已启用认证，但 v3 尚未启用。',
+  'Any client can save a v3 snapshot, which contains the v2 keys and password hashes.':
+    '任何客户端都能保存 v3 快照，其中包含 v2 的键和密码哈希。',
+  'Create v3 users for root and for any v3 clients:': '请为 root 和所有 v3 客户端创建 v3 用户：',
+  'Voting members: {n}. If one fails, writes stop.': '投票成员共 {n} 个。任何一个故障，写入都会停止。',
+  'Voters up': '在线投票成员',
+  'Non-voters up': '在线非投票成员',
+  'Replicas and other learners do not count toward the quorum.': '只读副本和其他学习者不计入法定人数。',
+  'Voting members: {n}, of which {spare} can fail.': '投票成员共 {n} 个，可容忍 {spare} 个故障。',
+  'The --max-learners of {names} is unknown. All members need the same limit.':
+    '无法得知 {names} 的 --max-learners。所有成员须使用相同的上限。',
   'Restart one member at a time with --max-learners={n} or more.':
     '请逐个重启成员，并将 --max-learners 设为 {n} 或更大。',
   'Keep the files of all members, and choose which history to keep: see docs/how-to/recovery.md.':

@@ -6,7 +6,7 @@ import type { Finding } from '../../src/diagnosis/finding';
 import { oldRevisionsOf } from '../../src/diagnosis/space';
 import { type ClusterState, namesOf } from '../../src/diagnosis/state';
 import { thresholds } from '../../src/diagnosis/thresholds';
-import { quotaUsedBytesOf } from '../../src/diagnosis/vitals';
+import { isReplica, quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import type { Cluster, Member, Row } from '../../src/http/ui-api/views';
 import { fullestOf, nameOf } from '../api/membership';
 import { t } from '../app/texts';
@@ -42,22 +42,17 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
   const { state, findings } = assessment;
   const fails: Fails = (...kinds) => findings.some(({ kind }) => kinds.includes(kind));
   const differs = fails('otherData', 'splitData');
-  const up = state.members.filter(({ answers }) => answers).length;
   const behind = findings.flatMap((each) => (each.kind === 'lagging' ? each.member : []));
   const sync = slowest(state.members.map(({ id, syncMs }) => syncMs ?? lately(rowOf(id, 'syncP99'))));
-  const answer = Math.max(0, ...state.members.map(({ followerAnswerMs }) => followerAnswerMs ?? 0));
+  const answer = Math.max(
+    0,
+    ...state.members.filter((member) => !isReplica(member)).map(({ followerAnswerMs }) => followerAnswerMs ?? 0),
+  );
   const fullest = fullestOf(members);
   const used = fullest?.quotaBytes ? (quotaUsedBytesOf(fullest) / fullest.quotaBytes) * 100 : 0;
   const free = fullest ? (1 - fullest.inUseBytes / Math.max(1, fullest.sizeBytes)) * 100 : 0;
   return [
-    {
-      name: t('Members up'),
-      value: String(up),
-      limit: t('of {n}', { n: members.length }),
-      isBad: up < members.length,
-      about: t('No data is lost while a member is down, but the cluster tolerates one failure fewer.'),
-      command: 'quoratectl endpoint health --cluster',
-    },
+    ...presenceChecks(state),
     {
       name: t('Leader'),
       value: leader === undefined ? '–' : nameOf(leader),
@@ -143,6 +138,29 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
     },
     ...resourceChecks(state, fails),
     ...backupChecks(state, fails),
+  ];
+}
+
+/** Learners and replicas are counted apart, because they are no part of a quorum. */
+function presenceChecks({ members }: ClusterState): readonly Check[] {
+  const countOf = (ofLearners: boolean) => {
+    const group = members.filter(({ isLearner }) => isLearner === ofLearners);
+    const up = group.filter(({ answers }) => answers).length;
+    return { value: String(up), limit: t('of {n}', { n: group.length }), isBad: up < group.length };
+  };
+  const voters = {
+    ...countOf(false),
+    about: t('No data is lost while a member is down, but the cluster tolerates one failure fewer.'),
+    command: 'quoratectl endpoint health --cluster',
+  };
+  if (!members.some(({ isLearner }) => isLearner)) return [{ name: t('Members up'), ...voters }];
+  return [
+    { name: t('Voters up'), ...voters },
+    {
+      name: t('Non-voters up'),
+      ...countOf(true),
+      about: t('Replicas and other learners do not count toward the quorum.'),
+    },
   ];
 }
 

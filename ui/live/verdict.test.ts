@@ -100,7 +100,7 @@ test('a silent member is named, with how many more may fail', () => {
 
 test('learners do not count towards a quorum', () => {
   const found = assess([leaderless(1), silent(2), silent(3), learner(leaderless(4))]);
-  deepEqual([found.short, found.text], ['no quorum', 'Members responding: 1 of 3. A quorum needs 2.']);
+  deepEqual([found.short, found.text], ['no quorum', 'Voters responding: 1 of 3. A quorum needs 2.']);
   equal(found.remedy?.title, 'Start m2, m3');
 });
 
@@ -257,4 +257,10 @@ test("the verdict is in the reader's language", async (t) => {
     language.value = 'en';
   });
   match(assess(three).title, /一切正常.*m1/);
+});
+
+test('no count beside the quorum includes a learner', () => {
+  const lost = assess([leaderless(1), silent(2), silent(3), learner(leaderless(4))]);
+  deepEqual(lost.keyMetric, ['Voters up', '1', '', 'of 3']);
+  equal(assess([...three, learner(up(4))]).text, 'Voting members: 3, of which 1 can fail.');
 });

@@ -106,7 +106,12 @@ function healthy({ cluster, leader, latency }: Facts): Verdict {
     severity: 'ok',
     short: t('healthy'),
     title: t('Healthy. {name} is the leader.', { name: leader === undefined ? '' : nameOf(leader) }),
-    text: leader?.view === null ? t('All members are responding.') : spareText(count, spare),
+    text:
+      leader?.view === null
+        ? t('All members are responding.')
+        : count < cluster.members.length
+          ? votersText(count, spare)
+          : spareText(count, spare),
     keyMetric: [
       t('Leader latency'),
       ms(latency?.p50 ?? null),
@@ -121,6 +126,11 @@ function healthy({ cluster, leader, latency }: Facts): Verdict {
     ],
   };
 }
+
+const votersText = (n: number, spare: number): string =>
+  spare === 0
+    ? t('Voting members: {n}. If one fails, writes stop.', { n })
+    : t('Voting members: {n}, of which {spare} can fail.', { n, spare });
 
 function spareText(count: number, spare: number): string {
   if (count === 1) return t('This is the only member. Reads and writes stop whenever it is down.');

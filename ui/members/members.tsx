@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/shell-word';
 import { visibleText } from '../../src/base/visible-text';
+import { learnerLimitFault, limitForNewMember, withUnknownLimit } from '../../src/cluster/replica-limit';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage } from '../api/access';
 import { fetchJson } from '../api/api';
@@ -32,7 +33,7 @@ function facts(): readonly Fact[] {
     ...(isShortened ? [[t('Name'), (member) => visibleText(fullNameOf(member)), true] satisfies Fact] : []),
     [t('Role'), (member) => roleOf(member)],
     [t('Behind the leader'), behind],
-    [t('Response time'), (member) => withMs(followerOf(member)?.answerP50 ?? null)],
+    [t('Response time'), (member) => withMs(isSilent(member) ? null : (followerOf(member)?.answerP50 ?? null))],
     [t('Disk sync, p99'), ({ id, view }) => withMs(view === null ? null : (lastOf(id, 'syncP99')?.value ?? null))],
     [t('Database'), ({ view }) => (view === null ? '–' : size(view.sizeBytes))],
     ['CPU', ({ view }) => (view?.cpuCores == null ? '–' : `${whole(view.cpuCores * 100)} %`)],
@@ -75,6 +76,7 @@ export function Members() {
           {up < quorum
             ? t('A quorum needs {quorum} of {n} members, but only {up} can be reached from this member.', counts)
             : t('A quorum needs {quorum} of {n} members. {spare} more can fail.', counts)}
+          {voters.length < members.length && ` ${t('Replicas and other learners do not count toward the quorum.')}`}
         </span>
       </header>
       <div class="scroll">
@@ -180,12 +182,20 @@ function Adding() {
   const [name, setName] = useState('');
   const [url, setUrl] = useState('http://');
   const [added, setAdded] = useState('');
+  const [unchecked, setUnchecked] = useState('');
   const { refusal, submit } = useSubmission(async () => {
     const others = (cluster.value?.members ?? []).flatMap((each) =>
       each.peerUrls.map((peerUrl) => `${each.name}=${peerUrl}`),
     );
-    const learnersMax = Math.max(...(cluster.value?.members ?? []).map(({ view }) => view?.vitals?.learnersMax ?? 1));
+    const limits = (cluster.value?.members ?? []).map((each) => ({
+      ...each,
+      learnersMax: each.view?.vitals?.learnersMax,
+    }));
+    const fault = learnerLimitFault(limits);
+    if (fault !== undefined) throw new Error(visibleText(fault));
+    const learnersMax = limitForNewMember(limits) ?? 1;
     await fetchJson('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
+    setUnchecked(limits.some(({ isLearner }) => isLearner) ? visibleText(withUnknownLimit(limits).join(', ')) : '');
     setAdded(
       shellCommand('quorate', {
         name,
@@ -233,6 +243,11 @@ function Adding() {
         <>
           <p role="status">{t('Member added. Start it on its host:')}</p>
           <Command text={added} />
+          {unchecked !== '' && (
+            <p role="alert">
+              {t('The --max-learners of {names} is unknown. All members need the same limit.', { names: unchecked })}
+            </p>
+          )}
         </>
       )}
     </section>

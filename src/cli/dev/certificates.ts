@@ -35,12 +35,15 @@ export function makeCertificates(dir: string): DevCertificates {
   const [cert, key] = [write('member.crt', member.cert), write('member.key', member.key)];
   const [clientCert, clientKey] = [write('client.crt', client.cert), write('client.key', client.key)];
   return {
-    serverFlags: ['', 'peer-'].flatMap((side) => [
-      `--${side}cert-file=${cert}`,
-      `--${side}key-file=${key}`,
-      `--${side}trusted-ca-file=${ca}`,
-      `--${side}client-cert-auth`,
-    ]),
+    serverFlags: [
+      ...['', 'peer-'].flatMap((side) => [
+        `--${side}cert-file=${cert}`,
+        `--${side}key-file=${key}`,
+        `--${side}trusted-ca-file=${ca}`,
+        `--${side}client-cert-auth`,
+      ]),
+      '--peer-cert-allowed-cn=member',
+    ],
     clientFlags: { cacert: ca, cert: clientCert, key: clientKey },
     client: { ca: rootCa.cert, cert: client.cert, key: client.key },
   };

@@ -6,12 +6,11 @@ import { utf8 } from '../../base/bytes.js';
 import { jsonText } from '../../base/json.js';
 import { privateRoot } from '../../v2/node.js';
 import { type Answer, isFault } from '../../v2/store.js';
-import { type Role, rootName, rootRole, type User, withRootRole } from '../../v2/users.js';
+import { enabledPath, isAuthEnabled, type Role, rootName, rootRole, type User, withRootRole } from '../../v2/users.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import type { V2Parts } from './parts.js';
 import type { Writes } from './writes.js';
 
-const enabledPath = `${privateRoot}/enabled`;
 const usersPath = `${privateRoot}/users`;
 const rolesPath = `${privateRoot}/roles`;
 
@@ -27,8 +26,7 @@ export class UserStore {
   }
 
   get isEnabled(): boolean {
-    const { v2 } = this.#parts;
-    return v2.hasPrivateNodes && v2.valueOf(enabledPath) === 'true';
+    return isAuthEnabled(this.#parts.v2);
   }
 
   user(name: string): User | undefined {

@@ -14,6 +14,7 @@ import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etc
 import { type LeaseStore, ttlSecondsMax } from '../../lease/store.js';
 import { memberMarker, storeLease, withoutStore } from '../../v2/marker-leases.js';
 import type { V2Store } from '../../v2/store.js';
+import { isAuthEnabled } from '../../v2/users.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
 import type { World } from '../ports/world.js';
@@ -37,6 +38,8 @@ export class V2Tasks {
   readonly #serves: boolean;
   #asking = false;
   #expireAtMs = 0;
+  /** Whether the v2 API requires a login while the v3 API does not, as of the last tick. */
+  hasOnlyV2Auth = false;
 
   constructor(parts: V2TaskParts, serves: boolean) {
     this.#parts = parts;
@@ -46,6 +49,7 @@ export class V2Tasks {
   /** Must not be called while a snapshot replaces the state. */
   tick(nowMs: number): void {
     const { member } = this.#parts;
+    this.#checkAuth();
     if (member.leader === noMember || this.#asking) return;
     this.#keep();
     if (member.isLeader && nowMs >= this.#expireAtMs) this.#expire(nowMs);
@@ -61,6 +65,19 @@ export class V2Tasks {
   get #isWanted(): boolean {
     const { leases, members } = this.#parts;
     return this.#serves || leases.has(storeLease) || members.list().some(({ id }) => leases.has(memberMarker(id)));
+  }
+
+  #checkAuth(): void {
+    const { v2, guard, log } = this.#parts;
+    const hasWarned = this.hasOnlyV2Auth;
+    this.hasOnlyV2Auth = isAuthEnabled(v2) && guard.isOpen;
+    if (!this.hasOnlyV2Auth || hasWarned) return;
+    log.warn(
+      'only the v2 API has authentication, so any client can read its keys and password hashes in a v3 snapshot',
+      {
+        'what-to-do': 'enable v3 authentication too; see docs/how-to/auth.md',
+      },
+    );
   }
 
   #keep(): void {

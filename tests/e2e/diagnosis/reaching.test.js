@@ -36,7 +36,7 @@ test('slow logins', async (t) => {
   go.pause();
   const { code, stdout: found } = await asRoot('doctor', '--command-timeout=1h');
   equal(code, 1);
-  match(found, /^No quorum.* Members responding: 1 of 2.*No response from m2/s);
+  match(found, /^No quorum.* Voters responding: 1 of 2.*No response from m2/s);
 });
 
 for (const program of ['quorate', 'etcd'])

@@ -78,7 +78,7 @@ async function withoutQuorum(t, program) {
 test('a user with a password sees a member that has no quorum', async (t) => {
   const left = await withoutQuorum(t, 'quorate');
   const root = (...args) => run(ctl(left, '--user=root:secret', ...args));
-  match((await root('doctor')).stdout, /^No quorum.* Members responding: 1 of 2\. A quorum needs 2/);
+  match((await root('doctor')).stdout, /^No quorum.* Voters responding: 1 of 2\. A quorum needs 2/);
   match((await root('top')).stdout, /^1 of 2 members up/);
   match((await root('endpoint', 'status')).stdout, /etcdserver: no leader/);
   match((await root('member', 'list', '--consistency=s')).stdout, /m2/);

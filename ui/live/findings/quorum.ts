@@ -103,9 +103,13 @@ export const silentMember: FindingPresenter<'silent' | 'neverStarted'> = (findin
   });
 };
 
-const membersUp = (members: readonly Member[]): Verdict['keyMetric'] => [
-  t('Members up'),
-  String(members.filter((member) => !isSilent(member)).length),
-  '',
-  t('of {n}', { n: members.length }),
-];
+/** Counts only voters, because the number stands beside the size of the quorum. */
+function membersUp(members: readonly Member[]): Verdict['keyMetric'] {
+  const voters = votersAmong(members);
+  return [
+    t(voters.length < members.length ? 'Voters up' : 'Members up'),
+    String(voters.filter((member) => !isSilent(member)).length),
+    '',
+    t('of {n}', { n: voters.length }),
+  ];
+}

@@ -43,7 +43,7 @@ test('a member that is gone', () => {
     'Only if its disk is lost: quoratectl member remove 3',
   );
   const [lost, ...others] = findingsIn(member(1, { leader: 0n }), gone(2), gone(3));
-  equal(lost?.text, 'No quorum. Writes are blocked. Members responding: 1 of 3. A quorum needs 2.');
+  equal(lost?.text, 'No quorum. Writes are blocked. Voters responding: 1 of 3. A quorum needs 2.');
   equal(
     others.flatMap(({ remedy }) => remedy).some((line) => line.includes('member remove')),
     false,

@@ -111,9 +111,10 @@ export function renderFrame(samples: readonly Sample[], width = 80, address?: Ad
 
 function summary(samples: readonly Sample[]): string {
   const { members } = samples.at(-1) as Sample;
-  const up = members.filter(({ status, isLoginSlow }) => status !== undefined || isLoginSlow).length;
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const up = voters.filter(({ status, isLoginSlow }) => status !== undefined || isLoginSlow).length;
   const rates = samples.slice(1).map((sample, i) => changesPerSecond(sample, samples[i] as Sample));
-  const head = `${up} of ${members.length} members up   term ${termOf(samples.at(-1) as Sample)}   revision ${newest(members)}`;
+  const head = `${up} of ${voters.length} ${voters.length < members.length ? 'voters' : 'members'} up   term ${termOf(samples.at(-1) as Sample)}   revision ${newest(members)}`;
   return `${head}   ${bars(rates.slice(-barsMax))} ${Math.round(rates.at(-1) ?? 0)} changes/s`;
 }
 

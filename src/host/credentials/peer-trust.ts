@@ -1,0 +1,39 @@
+/** Detects a peer port that accepts clients' certificates. That port serves all data, and checks no permissions. */
+import type { Logger } from '../../base/logger.js';
+import { isSecure } from '../../net/address.js';
+import { FileBacked } from '../../net/file-backed.js';
+import { readCas } from '../../net/tls/certificate-files.js';
+import { requiresCertificates } from '../../net/tls/tls-settings.js';
+import type { MemberUrls } from '../logging/lifecycle-log.js';
+import type { MemberTls } from '../ports.js';
+
+type Urls = Pick<MemberUrls, 'listenClientUrls' | 'listenClientHttpUrls' | 'listenPeerUrls'>;
+
+/**
+ * Warns if the peer port accepts clients, and returns a function that tells whether it does now, because CA files can be
+ * replaced. Call it after binding the ports, which validates the files.
+ */
+export function watchPeerTrust({ client = {}, peer = {} }: MemberTls, urls: Urls, log: Logger): () => boolean {
+  const checksClients =
+    [...urls.listenClientUrls, ...urls.listenClientHttpUrls].some(isSecure) && requiresCertificates(client);
+  const checksPeers = urls.listenPeerUrls.some(isSecure) && requiresCertificates(peer);
+  const checksNames = Boolean(peer.allowedCommonNames?.length || peer.allowedHosts?.length);
+  if (!checksClients || !checksPeers || checksNames) return () => false;
+  // The listeners log the files that cannot be reloaded.
+  const isShared = new FileBacked([client.ca, peer.ca], sharesCa, () => {});
+  if (isShared.value)
+    log.warn("the peer port accepts clients' certificates, and serves all data without checking permissions", {
+      'what-to-do':
+        "list the common names of all members' certificates in --peer-cert-allowed-cn (tls.peerCommonName in the Helm chart), or give the members their own CA; see docs/how-to/tls.md",
+    });
+  return () => isShared.value;
+}
+
+/** Whether a CA of the peers is one of the clients' CAs, or has signed one. No file stands for the system's CAs. */
+function sharesCa(files: readonly (Uint8Array | undefined)[]): boolean {
+  const [ofClients, ofPeers] = files.map((content) => content && readCas({ name: 'the CA file', content }));
+  if (ofClients === undefined || ofPeers === undefined) return ofClients === ofPeers;
+  return ofPeers.some(({ key }) =>
+    ofClients.some((ca) => key.encoded.equals(ca.key.encoded) || key.signatureFault(ca.signature) === undefined),
+  );
+}

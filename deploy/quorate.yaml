@@ -34,4 +34,9 @@ quota-backend-bytes: 8589934592
 #     trusted-ca-file: /etc/quorate/ca.crt
 #     client-cert-auth: true
 #   peer-transport-security:
-#     (the same keys, but with a CA that signs no user's certificate, because the peer port serves all data)
+#     cert-file: /etc/quorate/tls.crt
+#     key-file: /etc/quorate/tls.key
+#     trusted-ca-file: /etc/quorate/ca.crt
+#     client-cert-auth: true
+#     # The peer port serves all data, so it must accept only members. Give their certificates this common name.
+#     allowed-cn: [quorate-member]

@@ -274,6 +274,12 @@ export const suites = [
       'read replicas are added, replaced, repaired and promoted as the manual says, and clients fall back from them',
   },
   {
+    name: 'replicas-distance',
+    args: nodeTest('tests/e2e/replicas/distance.test.js'),
+    needs: [],
+    proves: 'the dashboard and the check before --force-new-cluster reach a distant member over TLS',
+  },
+  {
     name: 'replicas-history',
     args: nodeTest('tests/e2e/replicas/history.test.js'),
     needs: ['go'],
@@ -554,6 +560,14 @@ export const suites = [
     needs: ['go', 'chrt'],
     alone: 'time',
     proves: 'beside five kinds of flood, also at 256 MiB, a quiet client gets no refusal and keeps its lease',
+  },
+  {
+    name: 'deploy-access',
+    args: nodeTest('tests/e2e/deploy/access.test.js'),
+    needs: [],
+    release: true,
+    proves:
+      "the TLS examples refuse users' certificates at the peer port, and settings that bypass permissions are reported",
   },
   {
     name: 'helm-chart',

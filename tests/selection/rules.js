@@ -19,7 +19,7 @@
 /** @type {(subject: string, paths: string, suites: string) => Rule} Takes lists that are separated by spaces. */
 const rule = (subject, paths, suites) => ({ subject, paths: paths.split(/\s+/), suites: suites.match(/\S+/g) ?? [] });
 
-const deployed = 'archive release deploy docker publish kubernetes helm* vm-*';
+const deployed = 'archive release deploy* docker publish kubernetes helm* vm-*';
 const packed = 'packages npm-names ecosystem examples opentelemetry platform wine';
 const dashboards = 'dashboard* backup-dashboard diagnosis kubernetes-objects';
 

@@ -87,6 +87,7 @@ tls:
   # Another such Secret for the connections between members. By default they use the same one.
   peerSecretName: ""
   # Only certificates with this common name may connect to the peer port. With cert-manager, it is set for you.
+  # Otherwise set this or peerSecretName, or any user's certificate can read all data at that port.
   peerCommonName: ""
   # Clients must present a certificate from ca.crt.
   clientCertAuth: true

@@ -12,6 +12,7 @@ import { parseAllDocuments } from 'yaml';
 import { connect } from '../../../dist/client/index.js';
 import { Certificates } from '../../harness/certificates.js';
 import { ControlPlane, nodeAddress } from '../../harness/kubernetes/control-plane.js';
+import { peerPortAccepts } from '../../harness/peer-port.js';
 import { outputOf } from '../../harness/processes.js';
 import { root } from '../../harness/programs.js';
 import { defer, tempDir } from '../../harness/scope.js';
@@ -119,6 +120,32 @@ test('the manifests can be applied over those of the last release', async (t) =>
   await node.settled();
   deepEqual(Object.keys(await idsOf(etcd)).sort(), Object.keys(before).sort());
   t.diagnostic(`${await checkWrites()} writes`);
+});
+
+/** @type {(node: Node, certificates: Certificates) => Promise<boolean[]>} */
+const acceptsUser = ({ members }, certificates) =>
+  Promise.all(
+    members.map(({ sandbox }) => peerPortAccepts(`https://${sandbox?.address}:2380`, certificates.client('good'))),
+  );
+
+test('the closed overlay keeps users off the peer port of a running cluster', async (t) => {
+  const { kubectl, putSecret } = await plane.createNamespace('closed');
+  const node = new Node(t, plane, { namespace: 'closed', service: 'quorate' });
+  const certificates = new Certificates(tempDir(t));
+  certificates.issue('any', { hosts: ['quorate', ...[0, 1, 2].map((i) => `quorate-${i}.quorate-members`)] });
+  const { ca, cert, key } = certificates.client('any');
+  await putSecret('quorate-tls', { 'tls.crt': String(cert), 'tls.key': String(key), 'ca.crt': String(ca) });
+  const apply = async (/** @type {string} */ name) => {
+    await kubectl('apply', '--kustomize', join(root, 'deploy', 'kubernetes', name));
+    await node.settled();
+    return acceptsUser(node, certificates);
+  };
+  deepEqual(await apply('tls'), [true, true, true]);
+  const etcd = clientOf(t, { tls: certificates.client('good'), serverName: 'quorate' });
+  const [before, checkWrites] = [await idsOf(etcd), keepWriting(t, etcd)];
+  deepEqual(await apply('tls-closed'), [false, false, false]);
+  deepEqual(await idsOf(etcd), before);
+  await checkWrites();
 });
 
 test('a rollout stops no member that the quorum needs', async (t) => {
@@ -264,6 +291,7 @@ test('a release with TLS, users and backups', async (t) => {
 
   await t.test('has its users, and no others', async () => {
     await checkSize(3);
+    deepEqual(await acceptsUser(node, certificates), [false, false, false]);
     await as('app', 'first').put('/app/own', '');
     await rejects(as('app', 'first').put('/other', ''), /permission denied/);
     await rejects(clientOf(t, secure).get('/app/own'), /permission denied/);

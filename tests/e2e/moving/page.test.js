@@ -47,7 +47,7 @@ class Operator {
   static async withEtcd(t, version) {
     const operator = new Operator(t, version);
     operator.member = await operator.create('a');
-    await operator.type('etcd $FLAGS');
+    await operator.type(`etcd "\${FLAGS[@]}"`);
     await operator.writeAndCheck();
     return operator;
   }
@@ -78,7 +78,8 @@ class Operator {
       CLUSTER: initialCluster,
       ...this.env,
     };
-    const command = ['sh', '-c', `exec ${line.replaceAll('/var/lib/etcd', dataDir)}`];
+    const arrays = 'FLAGS=($FLAGS) NEW_FLAGS=($NEW_FLAGS)';
+    const command = ['bash', '--norc', '-c', `${arrays}; exec ${line.replaceAll('/var/lib/etcd', dataDir)}`];
     if (/^(etcd|quorate) /.test(line)) {
       server.process = new TestProcess(command, { env, cwd: this.dir });
       return server.ready();

@@ -16,7 +16,11 @@ const inHours = (hours) => new Date(Date.now() + hours * 3_600_000);
 
 test('certificates', async (t) => {
   const certificates = new Certificates(tempDir(t));
-  const { members } = await startCluster(t, { programs: ['quorate', 'quorate', 'etcd'], certificates });
+  const { members } = await startCluster(t, {
+    programs: ['quorate', 'quorate', 'etcd'],
+    certificates,
+    flags: ['--peer-cert-allowed-cn=m1,m2,m3'],
+  });
   const reissue = ({ name }, notAfter) => certificates.issue(name, { hosts: ['127.0.0.1'], notAfter });
   function doctor(member, { user = 'good', ca = 'authority' } = {}) {
     const files = { cacert: `${ca}.crt`, cert: `${user}.crt`, key: `${user}.key` };

@@ -17,7 +17,7 @@ import { npmTagOf } from './versions.js';
 /**
  * @typedef {object} Manifest What `npm view` prints of a version.
  * @property {string} [version]
- * @property {string[]} [maintainers] Each is `user <email>`.
+ * @property {(string | { name: string })[]} [maintainers] One that has an address is printed as `user <email>`.
  * @property {{ url?: string }} [repository]
  * @property {{ integrity?: string }} [dist]
  */
@@ -63,7 +63,8 @@ const badName = (name, why) =>
  * @type {(latest: Manifest, user: string | undefined) => boolean}
  */
 function isOurs({ maintainers = [], repository }, user) {
-  if (user !== undefined && maintainers.length > 0) return maintainers.some((each) => each.split(' ')[0] === user);
+  if (user !== undefined && maintainers.length > 0)
+    return maintainers.some((each) => (typeof each === 'string' ? each.split(' ')[0] : each.name) === user);
   return npmRepository !== undefined && repository?.url?.toLowerCase() === npmRepository.url.toLowerCase();
 }
 

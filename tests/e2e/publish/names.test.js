@@ -31,7 +31,13 @@ const registry = createServer(async (request, response) => {
   if (request.method === 'PUT') {
     const { _attachments, ...document } = await json(request);
     uploads.set(name, Buffer.from(Object.values(_attachments)[0].data, 'base64'));
-    documents.set(name, { ...document, maintainers: [{ name: 'ada', email: 'ada@example.com' }] });
+    documents.set(name, {
+      ...document,
+      maintainers: [
+        { name: 'bob', email: '' },
+        { name: 'ada', email: 'ada@example.com' },
+      ],
+    });
   }
   response.writeHead(documents.has(name) ? 200 : 404, { 'content-type': 'application/json' });
   response.end(JSON.stringify(documents.get(name) ?? {}));

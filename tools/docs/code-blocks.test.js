@@ -3,7 +3,7 @@
 import { deepEqual, doesNotThrow, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseAllDocuments } from 'yaml';
-import { blocksOf, pages, sessionOf, spansOf } from './code-blocks.js';
+import { blocksOf, pages, sessionOf, spansOf, textOf } from './code-blocks.js';
 import { commandFaults } from './command-lines.js';
 
 const blocks = pages.flatMap(blocksOf);
@@ -35,6 +35,24 @@ test('command lines in blocks name real commands and flags', () => {
     return commandFaults(script.join('\n')).map((fault) => `${place}: ${fault}`);
   });
   deepEqual(faults, []);
+});
+
+test('shell blocks can be pasted into zsh, unless their page asks for bash', () => {
+  // At zsh's prompt, a comment becomes arguments, and a variable stays one word.
+  const needsBash = /(^|\s)#|^\s*\$\w+ |\$\w*FLAGS\b/m;
+  const faults = shellBlocks.filter(({ place, code }) => {
+    const typed = /^\$ /m.test(code)
+      ? sessionOf(code)
+          .map(({ command }) => command)
+          .join('\n')
+      : code;
+    const unquoted = typed.replace(/'[^']*'|"[^"]*"/g, '');
+    return needsBash.test(unquoted) && !/\b(in|needs?|use) bash\b/i.test(textOf(place.split(':')[0]));
+  });
+  deepEqual(
+    faults.map(({ place }) => place),
+    [],
+  );
 });
 
 test('command lines in the text name real commands and flags, of either API', () => {

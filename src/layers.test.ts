@@ -194,6 +194,8 @@ test('the core never waits and has no access to the outside', () => {
       .replace(/`(?:[^`\\]|\\.)*`|'(?:[^'\\\n]|\\.)*'/g, (quoted) => (quoted.startsWith("'node:") ? quoted : "''"));
     // The simulator waits for the promises of the code that it runs, and for nothing else.
     if (file === 'sim/schedule.ts') continue;
+    // These stand in for Node's timers and sockets.
+    if (/^sim\/applications\/(runtime|sockets)\.ts$/.test(file)) continue;
     for (const [pattern, why] of banned)
       if (pattern.test(code) && !(layer === 'sim' && why === 'waits')) found.push(`${file} ${why}`);
   }

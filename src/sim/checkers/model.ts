@@ -20,7 +20,11 @@ import type {
   RequestOp,
   TxnRequest,
 } from '../../gen/etcdserverpb/rpc_pb.js';
-import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import {
+  AlarmRequest_AlarmAction as AlarmAction,
+  AlarmType,
+  Compare_CompareResult as CompareResult,
+} from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KeyValue } from '../../gen/mvccpb/kv_pb.js';
 import { keyText } from '../../server/fixtures/key-text.js';
 import { type Fact, NaiveStore } from '../../server/fixtures/naive-store.js';
@@ -123,8 +127,8 @@ export class Model {
 
   #txn(request: TxnRequest): string {
     const { store } = this;
-    const succeeded = request.compare.every((compare) => this.#holds(compare));
-    const ops = succeeded ? request.success : request.failure;
+    const succeeded = this.#succeeds(request);
+    const ops = this.#chosenOps(request);
     for (const op of ops) {
       const error = this.#errorOf(op);
       if (error !== undefined) return refusal(error);
@@ -132,6 +136,16 @@ export class Model {
     const lines = ops.map((op) => this.#op(op));
     store.end();
     return `${succeeded} [${lines.join('; ')}] @${store.revision}`;
+  }
+
+  #succeeds({ compare }: TxnRequest): boolean {
+    return compare.every((each) => this.#holds(each));
+  }
+
+  /** The conditions of nested transactions are evaluated before any operation runs, too. */
+  #chosenOps(txn: TxnRequest): RequestOp[] {
+    const ops = this.#succeeds(txn) ? txn.success : txn.failure;
+    return ops.flatMap((op) => (op.request.case === 'requestTxn' ? this.#chosenOps(op.request.value) : op));
   }
 
   /** Why an operation cannot be done, and with it none of its transaction. */
@@ -150,12 +164,13 @@ export class Model {
     return rangeLine(this.store.keysOf(keyText(key), endOf(rangeEnd), Number(revision) || this.store.inner));
   }
 
-  /** The simulated clients compare only versions and values, and only for equality. */
-  #holds({ key, targetUnion }: Compare): boolean {
+  /** The simulated clients compare only single keys. */
+  #holds({ key, result, targetUnion: wanted }: Compare): boolean {
     const fact = this.store.at(keyText(key), this.store.revision);
-    if (targetUnion.case === 'version') return BigInt(fact?.version ?? 0) === targetUnion.value;
-    if (targetUnion.case === 'value') return fact?.value === text(targetUnion.value);
-    return false;
+    if (wanted.case === undefined) return false;
+    if (wanted.case === 'value') return fact?.value !== undefined && compares(fact.value, result, text(wanted.value));
+    const found = { version: fact?.version, createRevision: fact?.create, modRevision: fact?.main, lease: fact?.lease };
+    return compares(BigInt(found[wanted.case] ?? 0), result, wanted.value);
   }
 
   #compact({ revision }: CompactionRequest): string {
@@ -186,6 +201,12 @@ export class Model {
 }
 
 type Refusal = 'leaseNotFound' | 'leaseExists' | 'compacted' | 'futureRevision' | 'noSpace';
+
+function compares<T extends string | bigint>(found: T, result: CompareResult, wanted: T): boolean {
+  if (result === CompareResult.GREATER) return found > wanted;
+  if (result === CompareResult.LESS) return found < wanted;
+  return (found === wanted) === (result === CompareResult.EQUAL);
+}
 
 /** A transaction counts if either branch has a put. */
 function addsData({ put, txn, leaseGrant }: InternalRaftRequest): boolean {

@@ -358,8 +358,8 @@ function serverOptions(world: SimWorld): ServerOptions {
   return {
     member: memberOptions(world),
     maxTxnOps: requestDefaults.maxTxnOps,
-    progressNotifyMs: 5000,
-    quotas: world.options.hasQuotas ? simulatedQuotas : undefined,
+    progressNotifyMs: world.options.progressNotifyMs ?? 5000,
+    quotas: world.options.hasQuotas ? simulatedQuotas : world.options.quotas,
     warningUnaryMs: Number.POSITIVE_INFINITY,
     grpc: {},
     endpoints: { rules: { cors: ['*'], hostWhitelist: ['*'] }, extensiveMetrics: false, gateway: true, features: [] },

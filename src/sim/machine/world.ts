@@ -10,6 +10,7 @@ import { defaultFileBytes } from '../../disk/values/stored-values.js';
 import type { MemberOptions } from '../../member/config/options.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { WalBatch } from '../../member/ports/world.js';
+import type { QuotaOptions } from '../../server/services.js';
 import { segmentBytes as fullSegmentBytes } from '../../wire/wal/format.js';
 import { chargePromises } from '../checkers/codec-work.js';
 import { TurnMeter, turnLimits } from '../checkers/turns.js';
@@ -40,7 +41,10 @@ export interface WorldOptions {
   readonly diskPace: number;
   /** Members repair themselves, and their disks may be damaged. */
   readonly repairs?: boolean;
+  readonly progressNotifyMs?: number;
   readonly hasQuotas?: boolean;
+  /** Quotas that may refuse, in place of those of `hasQuotas`, which only warn. */
+  readonly quotas?: QuotaOptions | undefined;
 }
 
 /** Observes what is written to the log and what is recovered from it. */

@@ -6,7 +6,8 @@
  *     ...                        the script: requests, partitions, crashes
  *     cluster.end()              all faults end, and the complete state of every member is checked
  */
-import { noMember } from '../../base/ids.js';
+import { check } from '../../base/check.js';
+import { type MemberId, noMember } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { clusterIdOf } from '../../cluster/ids.js';
 import type { MemberOptions } from '../../member/config/options.js';
@@ -19,8 +20,8 @@ import type { CrashMode } from '../machine/disk.js';
 import type { SimHost } from '../machine/host.js';
 import { Machine } from '../machine/machine.js';
 import type { PeerProcess } from '../machine/peer-process.js';
-import { founder } from '../machine/site.js';
-import { SimWorld } from '../machine/world.js';
+import { founder, type Site } from '../machine/site.js';
+import { SimWorld, type WorldOptions } from '../machine/world.js';
 import { SimNetwork } from '../network/network.js';
 import { Schedule } from '../schedule.js';
 import { foundingEntry } from './cluster.js';
@@ -35,6 +36,8 @@ export interface ScriptedClusterOptions {
   readonly compactionBatchLimit?: number;
   readonly repairs?: boolean;
   readonly member?: Partial<MemberOptions>;
+  /** Other settings of the machines. */
+  readonly world?: Partial<WorldOptions>;
 }
 
 /** Called for each process when it starts, before the member does anything. */
@@ -46,7 +49,9 @@ export class ScriptedCluster {
   readonly random: Random;
   readonly network: SimNetwork;
   readonly checker: ClusterChecker;
-  readonly machines: readonly Machine[];
+  readonly machines: Machine[];
+  /** Called when a process may have output, and when it has ended. */
+  onActivity: (machine: Machine) => void = () => {};
   readonly #clients = new Map<Machine, ScriptedClient>();
   readonly #fault: ScriptedFault;
 
@@ -64,8 +69,21 @@ export class ScriptedCluster {
     this.network.onSend = (from, message) => this.checker.sends(from, message);
     const founders = Array.from({ length: size }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
     this.checker.founded(founders.map(foundingEntry));
-    this.machines = founders.map((own) => this.#machineOf(own, founders, options));
+    const clusterId = clusterIdOf(founders.map(({ id }) => id));
+    this.machines = founders.map((own) => this.#machineOf({ own, clusterId, founders, known: [] }, options));
     for (const machine of this.machines) machine.start();
+  }
+
+  /** Starts a machine for a member that the script has added to the cluster. */
+  join(id: MemberId, options: ScriptedClusterOptions): Machine {
+    const { members } = this.hostOf(this.leader).assembled;
+    const added = members.member(id);
+    check(added !== undefined, 'the member was added');
+    const own = { ...added, name: `m${this.machines.length + 1}` };
+    const machine = this.#machineOf({ ...this.leader.world.site, own, founders: [], known: members.list() }, options);
+    this.machines.push(machine);
+    machine.start();
+    return machine;
   }
 
   /** The leader with the highest term. */
@@ -200,15 +218,11 @@ export class ScriptedCluster {
     );
   }
 
-  #machineOf(
-    own: ReturnType<typeof founder>,
-    founders: readonly (typeof own)[],
-    options: ScriptedClusterOptions,
-  ): Machine {
+  #machineOf(place: Omit<Site, 'network'>, options: ScriptedClusterOptions): Machine {
     const { random, schedule, network, checker } = this;
     // The network port is needed before the machine exists, so it is resolved later.
     const port = { begin: (host: PeerProcess) => attached.begin(host) };
-    const site = { own, clusterId: clusterIdOf(founders.map(({ id }) => id)), founders, known: [], network: port };
+    const site = { ...place, network: port };
     const world = new SimWorld(random.fork(), worldOptions(options, this.#fault), site);
     const machine: Machine = new Machine(world, {
       schedule,
@@ -222,6 +236,7 @@ export class ScriptedCluster {
       ended: (_machine, host, how) => {
         rule(how !== 'disk failed', () => 'a process ended itself although its disk works');
         if (host !== undefined) this.#clients.get(machine)?.leave(host);
+        this.onActivity(machine);
       },
     });
     const attached = network.attach(machine);
@@ -229,6 +244,7 @@ export class ScriptedCluster {
   }
 
   #looked(machine: Machine, host: SimHost): void {
+    this.onActivity(machine);
     const client = this.#clients.get(machine);
     if (client === undefined) return;
     if (host.ready && machine.host === host) client.join(host);
@@ -251,5 +267,6 @@ function worldOptions(options: ScriptedClusterOptions, fault: ScriptedFault) {
     diskPace: 3,
     repairs,
     ...(member && { member }),
+    ...options.world,
   };
 }

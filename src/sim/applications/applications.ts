@@ -1,0 +1,148 @@
+/** Three programs with a client each, and what a workload needs to run in them and to judge them. */
+import type { Random } from '../../base/random.js';
+import { type Etcd, EtcdError, LeaseEndedError, type Limits, LockEndedError } from '../../client/index.js';
+import type { Fact } from '../../server/fixtures/naive-store.js';
+import { Violation } from '../checkers/checker.js';
+import type { Client, Deployment } from './deployment.js';
+import { type Property, properties } from './properties.js';
+import { type Program, sleep } from './runtime.js';
+
+export interface Application extends Client {
+  readonly program: Program;
+}
+
+/** Starts loops in the applications, and registers the checks for the end of the run. */
+export type Workload = (applications: Applications) => void;
+
+/** What a caller knows about a write. */
+export type Outcome = 'applied' | 'unknown' | 'refused';
+
+/** What the faults so far allow a client to expect. */
+export interface Conditions {
+  /** `single`: one faulty member at a time. `slow`: all answers are slow. `mixed`: anything. */
+  readonly kind: 'single' | 'slow' | 'mixed';
+  /** The last time at which a fault began, the cluster lacked a healthy leader, or a member served badly. */
+  unsettledMs: number;
+  /** The longest time without a healthy leader. */
+  leaderlessMsMax: number;
+  faults: number;
+  /** How many calls and streams the members have refused, or lost with their connections. */
+  retries: number;
+}
+
+const settleMsMax = 60_000;
+
+export class Applications {
+  readonly random: Random;
+  /** Set when the faults have ended. */
+  isEnding = false;
+  steps = 0;
+  readonly #pending: { readonly property: Property; readonly problem: () => string | false }[] = [];
+
+  constructor(
+    readonly deployment: Deployment,
+    readonly all: readonly [Application, Application, Application],
+    readonly conditions: Conditions,
+  ) {
+    this.random = deployment.random.fork();
+  }
+
+  get nowMs(): number {
+    return this.deployment.nowMs;
+  }
+
+  /** Fails the run without throwing, because a recipe might catch that. */
+  check(property: Property, holds: boolean, detail: string): void {
+    if (holds) return;
+    const text = `${property}: ${properties[property]}; but at ${Math.round(this.nowMs)} ms ${detail}`;
+    this.deployment.fail(new Violation(text));
+  }
+
+  /** After the faults, `problem` must come to return false. */
+  eventually(property: Property, problem: () => string | false): void {
+    this.#pending.push({ property, problem });
+  }
+
+  /** Starts work that need not end. */
+  start({ etcd, program }: Application, work: (etcd: Etcd) => Promise<unknown>): void {
+    const unlessClosed = (cause: unknown) => (this.#pending.length === 0 ? undefined : Promise.reject(cause));
+    this.deployment.spawn(() => work(etcd).catch(unlessClosed), program);
+  }
+
+  /** Repeats `step` until the faults have ended. It may fail as any user of a cluster can. */
+  loop(application: Application, name: string, step: (etcd: Etcd) => Promise<unknown>): void {
+    let hasEnded = false;
+    this.eventually('progress', () => !hasEnded && `${name} still waits`);
+    this.start(application, async (etcd) => {
+      for (await this.pause(); !this.isEnding; await this.pause())
+        if ((await outcomeOf(step(etcd))) === 'applied') this.steps++;
+      hasEnded = true;
+    });
+  }
+
+  pause(): Promise<void> {
+    return sleep(this.random.below(1500));
+  }
+
+  /** Some callers give up early. */
+  limits(): Limits {
+    return this.random.oneIn(4) ? { timeoutMs: this.random.pick([2, 5, 300, 2500]) } : {};
+  }
+
+  /** Every change under a prefix, according to the checker. */
+  changes(prefix: string): Fact[] {
+    return this.deployment.model.store.history.filter(({ key }) => key.startsWith(prefix));
+  }
+
+  stored(prefix: string): Fact[] {
+    const { store } = this.deployment.model;
+    return store.keysOf(prefix, `${prefix}\xff`, store.revision);
+  }
+
+  /** Requires the values of each key under a prefix to grow for as long as the key exists. */
+  neverGoesBack(property: Property, prefix: string, numberOf: (value: string) => number = Number): void {
+    this.eventually(property, () => {
+      const last = new Map<string, string | undefined>();
+      for (const { key, value } of this.changes(prefix)) {
+        const before = last.get(key);
+        if (value && before && numberOf(value) < numberOf(before)) return `${key} went from ${before} to ${value}`;
+        last.set(key, value);
+      }
+      return false;
+    });
+  }
+
+  async end(): Promise<void> {
+    this.isEnding = true;
+    const untilMs = this.nowMs + settleMsMax;
+    do await sleep(1000);
+    while (this.nowMs < untilMs && this.#pending.some(({ problem }) => problem()));
+    for (const { property, problem } of this.#pending.splice(0)) this.check(property, !problem(), `${problem()}`);
+  }
+}
+
+export async function outcomeOf(call: Promise<unknown>): Promise<Outcome> {
+  try {
+    await call;
+    return 'applied';
+  } catch (cause) {
+    if (cause instanceof EtcdError) return cause.is('outcomeUnknown') ? 'unknown' : 'refused';
+    if (cause instanceof LockEndedError || cause instanceof LeaseEndedError) return 'refused';
+    throw cause;
+  }
+}
+
+/** Repeats a call until it succeeds, also while a quota refuses it. */
+export async function insist<Result>(call: () => Promise<Result>): Promise<Result> {
+  for (; ; await sleep(500)) {
+    const result = call();
+    if ((await outcomeOf(result)) === 'applied') return result;
+  }
+}
+
+/** Names the first write whose number of copies does not fit what its caller was told. */
+export function misreported(outcomes: readonly Outcome[], copiesOf: (at: number) => number, copiesMax = 1) {
+  const allowed = { applied: [1, copiesMax], unknown: [0, copiesMax], refused: [0, 0] } as const;
+  const at = outcomes.findIndex((told, at) => copiesOf(at) < allowed[told][0] || copiesOf(at) > allowed[told][1]);
+  return at >= 0 && `write ${at} was reported as ${outcomes[at]}, and took effect ${copiesOf(at)} times`;
+}

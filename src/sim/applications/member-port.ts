@@ -1,0 +1,106 @@
+/** The client port of a simulated member. It reports each request, and can limit their rate or answer in the member's place. */
+import type { Bytes } from '../../base/bytes.js';
+import { type ErrorName, errors } from '../../wire/errors.js';
+import type { ServerConnection } from '../../wire/grpc/server.js';
+import type { Call, Method } from '../../wire/grpc/service.js';
+import { ChunkPool } from '../../wire/http2/output.js';
+import type { SimHost } from '../machine/host.js';
+import type { Machine } from '../machine/machine.js';
+import type { Schedule } from '../schedule.js';
+import type { SimSocket } from './sockets.js';
+
+const tickMs = 250;
+
+export interface SeenRequest {
+  /** Such as `Put`. */
+  readonly method: string;
+  readonly message: Bytes;
+  readonly port: MemberPort;
+}
+
+export class MemberPort {
+  requestsPerSecond = Number.POSITIVE_INFINITY;
+  /** Scripts use it for the ways in which a member of etcd fails. Undefined leaves the request to the member. */
+  override: (method: string, call: Call) => ErrorName | 'silence' | undefined = () => undefined;
+  readonly #connections = new Map<SimSocket, ServerConnection>();
+  #host: SimHost | undefined;
+  #busyUntilMs = 0;
+
+  constructor(
+    readonly machine: Machine,
+    readonly schedule: Schedule,
+    readonly seen: SeenRequest[],
+  ) {
+    this.#tick();
+  }
+
+  get hasBacklog(): boolean {
+    return this.#busyUntilMs > this.schedule.nowMs;
+  }
+
+  /** Returns false if the connection is refused. */
+  accept(socket: SimSocket): boolean {
+    const { host } = this.machine;
+    if (host?.ready !== true) return false;
+    if (this.#host !== host) for (const method of host.server.services.methods.values()) this.#intercept(host, method);
+    this.#host = host;
+    const facts = { peer: '127.0.0.1:1', secure: false };
+    const connection = host.server.grpc.connect({ pool: new ChunkPool(), wake() {}, facts, nowMs: host.clockMs });
+    this.#connections.set(socket, connection);
+    // A paused machine queues only so many events, but a socket loses nothing.
+    const unread: Bytes[] = [];
+    const read = () => {
+      for (const bytes of unread.splice(0)) connection.receive(bytes, host.clockMs);
+    };
+    socket.on('data', (bytes: Bytes) => unread.push(bytes) === 1 && this.#enter(host, read));
+    socket.on('close', () => this.#connections.delete(socket) && this.#enter(host, () => connection.lost(true)));
+    return true;
+  }
+
+  /** Sends the member's output, or closes its connections if it has ended. */
+  flush(): void {
+    for (const [socket, connection] of this.#connections) {
+      const { sender } = connection.http2;
+      if (sender.queuedBytes > 0) sender.pump();
+      if (sender.output.pendingBytes > 0) {
+        for (const chunk of connection.takeOutput()) socket.write(chunk);
+        sender.output.written();
+      }
+      if (connection.http2.finished || this.machine.host !== this.#host) socket.end();
+    }
+  }
+
+  #enter(host: SimHost, act: () => void): void {
+    if (this.machine.host === host) this.machine.enter(act, true);
+  }
+
+  #tick(): void {
+    this.schedule.after(tickMs, () => this.#tick());
+    if (this.machine.asleep || this.#connections.size === 0) return;
+    this.machine.enter((host) => {
+      for (const connection of this.#connections.values()) {
+        connection.tick(host.clockMs);
+        connection.resumeDelayed();
+      }
+    });
+  }
+
+  #intercept(host: SimHost, served: Method): void {
+    const handle = served.message.bind(served);
+    served.message = (call, bytes, start, end) => {
+      const [method, message] = [call.path.replace(/.*\//, ''), bytes.slice(start, end)];
+      this.seen.push({ method, message, port: this });
+      const answer = this.override(method, call);
+      if (answer === undefined) this.#inTurn(host, () => call.ended || handle(call, message, 0, message.length));
+      else if (answer !== 'silence') call.fail(errors[answer].code, errors[answer].text);
+    };
+  }
+
+  /** A request takes its time even if it is canceled while it waits. */
+  #inTurn(host: SimHost, act: () => void): void {
+    const { nowMs } = this.schedule;
+    if (this.requestsPerSecond === Number.POSITIVE_INFINITY && this.#busyUntilMs < nowMs) return act();
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + Math.max(0.001, 1000 / this.requestsPerSecond);
+    this.schedule.after(this.#busyUntilMs - nowMs, () => this.#enter(host, act));
+  }
+}

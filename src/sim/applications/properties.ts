@@ -1,0 +1,35 @@
+/**
+ * What the client, the recipes and the proxy guarantee. Every seed checks those of its workloads.
+ *
+ * The three properties of availability (`leaseSurvives`, `callsMove` and `watchesMove`) hold while at most one member or
+ * the network to it is faulty. Their bounds do not include the time that the cluster takes to elect a leader. All other
+ * properties hold under any combination of faults.
+ */
+export const properties = {
+  leaseSurvives: 'a lease of 10 s survives one faulty member, and answers that take up to 4 s',
+  leaseAborts: "a lease's signal aborts before the cluster expires it, unless its program is paused",
+  renewalLoad: 'a lease is renewed three times per TTL, plus six times for each fault and once for each retry',
+  callsMove: 'a busy client completes the calls that it makes 3 s or more after a member has failed',
+  callLoad: 'a write reaches the members once, and a read twice, plus once for each retry',
+  writeOutcome: 'a write is applied at most once, and only if it succeeds or reports `outcomeUnknown`',
+  readsCurrent: 'a read sees every write that was committed before it began',
+  watchOrder: 'a watch has no gap and no repeat',
+  watchesMove: 'a watch delivers each change within 14 s, or 45 s if a compaction has passed an idle watch',
+  mirror: 'a mirror ends up equal to the store',
+  lock: 'a lock has one holder, and its fencing tokens grow',
+  semaphore: 'a semaphore has no more holders than its size',
+  readWriteLock: 'a writer excludes all other holders',
+  election: "a leader's value never goes back to one that it has replaced",
+  cleanUp: 'a wait that is given up leaves no key behind',
+  barrier: 'a barrier that was held and released stays open',
+  doubleBarrier: 'a double barrier opens only when all participants have arrived',
+  queue: 'an item is done at least once if it was added, and never if its addition failed for certain',
+  goQueue: 'an item is lost only by a `take` that reports `outcomeUnknown`, and a priority queue adds it once',
+  topic: 'a subscriber gets each message once and in order, and its stored position never goes back',
+  tasks: 'a submitted task gets its own result, and its progress never goes back',
+  schedule: 'a job that skips missed runs never runs twice for one time, and its stored time never goes back',
+  presence: 'a service or a fleet ends up listing exactly those that have not left',
+  progress: 'every wait ends within 60 s of the last fault',
+} as const;
+
+export type Property = keyof typeof properties;

@@ -1,0 +1,283 @@
+/** Scenarios of where calls and watches go. */
+import { outcomeOf } from '../applications.js';
+import { sleep } from '../runtime.js';
+import { type ClientScenario, type Script, type Way, ways } from './script.js';
+
+const large = 'x'.repeat(100_000);
+
+/** The client uses the faulty member for everything that it can. */
+function oneFault(way: Way, name: 'killed' | 'paused' | 'cutOff' | 'diskHung' | 'unreachable'): ClientScenario[] {
+  return (['follower', 'leader'] as const).map((role) => ({
+    holds: `reads, writes, watches and leases outlast a ${role} that is ${name}`,
+    async play(script) {
+      const etcd = script.connect(way, [...new Set([script[role], ...script.members])]);
+      const [watch, writer] = [etcd.watch('watched'), script.bystander()];
+      await script.warmUp(etcd);
+      const lost = await script.keep(etcd, 4, 10, 3300);
+      const during = sleep(600).then(() => script.fault(name, script[role], 9000));
+      const changed = () => writer.put('watched', '').then(() => watch.next());
+      const calls = [() => etcd.get('a'), () => etcd.put('a', ''), changed];
+      const [reads = 0, writes = 0, events = 0] = await Promise.all(calls.map((call) => script.gapMs(during, call)));
+      const electionMs = role === 'leader' ? 2000 : 0;
+      script.atMost('reads', reads, 2200 + electionMs);
+      script.atMost('writes', writes, 2200 + electionMs);
+      script.atMost('events', events, 4000 + electionMs);
+      script.atMost('leases lost', lost(), 0);
+    },
+  }));
+}
+
+/** The follower is near, and the others are too far away for a timeout of 200 ms. */
+async function nearClient(script: Script) {
+  const etcd = script.connect('directly', script.members, { requestTimeoutMs: 200 });
+  for (const member of [script.other, script.leader]) script.pathTo(member).roundTripMs = 300;
+  await etcd.get('a');
+  return etcd;
+}
+
+const ofBoth = (way: Way): ClientScenario[] => [
+  ...(['killed', 'paused', 'cutOff', 'diskHung', 'unreachable'] as const).flatMap((name) => oneFault(way, name)),
+  ...(['cutOff', 'diskHung'] as const).map(
+    (name): ClientScenario => ({
+      holds: `calls with short timeouts leave a member that is ${name}, although it answers serializable reads`,
+      async play(script) {
+        // Go's client does not ask for a leader.
+        const [etcd, options] = [script.connect(way), { timeoutMs: 300, requireLeader: false }];
+        await etcd.get('a');
+        const during = script.fault(name, script.follower, 6000);
+        await script.bystander().put('a', '');
+        void script.gapMs(during, () => etcd.get(`${script.nowMs}`, { serializable: true }));
+        script.atMost('gap', await script.gapMs(during, () => etcd.get('a', options)), 2200);
+      },
+    }),
+  ),
+  {
+    holds: 'an election does not move reads from a healthy follower to the hung leader',
+    async play(script) {
+      const etcd = script.connect(way, [script.follower, script.leader, script.other]);
+      await script.warmUp(etcd);
+      const during = script.fault('paused', script.leader, 7000);
+      script.atMost('gap', await script.gapMs(during, () => etcd.get('a', { timeoutMs: 500 })), 3000);
+    },
+  },
+  {
+    holds: 'a login leaves a member that passes every other check',
+    tokenLifetimeMs: 300_000,
+    async play(script) {
+      script.follower.override = (method) => (method === 'Authenticate' ? 'silence' : undefined);
+      script.atMost('time', await script.timeMs(script.connect(way).get('a')), 2500);
+    },
+  },
+  {
+    holds: 'logins with short timeouts leave a member that passes every other check',
+    tokenLifetimeMs: 300_000,
+    async play(script) {
+      script.follower.override = (method) => (method === 'Authenticate' ? 'silence' : undefined);
+      const etcd = script.connect(way, script.members, { requestTimeoutMs: 500 });
+      script.atMost('gap', await script.gapMs(sleep(4000), () => etcd.get('a')), 1500);
+    },
+  },
+  ...[0, 1500].map(
+    (pauseMs): ClientScenario => ({
+      holds: `a large response on a slow link is fetched once, after a pause of ${pauseMs} ms`,
+      async play(script) {
+        const etcd = script.connect(way);
+        await script.warmUp(etcd).then(() => etcd.put('large', large));
+        const { downlink } = script.pathTo(script.follower);
+        downlink.bytesPerSecond = large.length / 6;
+        void script.fault('paused', script.follower, pauseMs);
+        script.atMost('time', await script.timeMs(etcd.get('large')), pauseMs + 6500);
+        script.atMost('bytes', downlink.bytes, 1.1 * large.length);
+      },
+    }),
+  ),
+  {
+    holds: 'a watch stays while a large event arrives on a slow link',
+    async play(script) {
+      const watch = script.connect(way).watch('large');
+      await watch.ready;
+      script.pathTo(script.follower).downlink.bytesPerSecond = large.length / 15;
+      await script.bystander().put('large', large);
+      script.atMost('time', await script.timeMs(watch.next()), 16_000);
+    },
+  },
+  {
+    holds: 'a read is completed if its member fails in the middle of the response',
+    async play(script) {
+      const etcd = script.connect(way);
+      await script.bystander().put('large', large);
+      script.pathTo(script.follower).downlink.bytesPerSecond = large.length;
+      void sleep(500).then(() => script.pathTo(script.follower).reset());
+      script.atMost('time', await script.timeMs(etcd.get('large')), 2000);
+    },
+  },
+  {
+    holds: 'a read gets one whole response if its second attempt is refused and its first one answers',
+    async play(script) {
+      const etcd = script.connect(way);
+      await script.warmUp(etcd).then(() => etcd.put('large', large));
+      for (const member of [script.other, script.leader]) member.override = () => 'noLeader';
+      void script.fault('paused', script.follower, 3000);
+      script.atMost('wrong values', (await etcd.get('large'))?.text() !== large, 0);
+    },
+  },
+  {
+    holds: 'a write waits for a member that is away for longer than the dial timeout, and is not sent after its own',
+    size: 1,
+    async play(script) {
+      const etcd = script.connect(way, script.members, { dialTimeoutMs: 10_000 });
+      void script.fault('killed', script.leader, 6000);
+      void outcomeOf(etcd.put('abandoned', '', { timeoutMs: 1000 }));
+      script.atMost('time', await script.timeMs(etcd.put('a', '')), 9000);
+      script.atMost('late writes', await etcd.count('abandoned'), 0);
+    },
+  },
+  {
+    holds: 'a watch alone leaves a member whose disk hangs',
+    async play(script) {
+      const watch = script.connect(way).watch('a');
+      await watch.ready.then(() => sleep(3000));
+      const during = script.fault('diskHung', script.follower, 15_000);
+      await script.bystander().put('a', '');
+      script.atMost('time', await script.timeMs(watch.next()), 13_000);
+      await during;
+    },
+  },
+  {
+    holds: 'an idle watch outlasts a stall of its member after a compaction',
+    async play(script) {
+      const [watch, other] = [script.connect(way).watch('idle'), script.bystander()];
+      await watch.ready.then(() => script.warmUp(other));
+      await other.compact((await other.put('a', '')).revision);
+      await Promise.all([script.fault('diskHung', script.follower, 15_000), other.put('a', '')]);
+      await other.put('idle', '');
+      script.atMost('time', await script.timeMs(watch.next()), 500);
+    },
+  },
+  {
+    holds: 'a lock is released through another member if the first hangs',
+    async play(script) {
+      const etcd = script.connect(way, [script.leader, script.follower]);
+      const lock = await etcd.lock('lock');
+      void script.fault('unreachable', script.leader, 20_000);
+      script.atMost('time', await script.timeMs(lock.release()), 2500);
+    },
+  },
+];
+
+const ofClient: ClientScenario[] = [
+  {
+    holds: "a new client's first write does not go to a member whose disk hangs",
+    async play(script) {
+      const during = script.fault('diskHung', script.follower, 4000);
+      await script.bystander().put('a', '');
+      script.atMost('time', await script.timeMs(script.connect().put('a', '', { timeoutMs: 3000 })), 1000);
+      await during;
+    },
+  },
+  {
+    holds: 'large writes leave a member that only takes them in',
+    async play(script) {
+      const etcd = script.connect();
+      await script.warmUp(etcd);
+      script.leader.override = () => 'silence';
+      script.atMost('gap', await script.gapMs(sleep(3000), () => etcd.delete(large)), 2500);
+    },
+  },
+  {
+    holds: 'a pause does not leave a client with a member that is too far away for its calls',
+    async play(script) {
+      const etcd = await nearClient(script);
+      const during = script.fault('paused', script.follower, 3000).then(() => sleep(5000));
+      script.atMost('gap', await script.gapMs(during, () => etcd.get('a')), 3900);
+    },
+  },
+  {
+    holds: 'calls with a short timeout do not keep those with a longer one from moving',
+    async play(script) {
+      const etcd = await nearClient(script);
+      const during = script.fault('paused', script.follower, 7000);
+      void script.gapMs(during, () => etcd.get('a'));
+      script.atMost('gap', await script.gapMs(during, () => etcd.get('a', { timeoutMs: 1000 })), 3000);
+    },
+  },
+  {
+    holds: 'a short pause of the leader does not move a client from its follower',
+    async play(script) {
+      const etcd = script.connect('directly', script.members, { requestTimeoutMs: 200 });
+      await script.warmUp(etcd);
+      await script.gapMs(
+        script.fault('paused', script.leader, 800).then(() => sleep(2000)),
+        () => etcd.get('a'),
+      );
+      script.atMost('moves', (await script.serverOf(etcd)) !== script.follower, 0);
+    },
+  },
+  {
+    holds: 'a member that pauses again and again costs a client only once',
+    async play(script) {
+      const etcd = script.connect();
+      const pause = () => script.fault('paused', script.follower, 3000).then(() => sleep(3000));
+      await etcd.get('a').then(() => script.gapMs(pause(), () => etcd.get('a')));
+      script.atMost('gap', await script.gapMs(pause(), () => etcd.get('a')), 300);
+    },
+  },
+  {
+    holds: 'a serializable read leaves a hung member although the others have no leader',
+    async play(script) {
+      const etcd = script.connect();
+      await etcd.get('a');
+      const during = Promise.all([script.follower, script.leader].map((each) => script.fault('paused', each, 6000)));
+      script.atMost('time', await script.timeMs(etcd.get('a', { serializable: true })), 4200);
+      await during;
+    },
+  },
+  {
+    holds: 'a read is repeated after a deadline of the server',
+    async play(script) {
+      script.follower.override = () => 'contextDeadlineExceeded';
+      script.atMost('time', await script.timeMs(script.connect().get('a')), 200);
+    },
+  },
+  {
+    holds: 'a lock, its login and a call wait for a voter while only a learner answers',
+    learner: 'plain',
+    tokenLifetimeMs: 300_000,
+    async play(script) {
+      const etcd = script.connect('directly', [script.last, script.follower]);
+      const lock = await etcd.lock('lock');
+      const during = script.fault('killed', script.follower, 4000).then(() => sleep(12_000));
+      script.atMost('time', await script.timeMs(etcd.get('a')), 7000);
+      await during;
+      script.atMost('locks lost', !lock.isHeld, 0);
+    },
+  },
+  {
+    holds: 'a client returns to its preferred replica, which has forgotten its token',
+    learner: 'replica',
+    tokenLifetimeMs: 300_000,
+    async play(script) {
+      const etcd = script.connect('directly', script.members, { prefer: script.last });
+      await etcd.get('a');
+      const during = script.fault('restarted', script.last, 2000).then(() => sleep(7000));
+      script.atMost('gap', await script.gapMs(during, () => etcd.get('a')), 400);
+      script.atMost('away', (await script.serverOf(etcd)) !== script.last, 0);
+    },
+  },
+  {
+    holds: 'a busy client of a healthy cluster sends nothing but its calls',
+    async play(script) {
+      const etcd = script.connect();
+      await script.warmUp(etcd).then(() => sleep(2000));
+      const [reads, statuses] = [script.counter('Range'), script.counter('Status')];
+      await script.gapMs(sleep(12_000), () => etcd.put('a', ''));
+      script.atMost('requests', reads() + statuses(), 0);
+      script.atMost('forwarded', script.deployment.requests.at(-1)?.port !== script.leader, 0);
+    },
+  },
+];
+
+export const failoverScenarios: readonly ClientScenario[] = [
+  ...ways.flatMap((way) => ofBoth(way).map((scenario) => ({ ...scenario, holds: `${scenario.holds}, ${way}` }))),
+  ...ofClient,
+];

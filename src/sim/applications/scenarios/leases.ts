@@ -1,0 +1,190 @@
+/** Scenarios of renewing and revoking leases. */
+import { outcomeOf } from '../applications.js';
+import { sleep } from '../runtime.js';
+import { type ClientScenario, type Way, ways } from './script.js';
+
+const renewal = 'LeaseKeepAlive';
+
+const slowAnswers = (way: Way, size: number, ttlSeconds: number, answerMs: number): ClientScenario => ({
+  holds: `leases of ${ttlSeconds} s survive answers that take ${answerMs} ms at all ${size} endpoints`,
+  size,
+  async play(script) {
+    const lost = await script.keep(script.connect(way), 5, ttlSeconds, 500);
+    await sleep(ttlSeconds * 400);
+    const sent = script.counter(renewal);
+    for (const member of script.members) script.pathTo(member).responses.delayMs = answerMs;
+    await sleep(ttlSeconds * 2000);
+    script.atMost('lost', lost(), 0);
+    script.atMost('renewals', sent(), 1.5 * 5 * 6);
+  },
+});
+
+const ofBoth = (way: Way): ClientScenario[] => [
+  slowAnswers(way, 1, 10, 3600),
+  slowAnswers(way, 3, 10, 3600),
+  slowAnswers(way, 1, 20, 5400),
+  ...(['notPrimaryLessor', 'timeout', 'silence'] as const).map(
+    (answer): ClientScenario => ({
+      holds: `renewals leave a member that serves all other calls, but answers them with ${answer}`,
+      async play(script) {
+        const etcd = script.connect(way);
+        const lost = await script.warmUp(etcd).then(() => script.keep(etcd, 3, 5, 1500));
+        script.leader.override = (method) => (method === renewal ? answer : undefined);
+        await script.gapMs(sleep(8000), () => etcd.put('a', ''));
+        script.atMost('lost', lost(), 0);
+      },
+    }),
+  ),
+  {
+    holds: 'renewals do not alternate between two of five members that leave them unanswered',
+    size: 5,
+    async play(script) {
+      const etcd = script.connect(way);
+      const lost = await script.warmUp(etcd).then(() => script.keep(etcd, 2, 20));
+      for (const member of [script.leader, script.follower])
+        member.override = (method) => (method === renewal ? 'silence' : undefined);
+      await sleep(22_000);
+      script.atMost('lost', lost(), 0);
+    },
+  },
+  {
+    holds: 'a short lease leaves a hung member in time, also after a late answer',
+    async play(script) {
+      const etcd = script.connect(way);
+      const lost = await script.warmUp(etcd).then(() => script.keep(etcd, 3, 3, 1000));
+      await Promise.all(script.members.map((member) => script.fault('lateResponses', member, 1200)));
+      await sleep(3000);
+      const used = script.deployment.requests.findLast(({ method }) => method === renewal)?.port ?? script.leader;
+      await script.fault('unreachable', used, 5000);
+      script.atMost('lost', lost(), 0);
+    },
+  },
+  ...[1, 3].map(
+    (size): ClientScenario => ({
+      holds: `a pause does not multiply the renewals at ${size} busy members`,
+      size,
+      async play(script) {
+        const lost = await script.keep(script.connect(way), 200, 12);
+        const sent = script.counter(renewal);
+        for (const member of script.members) member.requestsPerSecond = 80;
+        await sleep(3900);
+        await Promise.all(script.members.map((member) => script.fault('lateRequests', member, 4500)));
+        await sleep(7000);
+        script.atMost('lost', lost(), 0);
+        script.atMost('renewals', sent(), 200 * 3 + 40);
+      },
+    }),
+  ),
+  {
+    holds: 'a slow member reaches the last of many leases',
+    size: 1,
+    async play(script) {
+      const lost = await script.keep(script.connect(way), 150, 30);
+      script.leader.requestsPerSecond = 20;
+      await sleep(60_000);
+      script.atMost('lost', lost(), 0);
+    },
+  },
+  {
+    holds: 'renewals leave a member that answers them steadily, but too slowly',
+    async play(script) {
+      const etcd = script.connect(way);
+      const lost = await script.warmUp(etcd).then(() => script.keep(etcd, 80, 10));
+      script.leader.requestsPerSecond = 5;
+      await sleep(22_000);
+      script.atMost('lost', lost(), 0);
+    },
+  },
+  {
+    holds: 'the revocation of a chosen ID is not sent twice, and so cannot end a later lease',
+    async play(script) {
+      const etcd = script.connect(way, [script.leader, script.follower]);
+      await etcd.leases.grant(60, { id: 7n });
+      const during = script.fault('lateRequests', script.leader, 5000);
+      await etcd.leases.revoke(7n).then(() => etcd.leases.grant(60, { id: 7n }));
+      await during.then(() => sleep(500));
+      script.atMost('lost', !script.deployment.model.leases.has(7n), 0);
+    },
+  },
+];
+
+const ofClient: ClientScenario[] = [
+  {
+    holds: 'a revocation does not arrive after the client has given up its connection',
+    async play(script) {
+      const etcd = script.connect('directly', [script.leader, script.follower]);
+      await etcd.leases.grant(60, { id: 7n });
+      const during = script.fault('lateRequests', script.leader, 12_000);
+      await etcd.leases.revoke(7n).then(() => etcd.leases.grant(60, { id: 7n }));
+      await during.then(() => sleep(500));
+      script.atMost('lost', !script.deployment.model.leases.has(7n), 0);
+    },
+  },
+  {
+    holds: 'leases survive when their only endpoint moves to another machine without a word',
+    size: 1,
+    async play(script) {
+      const lost = await script.keep(script.connect(), 10, 20, 5000);
+      await sleep(6000);
+      for (const socket of script.pathTo(script.leader).sockets) socket.isOrphaned = true;
+      await sleep(21_000);
+      script.atMost('lost', lost(), 0);
+    },
+  },
+  {
+    holds: 'a signal aborts at the end of the TTL, also between two attempts',
+    size: 1,
+    async play(script) {
+      const [etcd, beganMs] = [script.connect(), script.nowMs];
+      const leases = await Promise.all([4, 7, 11, 16].map((ttlSeconds) => etcd.lease(ttlSeconds)));
+      for (const { signal, ttlSeconds } of leases)
+        signal.onabort = () => script.atMost('late', script.nowMs - beganMs - ttlSeconds * 1000, 1);
+      await script.fault('killed', script.leader, 17_000);
+      script.atMost('missing', leases.length - script.figures.length, 0);
+    },
+  },
+  {
+    holds: 'a lease ends when its ID is granted again, and its disposal spares the new one',
+    size: 1,
+    async play(script) {
+      const etcd = script.connect();
+      const first = await etcd.lease(3, { id: 7n });
+      const { signal } = first;
+      await script.bystander().leases.revoke(7n);
+      const second = await etcd.lease(3, { id: 7n });
+      script.atMost('still alive', !signal.aborted, 0);
+      await first[Symbol.asyncDispose]().then(() => sleep(7000));
+      script.atMost('lost', !second.isAlive, 0);
+    },
+  },
+  {
+    holds: 'a client with a long lease reconnects at once, also if its connection breaks while a renewal is overdue',
+    size: 1,
+    async play(script) {
+      const etcd = script.connect();
+      await Promise.all([etcd.lease(3600), etcd.lease(3)]);
+      script.leader.override = (method) => (method === renewal ? 'silence' : undefined);
+      for (const ms of [2010, 3000]) {
+        await sleep(ms).then(() => script.pathTo(script.leader).reset());
+        await sleep(500);
+        script.atMost('disconnected', etcd.state !== 'connected', 0);
+      }
+    },
+  },
+  {
+    holds: 'a grant or a revocation that times out has an unknown outcome',
+    size: 1,
+    async play(script) {
+      const { leases } = script.connect('directly', script.members, { requestTimeoutMs: 500 });
+      await leases.grant(60, { id: 7n });
+      void script.fault('lateResponses', script.leader, 2000);
+      for (const call of [leases.revoke(7n), leases.grant(60, { id: 8n })].map(outcomeOf))
+        script.atMost('misreported', (await call) !== 'unknown', 0);
+    },
+  },
+];
+
+export const leaseScenarios: readonly ClientScenario[] = [
+  ...ways.flatMap((way) => ofBoth(way).map((scenario) => ({ ...scenario, holds: `${scenario.holds}, ${way}` }))),
+  ...ofClient,
+];

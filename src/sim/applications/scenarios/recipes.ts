@@ -1,0 +1,131 @@
+/** Scenarios of the writes that recipes repeat, and of what their errors say. */
+import type { Init } from '../../../base/message-table.js';
+import { type CallRequest, type Etcd, EtcdError, type Interceptor, type Limits } from '../../../client/index.js';
+import type { TxnRequest } from '../../../gen/api.js';
+import * as recipes from '../../../recipes/index.js';
+import { outcomeOf } from '../applications.js';
+import { sleep } from '../runtime.js';
+import type { ClientScenario, Script } from './script.js';
+
+const isWrite = ({ method, message }: CallRequest): boolean =>
+  method === 'Put' ||
+  (method === 'Txn' && ((message as Init<TxnRequest>).success ?? []).some(({ requestRange }) => !requestRange));
+
+const timedOut = () => EtcdError.of('timeout', { isOutcomeUnknown: true });
+
+/** Connects a client whose first write to such a key is handled by `handle`. */
+function intercepting(script: Script, keys: RegExp, handle: (send: () => Promise<unknown>) => Promise<never>): Etcd {
+  let isFirst = true;
+  const interceptor: Interceptor = (next) => (request) => {
+    if (!isFirst || !isWrite(request) || !keys.test(request.key ?? '')) return next(request);
+    isFirst = false;
+    return handle(() => next({ ...request, signal: undefined }));
+  };
+  return script.connect('directly', script.members, { interceptors: [interceptor] });
+}
+
+/** The first write to `keys` times out, and arrives after `use` has returned. It must change nothing then. */
+const lateCopy = (what: string, keys: RegExp, use: (etcd: Etcd) => Promise<unknown>): ClientScenario => ({
+  holds: `a late copy of ${what} changes nothing`,
+  size: 1,
+  async play(script) {
+    const held: (() => Promise<unknown>)[] = [];
+    await use(
+      intercepting(script, keys, async (send) => {
+        held.push(send);
+        throw timedOut();
+      }),
+    );
+    const { store } = script.deployment.model;
+    const { revision } = store;
+    for (const send of held) await outcomeOf(send());
+    script.atMost('writes missed', 1 - held.length, 0);
+    script.atMost('changes', store.revision - revision, 0);
+  },
+});
+
+const timedWrites: Record<string, (etcd: Etcd, limits: Limits) => Promise<unknown>> = {
+  'barrier.hold': (etcd, limits) => recipes.barrier(etcd, 'a').hold(limits),
+  'queue.add': (etcd, limits) => recipes.queue(etcd, 'a').add('', limits),
+  'queue.start': (etcd, limits) => recipes.queue(etcd, 'a', { startsWhen: 'manual' }).start(limits),
+  'goQueue.add': (etcd, limits) => recipes.goQueue(etcd, 'a').add('', limits),
+  'goQueue.take': (etcd, limits) => recipes.goQueue(etcd, 'go').take(limits),
+  'goPriorityQueue.add': (etcd, limits) => recipes.goPriorityQueue(etcd, 'a').add('', 1, limits),
+  'topic.publish': (etcd, limits) => recipes.topic(etcd, 'a').publish('', limits),
+  'tasks.submit': (etcd, limits) => recipes.tasks(etcd, 'a').submit('', limits),
+  'task.cancel': (etcd, limits) => recipes.tasks(etcd, 'tasks').task('one').cancel(limits),
+  'item.done': async (etcd, limits) => (await recipes.queue(etcd, 'queue').take()).done(limits),
+};
+
+export const recipeScenarios: readonly ClientScenario[] = [
+  lateCopy('a campaign', /^election/, async (etcd) => (await etcd.election('election').campaign('1')).proclaim('2')),
+  lateCopy("a double barrier's opening", /ready$/, async (etcd) => {
+    const pass = async () => (await recipes.doubleBarrier(etcd, 'double', 2).enter()).leave();
+    await Promise.all([pass(), pass()]);
+  }),
+  lateCopy("a subscriber's position", /readers/, async (etcd) => {
+    await recipes.topic(etcd, 'topic').subscribe({ name: 'reader' });
+  }),
+  lateCopy("a schedule's time", /last$/, async (etcd) => {
+    await new Promise((resolve) => recipes.schedule(etcd, 'schedule', { everySeconds: 2 }, resolve));
+    await sleep(500);
+  }),
+  lateCopy("a task's progress", /progress$/, async (etcd) => {
+    await recipes.tasks(etcd, 'tasks').work(({ report }) => report(1).then(() => sleep(60_000)), { name: 'worker' });
+    await recipes.tasks(etcd, 'tasks').submit('');
+    await sleep(1000);
+  }),
+  lateCopy("a machine's report", /reports/, (etcd) => recipes.fleet(etcd, 'fleet').join('one', () => 0)),
+  lateCopy('the report of a machine that has left', /reports/, async (etcd) => {
+    await (await recipes.fleet(etcd, 'fleet').join('one', () => 0)).leave();
+  }),
+  {
+    holds: 'a barrier that is held and released during a pause of its member stays open',
+    async play(script) {
+      const etcd = script.connect('directly', script.members, { requestTimeoutMs: 2500 });
+      await etcd.get('a');
+      const [during, barrier] = [script.fault('lateRequests', script.follower, 5000), recipes.barrier(etcd, 'gate')];
+      await barrier.hold().then(() => barrier.release());
+      await during.then(() => sleep(500));
+      script.atMost('held', await etcd.count('gate'), 0);
+    },
+  },
+  {
+    holds: 'a priority queue adds an item once if its answer is lost and another producer follows',
+    size: 1,
+    async play(script) {
+      const etcd = intercepting(script, /go/, async (send) => {
+        await send().then(() => recipes.goPriorityQueue(script.bystander(), 'go').add('other', 1));
+        throw timedOut();
+      });
+      await recipes.goPriorityQueue(etcd, 'go').add('own', 1);
+      script.atMost('items', await etcd.count({ prefix: 'go/' }), 2);
+    },
+  },
+  {
+    holds: 'a refusal of a repeated write has an unknown outcome',
+    size: 1,
+    async play(script) {
+      const etcd = intercepting(script, /queue/, async (send) => {
+        await send();
+        script.leader.override = () => 'quotaExceeded';
+        throw timedOut();
+      });
+      script.atMost('misreported', (await outcomeOf(recipes.queue(etcd, 'queue').add(''))) !== 'unknown', 0);
+    },
+  },
+  ...Object.entries(timedWrites).map(
+    ([name, write]): ClientScenario => ({
+      holds: `a timeout of ${name} has an unknown outcome, also behind an interceptor that waits`,
+      size: 1,
+      async play(script) {
+        const other = script.bystander();
+        await recipes.goQueue(other, 'go').add('');
+        await recipes.queue(other, 'queue').add('');
+        await recipes.tasks(other, 'tasks').submit('', { id: 'one' });
+        const etcd = intercepting(script, /^(?!queue\/attempts)/, (send) => send().then(() => new Promise(() => {})));
+        script.atMost('misreported', (await outcomeOf(write(etcd, { timeoutMs: 500 }))) !== 'unknown', 0);
+      },
+    }),
+  ),
+];

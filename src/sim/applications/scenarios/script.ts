@@ -1,0 +1,133 @@
+/** What a scenario has to set up its circumstances, and to measure what an application sees. */
+import { check } from '../../../base/check.js';
+import type { Etcd } from '../../../client/index.js';
+import { rule } from '../../checkers/checker.js';
+import { outcomeOf } from '../applications.js';
+import { type ClientOptions, type Connected, Deployment, type DeploymentOptions, type Server } from '../deployment.js';
+import { type FaultName, faults } from '../faults.js';
+import type { MemberPort } from '../member-port.js';
+import { sleep } from '../runtime.js';
+import type { Path } from '../sockets.js';
+
+export interface ClientScenario extends DeploymentOptions {
+  readonly holds: string;
+  play(script: Script): Promise<void>;
+}
+
+export const ways = ['directly', 'through the proxy'] as const;
+export type Way = (typeof ways)[number];
+
+/** Throws if a bound is exceeded. Resolves to the figures. */
+export async function playScenario(scenario: ClientScenario, seed = 1): Promise<string> {
+  const figures: Figure[] = [];
+  await Deployment.run(seed, scenario, (deployment) => scenario.play(new Script(deployment, figures)));
+  const text = figures
+    .map(({ name, found, most }) => `${name}: ${found}${found > most ? ` > ${most}` : ''}`)
+    .join(', ');
+  rule(figures.length > 0 && figures.every(({ found, most }) => found <= most), () => text);
+  return text;
+}
+
+interface Figure {
+  readonly name: string;
+  readonly found: number;
+  readonly most: number;
+}
+
+export class Script {
+  /** The roles at the start. `last` is the learner, if there is one. */
+  readonly leader: MemberPort;
+  readonly follower: MemberPort;
+  readonly other: MemberPort;
+  readonly last: MemberPort;
+  /** All members, with the followers first. */
+  readonly members: readonly MemberPort[];
+  /** The client or proxy that was last connected to the members. */
+  #user: Connected = { paths: new Map() };
+
+  constructor(
+    readonly deployment: Deployment,
+    readonly figures: Figure[],
+  ) {
+    const { leader, members } = deployment;
+    check(leader !== undefined, 'a script starts with a leader');
+    const followers = members.filter((member) => member !== leader);
+    this.members = [...followers, leader];
+    [this.leader, this.follower, this.other] = [leader, followers[0] ?? leader, followers[1] ?? leader];
+    this.last = followers.at(-1) ?? leader;
+  }
+
+  get nowMs(): number {
+    return this.deployment.nowMs;
+  }
+
+  atMost(name: string, found: number | boolean, most: number): void {
+    this.figures.push({ name, found: Math.round(Number(found)), most });
+  }
+
+  /** Connects the client under test. Faults of the network affect it alone. */
+  connect(way: Way = 'directly', members = this.members, options?: ClientOptions): Etcd {
+    const proxy = way === 'directly' ? undefined : this.deployment.proxy(members);
+    const client = this.deployment.client(proxy ? [proxy] : members, options);
+    this.#user = proxy ?? client;
+    return client.etcd;
+  }
+
+  /** Connects another client, to one member. */
+  bystander(member = this.other): Etcd {
+    return this.deployment.client([member]).etcd;
+  }
+
+  pathTo(server: Server): Path {
+    const path = this.#user.paths.get(server);
+    check(path !== undefined, 'the server is an endpoint');
+    return path;
+  }
+
+  fault(name: FaultName, member: MemberPort, ms: number): Promise<void> {
+    return faults[name]({ deployment: this.deployment, member, users: [this.#user], ms });
+  }
+
+  /** Writes until the client has found the leader. */
+  async warmUp(etcd: Etcd): Promise<void> {
+    for (let round = 0; round < 3; round++) await etcd.put('warm', '').then(() => sleep(200));
+  }
+
+  /** Starts a call every 200 ms until `during` settles. Resolves to the longest time without a success. */
+  async gapMs(during: Promise<unknown>, call: () => Promise<unknown>): Promise<number> {
+    let [isOver, servedMs, longestMs] = [false, this.nowMs, 0];
+    const served = () => {
+      [servedMs, longestMs] = [this.nowMs, Math.max(longestMs, this.nowMs - servedMs)];
+    };
+    void during.then(() => (isOver = true));
+    for (; !isOver; await sleep(200)) this.deployment.spawn(() => outcomeOf(call().then(served)));
+    served();
+    return longestMs;
+  }
+
+  /** Resolves to the time that a call takes, which is infinite if it fails. */
+  async timeMs(call: Promise<unknown>): Promise<number> {
+    const beganMs = this.nowMs;
+    return (await outcomeOf(call)) === 'applied' ? this.nowMs - beganMs : Infinity;
+  }
+
+  /** Grants leases, evenly over `spreadMs`. Resolves to a function that counts the lost ones. */
+  async keep(etcd: Etcd, count: number, ttlSeconds: number, spreadMs = 0): Promise<() => number> {
+    const grant = (_: unknown, at: number) => sleep((at * spreadMs) / count).then(() => etcd.lease(ttlSeconds));
+    const leases = await Promise.all(Array.from({ length: count }, grant));
+    return () => leases.filter(({ isAlive }) => !isAlive).length;
+  }
+
+  /** Returns a function that counts the requests for a method from now on. */
+  counter(method: string): () => number {
+    const { requests } = this.deployment;
+    const from = requests.length;
+    return () => requests.slice(from).filter((request) => request.method === method).length;
+  }
+
+  /** Resolves to the member that serves the client's reads. */
+  async serverOf(etcd: Etcd): Promise<MemberPort | undefined> {
+    await etcd.leases.list({ timeoutMs: 10_000 });
+    return this.deployment.requests.findLast(({ method }) => method === 'LeaseLeases')?.port;
+  }
+}

@@ -116,7 +116,7 @@ test('after any other result, the current leader is asked again', () => {
 test('the request timeout, with and without a leader', () => {
   const follower = new Follower();
   follower.lessor.renew(lease, follower.waiter);
-  equal(follower.take().request.timeoutMs, 2000);
+  equal(follower.take().request.timeoutMs, 7000);
   follower.lessor.renew(lease, follower.waiter);
   const { answer } = follower.take();
   follower.clockMs += 6500;

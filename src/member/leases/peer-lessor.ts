@@ -32,8 +32,6 @@ export const leaseBodyType = 'application/protobuf';
 export const leaseNotFound = 'lease not found';
 
 const pauseMs = 50;
-/** Time limit of one attempt. The leader may be cut off, and another may have been elected. */
-const askMsMax = 2000;
 /** Limit on the questions in flight, because each is an HTTP request of its own. The others are queued. */
 const askingMax = 256;
 const batchesMax = 4;
@@ -275,7 +273,8 @@ export class PeerLessor implements LeaderLessor {
   ): void {
     const { member, peers } = this.#parts;
     const leftMs = questions.reduce((latest, { untilMs }) => Math.max(latest, untilMs), 0) - member.nowMs();
-    const timeoutMs = Math.max(1, Math.min(leftMs, askMsMax));
+    // As in etcd, a slow leader gets the request's whole time. `tick` turns to a new leader without waiting for that.
+    const timeoutMs = Math.max(1, leftMs);
     const attempt = { to: member.leader, questions };
     inFlight.add(attempt);
     const headers = { 'Content-Type': leaseBodyType };

@@ -39,8 +39,9 @@ export class UrlPicker {
     this.#addresses = addressesOf(urls);
   }
 
+  /** Begins with the one in use, so that a request does not wait for one that is known to be unreachable. */
   get addresses(): readonly PeerAddress[] {
-    return this.#addresses;
+    return [...this.#addresses.slice(this.#picked), ...this.#addresses.slice(0, this.#picked)];
   }
 
   update(urls: readonly string[]): void {

@@ -57,10 +57,10 @@ export interface StreamEvents<Response> {
   /** The last event, reported exactly once, and also after `cancel`. Without an error, the server has ended the stream. */
   ended(error: EtcdError | undefined): void;
   /**
-   * Called repeatedly while the member is unresponsive. This stream may still recover, but a new one would go to
-   * another member.
+   * Called repeatedly while the member cannot serve. This stream may still recover, but a new one would go to another
+   * member. `isAlive` says that the member still answers pings, as one whose disk hangs does.
    */
-  silent?(): void;
+  silent?(isAlive?: boolean): void;
 }
 
 export interface Stream<Request> {
@@ -69,6 +69,8 @@ export interface Stream<Request> {
   halfClose(): void;
   /** Cancels the stream. With `unanswered`, the client also avoids this member until it responds again. */
   cancel(why?: 'unanswered'): void;
+  /** While a response is overdue, the client looks for a better member, and then calls `silent`. @internal */
+  overdue?(isOverdue: boolean): void;
   /** Stops delivering messages until `resume`. Flow control then stops the server from sending. */
   pause(): void;
   resume(): void;

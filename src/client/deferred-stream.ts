@@ -24,7 +24,7 @@ export class DeferredStream<Request, Response> implements Stream<Request> {
       if (this.#stream !== undefined) throw new TypeError('next() can be called only once for a stream');
       const stream = open({
         message: (response) => this.#events.message(response),
-        silent: () => this.#events.silent?.(),
+        silent: (isAlive) => this.#events.silent?.(isAlive),
         ended: (error) => {
           if (error === undefined || this.#isCanceled) resolve();
           else reject(error);
@@ -65,6 +65,10 @@ export class DeferredStream<Request, Response> implements Stream<Request> {
     this.#isCanceled = true;
     if (this.#stream !== undefined) this.#stream.cancel(why);
     else this.abandon(EtcdError.of('contextCanceled'));
+  }
+
+  overdue(isOverdue: boolean): void {
+    this.#stream?.overdue?.(isOverdue);
   }
 
   pause(): void {

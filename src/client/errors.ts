@@ -31,8 +31,8 @@ export interface ErrorContext extends ErrorOptions {
 /**
  * Failures that the client itself detects:
  *
- * - `outcomeUnknown`: a write may or may not have been applied. If a method that sends a single request fails with any
- *   other error, its write was not applied, with two exceptions. First, the error `responseExceedsMemory` means that
+ * - `outcomeUnknown`: a write may or may not have been applied. If a method that sends a single request, or that adds
+ *   something to a recipe, fails with any other error, that write was not applied, with two exceptions. First, the error `responseExceedsMemory` means that
  *   the write was applied. Second, a write that you abort through its `signal` may have been applied.
  * - `unreachable`: no endpoint accepted a connection in time, so nothing was sent.
  * - `clientClosed`: the client was closed before or during the call.

@@ -143,6 +143,32 @@ test('a command reads the last holder at ETCD_LOCK_REV, and keeps its lock after
   match(holder.stderr, /may have passed on/);
 });
 
+test("a command that has waited for its lock gets the fencing token of the client's locks", async (t) => {
+  const member = await startMember(t);
+  const etcd = member.connect();
+  const first = await etcd.lock('l');
+  const waiter = run(ctl(member, 'lock', 'l', '--', 'sh', '-c', 'echo $ETCD_LOCK_FENCING_TOKEN'));
+  await waitFor('its key', async () => (await etcd.count({ prefix: 'l/' })) === 2);
+  await first.release();
+  equal(Number((await waiter).stdout), first.fencingToken + 1);
+});
+
+test('elect --listen prints every proposal and leader, however late it reads them', async (t) => {
+  const member = await startMember(t);
+  const election = member.connect().election('e');
+  const leader = await election.campaign('p0');
+  const listener = startProcess(t, ctl(member, 'elect', '--listen', 'e'));
+  await waitFor('the first leader', () => listener.stdout.includes('p0'));
+  listener.signal('SIGSTOP');
+  for (const proposal of ['p1', 'p2']) await leader.proclaim(proposal);
+  await leader.resign();
+  await (await election.campaign('p3')).resign();
+  await election.campaign('p4');
+  listener.signal('SIGCONT');
+  await waitFor('the last leader', () => listener.stdout.includes('p4'));
+  deepEqual(listener.stdout.match(/^p\d$/gm), ['p0', 'p1', 'p2', 'p3', 'p4']);
+});
+
 test("a command gets its script's descriptors, and no changed argument", async (t) => {
   const lock = ctl(await startMember(t), 'lock', 'l', '--');
   const inScript = (script) => run(['sh', '-c', script, 'sh', ...lock]);

@@ -54,6 +54,8 @@ const paths: Readonly<Record<string, readonly [path: string, changes?: 'changes'
 export const ownEndpoint = location.host;
 
 class GatewayCaller implements Caller {
+  readonly endpoints = [ownEndpoint];
+
   async call<Request, Response>(method: Method<Request, Response>, request: Init<Request>): Promise<Response> {
     const [path, changes] = paths[method.path.replace(prefix, '')] ?? [];
     if (path === undefined)

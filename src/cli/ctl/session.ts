@@ -220,8 +220,10 @@ export class Session {
         }
         return;
       } catch (cause) {
+        if (hasBegun || !(cause instanceof EtcdError && isLeaderless(cause))) throw cause;
+        if (timeoutMs === 0) continue;
         timeoutMs = Math.floor(endMs - performance.now()) - reopenMs;
-        if (hasBegun || timeoutMs < reopenMs || !(cause instanceof EtcdError && isLeaderless(cause))) throw cause;
+        if (timeoutMs < reopenMs) throw cause;
       }
     }
   }

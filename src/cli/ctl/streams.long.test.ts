@@ -18,6 +18,8 @@ async function ctl(endpoints: readonly string[], ...args: string[]): Promise<str
   return (await promisify(execFile)(process.execPath, [program, ...flags, ...args])).stdout;
 }
 
+const expired = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: 0 });
+
 for (const refusal of ['noLeader', 'notPrimaryLessor', 'notSupportedForLearner'] as const)
   test(`after ${refusal}, a stream goes to the next member`, async () => {
     await using member = await startMember();
@@ -27,7 +29,8 @@ for (const refusal of ['noLeader', 'notPrimaryLessor', 'notSupportedForLearner']
     const both = [first.url, member.clientUrl];
     match(await ctl(both, 'lease', 'keep-alive', '--once', lease), /keepalived with TTL\(600\)/);
     equal(await ctl(both, 'get', 'a', '--stream'), 'a\n1\n');
-    equal(first.calls.length, 2);
+    equal(await ctl(both, 'get', 'a', '--stream', '--command-timeout=0s'), 'a\n1\n');
+    equal(first.calls.length, 3);
   });
 
 test('a stream fails if all endpoints are learners', async () => {
@@ -69,7 +72,7 @@ for (const answer of ['silence', 'timeout'] as const)
       if (first.calls.length === 1) call.send(renewed, 0, renewed.length);
       return answer;
     });
-    await using second = await ScriptedServer.start(paths, () => undefined);
+    await using second = await ScriptedServer.start(paths, (_, call) => void call.send(expired));
     match(await ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /TTL\(3\)\n.*expired or revoked/);
   });
 
@@ -85,7 +88,7 @@ test('keep-alive accepts answers that take longer than a third of the TTL', asyn
 test('the first renewal of keep-alive tries the other endpoints, and then gives up', async () => {
   await using first = await ScriptedServer.start(paths, () => 'timeout');
   await using second = await ScriptedServer.start(paths, () => 'timeout');
-  await using third = await ScriptedServer.start(paths, (_, call) => void call.send(noBytes, 0, 0));
+  await using third = await ScriptedServer.start(paths, (_, call) => void call.send(expired));
   match(await ctl([first.url, second.url, third.url], 'lease', 'keep-alive', '1'), /expired or revoked/);
   await rejects(ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /timed out/);
 });

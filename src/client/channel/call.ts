@@ -85,6 +85,18 @@ export abstract class Call implements ClientEvents {
     this.attempt(link, terms.headers === undefined ? head : link.headWith(head, terms.headers), leftMs);
   }
 
+  /** False while the call waits for a connection or for its retry. */
+  get isInFlight(): boolean {
+    return this.current?.ended === false;
+  }
+
+  /** Whether only a part of a message has arrived. */
+  get isReceiving(): boolean {
+    const { current } = this;
+    if (current?.paused !== false) return false;
+    return this.isStream ? current.inbox !== undefined || current.partBytesLeft > 0 : current.answered;
+  }
+
   abstract readonly isStream: boolean;
   protected abstract attempt(link: Link, head: CallHead, timeoutMs: number): void;
   protected abstract failed(error: EtcdError): void;

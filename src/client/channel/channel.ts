@@ -74,7 +74,10 @@ export class Channel implements Caller, Disposable {
       monitor: this.monitor,
       detectsHistoryReset: options.detectsHistoryReset === true,
       headers: () => this.#headersOf(undefined),
-      tick: (nowMs) => this.#dialer.tick(nowMs),
+      tick: (nowMs) => {
+        if (options.keepaliveTimeoutMs === undefined) this.#links.checkPings(channelDefaults.keepaliveTimeoutMs, nowMs);
+        this.#dialer.tick(nowMs);
+      },
       resume: (nowMs) => this.#dialer.resume(nowMs),
     });
     this.#findEndpoints(options);
@@ -225,10 +228,8 @@ export class Channel implements Caller, Disposable {
   }
 }
 
-function keepaliveOf({
-  keepaliveTimeMs = 0,
-  keepaliveTimeoutMs = channelDefaults.keepaliveTimeoutMs,
-}: ClientChannelOptions) {
+/** Without the option, this is only the upper limit, and `Link.checkPing` applies the default timeout. */
+function keepaliveOf({ keepaliveTimeMs = 0, keepaliveTimeoutMs = keepaliveDefaults.timeoutMs }: ClientChannelOptions) {
   const intervalMs = Math.max(keepaliveTimeMs, keepaliveMsMin);
   return { ...keepaliveDefaults, intervalMs, silenceMs: silenceMsMax, timeoutMs: keepaliveTimeoutMs };
 }

@@ -30,13 +30,13 @@ test('one login serves all calls that are made meanwhile', async () => {
 test('a call with a token of its own keeps it when a second member is asked, because the first one hangs', async () => {
   const tokens: (string | undefined)[] = [];
   const start = () =>
-    ScriptedServer.start([kvService.range.path], (_, call) =>
+    ScriptedServer.start([kvService.txn.path], (_, call) =>
       tokens.push(call.metadata('token')) === 1 ? 'silence' : undefined,
     );
   await using one = await start();
   await using other = await start();
   using channel = new Channel({ ...longTimeouts, authToken: 'of the channel', endpoints: [one.url, other.url] });
-  await channel.call(kvService.range, { key }, { token: 'of the call' });
+  await channel.call(kvService.txn, { success: [{ requestRange: { key } }] }, { token: 'of the call' });
   deepEqual(tokens, ['of the call', 'of the call']);
 });
 

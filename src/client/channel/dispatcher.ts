@@ -9,7 +9,7 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
-import { authService, clusterService, kvService, maintenanceService, type StatusResponse } from '../../gen/api.js';
+import { authService } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import { clientClosed, EtcdError, unreachable } from '../errors.js';
@@ -18,27 +18,19 @@ import { backoffMs } from './backoff.js';
 import type { Call, CallSettings } from './call.js';
 import { CallTimer } from './call-timer.js';
 import type { Credentials } from './credentials.js';
-import { FailoverSearch } from './failover-search.js';
+import { Failover } from './failover.js';
 import { History, type HistoryHost } from './history.js';
-import { LeaderSearch } from './leader-search.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
 import { Login } from './login.js';
-import { login, traitsOf } from './method-traits.js';
+import { traitsOf } from './method-traits.js';
 import type { Monitor } from './monitor.js';
-import { PreferredSearch } from './preferred-search.js';
 import type { RequestCall } from './request-call.js';
 import type { RetryDecision } from './retry-policy.js';
-import { StallDetector } from './stall-detector.js';
 import { UnaryCall, type WithHeader } from './unary-call.js';
 
 /** The restore check blocks other calls, so it has a short timeout and is retried later. */
 const checkTerms = { timeoutMs: 3_000, isBackground: true, isCheck: true } as const;
-
-const probeTerms = { timeoutMs: 3_000, isBackground: true, isProbe: true } as const;
-
-/** The timeout ends before `StallDetector` would avoid the member, which may only be waiting for an election. */
-const failoverTerms = { ...probeTerms, timeoutMs: 1_500, token: '' } as const;
 
 /** A call fails once its token has been rejected this many times. With backoff, that takes about 15 seconds. */
 const loginsMax = 20;
@@ -74,10 +66,14 @@ export class Dispatcher {
     rested: () => this.monitor.rested(),
   });
   readonly #calls = new Set<Call>();
-  readonly #leaderSearch: LeaderSearch;
-  readonly #preferredSearch: PreferredSearch;
-  readonly #failoverSearch: FailoverSearch;
-  readonly #stallDetector: StallDetector;
+  readonly #failover = new Failover({
+    call: (method, request, terms) => this.#callOwn(method, request, terms),
+    hedge: (call, link) => this.#hedge(call, link),
+    token: () => this.credentials.token,
+    renewToken: () => void this.#login.renew(this.usualTimeoutMs),
+    changed: () => this.pump(),
+  });
+  readonly #router = this.#failover.router;
   #waiting = new Set<Call>();
   readonly #login: Login;
   #isClosed = false;
@@ -92,16 +88,8 @@ export class Dispatcher {
     this.#headers = options.headers;
     this.#tick = tick;
     this.#resume = resume;
-    this.#stallDetector = new StallDetector(links);
-    this.#failoverSearch = new FailoverSearch(
-      links,
-      (link) => this.#callOwn(kvService.range, { key: Uint8Array.of(0), countOnly: true }, { ...failoverTerms, link }),
-      () => this.nowMs(),
-    );
-    this.#leaderSearch = new LeaderSearch(links, (link) => this.#askStatus(link));
-    this.#preferredSearch = new PreferredSearch(links, (link) =>
-      this.#callOwn(clusterService.memberList, { linearizable: true }, { ...probeTerms, link }),
-    );
+    this.#router.use(links.all);
+    links.onChange = (all) => this.#router.use(all);
     this.#login = new Login(credentials, monitor, {
       authenticate: async (name, password, timeoutMs) =>
         (await this.#callOwn(authService.authenticate, { name, password }, { timeoutMs })).token,
@@ -124,7 +112,7 @@ export class Dispatcher {
     if (call.terms.isBackground !== true) this.#callTimer.hold(call.isStream);
     // Fail asynchronously, because the caller does not have the stream object yet.
     if (this.#isClosed) return queueMicrotask(() => call.fail(clientClosed(call.context())));
-    if (!this.#begin(call)) this.#wait(call);
+    if (!this.#begin(call, call.madeMs)) this.#wait(call);
   }
 
   /** Called by each call when it has ended. */
@@ -133,40 +121,37 @@ export class Dispatcher {
   }
 
   /** Called with the bytes of a unary call's response, also in the proxy. */
-  received({ terms, request }: RequestCall, response: Bytes): void {
-    this.#stallDetector.freshLeases.see(terms.traits.path, request, response);
+  received(call: RequestCall, response: Bytes): void {
+    this.#failover.received(call, response);
   }
 
   /** Called with each response. */
   answered(call: Call, request: Bytes, response: WithHeader): void {
-    this.monitor.lastError = undefined;
+    if (call.terms.isProbe !== true) this.monitor.lastError = undefined;
     if (response.header === undefined) return;
     // An endpoint that the user has named for one call may belong to another cluster.
     if (call.terms.link === undefined) this.history?.see(call, call.terms.traits.path, request, response);
-    this.#leaderSearch.sawTerm(response.header.raftTerm);
+    this.#router.sawTerm(response.header.raftTerm);
   }
 
   /** Called when a call that was sent has timed out, or its caller has given up. */
-  unanswered({ link, terms, madeMs }: Call): void {
-    if (link?.isOpen !== true || terms.link !== undefined) return;
-    void this.#failoverSearch.run(link, this.nowMs() - madeMs, terms.traits.path === login).then((hasMoved) => {
-      if (hasMoved) this.#leaderSearch.reset();
-    });
+  unanswered(call: Call): void {
+    this.#failover.unanswered(call, this.nowMs());
   }
 
-  /** Called when the owner of a stream gives up waiting for a response from `link`. */
-  avoid(link: Link): void {
-    this.#links.avoid(link, this.nowMs());
+  /** Called when the member of the call's last attempt has shown that it cannot serve. */
+  refused({ link }: Call): void {
+    if (link !== undefined) this.#router.failed(link, this.nowMs());
+  }
+
+  /** Called when a stream needs attention soon. */
+  quicken(): void {
+    this.#callTimer.quicken();
   }
 
   /** Handles a failed attempt. The call fails with `error` unless it is retried. */
   failed(call: Call, repeat: RetryDecision, error: EtcdError): void {
-    if (call.terms.isProbe === true) {
-      // A member that has restarted, or has not seen a token for a while, no longer knows it. A new one reaches all members.
-      if (repeat === 'loggedIn' && call.terms.token === undefined && this.#preferredSearch.mayLogIn())
-        void this.#login.renew(this.usualTimeoutMs);
-      return call.fail(error);
-    }
+    if (call.terms.isProbe === true) return call.fail(error);
     // The server may detect the expired deadline before the client does.
     const isLate = error.code === grpcCode.deadlineExceeded || error.is('contextDeadlineExceeded');
     if (isLate) this.credentials.timedOut(call.token, this.nowMs());
@@ -190,10 +175,10 @@ export class Dispatcher {
       case 'never':
         return false;
       case 'later':
-        link?.shun(error.text, this.nowMs());
+        this.refused(call);
         return true;
       case 'elsewhere':
-        link?.shun(error.text, this.nowMs());
+        this.refused(call);
         if (terms.link !== undefined) return false;
         if (error.is('notCapable')) return call.attempts < this.#links.all.length;
         // Watches and locks give up on this error, so it is returned only if no endpoint can be a voter.
@@ -203,7 +188,7 @@ export class Dispatcher {
         if (terms.token !== undefined) return false;
         if (++call.logins > loginsMax) return false;
         // A member that has just started may have forgotten tokens that others know.
-        if (call.logins > 1) link?.shun(error.text, this.nowMs());
+        if (call.logins > 1) this.refused(call);
         // A token was sent, so the empty user name is in the request itself. A login would not help.
         if (error.is('userEmpty') && call.token !== '') return false;
         this.credentials.refused(call.token);
@@ -220,7 +205,7 @@ export class Dispatcher {
   }
 
   /** Returns false if the call has to wait. */
-  #begin(call: Call): boolean {
+  #begin(call: Call, nowMs: number): boolean {
     const { traits, link: wanted } = call.terms;
     const token = this.#tokenFor(call);
     if (token === undefined) {
@@ -229,14 +214,13 @@ export class Dispatcher {
       this.logIn().catch(() => {});
       return false;
     }
-    if (traits.isWrite) this.#leaderSearch.beginIfNeeded();
-    if (wanted === undefined) this.#preferredSearch.beginIfNeeded();
-    const link = wanted ?? this.#links.choose(traits.isWrite);
+    const link = wanted ?? this.#router.route(traits.isWrite, nowMs);
     if (link === undefined || !link.isOpen) {
       if (call.waitingSinceMs === 0) call.waitingSinceMs = this.nowMs();
       return false;
     }
-    if (this.history?.isHolding === true && waitsForCheck(call.terms)) {
+    const isChecked = this.history?.isHolding === true && waitsForCheck(call.terms);
+    if (isChecked || (wanted === undefined && this.#failover.holdsBack(call, link, nowMs))) {
       call.waitingSinceMs = 0;
       return false;
     }
@@ -252,7 +236,7 @@ export class Dispatcher {
   }
 
   #seek({ terms }: Call, nowMs: number): void {
-    if (terms.link === undefined) this.#links.seek(nowMs);
+    if (terms.link === undefined) this.#links.seek(this.#router.ranked(nowMs), nowMs);
     else if (terms.link.canDial(nowMs)) terms.link.dial(nowMs);
   }
 
@@ -265,7 +249,7 @@ export class Dispatcher {
       if (!this.#calls.has(call)) continue;
       if (nowMs >= call.deadlineMs) call.fail(this.#late(call));
       else if (nowMs < call.notBeforeMs) this.#waiting.add(call);
-      else if (!this.#begin(call)) this.#keepWaiting(call, nowMs);
+      else if (!this.#begin(call, nowMs)) this.#keepWaiting(call, nowMs);
     }
   }
 
@@ -293,18 +277,14 @@ export class Dispatcher {
   #beat(): void {
     const nowMs = this.nowMs();
     this.#tick(nowMs);
-    this.#links.tick(nowMs);
-    // Background calls time out only while the timer runs.
-    if (this.#failoverSearch.isRunning) this.#callTimer.quicken();
-    for (const call of this.#stallDetector.late(this.#calls, nowMs)) this.#askAnother(call, nowMs);
+    this.#failover.tick(this.#calls, nowMs);
+    if (this.#router.isSearching) this.#callTimer.quicken();
     if (this.#waiting.size > 0) this.pump();
   }
 
-  #askAnother(call: RequestCall, nowMs: number): void {
+  #hedge(call: RequestCall, link: Link): void {
     const token = this.#tokenFor(call);
-    const link = this.#links.choose(false);
-    if (link === undefined || link.isShunned) this.#links.seek(nowMs);
-    else if (token !== undefined) call.beginAlso(link, token);
+    if (token !== undefined) call.beginAlso(link, token);
   }
 
   // Internal calls
@@ -321,11 +301,6 @@ export class Dispatcher {
     });
   }
 
-  #askStatus(link: Link): Promise<StatusResponse> {
-    const terms = { needsLeader: false, link, timeoutMs: this.#dialTimeoutMs, isBackground: true };
-    return this.#callOwn(maintenanceService.status, {}, terms);
-  }
-
   /** Resolves once the client is logged in, or needs no login. */
   logIn(timeoutMs = this.usualTimeoutMs): Promise<void> {
     return this.#login.run(timeoutMs);
@@ -340,7 +315,7 @@ export class Dispatcher {
   }
 
   #historyReset(error: HistoryResetError): void {
-    this.#leaderSearch.reset();
+    this.#router.restored();
     this.monitor.emit('historyReset', error);
   }
 
@@ -357,14 +332,19 @@ export class Dispatcher {
     this.pump();
   }
 
-  notConnected({ endpoint, faultText }: Link): void {
+  notConnected(link: Link): void {
+    const { endpoint, faultText } = link;
+    if (!link.isOpen) this.#router.failed(link, this.nowMs());
+    for (const call of this.#waiting)
+      if (call.terms.isProbe && call.terms.link === link) call.fail(this.#unreachable(call));
     if (!this.#links.all.some(({ isOpen }) => isOpen)) this.monitor.lastError = unreachable(this.#links.faultsOf(), {});
     this.monitor.emit('connectError', { endpoint: endpoint.url, reason: faultText });
     this.pump();
   }
 
-  disconnected({ endpoint }: Link, reason: string): void {
-    this.monitor.disconnected(endpoint.url, reason, this.#calls.size > 0);
+  disconnected(link: Link, reason: string): void {
+    this.#router.disconnected(link);
+    this.monitor.disconnected(link.endpoint.url, reason, this.#calls.size > 0);
   }
 
   /** Ends all calls. */

@@ -7,7 +7,7 @@
  * The check compares a linearizable read with what the client had seen before.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Bytes, concatBytes } from '../../base/bytes.js';
+import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
 import { kvService, RangeRequest, type RequestOp, type ResponseHeader, TxnRequest } from '../../gen/api.js';
 import { decode } from '../../wire/proto/table-codec.js';
@@ -19,6 +19,7 @@ import { isResultOf, LastWrite, type Write } from './last-write.js';
 
 /** The minimum interval between checks triggered by a lagging member. */
 const checkIntervalMs = 1_000;
+const comparedBytesMax = 4_096;
 
 export interface HistoryHost {
   /** Makes a call that is not held back by the restore check. */
@@ -154,8 +155,11 @@ export class History {
 
   async #hasLost(write: Write): Promise<boolean> {
     const { key, modRevision: revision } = write;
+    // While another connection has stayed open, a restore is too unlikely to fetch a large value for.
+    const keysOnly = write.value.length === 0 || (write.value.length > comparedBytesMax && !this.isHolding);
     try {
-      return !isResultOf(write, (await this.#call(kvService.range, { key, revision })).kvs[0]);
+      const [pair] = (await this.#call(kvService.range, { key, revision, keysOnly })).kvs;
+      return !isResultOf(keysOnly ? { ...write, value: noBytes } : write, pair);
     } catch (cause) {
       if (isDenied(cause)) return false;
       if (!(cause instanceof EtcdError && cause.is('compacted'))) throw cause;

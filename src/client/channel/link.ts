@@ -2,10 +2,13 @@
 import { faultText } from '../../base/fault.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 import { CallHead, type ClientConnection } from '../../wire/grpc/client.js';
+import { unansweredPing } from '../../wire/http2/connection.js';
 import type { Header } from '../../wire/http2/hpack-encoder.js';
+import { errorCode } from '../../wire/http2/protocol.js';
 import { EtcdError } from '../errors.js';
 import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoint.js';
+import { Health } from './router.js';
 
 /** Makes connections. `lost` is called once when a connection takes no more calls. */
 export type Connect = (endpoint: Endpoint, lost: (reason: string) => void) => Promise<ClientConnection>;
@@ -20,8 +23,8 @@ export interface LinkEvents {
 
 /** Other endpoints are tried if connecting takes longer than this. */
 const promptMs = 250;
-/** How long to avoid a member that could not serve a call. */
-const shunnedMs = 2_000;
+/** A link counts as renewing leases for this long after `Failover` has last seen such a stream on it. */
+const renewingMsMax = 1_000;
 /** The number of tokens whose headers are cached. A client uses one at a time, but a proxy uses many. */
 const tokensMax = 100;
 
@@ -30,15 +33,14 @@ const handshakeFaults = /disconnected before secure TLS|does not look like a TLS
 
 export class Link {
   connection: ClientConnection | undefined;
-  /** Why there is no connection, or the last error of the member. */
+  readonly health = new Health();
+  isPreferred = false;
+  /** Why there is no connection. */
   fault = '';
-  /** The ID of the connected member, if known. */
-  memberId: bigint | undefined;
-  /** True while the member is avoided because it could not serve a call. */
-  isShunned = false;
-  #shunnedUntilMs = 0;
-  /** When the member was last heard from, if it is considered unresponsive. */
-  #silentSinceMs: number | undefined;
+  /** When the member last answered a caller's request, and when it last sent a message on a stream other than renewals. */
+  answeredMs = 0;
+  streamedMs = 0;
+  renewingMs = Number.NEGATIVE_INFINITY;
   #isDialling = false;
   #dialledMs = Number.NEGATIVE_INFINITY;
   #restsUntilMs = Number.NEGATIVE_INFINITY;
@@ -105,8 +107,10 @@ export class Link {
   }
 
   #made(connection: ClientConnection): void {
+    // The old connection may have answered its ping while this one was being made.
+    if (this.isOpen && this.connection?.http2.pingedMs === -1) return connection.drain();
+    this.#giveUp();
     this.connection = connection;
-    this.memberId = undefined;
     this.#failures = 0;
     this.events.connected(this);
   }
@@ -125,28 +129,31 @@ export class Link {
     this.events.disconnected(this, reason);
   }
 
-  shun(fault: string, nowMs: number): void {
-    this.fault = fault;
-    this.isShunned = true;
-    this.#shunnedUntilMs = nowMs + shunnedMs;
-  }
-
   /** When the member last sent anything but window updates. */
   get heardMs(): number {
     return this.connection?.http2.heardMs ?? 0;
   }
 
-  /** When the outstanding ping was sent, or -1 if there is none. */
-  get pingedMs(): number {
-    return this.connection?.http2.pingedMs ?? -1;
+  /** How long the outstanding ping has waited, or 0 if there is none. */
+  pingWaitMs(nowMs: number): number {
+    const pingedMs = this.connection?.http2.pingedMs ?? -1;
+    return pingedMs < 0 ? 0 : nowMs - pingedMs;
   }
 
-  /** Marks the member as unresponsive. Calls avoid it until it responds again. */
-  silent(nowMs: number): void {
-    this.shun('the server is not responding', nowMs);
-    if (this.#silentSinceMs === this.heardMs) return;
-    this.#silentSinceMs = this.heardMs;
-    this.connection?.http2.suspect();
+  /**
+   * Gives up a connection that has ignored a ping. If leases are still being renewed on it, it may only be
+   * slow, so it stays until a new connection has answered.
+   */
+  checkPing(timeoutMs: number, nowMs: number): void {
+    if (!this.isOpen || this.pingWaitMs(nowMs) < timeoutMs) return;
+    if (nowMs - this.renewingMs > renewingMsMax) this.#giveUp();
+    else if (!this.#isDialling && nowMs >= this.#restsUntilMs) this.dial(nowMs);
+  }
+
+  #giveUp(): void {
+    const { connection } = this;
+    connection?.http2.fail(errorCode.noError, unansweredPing);
+    this.#lost(connection, unansweredPing);
   }
 
   /** Stops using this endpoint. Open calls are allowed to finish. */
@@ -155,12 +162,6 @@ export class Link {
     this.#hasLeft = true;
     this.#lost(connection, 'the endpoint is no longer used');
     connection?.drain();
-  }
-
-  tick(nowMs: number): void {
-    if (!this.isShunned || nowMs < this.#shunnedUntilMs || this.heardMs === this.#silentSinceMs) return;
-    this.isShunned = false;
-    this.#silentSinceMs = undefined;
   }
 
   /**

@@ -36,6 +36,7 @@ export interface MethodTraits {
   readonly isLong: boolean;
   readonly isWrite: boolean;
   readonly isLocal: boolean;
+  readonly isRenewal: boolean;
   /** Whether the call must wait for a login, if the client has a password. */
   readonly needsToken: boolean;
 }
@@ -50,6 +51,7 @@ export function traitsOf(path: string): MethodTraits {
       isLong: long.has(path),
       isWrite: writes.has(path),
       isLocal: local.has(path),
+      isRenewal: path === '/etcdserverpb.Lease/LeaseKeepAlive',
       needsToken: path !== login,
     };
     known.set(path, traits);

@@ -71,7 +71,10 @@ export interface ChannelOptions {
    * connection has gone silent.
    */
   readonly keepaliveTimeMs?: number | undefined;
-  /** How long to wait for the response to a ping. Default: 5 seconds. */
+  /**
+   * How long to wait for the response to a ping. Default: 5 seconds, or up to 20 while the connection renews leases and
+   * no other connection answers.
+   */
   readonly keepaliveTimeoutMs?: number | undefined;
   /**
    * Headers to send with every call, including logins. If you pass a function that returns the headers, the client runs

@@ -22,6 +22,14 @@ export abstract class RequestCall extends Call {
   /** Whether a prompt response is expected, so that silence indicates a stalled member. */
   abstract readonly isAwaited: boolean;
 
+  get isHedged(): boolean {
+    return this.slow.length > 0;
+  }
+
+  get hasSlowAttempt(): boolean {
+    return this.slow.some(({ ended }) => !ended);
+  }
+
   /** Starts a hedged attempt at another member, without canceling the current one. */
   beginAlso(link: Link, token: string): void {
     if (this.current !== undefined) this.slow = [...this.slow, this.current];

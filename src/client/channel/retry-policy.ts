@@ -7,7 +7,7 @@
  * Source: etcd's `client/v3/retry.go`, for the methods and for what a failed read means.
  */
 import type { Bytes } from '../../base/bytes.js';
-import { type RequestOp, TxnRequest } from '../../gen/api.js';
+import { RangeRequest, type RequestOp, TxnRequest } from '../../gen/api.js';
 import { errors } from '../../wire/errors.js';
 import { repeatable } from '../../wire/grpc/repeatable.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
@@ -87,6 +87,18 @@ export function canHedge(path: string, message: Bytes): boolean {
   if (path === '/etcdserverpb.Lease/LeaseGrant' || path === '/etcdserverpb.Lease/LeaseRevoke') return false;
   // An empty request lists the alarms.
   return path === '/etcdserverpb.Maintenance/Alarm' ? message.length === 0 : !isChange(path, message);
+}
+
+const replicated = /\/(Put|DeleteRange|LeaseGrant|LeaseRevoke|Authenticate)$/;
+
+/** Whether only a member that has a leader and keeps up with it can have answered this request. */
+export function provesService(path: string, message: Bytes): boolean {
+  if (path !== '/etcdserverpb.KV/Range') return replicated.test(path) || (path === txn && !isReadOnly(message));
+  try {
+    return !decode(RangeRequest, message).serializable;
+  } catch {
+    return false;
+  }
 }
 
 function isReadOnly(message: Bytes): boolean {

@@ -16,12 +16,17 @@ import type { Link } from './link.js';
 import { isLeaderless, isTokenMissing, isTokenRefused } from './retry-policy.js';
 import type { WithHeader } from './unary-call.js';
 
+/** A stream that stays overdue counts against its member this often. */
+const reportMs = 1_000;
+
 export class StreamCall<Request, Response> extends Call implements Stream<Request> {
   override readonly isStream = true;
   /** The messages to resend if the stream restarts. Undefined after the first response. */
   #sent: Bytes[] | undefined = [];
   #isHalfClosed = false;
   #isPaused = false;
+  /** When the owner last reported that a response is overdue, if one still is. */
+  overdueMs: number | undefined = undefined;
 
   constructor(
     dispatcher: Dispatcher,
@@ -51,15 +56,16 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     }
     if (isCanceledWatch(response) && this.#losesToken(response.cancelReason)) return;
     this.#sent = undefined;
+    if (this.link !== undefined && !this.terms.traits.isRenewal) this.link.streamedMs = this.link.heardMs;
     this.dispatcher.answered(this, noBytes, response as WithHeader);
     // Compare later responses only with this stream's own revision, because a stream may lag behind other calls.
     this.seenRevision = (response as WithHeader).header?.revision || this.seenRevision;
     if (!this.isDone) this.events.message(response);
   }
 
-  /** Notifies the stream's owner that the member is unresponsive. */
-  silent(): void {
-    if (!this.isDone && this.terms.link === undefined) this.events.silent?.();
+  /** Notifies the stream's owner that a new stream would reach a better member. */
+  silent(isAlive: boolean): void {
+    if (!this.isDone) this.events.silent?.(isAlive);
   }
 
   override ended(_call: ClientCall, code: GrpcCode, text: string): void {
@@ -72,8 +78,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     if (this.#losesToken(text)) return;
     if (code !== grpcCode.ok) {
       const error = this.errorOf(code, text);
-      // Avoid this member, so that the next stream goes to one that may have a leader.
-      if (isLeaderless(error)) this.link?.shun(text, this.dispatcher.nowMs());
+      if (isLeaderless(error) || error.is('timeout')) this.dispatcher.refused(this);
       return this.fail(error);
     }
     this.finish();
@@ -123,8 +128,17 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
   }
 
   cancel(why?: 'unanswered'): void {
-    if (why === 'unanswered' && this.link !== undefined) this.dispatcher.avoid(this.link);
+    if (why === 'unanswered') this.dispatcher.refused(this);
     this.#end(EtcdError.of('contextCanceled', this.context()));
+  }
+
+  overdue(isOverdue: boolean): void {
+    const nowMs = this.dispatcher.nowMs();
+    if (!isOverdue) this.overdueMs = undefined;
+    else if (this.overdueMs === undefined || nowMs - this.overdueMs >= reportMs) {
+      this.overdueMs = nowMs;
+      this.dispatcher.quicken();
+    }
   }
 
   pause(): void {

@@ -11,7 +11,7 @@ import type { CallSettings } from './call.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
 import { RequestCall } from './request-call.js';
-import { isChange, mayHaveApplied, retryDecisionOf } from './retry-policy.js';
+import { canHedge, mayHaveApplied, retryDecisionOf } from './retry-policy.js';
 
 /** The slab is small, because retaining one value of a response keeps the whole slab in memory. */
 const received = new Slab(16 * 1024);
@@ -26,6 +26,8 @@ export class UnaryCall<Response> extends RequestCall {
   override readonly isAwaited = true;
   /** True while the last attempt may still take effect. */
   #isOpen = false;
+  /** True if an earlier attempt may take effect. Grants and revocations are repeated all the same. */
+  #wasOpen = false;
   #response: Response | undefined = undefined;
   #fault = 'the server ended the call without a response';
 
@@ -41,6 +43,7 @@ export class UnaryCall<Response> extends RequestCall {
   }
 
   protected override attempt(link: Link, head: CallHead, timeoutMs: number): void {
+    this.#wasOpen ||= this.#isOpen;
     this.#isOpen = true;
     this.current = link.connection?.call(head, this.request, this, timeoutMs);
   }
@@ -59,7 +62,7 @@ export class UnaryCall<Response> extends RequestCall {
     if (this.isDone) return;
     if (code === grpcCode.ok && this.#response !== undefined) {
       this.finish();
-      if (this.slow.length > 0) this.cancelAttempts();
+      if (this.isHedged) this.cancelAttempts();
       this.dispatcher.answered(this, this.request, this.#response as WithHeader);
       this.resolve(this.#response);
       return;
@@ -74,12 +77,13 @@ export class UnaryCall<Response> extends RequestCall {
   }
 
   override context(): ErrorContext {
-    const isOutcomeUnknown = this.#isOpen && isChange(this.terms.traits.path, this.request);
+    const isOutcomeUnknown = (this.#isOpen || this.#wasOpen) && !canHedge(this.terms.traits.path, this.request);
     return { ...super.context(), isOutcomeUnknown };
   }
 
   protected override failed(error: EtcdError): void {
     if (this.#isOpen) this.dispatcher.unanswered(this);
+    if (this.isHedged) this.cancelAttempts();
     this.reject(error);
   }
 

@@ -71,17 +71,17 @@ test('a lease that is granted again with the same ID outlives the former one', (
   equal(again.isAlive, true);
 });
 
-test('a connection that breaks between two attempts renews the leases that await no answer too', (t) => {
+test('a connection that breaks during one renewal renews the leases that await no answer too', (t) => {
   const pass = clock(t);
   const sent: bigint[] = [];
   const monitor = Object.assign(new EventEmitter(), { state: 'connecting' });
-  const open = () => ({ send: ({ ID }: { ID: bigint }) => sent.push(ID), cancel: () => monitor.emit('disconnect') });
+  const open = () => ({ send: ({ ID }: { ID: bigint }) => sent.push(ID), cancel() {} });
   const keeper = new LeaseKeeper({ open } as unknown as Caller, monitor as unknown as Monitor);
   keeper.keep(new Lease({} as LeaseHost, 1n, 3, 0), 0);
   keeper.keep(new Lease({} as LeaseHost, 2n, 3600, 0), 0);
-  pass(1900);
+  pass(1400);
   deepEqual(sent, [1n]);
-  // The renewal times out, and the connection breaks as its stream is canceled.
+  monitor.emit('disconnect');
   pass(200);
-  deepEqual(sent, [1n, 1n, 2n]);
+  deepEqual(sent, [1n, 2n]);
 });

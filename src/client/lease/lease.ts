@@ -48,6 +48,10 @@ export class Lease implements AsyncDisposable {
   #endMs: number;
   /** @internal */
   readonly queuedKeys = new QueuedKeys();
+  /** True if this client has granted it, and has not merely taken it over. @internal */
+  isGranted = false;
+  /** True once this client has granted the ID again. @internal */
+  isSuperseded = false;
 
   /** `askedMs` is when the lease was requested. */
   constructor(host: LeaseHost, id: bigint, ttlSeconds: number, askedMs: number) {

@@ -51,6 +51,12 @@ export class Leases implements LeaseHost {
       throw new TypeError(`ttlSeconds must be a number of seconds, not ${ttlSeconds}`);
     const request = { TTL: wholeSeconds, ID: options.id };
     const { ID: id, TTL } = await this.#caller.call(leaseService.leaseGrant, request, options);
+    // The cluster grants an ID only if its former lease has ended.
+    const former = this.#keeper.find(id);
+    if (former !== undefined) {
+      former.isSuperseded = true;
+      this.#keeper.release(former, expired());
+    }
     return printable({ id, ttlSeconds: TTL });
   }
 
@@ -63,7 +69,9 @@ export class Leases implements LeaseHost {
   async grantAndKeepAlive(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions = {}): Promise<Lease> {
     const askedMs = performance.now();
     const granted = await this.#grantAbortably(ttlSeconds, options);
-    return this.#kept(granted.id, granted.ttlSeconds, askedMs);
+    const lease = this.#kept(granted.id, granted.ttlSeconds, askedMs);
+    lease.isGranted = true;
+    return lease;
   }
 
   /** Grants a lease, and revokes it if the grant completes after the caller has aborted. */
@@ -101,13 +109,15 @@ export class Leases implements LeaseHost {
   async revoke(lease: bigint | Lease, options: CallOptions = {}): Promise<void> {
     if (lease instanceof Lease) this.#keeper.release(lease, new LeaseEndedError('revoked', 'the lease was revoked'));
     const ID = lease instanceof Lease ? lease.id : lease;
+    const kept = this.#keeper.find(ID);
+    // The ID belongs to a later lease.
+    if (lease instanceof Lease && (lease.isSuperseded || kept?.isGranted === true)) return;
     try {
       await this.#caller.call(leaseService.leaseRevoke, { ID }, options);
     } catch (cause) {
       if (!(cause instanceof EtcdError && cause.is('leaseNotFound'))) throw cause;
     }
     // If this client keeps the lease alive, notify its holder now instead of at the next renewal.
-    const kept = this.#keeper.find(ID);
     if (kept !== undefined) this.#keeper.release(kept, expired());
   }
 

@@ -78,7 +78,8 @@ export class Ticket {
     }
     await abortable(this.#leaving, anyOf(lease.signal, options && signalOf(options))).catch((cause: unknown) => {
       explainTimeout(cause, this.#keys.lastError);
-      throw cause;
+      const isLate = cause instanceof EtcdError && cause.is('contextDeadlineExceeded');
+      throw isLate ? cause.here({ isOutcomeUnknown: true }) : cause;
     });
   }
 

@@ -215,12 +215,13 @@ export class WaitQueue {
     const ref = keys.at(key);
     const put = ref.put(value, { lease });
     const oldest = keys.at({ prefix: this.#queue.prefix }).list({ sortBy: 'createRevision', limit: 1 });
-    // An existing key comes from an attempt whose response was lost. Another put would change its `modRevision`, by
-    // which Go programs sort some queues.
-    const putOther = keys.txn().if(ref.value.equals(value)).else(put);
-    const txn = keys.txn().if(ref.version.equals(0)).then(put, oldest).else(putOther, oldest, ref.get());
-    const done = await txn.commit();
-    const revision = done.succeeded ? done.revision : (done.results[2]?.createRevision ?? 0);
+    const done = await keys.txn().if(ref.version.equals(0)).then(put, oldest).else(ref.get(), oldest).commit();
+    // An existing key usually comes from an attempt whose response was lost. Another put would change its `modRevision`,
+    // by which Go programs sort some queues. The condition keeps a late copy from replacing a value proclaimed since.
+    const existing = done.succeeded ? undefined : done.results[0];
+    if (existing !== undefined && existing.text() !== value)
+      await keys.txn().if(ref.modRevision.equals(existing.modRevision)).then(put).commit();
+    const revision = existing?.createRevision ?? done.revision;
     const [first] = done.results[1].pairs;
     const isFirst = first === undefined || first.createRevision >= revision;
     return { entry: new WaitQueueEntry(keys, key, lease, revision), isFirst };

@@ -5,17 +5,15 @@
  * If the stream is lost, all watches resume from their positions on a new one, in one batch. Watch IDs count from 0 on
  * each stream. etcd uses the IDs that we request, and its gRPC proxy assigns the same ones itself.
  */
-import { grpcCode } from '../../wire/grpc/service.js';
 import type { Caller } from '../caller.js';
 import type { Monitor } from '../channel/monitor.js';
 import { clientClosed, type EtcdError, isClientClosed } from '../errors.js';
 import type { HistoryResetError } from '../history-reset-error.js';
-import { Backoff, isTransient } from '../retry.js';
+import { Backoff } from '../retry.js';
 import { StartRevisions } from './start-revisions.js';
-import { WatchStream } from './stream.js';
+import { resumeDelayMs, WatchStream } from './stream.js';
 import type { Watcher, WatcherHost } from './watcher.js';
 
-const canceledMs = 1_000;
 /**
  * The backoff between progress requests. A server ignores them while a watch is behind, so they must be repeated. A
  * proxy never responds, and logs each one.
@@ -152,10 +150,8 @@ export class WatchHub implements WatcherHost {
   #lost(cause: EtcdError | undefined): void {
     this.#stream = undefined;
     if (isClientClosed(cause)) return this.close();
-    // A server that stops may cancel its streams.
-    if (cause === undefined || cause.code === grpcCode.canceled || isTransient(cause)) {
-      // Always pause after a cancellation, to avoid a busy loop with a server that cancels every watch.
-      const delayMs = cause?.is('watchCanceled') === true ? canceledMs : this.#backoff.delayMs();
+    const delayMs = resumeDelayMs(cause, this.#backoff);
+    if (delayMs !== undefined) {
       this.#retry = setTimeout(() => this.#open(), delayMs);
       if (cause !== undefined) this.monitor.retrying(cause, delayMs);
       return;

@@ -1,18 +1,31 @@
 /** One watch stream. It routes responses and rejections to their watchers. */
+import type { Bytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
-import { type WatchCreateRequest, type WatchRequest, type WatchResponse, watchService } from '../../gen/api.js';
+import {
+  kvService,
+  type WatchCreateRequest,
+  type WatchRequest,
+  type WatchResponse,
+  watchService,
+} from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Caller, Stream, StreamEvents } from '../caller.js';
-import { EtcdError } from '../errors.js';
+import { EtcdError, isClientClosed } from '../errors.js';
+import { type Backoff, isTransient } from '../retry.js';
 import { WatchCompactedError } from './compacted.js';
 
 /** The watch ID in responses to `askProgress`. */
 const allWatches = -1;
+const canceledMs = 1_000;
+/** How long watches wait for a member that is alive but stalled, if a compaction keeps one of them from resuming elsewhere. */
+const compactedWaitMs = 30_000;
 
 /** One of the watches that a stream serves. */
 export interface StreamWatch {
   request(watchId: number): Init<WatchCreateRequest>;
-  created(): void;
+  /** A key of the watch, and the revision at which it would resume. */
+  readonly resumesAt: { readonly key: Bytes; readonly revision: number };
+  created(response: WatchResponse): void;
   receive(response: WatchResponse): void;
 }
 
@@ -20,7 +33,7 @@ export interface WatchStreamEvents<Watcher extends StreamWatch> {
   /** Called when the server accepts a watch. */
   served(): void;
   /** Called when the server rejects a watch permanently. */
-  refused(watcher: Watcher, cause: EtcdError): void;
+  refused(watcher: Watcher, cause: EtcdError, response: WatchResponse): void;
   /** Called when the stream ends unexpectedly. */
   lost(cause: EtcdError | undefined): void;
   /**
@@ -31,6 +44,7 @@ export interface WatchStreamEvents<Watcher extends StreamWatch> {
 }
 
 export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<WatchResponse> {
+  readonly #caller: Caller;
   readonly #stream: Stream<WatchRequest>;
   readonly #events: WatchStreamEvents<Watcher>;
   readonly #watchers = new Map<number, Watcher>();
@@ -43,8 +57,11 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   /** Whether the server's progress notifications are reliable. */
   #isExact = true;
   #isOver = false;
+  /** When `silent` was last called, and when the stream is given up if those calls go on. */
+  #stall = { notedMs: Number.NEGATIVE_INFINITY, endMs: 0 };
 
   constructor(caller: Caller, events: WatchStreamEvents<Watcher>) {
+    this.#caller = caller;
     this.#events = events;
     this.#stream = caller.open(watchService.watch, this);
   }
@@ -94,6 +111,14 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     this.#ids.delete(watcher);
   }
 
+  pause(): void {
+    this.#stream.pause();
+  }
+
+  resume(): void {
+    this.#stream.resume();
+  }
+
   close(): void {
     this.#isOver = true;
     this.#stream.cancel();
@@ -111,23 +136,43 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     if (response.canceled) this.#canceled(id, watcher, response);
     else if (response.created) {
       this.#hasServed = true;
-      watcher.created();
+      watcher.created(response);
       this.#events.served();
     } else watcher.receive(response);
   }
 
-  #canceled(id: number, watcher: Watcher, { compactRevision, cancelReason }: WatchResponse): void {
+  #canceled(id: number, watcher: Watcher, response: WatchResponse): void {
+    const { compactRevision, cancelReason } = response;
     this.#forget(id, watcher);
-    if (compactRevision > 0) return this.#events.refused(watcher, new WatchCompactedError(compactRevision));
+    if (compactRevision > 0) return this.#events.refused(watcher, new WatchCompactedError(compactRevision), response);
     const cause = refusalOf(cancelReason);
-    if (cause !== undefined) return this.#events.refused(watcher, cause);
+    if (cause !== undefined) return this.#events.refused(watcher, cause, response);
     // Proxies cancel a watch without a reason when they lose their upstream watch.
     this.close();
     this.#events.lost(EtcdError.of('watchCanceled'));
   }
 
-  /** Abandons the stream to an unresponsive member, so that the watches resume at another. */
-  silent(): void {
+  /** Leaves a member that cannot serve, so that the watches resume at another. */
+  silent(isAlive = false): void {
+    const nowMs = performance.now();
+    const isNewStall = nowMs - this.#stall.notedMs > 2_000;
+    this.#stall = { notedMs: nowMs, endMs: isNewStall ? nowMs + compactedWaitMs : this.#stall.endMs };
+    if (!isAlive || nowMs >= this.#stall.endMs) this.#leave();
+    else if (isNewStall) void this.#leaveIfResumable();
+  }
+
+  /** A defragmentation usually follows a compaction, and leaving for that short stall would end the idle watches. */
+  async #leaveIfResumable(): Promise<void> {
+    const [oldest] = Array.from(this.#ids.keys(), ({ resumesAt }) => resumesAt).sort((a, b) => a.revision - b.revision);
+    try {
+      if (oldest !== undefined) await this.#caller.call(kvService.range, { ...oldest, countOnly: true, limit: 1 });
+    } catch (cause) {
+      if (cause instanceof EtcdError && cause.is('compacted')) return;
+    }
+    this.#leave();
+  }
+
+  #leave(): void {
     if (this.#isOver) return;
     this.close();
     this.#events.lost(new EtcdError(grpcCode.unavailable, 'the server is not responding'));
@@ -138,6 +183,15 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     this.#isOver = true;
     this.#events.lost(error);
   }
+}
+
+/** Returns the pause before the watches of a lost stream resume on a new one, or undefined if they cannot. */
+export function resumeDelayMs(cause: EtcdError | undefined, backoff: Backoff): number | undefined {
+  // A server that stops may cancel its streams.
+  const isPassing = cause === undefined || cause.code === grpcCode.canceled || isTransient(cause);
+  if (!isPassing || isClientClosed(cause)) return undefined;
+  // Always pause after a cancellation, to avoid a busy loop with a server that cancels every watch.
+  return cause?.is('watchCanceled') === true ? canceledMs : backoff.delayMs();
 }
 
 const statusPattern = /^rpc error: code = \w+ desc = /;

@@ -74,6 +74,10 @@ export class Watcher {
     return this.#position?.next;
   }
 
+  get resumesAt() {
+    return { key: this.question.key, revision: this.nextRevision ?? 0 };
+  }
+
   place(revision: number): void {
     this.#position ??= new Position(revision);
     this.isPlaced = true;

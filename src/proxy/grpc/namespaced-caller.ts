@@ -35,7 +35,7 @@ export class NamespacedCaller implements Caller {
       {
         message: (response) => events.message(this.#namespace.response(response as object) as Response),
         ended: (error) => events.ended(error),
-        silent: () => events.silent?.(),
+        silent: (isAlive) => events.silent?.(isAlive),
       },
       options,
     );

@@ -48,9 +48,13 @@ async function runHolding(
   program: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
-  const { key, lease } = acquired.entry;
+  const { key, lease, revision: fencingToken } = acquired.entry;
   try {
-    const variables = { ETCD_LOCK_KEY: key, ETCD_LOCK_REV: String(await revisionOf(session, acquired, signal)) };
+    const variables = {
+      ETCD_LOCK_KEY: key,
+      ETCD_LOCK_REV: String(await revisionOf(session, acquired, signal)),
+      ETCD_LOCK_FENCING_TOKEN: String(fencingToken),
+    };
     // If this process ended first, the lock would pass on while the command still runs.
     for (const each of ['SIGINT', 'SIGTERM']) process.on(each, () => {});
     session.output.becomeLog?.();

@@ -1,9 +1,6 @@
 /** `quoratectl lease` */
 
-import { setTimeout } from 'node:timers/promises';
-import type { CallOptions } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
-import { isTimeout } from '../../../client/responses.js';
 import { LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
@@ -16,12 +13,7 @@ import { base64 } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { headerJson } from './header-json.js';
-
-/** Renewing three times per TTL lets the lease survive two lost renewals. */
-const renewalsPerTtl = 3;
-/** Timers are limited to 24 days. */
-const intervalMsMax = 86_400_000;
-const retryMs = 200;
+import { KeepAlive } from './keep-alive.js';
 
 /** `quoratectl lease keep-alive` */
 const keepAliveCommand: Command = {
@@ -40,49 +32,18 @@ const keepAliveCommand: Command = {
 };
 
 async function keepAlive(session: Session, id: bigint): Promise<void> {
-  let response = await renewFirst(session, id);
+  const channel = await session.channel();
+  await channel.logIn(session.connectTimeoutMs);
+  using renewals = new KeepAlive(channel, id, session.durationMs('command-timeout'));
+  let response = await renewals.first(session.isOn('once'));
   if (session.isOn('once') && response.TTL <= 0) throw EtcdError.of('leaseNotFound');
   session.output.becomeLog?.();
   while (response.TTL > 0) {
     session.show(formatRenewal(response, session.isHex));
     if (session.isOn('once')) return;
-    response = await renewInTime(session, id, response.TTL * 1000);
+    response = await renewals.next(response.TTL);
   }
   if (session.format === 'simple') session.print(`lease ${hex16(id)} expired or revoked.\n`);
-}
-
-async function renew(session: Session, id: bigint, options?: CallOptions): Promise<LeaseKeepAliveResponse> {
-  for await (const response of session.responses(leaseService.leaseKeepAlive, { ID: id }, options)) return response;
-  throw EtcdError.of('leaseNotFound');
-}
-
-/** The TTL is not known yet, so each endpoint gets one `--command-timeout`. With `--once`, the whole command does. */
-async function renewFirst(session: Session, id: bigint): Promise<LeaseKeepAliveResponse> {
-  const channel = await session.channel();
-  for (let attempts = 1; ; attempts++) {
-    try {
-      return await renew(session, id);
-    } catch (cause) {
-      if (session.isOn('once') || !isTimeout(cause) || attempts >= channel.endpoints.length) throw cause;
-    }
-  }
-}
-
-/** Waits until the next renewal is due, and then repeats it for as long as the lease can last. */
-async function renewInTime(session: Session, id: bigint, ttlMs: number): Promise<LeaseKeepAliveResponse> {
-  const intervalMs = Math.min(ttlMs / renewalsPerTtl, intervalMsMax);
-  // A new leader starts the TTL again, so even a short lease gets the whole timeout.
-  const endMs = performance.now() + Math.max(ttlMs, intervalMs + session.durationMs('command-timeout'));
-  for (let isRetry = false; ; isRetry = true) {
-    await setTimeout(isRetry ? retryMs : intervalMs);
-    // The first attempt leaves time to try another member. Retries wait longer, because the link may just be slow.
-    const timeoutMs = Math.min(isRetry ? 2 * intervalMs : intervalMs, session.durationMs('command-timeout'));
-    try {
-      return await renew(session, id, { timeoutMs });
-    } catch (cause) {
-      if (!(cause instanceof EtcdError) || performance.now() >= endMs) throw cause;
-    }
-  }
 }
 
 function formatRenewal(response: LeaseKeepAliveResponse, isHex: boolean): Printable {

@@ -1,18 +1,13 @@
-/** A watch that yields the server's raw responses, and resumes after a lost connection. */
+/** A watch that yields the server's raw responses, and resumes as the library's watches do. */
+import { noBytes } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
-import type { Caller, Stream, StreamEvents } from '../../../client/caller.js';
+import type { Caller } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { Feed } from '../../../client/feed.js';
-import { Backoff, isTransient } from '../../../client/retry.js';
+import { Backoff } from '../../../client/retry.js';
 import { Position } from '../../../client/watch/position.js';
-import { refusalOf } from '../../../client/watch/stream.js';
-import {
-  type KeyValue,
-  type WatchCreateRequest,
-  type WatchRequest,
-  type WatchResponse,
-  watchService,
-} from '../../../gen/api.js';
+import { refusalOf, resumeDelayMs, type StreamWatch, WatchStream } from '../../../client/watch/stream.js';
+import type { KeyValue, WatchCreateRequest, WatchResponse } from '../../../gen/api.js';
 
 /** Returns the error for a watch that the server canceled. */
 export const cancellationOf = ({ compactRevision, cancelReason }: WatchResponse): EtcdError =>
@@ -25,13 +20,16 @@ const pairBytes = (kv: KeyValue | undefined): number => (kv === undefined ? 0 : 
 const bytesOf = (events: WatchResponse['events']): number =>
   events.reduce((bytes, { kv, prevKv }) => bytes + pairBytes(kv) + pairBytes(prevKv), 500);
 
-export class ResponseWatch implements StreamEvents<WatchResponse> {
+export class ResponseWatch implements StreamWatch {
   readonly #caller: Caller;
   readonly #request: Init<WatchCreateRequest>;
   readonly #responses = new Feed<WatchResponse>();
   readonly #backoff = new Backoff();
   #position: Position | undefined;
-  #stream: Stream<WatchRequest>;
+  #stream: WatchStream<ResponseWatch>;
+  #retry: NodeJS.Timeout | undefined;
+  /** A stream passes on a progress request only once it has a watch. */
+  #state: 'creating' | 'wantsProgress' | 'created' = 'creating';
 
   /** The memory of the unread responses, roughly. */
   #unreadBytes = 0;
@@ -42,33 +40,48 @@ export class ResponseWatch implements StreamEvents<WatchResponse> {
     this.#stream = this.#open();
   }
 
-  #open(): Stream<WatchRequest> {
-    this.#position?.begin();
-    const startRevision = this.#position?.next ?? this.#request.startRevision;
-    const stream = this.#caller.open(watchService.watch, this);
-    stream.send({ createRequest: { ...this.#request, startRevision } });
+  #open(): WatchStream<ResponseWatch> {
+    const stream = new WatchStream<ResponseWatch>(this.#caller, {
+      served: () => this.#backoff.succeeded(),
+      refused: (_watch, _cause, response) => {
+        this.#responses.push(response);
+        this.close();
+      },
+      lost: (cause) => this.#lost(cause),
+    });
+    stream.create(this);
     return stream;
   }
 
-  message(response: WatchResponse): void {
-    if (response.created) {
-      this.#backoff.succeeded();
-      this.#position ??= new Position(this.#request.startRevision || (response.header?.revision ?? 0) + 1);
-      if (!response.canceled) return;
-    }
+  #lost(cause: EtcdError | undefined): void {
+    const delayMs = resumeDelayMs(cause, this.#backoff);
+    if (delayMs === undefined) return this.#responses.end(cause);
+    if (this.#state === 'created') this.#state = 'creating';
+    this.#retry = setTimeout(() => {
+      this.#stream = this.#open();
+    }, delayMs);
+  }
+
+  get resumesAt() {
+    return { key: this.#request.key ?? noBytes, revision: this.#position?.next ?? this.#request.startRevision ?? 0 };
+  }
+
+  request(): Init<WatchCreateRequest> {
+    this.#position?.begin();
+    return { ...this.#request, startRevision: this.resumesAt.revision };
+  }
+
+  created({ header }: WatchResponse): void {
+    this.#position ??= new Position(this.#request.startRevision || (header?.revision ?? 0) + 1);
+    if (this.#state === 'wantsProgress') this.#stream.askProgress();
+    this.#state = 'created';
+  }
+
+  receive(response: WatchResponse): void {
     const events = this.#position?.take(response) ?? [];
     this.#unreadBytes += bytesOf(events);
     this.#responses.push({ ...response, events });
-    if (response.canceled) this.close();
-    else if (this.#unreadBytes >= aheadBytes) this.#stream.pause();
-  }
-
-  ended(error: EtcdError | undefined): void {
-    if (this.#responses.hasEnded) return;
-    if (error !== undefined && !isTransient(error)) return this.#responses.end(error);
-    setTimeout(() => {
-      this.#stream = this.#open();
-    }, this.#backoff.delayMs());
+    if (this.#unreadBytes >= aheadBytes) this.#stream.pause();
   }
 
   /** Returns the next response, or undefined once the watch has ended. */
@@ -81,11 +94,13 @@ export class ResponseWatch implements StreamEvents<WatchResponse> {
 
   /** Requests a progress notification. */
   requestProgress(): void {
-    this.#stream.send({ progressRequest: {} });
+    if (this.#state === 'created') this.#stream.askProgress();
+    else this.#state = 'wantsProgress';
   }
 
   close(): void {
+    clearTimeout(this.#retry);
     this.#responses.end();
-    this.#stream.cancel();
+    this.#stream.close();
   }
 }

@@ -2,6 +2,7 @@
 import type { Bytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
 import type { EtcdError } from '../../../client/errors.js';
+import { type RenewalWaiter, Renewer } from '../../../client/lease/renewer.js';
 import { LeaseKeepAliveResponse } from '../../../gen/api.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
 import { LeaseKeepAliveRequest } from '../../../wire/messages/lease-keep-alive.js';
@@ -9,13 +10,12 @@ import { decodeFailure, streamRefusal } from '../../../wire/proto/failure.js';
 import { encode } from '../../../wire/proto/table-codec.js';
 import { ByToken, type Shared } from '../by-token.js';
 import { tokenOf } from '../identity.js';
-import { Renewals, type Renewer } from './renewals.js';
 
 /** A client is paused when it has more pending requests than this. */
 const waitingMax = 1_000;
 
 /** One client's stream. */
-class KeepAliveClient implements Renewer {
+class KeepAliveClient implements RenewalWaiter {
   #waiting = 0;
   #isHalfClosed = false;
   readonly #call: Call;
@@ -118,6 +118,8 @@ export class JoiningKeepAliveMethod implements Method {
 }
 
 const streamsMax = 8;
+/** The proxy does not know the TTLs, so it tries another member in time for the shortest, which is two seconds. */
+const overdueMs = 400;
 /** How long idle upstream streams stay open. Many clients open a new stream for each renewal. */
 const idleMs = 30_000;
 
@@ -126,22 +128,21 @@ const idleMs = 30_000;
  * single stream one slow renewal would delay all the others.
  */
 class SharedRenewals implements Shared {
-  readonly #streams: readonly Renewals[];
+  readonly #streams: readonly Renewer[];
   /** Number of streams that clients have open. */
   clients = 0;
   #usedMs = performance.now();
   isUnused = false;
 
   constructor(caller: Caller) {
-    this.#streams = Array.from({ length: streamsMax }, () => new Renewals(caller));
+    this.#streams = Array.from({ length: streamsMax }, () => new Renewer(caller));
   }
 
-  renew(id: bigint, renewer: Renewer): void {
-    this.#streams[Number(BigInt.asUintN(32, id) % BigInt(streamsMax))]?.renew(id, renewer);
+  renew(id: bigint, waiter: RenewalWaiter): void {
+    this.#streams[Number(BigInt.asUintN(32, id) % BigInt(streamsMax))]?.renew(id, waiter, overdueMs);
   }
 
   tick(nowMs: number): void {
-    for (const stream of this.#streams) stream.tick(nowMs);
     if (this.clients > 0) this.#usedMs = nowMs;
     this.isUnused = nowMs - this.#usedMs > idleMs;
   }

@@ -60,6 +60,10 @@ export class Feed implements StreamWatch {
     return this.#next;
   }
 
+  get resumesAt() {
+    return { key: this.span.key, revision: this.#next };
+  }
+
   /** Whether the cluster has accepted the watch on the current stream. */
   get isServed(): boolean {
     return this.#isServed;

@@ -1,0 +1,339 @@
+/**
+ * Decides which endpoint gets each call and stream. It reads no clock and does no I/O.
+ *
+ *     unproven ──► serving ◄──► failed
+ *
+ * The client stays with its current endpoint, and sends writes to the leader, until they fail. An endpoint fails if it
+ * refuses to serve, or if it is overtaken: it keeps the client waiting and does not answer a probe, while another endpoint
+ * answers a later one. A probe is a linearizable read. So no timeout alone moves a client: during an election, on a slow
+ * network or in an overloaded cluster, no member overtakes another.
+ *
+ * A failed endpoint serves again once it answers a probe. The client returns to it only if it leads or is preferred.
+ */
+
+/** How long a probe may take before the other endpoints are probed too. Calls with short timeouts lower it. */
+const graceMsMax = 500;
+const graceMsMin = 100;
+/** When a stall of the whole cluster ends, all members answer within about this time of each other. */
+const slackMsMax = 100;
+/** Even an endpoint that refuses overtakes one that has been in doubt for this long, because it can answer local calls. */
+const silenceMs = 1_000;
+/** How long a proof of service makes another probe unnecessary. */
+const proofMs = 1_000;
+/** The intervals at which a quiet stream, and a failed endpoint that leads or is preferred, cause a probe. */
+const quietProbeMs = 10_000;
+const returnProbeMs = 2_000;
+/** Resuming a stream is costly, so it leaves an endpoint only after this long. */
+const streamMoveMs = 2_000;
+/** An endpoint that is asked first has this long to connect and answer before the next one is asked too. */
+const headStartMs = 250;
+const leaderSearchMs = 30_000;
+
+const never = Number.NEGATIVE_INFINITY;
+
+/**
+ * What the open calls at an endpoint are waiting for.
+ *
+ *     quiet      a stream has had no message for a while
+ *     slow       a response is late
+ *     overdue    a response is so late that only the response itself, and no probe, can clear the endpoint
+ *     receiving  a large message is arriving, and all others queue behind it
+ */
+export type Wait = 'none' | 'quiet' | 'slow' | 'overdue' | 'receiving';
+
+export type ProbeResult = 'served' | 'refused' | 'unanswered';
+
+interface Doubt {
+  readonly sinceMs: number;
+  readonly graceMs: number;
+  isOverdue: boolean;
+  /** Finite once another endpoint has overtaken this one. */
+  failsAtMs: number;
+}
+
+/** The state of one endpoint. Only `Router` changes it. */
+export class Health {
+  state: 'unproven' | 'serving' | 'failed' = 'unproven';
+  doubt: Doubt | undefined = undefined;
+  /** When the outstanding probe was sent. */
+  probeSentMs: number | undefined = undefined;
+  probeEndedMs = never;
+  quietProbedMs = never;
+  servedMs = never;
+  failedMs = never;
+  /** Since when a failed endpoint has been failed or in doubt. */
+  troubledMs = never;
+
+  get needsProof(): boolean {
+    return this.state !== 'serving' || this.doubt !== undefined;
+  }
+
+  isUnresponsive(nowMs: number): boolean {
+    return nowMs - (this.probeSentMs ?? nowMs) >= graceMsMax;
+  }
+}
+
+export interface Routable {
+  readonly health: Health;
+  readonly isPreferred: boolean;
+  readonly isOpen: boolean;
+  /** Whether a connection is worth waiting for. */
+  isPromising(nowMs: number): boolean;
+}
+
+export interface RouterPorts<Target> {
+  /** Answered later by `probed`. */
+  probe(target: Target): void;
+  /** Answered later by `identified`. */
+  askIfLeader(target: Target): void;
+}
+
+export class Router<Target extends Routable> {
+  /** True while all endpoints are being probed. Ticks must be frequent then. */
+  isSearching = false;
+  readonly #ports: RouterPorts<Target>;
+  #all: readonly Target[] = [];
+  #current: Target | undefined = undefined;
+  #routedMs = never;
+  /** The last tick at which the current endpoint was not known to serve. */
+  #unsettledMs = never;
+  #term = 0;
+  #leader: Target | undefined = undefined;
+  /** The endpoints that have yet to say whether they lead. */
+  #unasked: Target[] = [];
+  #askedMs = never;
+  #leaderSoughtMs = never;
+
+  constructor(ports: RouterPorts<Target>) {
+    this.#ports = ports;
+  }
+
+  /** Sets the endpoints, in the order in which they are first tried. */
+  use(all: readonly Target[]): void {
+    this.#all = all;
+    this.#unasked = this.#unasked.filter((target) => all.includes(target));
+    if (this.#current === undefined || !all.includes(this.#current)) this.#current = all[0];
+    if (this.#leader === undefined || !all.includes(this.#leader)) this.#forgetLeader();
+  }
+
+  // Routing
+
+  /** Returns an endpoint with a connection, or undefined if the call should wait for one. */
+  route(isWrite: boolean, nowMs: number): Target | undefined {
+    this.#routedMs = nowMs;
+    if (isWrite) {
+      const leader = this.#leader;
+      if (leader === undefined) this.#seekLeader(nowMs);
+      else if (leader.isOpen && leader.health.state === 'serving') return leader;
+    }
+    const current = this.#current;
+    return current?.isOpen === true && current.health.state !== 'failed' ? current : this.#move(nowMs);
+  }
+
+  #move(nowMs: number): Target | undefined {
+    const mayServeSoon = (target: Target) => target.health.state !== 'failed' && target.isPromising(nowMs);
+    const next = this.ranked(nowMs).find((target) => target.isOpen || mayServeSoon(target));
+    if (next?.isOpen !== true) return undefined;
+    this.#current = next;
+    this.#expireProof(next, nowMs);
+    if (next.health.state === 'unproven') this.#doubt(next, graceMsMax, nowMs);
+    return next;
+  }
+
+  /** All endpoints, best first. Each drawback outweighs all later ones, and the oldest failure breaks a tie. */
+  ranked(nowMs: number): Target[] {
+    const recentMs = Math.max(nowMs - proofMs, this.#current?.health.troubledMs ?? never);
+    const drawbacksOf = ({ health, isPreferred, isOpen }: Target) => {
+      const hasFailed = health.state === 'failed';
+      const others = hasFailed ? [] : [!isPreferred, health.servedMs < recentMs, !isOpen];
+      return [health.isUnresponsive(nowMs), hasFailed, ...others].reduce(
+        (sum, has, at) => sum + Number(has) / 2 ** at,
+        0,
+      );
+    };
+    return this.#all.toSorted((a, b) => drawbacksOf(a) - drawbacksOf(b) || a.health.failedMs - b.health.failedMs || 0);
+  }
+
+  /**
+   * Whether a call that cannot be sent twice should wait, for at most `waitMs`, until `target` has answered a probe or
+   * has been overtaken.
+   */
+  awaitsProof(target: Target, waitMs: number, nowMs: number): boolean {
+    const { health } = target;
+    if (health.state !== 'unproven') return false;
+    this.#doubt(target, waitMs / 3, nowMs);
+    return health.doubt !== undefined && nowMs - health.doubt.sinceMs < waitMs;
+  }
+
+  /** Whether streams should leave `target`, although they wait for no particular response. */
+  isAbandoned({ health }: Target, nowMs: number): boolean {
+    // After an election, each member first gets the time to answer its next probe.
+    const isSettled = nowMs - this.#unsettledMs >= proofMs;
+    return health.state === 'failed' && nowMs - health.troubledMs >= streamMoveMs && isSettled;
+  }
+
+  // Evidence
+
+  /** `target` has answered a request that needs a quorum and its own disk. */
+  served(target: Target, nowMs: number): void {
+    const { health } = target;
+    health.state = 'serving';
+    health.servedMs = nowMs;
+    if (health.doubt?.isOverdue === false) health.doubt = undefined;
+    if (target.isPreferred && this.#current?.isPreferred === false) this.#current = target;
+  }
+
+  /** `target` has refused a call or a connection, or was overtaken. */
+  failed({ health }: Target, nowMs: number): void {
+    if (health.state !== 'failed') health.troubledMs = health.doubt?.sinceMs ?? nowMs;
+    health.state = 'failed';
+    health.failedMs = nowMs;
+    health.doubt = undefined;
+  }
+
+  disconnected({ health }: Target): void {
+    if (health.state === 'serving') health.state = 'unproven';
+    health.servedMs = never;
+  }
+
+  /** A caller has given up after `waitedMs`. */
+  timedOut(target: Target, waitedMs: number, nowMs: number): void {
+    if (nowMs - target.health.servedMs >= graceMsMax) this.#doubt(target, waitedMs / 2, nowMs);
+  }
+
+  probed(target: Target, result: ProbeResult, nowMs: number): void {
+    const { health } = target;
+    const { probeSentMs: sentMs = nowMs } = health;
+    health.probeSentMs = undefined;
+    health.probeEndedMs = nowMs;
+    if (result === 'served') this.served(target, nowMs);
+    else if (health.state !== 'failed') this.failed(target, nowMs);
+    if (result === 'unanswered') return;
+    for (const other of this.#all) {
+      const { doubt } = other.health;
+      if (other === target || doubt === undefined || sentMs < doubt.sinceMs) continue;
+      const earliestMs = doubt.sinceMs + (result === 'served' ? doubt.graceMs : silenceMs);
+      doubt.failsAtMs = Math.min(doubt.failsAtMs, Math.max(earliestMs, nowMs + Math.min(nowMs - sentMs, slackMsMax)));
+    }
+  }
+
+  #expireProof({ health }: Target, nowMs: number): void {
+    if (health.state === 'serving' && nowMs - health.servedMs >= proofMs) health.state = 'unproven';
+  }
+
+  #doubt(target: Target, graceMs: number, nowMs: number): void {
+    const { health } = target;
+    if (health.state === 'failed' || health.doubt !== undefined || this.#all.length < 2) return;
+    health.doubt = doubtOf(nowMs, clamp(graceMs, graceMsMin, graceMsMax));
+    this.#probe(target, 0, nowMs);
+  }
+
+  /** Each endpoint has at most one probe outstanding, however many calls wait. */
+  #probe(target: Target, pauseMs: number, nowMs: number): void {
+    const { health } = target;
+    if (health.probeSentMs !== undefined || nowMs - health.probeEndedMs < pauseMs) return;
+    health.probeSentMs = nowMs;
+    this.#ports.probe(target);
+  }
+
+  // Time
+
+  tick(waitAt: (target: Target) => Wait, nowMs: number): void {
+    this.isSearching = false;
+    if (this.#all.length < 2) return;
+    for (const target of this.#all) this.#judge(target, waitAt(target), nowMs);
+    if (this.#current?.health.state === 'failed') this.#move(nowMs);
+    if (this.#current?.health.state !== 'serving') this.#unsettledMs = nowMs;
+    const isBusy = nowMs - this.#routedMs < returnProbeMs;
+    for (const target of this.#all) {
+      const { state, doubt, troubledMs, failedMs } = target.health;
+      const isUsed = waitAt(target) !== 'none' || (isBusy && target === this.#current);
+      const isMissed = target === this.#leader || (target.isPreferred && this.#current?.isPreferred === false);
+      if (doubt !== undefined && nowMs - doubt.sinceMs >= doubt.graceMs) this.#search(doubt.sinceMs, nowMs);
+      else if (state === 'failed' && isUsed) {
+        if (this.#current?.health.state === 'failed') this.#search(troubledMs, nowMs);
+        else this.#probe(target, pauseAfter(nowMs - troubledMs), nowMs);
+      } else if (state !== 'serving' && isMissed && isBusy && nowMs - failedMs >= graceMsMax)
+        this.#probe(target, state === 'failed' ? returnProbeMs : 0, nowMs);
+    }
+    this.#askNext(nowMs);
+  }
+
+  #judge(target: Target, wait: Wait, nowMs: number): void {
+    const { health } = target;
+    if (health.state === 'failed') return;
+    if (wait === 'overdue') {
+      health.doubt ??= doubtOf(nowMs, 0);
+      health.doubt.isOverdue = true;
+    } else if (wait === 'receiving' || health.doubt?.isOverdue === true) health.doubt = undefined;
+    else if (wait === 'slow' && nowMs - health.servedMs >= proofMs) this.#doubt(target, graceMsMax, nowMs);
+    else if (wait === 'quiet' && nowMs - health.quietProbedMs >= quietProbeMs) {
+      health.quietProbedMs = nowMs;
+      this.#doubt(target, graceMsMax, nowMs);
+    }
+    if (health.doubt !== undefined && nowMs >= health.doubt.failsAtMs) this.failed(target, nowMs);
+  }
+
+  #search(sinceMs: number, nowMs: number): void {
+    this.isSearching = true;
+    for (const target of this.#all) {
+      // An endpoint may answer probes and refuse other calls, so the others get a head start.
+      const hasJustFailed = target === this.#current && nowMs - target.health.failedMs < headStartMs;
+      if (!hasJustFailed) this.#probe(target, pauseAfter(nowMs - sinceMs), nowMs);
+    }
+  }
+
+  // The leader
+
+  /** Called with the Raft term of each response. */
+  sawTerm(term: number): void {
+    if (term <= this.#term) return;
+    this.#term = term;
+    this.#forgetLeader();
+  }
+
+  /** Terms start over in a restored cluster. */
+  restored(): void {
+    this.#term = 0;
+    this.#forgetLeader();
+  }
+
+  identified(target: Target, isLeader: boolean, nowMs: number): void {
+    this.#askedMs = never;
+    if (!isLeader || !this.#all.includes(target)) return;
+    this.#leader = target;
+    this.#unasked = [];
+    if (target !== this.#current) this.#expireProof(target, nowMs);
+  }
+
+  #forgetLeader(): void {
+    this.#leader = undefined;
+    this.#leaderSoughtMs = never;
+  }
+
+  #seekLeader(nowMs: number): void {
+    if (this.#term === 0 || nowMs - this.#leaderSoughtMs < leaderSearchMs) return;
+    this.#leaderSoughtMs = nowMs;
+    this.#unasked = this.ranked(nowMs);
+  }
+
+  /** Asks one endpoint at a time, so that the client opens no more connections than it needs. */
+  #askNext(nowMs: number): void {
+    const next = nowMs - this.#askedMs >= headStartMs ? this.#unasked.shift() : undefined;
+    if (next === undefined) return;
+    this.#askedMs = nowMs;
+    this.#ports.askIfLeader(next);
+  }
+}
+
+const doubtOf = (sinceMs: number, graceMs: number): Doubt => ({
+  sinceMs,
+  graceMs,
+  isOverdue: false,
+  failsAtMs: Infinity,
+});
+
+const clamp = (value: number, least: number, most: number): number => Math.min(Math.max(value, least), most);
+
+/** The pause between two probes grows with the length of an outage. */
+const pauseAfter = (troubledMs: number): number => clamp(troubledMs / 20, 50, 1_000);

@@ -1,0 +1,228 @@
+/**
+ * Sends lease renewals and delivers their answers, for the library, the gRPC proxy and `quoratectl`.
+ *
+ * No timeout cancels a renewal, so a late answer counts. If answers are overdue, a second stream tries the oldest renewal
+ * alone. If that stream answers first, it takes over, and only then are the other renewals sent again. A pause or a slow
+ * cluster therefore adds one request for each attempt, however many leases wait.
+ *
+ * Invariant: a waiter's answer belongs to a request that was sent after it had asked.
+ */
+import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
+import type { Caller, Stream } from '../caller.js';
+import { type EtcdError, isClientClosed } from '../errors.js';
+import { Backoff, isTransient } from '../retry.js';
+
+const tickMs = 100;
+/** A stream that keeps answering is overdue all the same if a renewal has waited for this long. */
+const backlogMs = 2_000;
+
+/** Three renewals per TTL leave time for a failover. Long leases are renewed daily, because timers are limited to 24 days. */
+export const intervalMsOf = (ttlSeconds: number): number => Math.min((ttlSeconds * 1000) / 3, 86_400_000);
+
+/** How long a stream may be silent before another member is tried, for a lease with this TTL. */
+export const overdueMsOf = (ttlSeconds: number): number => Math.min((ttlSeconds * 1000) / 6, backlogMs);
+
+export interface RenewalWaiter {
+  /** True once it no longer wants the lease to be renewed. */
+  readonly hasLeft: boolean;
+  /** `sentMs` is when the request was sent, by `performance.now()`. */
+  renewed(response: LeaseKeepAliveResponse, sentMs: number): void;
+  /** Called with an error that another attempt would not change. */
+  failed(error: EtcdError): void;
+}
+
+/** Called when the stream has ended. No renewal is sent for `delayMs`. */
+export type StreamLost = (error: EtcdError | undefined, delayMs: number) => void;
+
+interface Renewal {
+  readonly id: bigint;
+  waiters: RenewalWaiter[];
+  /** Those that asked after the request was sent. They share the next one. */
+  later: RenewalWaiter[];
+}
+
+interface RenewalStream {
+  readonly stream: Stream<LeaseKeepAliveRequest>;
+  /** The unanswered requests for each lease, oldest first. A proxy answers those for different leases in any order. */
+  readonly sent: Map<bigint, { readonly renewal: Renewal; readonly sentMs: number }[]>;
+  /** When it last answered, or began to wait for an answer. */
+  heardMs: number;
+}
+
+export class Renewer {
+  readonly #caller: Caller;
+  readonly #lost: StreamLost | undefined;
+  /** One renewal for each lease, oldest first. */
+  readonly #pending = new Map<bigint, Renewal>();
+  #main: RenewalStream | undefined;
+  /** The second stream, while it competes with the main one. */
+  #trial: RenewalStream | undefined;
+  /** The stream that has lost, while it may still answer a pending renewal. */
+  #former: RenewalStream | undefined;
+  #overdueMs = backlogMs;
+  /** When the last trial began, and how many have begun since the last prompt answer. */
+  #triedMs = Number.NEGATIVE_INFINITY;
+  #trials = 0;
+  readonly #backoff = new Backoff();
+  #retry: NodeJS.Timeout | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(caller: Caller, lost?: StreamLost) {
+    this.#caller = caller;
+    this.#lost = lost;
+  }
+
+  /** Renews a lease once, and retries until `waiter` has an answer or has left. */
+  renew(id: bigint, waiter: RenewalWaiter, overdueMs: number): void {
+    this.#overdueMs = this.#pending.size === 0 ? overdueMs : Math.min(overdueMs, this.#overdueMs);
+    const known = this.#pending.get(id);
+    if (known?.waiters.some(isPresent)) return void known.later.push(waiter);
+    this.#pending.delete(id);
+    this.#begin({ id, waiters: [...(known?.later ?? []), waiter], later: [] });
+  }
+
+  #begin(renewal: Renewal): void {
+    this.#pending.set(renewal.id, renewal);
+    if (this.#retry !== undefined) return;
+    this.#main ??= this.#open();
+    this.#timer ??= setTimeout(this.#tick, tickMs).unref();
+    send(this.#main, renewal);
+  }
+
+  #open(): RenewalStream {
+    const stream = this.#caller.open(leaseService.leaseKeepAlive, {
+      message: (response) => this.#answered(opened, response),
+      silent: () => this.#left(opened),
+      ended: (error) => this.#ended(opened, error),
+    });
+    const opened: RenewalStream = { stream, sent: new Map(), heardMs: 0 };
+    return opened;
+  }
+
+  #answered(from: RenewalStream, response: LeaseKeepAliveResponse): void {
+    const { ID } = response;
+    const request = from.sent.get(ID)?.shift();
+    if (request === undefined) return;
+    if (from.sent.get(ID)?.length === 0) from.sent.delete(ID);
+    from.heardMs = performance.now();
+    if (from.heardMs - request.sentMs < this.#overdueMs) this.#trials = 0;
+    this.#backoff.succeeded();
+    const { renewal, sentMs } = request;
+    const isFirst = this.#pending.get(ID) === renewal && this.#pending.delete(ID);
+    if (from === this.#trial) this.#takeOver(from);
+    else if (from === this.#main) this.#cancel(this.#trial);
+    if (from.sent.size === 0) from.stream.overdue?.(false);
+    if (!isFirst) return;
+    const later = renewal.later.filter(isPresent);
+    if (later.length > 0) this.#begin({ id: ID, waiters: later, later: [] });
+    for (const waiter of renewal.waiters) if (isPresent(waiter)) waiter.renewed(response, sentMs);
+  }
+
+  #takeOver(trial: RenewalStream): void {
+    this.#cancel(this.#former);
+    [this.#former, this.#main, this.#trial] = [this.#main, trial, undefined];
+    this.#former?.stream.overdue?.(false);
+    this.#dropUnwanted();
+    for (const renewal of this.#pending.values()) send(trial, renewal);
+  }
+
+  #dropUnwanted(): void {
+    for (const renewal of this.#pending.values()) {
+      [renewal.waiters, renewal.later] = [renewal.waiters.filter(isPresent), renewal.later.filter(isPresent)];
+      if (renewal.waiters.length + renewal.later.length === 0) this.#pending.delete(renewal.id);
+    }
+  }
+
+  readonly #tick = (): void => {
+    const [oldest] = this.#pending.values();
+    this.#timer = oldest && setTimeout(this.#tick, tickMs).unref();
+    if (sentMsOf(this.#former, oldest) === undefined) this.#cancel(this.#former);
+    const [main, nowMs] = [this.#main, performance.now()];
+    if (main === undefined) return;
+    const silentMs = oldest === undefined ? 0 : nowMs - main.heardMs;
+    const hasBacklog = this.#former === undefined && nowMs - (sentMsOf(main, oldest) ?? nowMs) >= backlogMs;
+    main.stream.overdue?.(silentMs >= this.#overdueMs || hasBacklog);
+    this.#trial?.stream.overdue?.(nowMs - this.#triedMs >= this.#overdueMs);
+    // The channel knows no better endpoint, but behind a load balancer a new stream may reach another member.
+    if (Math.min(silentMs, nowMs - this.#triedMs) >= 2 * this.#overdueMs * 2 ** Math.min(this.#trials, 4)) this.#try();
+  };
+
+  /** Called while the stream's member has failed, and a new stream would reach one that serves. */
+  #left(from: RenewalStream): void {
+    if (from === this.#main && this.#pending.size === 0) this.#cancel(from);
+    else if (from === (this.#trial ?? this.#main) && performance.now() - this.#triedMs >= this.#overdueMs) this.#try();
+  }
+
+  #try(): void {
+    this.#cancel(this.#trial);
+    this.#dropUnwanted();
+    const [oldest] = this.#pending.values();
+    if (oldest === undefined) return this.#cancel(this.#main);
+    this.#triedMs = performance.now();
+    this.#trials++;
+    this.#trial = this.#open();
+    send(this.#trial, oldest);
+  }
+
+  #ended(from: RenewalStream, error: EtcdError | undefined): void {
+    const isRefusal = error !== undefined && !isTransient(error) && !error.is('contextCanceled');
+    // The member that serves may need another token, which only the waiters can get.
+    if (from !== this.#main && !(from === this.#trial && isRefusal)) return this.#cancel(from);
+    this.#cancelAll();
+    const delayMs = this.#backoff.delayMs();
+    this.#retry = setTimeout(() => this.#reopen(), delayMs);
+    if (isRefusal) this.#refuse(error);
+    if (isClientClosed(error)) this.close();
+    this.#lost?.(error, delayMs);
+  }
+
+  /** A member answers in order, so an error concerns the oldest renewal, unless it is about the token that all share. */
+  #refuse(error: EtcdError): void {
+    const concernsAll = error.is('invalidAuthToken', 'authOldRevision', 'userEmpty', 'clientClosed');
+    for (const { id, waiters, later } of [...this.#pending.values()].slice(0, concernsAll ? undefined : 1)) {
+      this.#pending.delete(id);
+      for (const waiter of [...waiters, ...later]) if (isPresent(waiter)) waiter.failed(error);
+    }
+  }
+
+  #reopen(): void {
+    this.#retry = undefined;
+    this.#dropUnwanted();
+    for (const { id, waiters, later } of this.#pending.values())
+      this.#begin({ id, waiters: [...waiters, ...later], later: [] });
+  }
+
+  #cancel(which: RenewalStream | undefined): void {
+    if (which === undefined) return;
+    if (which === this.#main) this.#main = undefined;
+    else if (which === this.#trial) this.#trial = undefined;
+    else if (which === this.#former) this.#former = undefined;
+    else return;
+    which.sent.clear();
+    which.stream.cancel();
+  }
+
+  #cancelAll(): void {
+    for (const each of [this.#main, this.#trial, this.#former]) this.#cancel(each);
+  }
+
+  /** Drops all renewals and streams. The next renewal starts afresh. */
+  close(): void {
+    this.#pending.clear();
+    this.#cancelAll();
+    clearTimeout(this.#retry);
+    this.#retry = undefined;
+  }
+}
+
+const isPresent = ({ hasLeft }: RenewalWaiter): boolean => !hasLeft;
+
+const sentMsOf = (on: RenewalStream | undefined, renewal: Renewal | undefined): number | undefined =>
+  renewal && on?.sent.get(renewal.id)?.find((request) => request.renewal === renewal)?.sentMs;
+
+function send(on: RenewalStream, renewal: Renewal): void {
+  const sentMs = performance.now();
+  if (on.sent.size === 0) on.heardMs = sentMs;
+  on.sent.set(renewal.id, [...(on.sent.get(renewal.id) ?? []), { renewal, sentMs }]);
+  on.stream.send({ ID: renewal.id });
+}

@@ -1,6 +1,7 @@
 /** Barriers: clients wait for as long as one of them holds the barrier. */
 import {
   type CallOptions,
+  EtcdError,
   type Lease,
   type Limits,
   type Namespace,
@@ -8,7 +9,7 @@ import {
   signalOf,
   untilDeleted,
 } from '../client/index.js';
-import { withErrorContext } from './error-context.js';
+import { withErrorContext, writing } from './error-context.js';
 import { checkedName } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
@@ -18,6 +19,9 @@ export interface Barrier {
    * Holds the barrier, so that other clients wait. If any client already holds it, the call succeeds and changes
    * nothing. If you pass a lease, the barrier is released automatically when that lease ends, for example because this
    * process died.
+   *
+   * The call waits for the cluster. If its write then gets no answer, it rejects with `outcomeUnknown`, and the barrier
+   * may be held now or later. With a lease, revoke that to be sure that it is not.
    */
   hold(options?: { readonly lease?: Lease } & CallOptions): Promise<void>;
   /** Releases the barrier, so that all waiters proceed. */
@@ -53,8 +57,21 @@ export function barrier(etcd: Namespace, name: string): Barrier {
       const ref = etcd.at(name);
       const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put('', { lease }));
       const signal = signalOf(options);
-      const commit = () => txn.commit({ ...options, signal, timeoutMs: undefined });
-      await withErrorContext(what, retry(commit, signal));
+      const each = { ...options, signal, timeoutMs: undefined };
+      // No condition can tell a released barrier from one that was never held, so a late copy of the write would hold it
+      // again. A read finds a member that serves, and the write is repeated only if it was certainly not applied.
+      const find = () => etcd.count(name, each);
+      const commit = () =>
+        txn.commit(each).catch((cause: unknown) => {
+          if (cause instanceof EtcdError && cause.is('outcomeUnknown')) return cause;
+          throw cause;
+        });
+      const hold = async () => {
+        await retry(find, signal);
+        const result = await writing(retry(commit, signal));
+        if (result instanceof EtcdError) throw result;
+      };
+      await withErrorContext(what, hold());
     },
     async release(options) {
       await withErrorContext(what, etcd.delete(name, options));

@@ -6,6 +6,7 @@ import {
   type Acquired,
   type CallOptions,
   type Limits,
+  LockEndedError,
   LockHandle,
   type LockOptions,
   type Namespace,
@@ -16,7 +17,7 @@ import {
   WaitQueue,
   type WaitQueueEntry,
 } from '../client/index.js';
-import { withErrorContext } from './error-context.js';
+import { withErrorContext, writing } from './error-context.js';
 import { checkedName } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
@@ -52,7 +53,7 @@ export class BarrierEntry extends LockHandle {
   async leave(limits: Limits = {}): Promise<void> {
     const restored = this.#restore.signal;
     restored.throwIfAborted();
-    await withErrorContext(this.#group.what, this.#leave(anyOf(restored, signalOf(limits))));
+    await withErrorContext(this.#group.what, writing(this.#leave(anyOf(restored, signalOf(limits)))));
   }
 
   /** Leaves without waiting for the others. */
@@ -103,10 +104,20 @@ class Group {
   async gather(entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
     const { keys } = await this.members(signal, entry.revision);
     if (keys.length > this.#size) throw new BarrierFullError(`${this.what} is full: ${this.#size} others have entered`);
-    if (keys.length === this.#size) {
-      const { revision } = await retry(() => this.etcd.put(this.#ready, '', { signal }), signal);
-      this.#opened = revision;
-    } else this.#opened = await this.#opening(entry.revision, signal);
+    this.#opened = await (keys.length === this.#size
+      ? this.#open(entry, signal)
+      : this.#opening(entry.revision, signal));
+  }
+
+  /** The conditions keep a late copy of the write from opening the barrier for the next group. */
+  async #open(entry: WaitQueueEntry, signal: AbortSignal): Promise<number> {
+    const ready = this.etcd.at(this.#ready);
+    const isClosed = ready.modRevision.lessThan(entry.revision);
+    const txn = this.etcd.txn().if(entry.exists, isClosed).then(ready.put('')).else(ready.get());
+    const done = await writing(retry(() => txn.commit({ signal }), signal));
+    const revision = done.succeeded ? done.revision : (done.results[0]?.modRevision ?? 0);
+    if (revision < entry.revision) throw new LockEndedError('lost', `'${entry.key}' was deleted`);
+    return revision;
   }
 
   async #opening(after: number, signal: AbortSignal): Promise<number> {

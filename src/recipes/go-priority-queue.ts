@@ -4,8 +4,17 @@
  * store the last number in it, to avoid listing the items.
  */
 import { randomUUID } from 'node:crypto';
-import { type Limits, type LockOptions, type Namespace, type Pair, retry, signalOf } from '../client/index.js';
-import { withErrorContext } from './error-context.js';
+import {
+  EtcdError,
+  type Limits,
+  type LockOptions,
+  type Namespace,
+  type Pair,
+  retry,
+  signalOf,
+  untilChanged,
+} from '../client/index.js';
+import { withErrorContext, writing } from './error-context.js';
 import { takeFirst } from './go-queue.js';
 import { checkedName, numbered } from './names.js';
 
@@ -46,7 +55,8 @@ async function addLast(
 ): Promise<void> {
   const counter = etcd.at(`__${items}`);
   const id = randomUUID();
-  let seen = await retry(() => etcd.get(`__${items}`, { signal }), signal);
+  const listing = await retry(() => etcd.list(`__${items}`, { signal }), signal);
+  let [seen, seenRevision] = [listing.pairs[0], listing.revision];
   for (;;) {
     const number = 1 + (numberIn(seen) ?? (await lastNumber(etcd, items, signal)));
     const txn = etcd
@@ -54,11 +64,21 @@ async function addLast(
       .if(counter.modRevision.equals(seen?.modRevision ?? 0))
       .then(counter.put(`${number} ${id}`), etcd.at(`${items}/${String(number).padStart(16, '0')}`).put(value))
       .else(counter.get());
-    const done = await retry(() => txn.commit({ signal }), signal);
-    if (done.succeeded) return;
-    [seen] = done.results;
-    // An earlier attempt succeeded, but its response was lost.
-    if (seen?.text().endsWith(id)) return;
+    let unanswered: EtcdError | undefined;
+    const commit = () =>
+      txn.commit({ signal }).catch((cause: unknown) => {
+        if (cause instanceof EtcdError && cause.is('outcomeUnknown')) unanswered = cause;
+        throw cause;
+      });
+    const done = await writing(retry(commit, signal));
+    if (done.succeeded || done.results[0]?.text().endsWith(id)) return;
+    if (unanswered !== undefined) {
+      // If that attempt was applied, it made the first change to the counter, and other producers have followed.
+      const first = await writing(untilChanged(etcd, `__${items}`, { revision: seenRevision + 1, signal }));
+      if (first === undefined) throw unanswered;
+      if (first.pair?.text().endsWith(id)) return;
+    }
+    [seen, seenRevision] = [done.results[0], done.revision];
   }
 }
 

@@ -19,7 +19,7 @@ import {
   untilChanged,
   WaitQueue,
 } from '../client/index.js';
-import { withErrorContext } from './error-context.js';
+import { withErrorContext, writing } from './error-context.js';
 import { checkedName, firstOwn } from './names.js';
 import { retryUntilRoom } from './retry-until-room.js';
 
@@ -31,8 +31,8 @@ export interface GoQueue {
    */
   add(value: string | Uint8Array, limits?: Limits): Promise<void>;
   /**
-   * Removes and returns the first item, waiting if the queue is empty. If the call rejects because the connection
-   * failed, an item may be lost: the cluster may have removed it, although you never received it. If you abort
+   * Removes and returns the first item, waiting if the queue is empty. If the call rejects with `outcomeUnknown`,
+   * an item may be lost: the cluster may have removed it, although you never received it. If you abort
    * the call just as it removes an item, it first puts that back, and returns it if there is no room.
    */
   take(options?: LockOptions): Promise<Pair>;
@@ -57,10 +57,7 @@ export function goQueue(etcd: Namespace, name: string): GoQueue {
       const signal = signalOf(limits);
       const ref = etcd.at(`${name}/${nanoseconds()}-${randomUUID()}`);
       const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put(value));
-      await withErrorContext(
-        what,
-        retry(() => txn.commit({ signal }), signal),
-      );
+      await withErrorContext(what, writing(retry(() => txn.commit({ signal }), signal)));
     },
     take: (options = {}) => withErrorContext(what, takeFirst(etcd, name, options)),
   };
@@ -102,7 +99,9 @@ async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): 
   const signal = lease === undefined ? options.signal : anyOf(lease.signal, options.signal);
   try {
     for (;;) {
-      const found = await takeNow(etcd, name, signal);
+      // The end of the lease must not interrupt a removal, because nobody would learn of a lost item.
+      signal?.throwIfAborted();
+      const found = await takeNow(etcd, name, options.signal);
       if (typeof found === 'object') return found;
       await untilChanged(etcd, { prefix: `${name}/` }, { revision: found + 1, only: 'put', signal });
     }
@@ -126,7 +125,7 @@ async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | unde
     const { pairs, revision } = await firstOwn(etcd, all, { isOwn, limit, signal });
     const pair = pairs[randomInt(Math.max(pairs.length, 1))];
     if (pair === undefined) return revision;
-    if (await remove(etcd, pair, signal)) return pair;
+    if (await writing(remove(etcd, pair, signal))) return pair;
   }
 }
 

@@ -1,7 +1,9 @@
 /** Reports the state of a machine from time to time. */
 import { EventEmitter } from 'node:events';
 import { timerMsMax } from '../../base/timer-limit.js';
-import { abortable, type Limits, type Namespace } from '../../client/index.js';
+import { abortable, type Comparison, type Limits, type Namespace } from '../../client/index.js';
+import { writing } from '../error-context.js';
+import { OrderedWrites } from '../ordered-writes.js';
 import type { Presence } from '../presence/presence.js';
 import { limitOf } from '../time-limit.js';
 
@@ -24,6 +26,8 @@ export interface HeartbeatParts<State> {
   readonly reports: Namespace;
   /** The leased key that shows that the machine is alive between reports. */
   readonly presence: Presence<string>;
+  /** Succeeds while that key exists. */
+  readonly isAlive: Comparison;
   readonly everyMs: number;
   state(): State | Promise<State>;
 }
@@ -31,6 +35,7 @@ export interface HeartbeatParts<State> {
 /** Sends this machine's periodic reports to a fleet. `Fleet.join` returns it. */
 export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements AsyncDisposable {
   readonly #parts: HeartbeatParts<State>;
+  readonly #writes: OrderedWrites;
   readonly #timer: NodeJS.Timeout;
   /** Resolves when all reports so far have completed. */
   #reported: Promise<unknown> = Promise.resolve();
@@ -38,26 +43,30 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
   constructor(parts: HeartbeatParts<State>) {
     super();
     this.#parts = parts;
-    const beat = () => {
-      this.report().catch((cause: unknown) => this.emit('failed', cause));
-    };
-    this.#timer = setInterval(beat, Math.min(parts.everyMs, timerMsMax));
-    parts.presence.on('returned', beat);
+    this.#writes = new OrderedWrites(parts.reports, parts.id);
+    this.#timer = setInterval(this.#beat, Math.min(parts.everyMs, timerMsMax));
+    parts.presence.on('returned', this.#beat);
     const stop = () => clearInterval(this.#timer);
     parts.presence.over.then(stop, stop);
   }
+
+  readonly #beat = (): void => {
+    this.report().catch((cause: unknown) => this.emit('failed', cause));
+  };
 
   /** Sends a report immediately, for example after an important change. */
   report(limits: Limits = {}): Promise<void> {
     const report = this.#report();
     this.#reported = Promise.allSettled([this.#reported, report]);
-    return abortable(report, limitOf(this.#parts.reports, limits));
+    return writing(abortable(report, limitOf(this.#parts.reports, limits)));
   }
 
   async #report(): Promise<void> {
-    const { id, reports, state } = this.#parts;
+    const { id, isAlive, state } = this.#parts;
     const report: Report<State> = { state: await state(), atMs: Date.now(), id };
-    await reports.put(id, JSON.stringify(report));
+    const value = JSON.stringify(report);
+    // The condition keeps a late copy of the first report from bringing back a machine that has left.
+    if (!(await this.#writes.put(value, [isAlive]))) await this.#writes.put(value);
   }
 
   /**
@@ -65,12 +74,13 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
    * and is listed as silent.
    */
   leave(limits: Limits = {}): Promise<void> {
-    return abortable(this.#leave(), limitOf(this.#parts.reports, limits));
+    return writing(abortable(this.#leave(), limitOf(this.#parts.reports, limits)));
   }
 
   async #leave(): Promise<void> {
     clearInterval(this.#timer);
     const { id, reports, presence } = this.#parts;
+    presence.off('returned', this.#beat);
     // Wait for pending reports, because one that arrives after the deletion would remain forever.
     await this.#reported;
     await reports.delete(id).finally(() => presence.leave());

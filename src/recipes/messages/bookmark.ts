@@ -1,15 +1,18 @@
 /** Stores the position of a durable subscription in the cluster. */
 import { type Namespace, retry } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
+import { OrderedWrites } from '../ordered-writes.js';
 import { retryUntilRoom } from '../retry-until-room.js';
 
 export class Bookmark {
   readonly #keys: Namespace;
   readonly #key: string;
+  readonly #writes: OrderedWrites;
 
   constructor(keys: Namespace, key: string) {
     this.#keys = keys;
     this.#key = key;
+    this.#writes = new OrderedWrites(keys, key);
   }
 
   /** Returns the stored position, or undefined for a new subscription. */
@@ -20,7 +23,7 @@ export class Bookmark {
 
   /** After an abort, the position is still saved if the cluster answers, but this rejects with the signal's reason. */
   async save(position: number, signal: AbortSignal): Promise<void> {
-    const saved = retryUntilRoom(() => this.#keys.put(this.#key, String(position)), signal);
+    const saved = retryUntilRoom(() => this.#writes.put(String(position)), signal);
     await awaitCleanup(saved, signal);
     signal.throwIfAborted();
     await saved;

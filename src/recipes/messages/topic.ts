@@ -17,6 +17,7 @@ import {
   signalOf,
   type Watch,
 } from '../../client/index.js';
+import { writing } from '../error-context.js';
 import { checkedName } from '../names.js';
 import { limitOf } from '../time-limit.js';
 import { Bookmark } from './bookmark.js';
@@ -70,7 +71,7 @@ export class Topic<Value> {
   }
 
   /**
-   * Publishes a message exactly once, and resolves to its position. While the cluster is unavailable, it retries until
+   * Publishes a message, and resolves to its position. While the cluster is unavailable, it retries until
    * `signal` aborts or `timeoutMs` elapses. If a response is lost and the outage then outlasts the retention, subscribers
    * can get the message twice.
    */
@@ -78,7 +79,7 @@ export class Topic<Value> {
     const signal = limitOf(this.#keys, limits);
     return this.#lease.use((lease) => {
       const key = newMessageKey(lease);
-      return retry(() => this.#put(key, value, { lease, signal }), signal);
+      return writing(retry(() => this.#put(key, value, { lease, signal }), signal));
     }, signal);
   }
 

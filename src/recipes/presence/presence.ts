@@ -18,6 +18,7 @@ import {
   signalOf,
   untilDeleted,
 } from '../../client/index.js';
+import { writing } from '../error-context.js';
 import { limitOf } from '../time-limit.js';
 
 /** Options for registering a process through a `Presence`, the key that shows that the process is alive. */
@@ -123,7 +124,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   /** Deletes the key. If this rejects, the key remains visible until its lease ends. */
   leave(limits: Limits = {}): Promise<void> {
     this.#left.abort();
-    return abortable(this.#over, limitOf(this.#keys, limits));
+    return writing(abortable(this.#over, limitOf(this.#keys, limits)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -12,6 +12,7 @@ import {
   type Pair,
   type WaitQueueEntry,
 } from '../../client/index.js';
+import { writing } from '../error-context.js';
 import { checkReleaseOptions } from '../mistyped-options.js';
 import { limitOf } from '../time-limit.js';
 import { dueAfter } from './delay.js';
@@ -54,7 +55,7 @@ class Settlement {
       if (!('also' in this.ending) && this.#entry.lease.isAlive) this.#settled = undefined;
       throw cause;
     });
-    return abortable(this.#settled, limitOf(this.#keys, limits));
+    return writing(abortable(this.#settled, limitOf(this.#keys, limits)));
   }
 }
 

@@ -23,6 +23,7 @@ import {
   retry,
   WaitQueueEntry,
 } from '../../client/index.js';
+import { writing } from '../error-context.js';
 import { numbered } from '../names.js';
 import { retryUntilRoom } from '../retry-until-room.js';
 import { dueAfter, restMs } from './delay.js';
@@ -121,7 +122,7 @@ export class QueueLayout {
       .txn()
       .if(...isNew)
       .then(...puts);
-    await retry(() => txn.commit({ signal }), signal);
+    await writing(retry(() => txn.commit({ signal }), signal));
   }
 
   /** Claims an item. Resolves to undefined if another worker took it first. */

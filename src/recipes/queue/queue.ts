@@ -14,7 +14,7 @@ import {
   signalOf,
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
-import { withErrorContext } from '../error-context.js';
+import { withErrorContext, writing } from '../error-context.js';
 import { checkAddOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { dueAfter, restMs } from './delay.js';
@@ -183,7 +183,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
 
   /** Lets workers begin to take items from a queue that is being held back by the option `startsWhen`. */
   start(limits: Limits = {}): Promise<void> {
-    return this.#explained(this.#place.start.open(signalOf(limits)));
+    return this.#explained(writing(this.#place.start.open(signalOf(limits))));
   }
 
   /** Returns the number of waiting items, excluding those that are delayed or in progress. */

@@ -8,8 +8,10 @@ import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { checkOneOf } from '../../base/option-checks.js';
 import { abortable, type Leadership, type Limits, LockEndedError, type Namespace, retry } from '../../client/index.js';
+import { writing } from '../error-context.js';
 import { checkScheduleOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
+import { OrderedWrites } from '../ordered-writes.js';
 import { whileLeading } from '../presence/leading.js';
 import { retryUntilRoom } from '../retry-until-room.js';
 import { limitOf } from '../time-limit.js';
@@ -57,6 +59,7 @@ const waitMsMax = 60_000;
 /** A handle for a scheduled job in this process, as returned by `schedule`. */
 export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDisposable {
   readonly #keys: Namespace;
+  readonly #lastWrites: OrderedWrites;
   readonly #next: (afterMs: number) => number;
   readonly #work: (run: ScheduledRun) => unknown;
   readonly #skips: boolean;
@@ -69,6 +72,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     checkOneOf('missed', options.missed ?? 'run', ['run', 'skip']);
     if (typeof work !== 'function') throw new TypeError(`a scheduled job must be a function, not ${typeof work}`);
     this.#keys = keys;
+    this.#lastWrites = new OrderedWrites(keys, 'last');
     this.#next = timesOf(when, options.timeZone);
     this.#work = work;
     this.#skips = options.missed === 'skip';
@@ -87,7 +91,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
    */
   stop(limits: Limits = {}): Promise<void> {
     this.#stopped.abort();
-    return abortable(this.#over, limitOf(this.#keys, limits));
+    return writing(abortable(this.#over, limitOf(this.#keys, limits)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -127,9 +131,8 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
 
   /** Rejects if another process may have taken over. */
   async #remember(lastMs: number, { held, key, signal }: Leadership): Promise<void> {
-    const put = this.#keys.at('last').put(new Date(lastMs).toISOString());
-    const txn = this.#keys.txn().if(held).then(put);
-    const { succeeded } = await retryUntilRoom(() => txn.commit({ signal }), signal);
+    const put = () => this.#lastWrites.put(new Date(lastMs).toISOString(), [held], { signal });
+    const succeeded = await retryUntilRoom(put, signal);
     signal.throwIfAborted();
     if (!succeeded) throw new LockEndedError('lost', `'${key}' was deleted`);
   }

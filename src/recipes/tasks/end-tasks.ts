@@ -1,5 +1,6 @@
 /** Ends a task, regardless of which worker has claimed it. */
 import { type Namespace, retry } from '../../client/index.js';
+import { writing } from '../error-context.js';
 import { endTask, taskRefs } from './task-keys.js';
 
 export interface Ended {
@@ -29,6 +30,6 @@ export async function endTasks(keys: Namespace, ended: Ended, signal: AbortSigna
       .txn()
       .if(...isSame)
       .then(...changes);
-    if ((await retry(() => txn.commit({ signal }), signal)).succeeded) return;
+    if ((await writing(retry(() => txn.commit({ signal }), signal))).succeeded) return;
   }
 }

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
+import { writing } from '../error-context.js';
 import { RotatingLease } from '../messages/rotating-lease.js';
 import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
@@ -64,7 +65,7 @@ export class Tasks<Input, Result, Progress> {
       .txn()
       .if(...isNew)
       .then(task.put(encodeInput(input)));
-    await retry(() => txn.commit({ signal }), signal);
+    await writing(retry(() => txn.commit({ signal }), signal));
     return this.task(id);
   }
 

@@ -12,6 +12,7 @@ import {
   retry,
   signalOf,
 } from '../../client/index.js';
+import { writing } from '../error-context.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
 import type { Presence } from '../presence/presence.js';
 import { retryUntilRoom } from '../retry-until-room.js';
@@ -104,7 +105,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   /** Stops accepting tasks, finishes those in progress, and deregisters the worker. */
   leave(limits: Limits = {}): Promise<void> {
     this.#leaving ??= this.#leave();
-    return abortable(this.#leaving, limitOf(this.#parts.keys, limits));
+    return writing(abortable(this.#leaving, limitOf(this.#parts.keys, limits)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -147,14 +148,19 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     const { task, tries, claim, progress } = taskRefs(keys, id);
     // This worker may still be storing the result of an earlier attempt at the same task.
     await this.#storing.get(id);
-    const look = keys.txn().then(task.get(), tries.get());
-    const [pair, { version: attempt } = { version: 1 }] = (await retry(() => look.commit({ signal }), signal)).results;
+    const look = keys.txn().then(task.get(), tries.get(), progress.get());
+    const { results } = await retry(() => look.commit({ signal }), signal);
+    const [pair, { version: attempt } = { version: 1 }] = results;
     if (pair === undefined) return;
+    let reports = results[2]?.version ?? 0;
     const report = async (value: Progress, limits: Limits = {}) => {
       const ended = anyOf(signal, signalOf(limits));
-      const txn = keys.txn().if(claim.createRevision.equals(claimed.createRevision));
+      // The key's version counts the reports, so a late copy of one cannot replace the next.
+      const txn = keys
+        .txn()
+        .if(claim.createRevision.equals(claimed.createRevision), progress.version.lessThan(++reports));
       const put = progress.put(JSON.stringify(value), { lease: claimed.lease });
-      await retry(() => txn.then(put).commit({ signal: ended }), ended).catch((cause: unknown) => {
+      await writing(retry(() => txn.then(put).commit({ signal: ended }), ended)).catch((cause: unknown) => {
         // A report is not worth failing its task for.
         if (!(cause instanceof QuotaExceededError)) throw cause;
       });

@@ -83,6 +83,14 @@ export const suites = [
     proves: 'a member with room for one snapshot catches up in 200 runs, and each planted mistake is found',
   },
   {
+    name: 'simulator-applications',
+    args: ['tools/sim-applications.js', '--planted', '--seed', '{seed}', '--seeds', '300'],
+    needs: [],
+    release: true,
+    proves:
+      'the client, the recipes and the proxy keep their properties in 300 runs, and each planted mistake is found',
+  },
+  {
     name: 'raft-mutants',
     args: ['tools/raft-mutants.js'],
     needs: ['go'],
@@ -1044,6 +1052,13 @@ export const suites = [
     needs: ['go'],
     release: true,
     proves: 'our client works with a Go etcd, and shares locks and elections with Go programs',
+  },
+  {
+    name: 'client-gaps',
+    args: nodeTest('tests/e2e/client/gaps.test.js'),
+    needs: ['go', 'git', 'npm', 'fsfreeze'],
+    alone: 'time',
+    proves: "one faulty member of either kind costs our client no lease, measured beside the last release's and Go's",
   },
   {
     name: 'client-cluster',

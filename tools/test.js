@@ -20,7 +20,8 @@ import { build, install, root } from './run.js';
 const fileMsMax = 20 * 60_000;
 /** The tests of these folders have no hooks, and leave nothing behind in their process. */
 const sharedFolders = new Set('apply base cluster http lease member mvcc quotas raft rpc server v2 wire'.split(' '));
-const simulations = /^src\/(sim\/(etcd-issues|regressions|runs)\/|backup\/(simulation|verdict|copies|lost-answer)\.)/;
+const simulations =
+  /^src\/(sim\/(applications|etcd-issues|regressions|runs)\/|backup\/(simulation|verdict|copies|lost-answer)\.)/;
 
 const words = process.argv.slice(2);
 const filters = words.filter((word) => !['--long', '--simulations', '--all'].includes(word));

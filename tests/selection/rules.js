@@ -99,13 +99,13 @@ export const rules = [
   rule(
     'the client',
     'src/client/ src/*.ts',
-    `client-* recipes* replicas services ctl operators grpc-proxy certificates-in-programs network backup-restore ${packed}`,
+    `simulator-applications client-* recipes* replicas services ctl operators grpc-proxy certificates-in-programs network backup-restore ${packed}`,
   ),
-  rule('the recipes', 'src/recipes/', `recipes* services operators client-faults ${packed}`),
+  rule('the recipes', 'src/recipes/', `simulator-applications recipes* services operators client-faults ${packed}`),
   rule(
     'the proxies',
     'src/proxy/ src/cli/grpc-proxy/ src/cli/tcp-gateway/',
-    'proxy grpc-proxy failover watch-framing limits guards certificates-in-programs etcd-e2e',
+    'simulator-applications client-gaps proxy grpc-proxy failover watch-framing limits guards certificates-in-programs etcd-e2e',
   ),
   rule('quotas', 'src/quotas/', 'quotas* alerts simulator*'),
   rule('the cost of a request', 'bench/cost/ src/raft/ src/mvcc/ src/lease/ src/rpc/ src/disk/ src/net/', 'cost'),

@@ -115,7 +115,7 @@ export class SimSocket extends EventEmitter {
   }
 
   #transmittedMs({ bytes }: Packet): number {
-    if (!this.parts.isServer) return 0;
+    if (!this.parts.isServer || this.peer.destroyed) return 0;
     const { downlink } = this.parts.path;
     downlink.bytes += bytes;
     downlink.freeAtMs = Math.max(downlink.freeAtMs, this.#nowMs) + (1000 * bytes) / downlink.bytesPerSecond;

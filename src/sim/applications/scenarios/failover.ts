@@ -1,4 +1,7 @@
 /** Scenarios of where calls and watches go. */
+import { Channel } from '../../../client/channel/channel.js';
+import { responsesTo } from '../../../client/responses.js';
+import { kvService } from '../../../gen/api.js';
 import { outcomeOf } from '../applications.js';
 import { sleep } from '../runtime.js';
 import { type ClientScenario, type Script, type Way, ways } from './script.js';
@@ -166,6 +169,17 @@ const ofBoth = (way: Way): ClientScenario[] => [
 ];
 
 const ofClient: ClientScenario[] = [
+  {
+    holds: 'a streamed read through the proxy leaves a member that hangs',
+    async play(script) {
+      const [path] = script.deployment.client([script.deployment.proxy(script.members)]).paths.values();
+      using channel = new Channel({ endpoints: path?.url });
+      const read = () => responsesTo(channel, kvService.rangeStream, { key: Uint8Array.of(1) }, {}).next();
+      await read();
+      void script.fault('paused', script.follower, 5000);
+      script.atMost('time', await script.timeMs(read()), 2200);
+    },
+  },
   {
     holds: "a new client's first write does not go to a member whose disk hangs",
     async play(script) {

@@ -71,7 +71,8 @@ const ofBoth = (way: Way): ClientScenario[] => [
         await Promise.all(script.members.map((member) => script.fault('lateRequests', member, 4500)));
         await sleep(7000);
         script.atMost('lost', lost(), 0);
-        script.atMost('renewals', sent(), 200 * 3 + 40);
+        // Three are due. A member that takes over gets a copy of those that are pending.
+        script.atMost('renewals', sent(), size === 1 ? 200 * 3 + 20 : 200 * 5);
       },
     }),
   ),

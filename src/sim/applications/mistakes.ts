@@ -1,0 +1,84 @@
+/** Mistakes to plant in the client and the recipes. A property that no mistake can break proves nothing. */
+import { Router } from '../../client/channel/router.js';
+import { StreamCall } from '../../client/channel/stream-call.js';
+import { UnaryCall } from '../../client/channel/unary-call.js';
+import { Lease, retry } from '../../client/index.js';
+import { Txn } from '../../client/kv/txn.js';
+import { Position } from '../../client/watch/position.js';
+import { QueueLayout } from '../../recipes/queue/layout.js';
+import { firstSeedThatShows } from '../faults/detection.js';
+import type { Property } from './properties.js';
+import { type RunOptions, simulateApplications } from './random-run.js';
+
+interface Mistake extends Required<Pick<RunOptions, 'workload' | 'plant'>> {
+  readonly breaks: Property;
+}
+
+const { renewed } = Lease.prototype;
+const { send } = StreamCall.prototype;
+const { take } = Position.prototype;
+const { commit } = Txn.prototype;
+
+export const mistakes: Readonly<Record<string, Mistake>> = {
+  'a lease is trusted for two TTLs': {
+    breaks: 'leaseAborts',
+    workload: 'leases',
+    plant: (runtime) =>
+      runtime.replace(Lease.prototype, {
+        renewed(sentMs: number, ttlSeconds: number) {
+          renewed.call(this, sentMs, 2 * ttlSeconds);
+        },
+      }),
+  },
+  'each renewal is sent twice': {
+    breaks: 'renewalLoad',
+    workload: 'leases',
+    plant: (runtime) =>
+      runtime.replace(StreamCall.prototype, {
+        send(request: object) {
+          for (const copy of [request, request]) send.call(this, copy);
+        },
+      }),
+  },
+  'no endpoint ever fails': {
+    breaks: 'callsMove',
+    workload: 'calls',
+    plant: (runtime) => runtime.replace(Router.prototype, { failed() {} }),
+  },
+  'an error does not say that its write may have been applied': {
+    breaks: 'writeOutcome',
+    workload: 'calls',
+    plant: (runtime) => runtime.replace(UnaryCall.prototype, { context: () => ({}) }),
+  },
+  'a watch resumes one revision late': {
+    breaks: 'watchOrder',
+    workload: 'watches',
+    plant: (runtime) =>
+      runtime.replace(Position.prototype, {
+        begin() {
+          Reflect.apply(take, this, [{ events: [], header: { revision: this.next } }]);
+        },
+      }),
+  },
+  'a barrier repeats its write': {
+    breaks: 'barrier',
+    workload: 'barriers',
+    plant: (runtime) =>
+      runtime.replace(Txn.prototype, {
+        commit(options: { signal?: AbortSignal }) {
+          return retry(() => commit.call(this, options), options.signal);
+        },
+      }),
+  },
+  'a queue forgets the items of a lost worker': {
+    breaks: 'queue',
+    workload: 'queues',
+    plant: (runtime) => runtime.replace(QueueLayout.prototype, { moveOrphans: async () => false }),
+  },
+};
+
+/** Resolves to the first seed that reports the property which the mistake breaks. */
+export const seedThatFinds = (mistake: Mistake, seeds: Iterable<number>): Promise<number | undefined> =>
+  firstSeedThatShows([new RegExp(`^${mistake.breaks}:`)], seeds, async (seed) => {
+    await simulateApplications(seed, mistake);
+  });

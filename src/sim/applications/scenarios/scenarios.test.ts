@@ -1,0 +1,9 @@
+// Proves: the client, the recipes and the proxy stay within their bounds in each of the scripted circumstances.
+import { test } from 'node:test';
+import { failoverScenarios } from './failover.js';
+import { leaseScenarios } from './leases.js';
+import { recipeScenarios } from './recipes.js';
+import { playScenario } from './script.js';
+
+for (const scenario of [...failoverScenarios, ...leaseScenarios, ...recipeScenarios])
+  test(scenario.holds, async (t) => t.diagnostic(await playScenario(scenario)));

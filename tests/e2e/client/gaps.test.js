@@ -1,0 +1,110 @@
+// Proves: on real members of Quorate and of etcd, one faulty member costs our client no lease, and its calls and watches go
+// on before the fault ends. The figures of the last release's client and of Go's are printed beside it. Needs root.
+import { equal, ok } from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createCluster, startCluster } from '../../harness/cluster.js';
+import { freePort } from '../../harness/member.js';
+import { outputOf, startProcess } from '../../harness/processes.js';
+import { commandOf, releaseFolder, root } from '../../harness/programs.js';
+import { defer } from '../../harness/scope.js';
+import { SmallDisk } from '../../harness/small-disk.js';
+import { waitFor } from '../../harness/wait.js';
+
+const release = 'a0706f30';
+const faultMs = 13_000;
+const goUser = commandOf('gaps');
+
+/** Starts a read and a write every 100 ms. Resolves to a function that returns the longest gaps, and what was lost. */
+async function startUser(t, folder, urls) {
+  const { connect } = await import(join(folder, 'dist/client/index.js'));
+  const etcd = connect(urls, { order: 'given', requestTimeoutMs: 3000 });
+  const leases = await Promise.all(Array.from({ length: 20 }, (_, at) => sleep(at * 165).then(() => etcd.lease(10))));
+  const [figures, last] = [{ reads: 0, writes: 0, events: 0, failed: 0 }, {}];
+  const served = (kind) => {
+    const nowMs = Math.round(performance.now());
+    figures[kind] = Math.max(figures[kind], nowMs - (last[kind] ?? nowMs));
+    last[kind] = nowMs;
+  };
+  etcd.mirror({ prefix: 'written' }).on('change', () => served('events'));
+  const timer = setInterval(() => {
+    for (const [kind, call] of Object.entries({ reads: etcd.get('written'), writes: etcd.put('written', '') }))
+      call.then(
+        () => served(kind),
+        () => figures.failed++,
+      );
+  }, 100);
+  defer(t, () => etcd.close());
+  defer(t, () => clearInterval(timer));
+  return () => {
+    Object.keys(last).forEach(served);
+    return { ...figures, lost: leases.filter(({ isAlive }) => !isAlive).length };
+  };
+}
+
+async function startGoUser(t, ...args) {
+  const user = startProcess(t, [...goUser, ...args]);
+  await waitFor('the Go client', () => user.tail.includes('ready'));
+  return () => user.stop().then(() => JSON.parse(user.tail.trim().split('\n').at(-1)));
+}
+
+const line = ({ reads, writes, events, failed, lost }) =>
+  `gaps of ${reads} ms in reads, ${writes} in writes and ${events} in events; ${failed} calls failed, ${lost} leases lost`;
+
+/** Each fault hits the first member. */
+const faults = {
+  killed: (_t, { members }) => members[0].stop('SIGKILL'),
+  paused: (_t, { members }) => members[0].pause(),
+  'cut off': (_t, { links }) => Promise.all([1, 2].flatMap((to) => [links.blackhole(0, to), links.blackhole(to, 0)])),
+  'without its disk'(t, _cluster, disk) {
+    // A process that waits for a frozen file system cannot be killed.
+    defer(t, () => outputOf(['fsfreeze', '--unfreeze', disk.path]));
+    return outputOf(['fsfreeze', '--freeze', disk.path]);
+  },
+};
+
+for (const program of ['quorate', 'etcd'])
+  for (const [fault, inject] of Object.entries(faults))
+    for (const [leads, role] of ['leader', 'follower'].entries())
+      test(`a ${role} of ${program} is ${fault}`, async (t) => {
+        const disk = await SmallDisk.mount(t, { megabytes: 1500, type: 'ext4' });
+        const cluster = await createCluster(t, { programs: Array(3).fill(program), faultyLinks: fault === 'cut off' });
+        cluster.members[0].dataDir = join(disk.path, 'data');
+        await cluster.boot();
+        defer(t, () => cluster.stop('SIGKILL'));
+        const { memberId } = await cluster.members[leads].connect().maintenance.status();
+        await (await cluster.leader()).connect().maintenance.moveLeader(memberId);
+        const ours = [root, releaseFolder(release)].map((folder) => startUser(t, folder, cluster.urls));
+        const users = await Promise.all([...ours, startGoUser(t, ...cluster.urls)]);
+        await sleep(1000);
+        await inject(t, cluster, disk);
+        await sleep(faultMs);
+        const [own, released, go] = await Promise.all(users.map((figures) => figures()));
+        for (const [name, figures] of Object.entries({ own, released, go })) t.diagnostic(`${name}: ${line(figures)}`);
+        equal(own.lost, 0);
+        ok(Math.max(own.reads, own.writes, own.events) < faultMs - 2000);
+      });
+
+for (const size of [3, 1])
+  test(`8,000 leases of Go's client behind the proxy outlast a pause of 6 s, in the leader of ${size}`, async (t) => {
+    const lost = [];
+    for (const program of ['quorate', `quorate-${release}`]) {
+      const cluster = await startCluster(t, { programs: Array(size).fill('quorate') });
+      const address = `127.0.0.1:${await freePort()}`;
+      const flags = [`--listen-addr=${address}`, `--advertise-client-url=${address}`, `--endpoints=${cluster.urls}`];
+      const proxy = startProcess(t, commandOf(program, 'grpc-proxy', 'start', ...flags));
+      await proxy.logged('started gRPC proxy');
+      const [user, leader] = [await startGoUser(t, '-leases=8000', address), await cluster.leader()];
+      await sleep(8000);
+      leader.pause();
+      await sleep(6000);
+      leader.resume();
+      await sleep(12_000);
+      const figures = await user();
+      await Promise.all([proxy.stop('SIGKILL'), cluster.stop('SIGKILL')]);
+      t.diagnostic(`${program}: ${line(figures)}`);
+      lost.push(figures.lost);
+    }
+    ok(lost[0] <= lost[1]);
+  });

@@ -217,10 +217,14 @@ export class WaitQueue {
     const oldest = keys.at({ prefix: this.#queue.prefix }).list({ sortBy: 'createRevision', limit: 1 });
     const done = await keys.txn().if(ref.version.equals(0)).then(put, oldest).else(ref.get(), oldest).commit();
     // An existing key usually comes from an attempt whose response was lost. Another put would change its `modRevision`,
-    // by which Go programs sort some queues. The condition keeps a late copy from replacing a value proclaimed since.
+    // by which Go programs sort some queues.
     const existing = done.succeeded ? undefined : done.results[0];
-    if (existing !== undefined && existing.text() !== value)
-      await keys.txn().if(ref.modRevision.equals(existing.modRevision)).then(put).commit();
+    if (existing !== undefined && (existing.lease !== lease.id || existing.text() !== value)) {
+      // The key of a lease that this waiter has lost is about to disappear. The condition makes a late copy harmless.
+      const change = existing.lease === lease.id ? put : ref.delete();
+      await keys.txn().if(ref.modRevision.equals(existing.modRevision)).then(change).commit();
+      if (change !== put) return this.#put(key, value, lease);
+    }
     const revision = existing?.createRevision ?? done.revision;
     const [first] = done.results[1].pairs;
     const isFirst = first === undefined || first.createRevision >= revision;

@@ -92,8 +92,8 @@ export class Topic<Value> {
   }
 
   /**
-   * Resolves once the subscription is established, so that no later message is missed. Messages arrive in order,
-   * exactly once.
+   * Resolves once the subscription is established, so that no later message is missed. Messages arrive in order, and
+   * each arrives once in a subscription, unless it expires before you read it.
    *
    *     for await (const { value } of await orders.subscribe({ name: 'mailer' })) ...
    */

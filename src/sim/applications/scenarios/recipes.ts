@@ -91,6 +91,24 @@ export const recipeScenarios: readonly ClientScenario[] = [
     },
   },
   {
+    holds: 'a waiter whose lease was lost does not acquire with the key of that lease',
+    size: 1,
+    async play(script) {
+      const interceptor: Interceptor = (next) => async (request) => {
+        if (request.method === 'LeaseRevoke') await sleep(5000);
+        return next(request);
+      };
+      const first = await recipes.semaphore(script.bystander(), 'permits', 1).acquire({ ttlSeconds: 60 });
+      const etcd = script.connect('directly', script.members, { interceptors: [interceptor] });
+      const waiting = recipes.semaphore(etcd, 'permits', 1).acquire({ ttlSeconds: 4 });
+      await sleep(500).then(() => script.fault('killed', script.leader, 4000));
+      await first.release();
+      const permit = await waiting;
+      await sleep(6000);
+      script.atMost('lost', !permit.isHeld, 0);
+    },
+  },
+  {
     holds: 'a priority queue adds an item once if its answer is lost and another producer follows',
     size: 1,
     async play(script) {

@@ -110,7 +110,7 @@ const uses = {
     await operator.type(page.getByLabel('Name'), 'm4');
     await operator.type(page.getByLabel('Peer URL'), `http://127.0.0.1:${peerPort}`);
     await operator.sees(' member add m4 --learner');
-    const start = page.getByText('--initial-cluster=');
+    const start = page.locator('.command code', { hasText: '--initial-cluster=' });
     await operator.insist(() => operator.press('Add as learner'), start);
     const added = await troubled.join('m4', peerPort, (await start.textContent()).split('--initial-cluster=')[1]);
     await operator.do('Promote m4…', 'member promote');

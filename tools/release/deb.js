@@ -28,7 +28,8 @@ const maintainer = process.env.DEBEMAIL
   : 'The Quorate authors <quorate@example.org>';
 /** For dpkg, `1.0.0~rc.1` comes before `1.0.0`. */
 const debVersion = version.replaceAll('-', '~');
-const settingsFile = 'etc/default/quorate';
+/** `postinst` copies it to `/etc/default`. A conffile would stop unattended upgrades with a question whenever it changes. */
+const settingsTemplate = 'usr/share/quorate/quorate.default';
 
 const deployed = (/** @type {string} */ name) => readFileSync(join(root, 'deploy', name), 'utf8');
 
@@ -61,7 +62,7 @@ function writeContent(installed, folder) {
   for (const name of programNames) writeLink(join(folder, 'usr/bin', name), `../lib/quorate/${name}`);
   const unit = deployed('quorate.service').replace(/^ExecStart=quorate\b/m, 'ExecStart=/usr/bin/quorate');
   writeFile(join(folder, 'usr/lib/systemd/system/quorate.service'), unit);
-  writeFile(join(folder, settingsFile), deployed('quorate.default'));
+  writeFile(join(folder, settingsTemplate), deployed('quorate.default'));
   writeFile(join(folder, 'usr/share/lintian/overrides/quorate'), deployed('debian/lintian-overrides'));
 
   const doc = join(folder, 'usr/share/doc/quorate');
@@ -96,7 +97,7 @@ function writeControl(arch, folder) {
     createHash('md5')
       .update(readFileSync(join(folder, path)))
       .digest('hex');
-  const sums = files.filter((path) => path !== settingsFile).map((path) => `${md5Of(path)}  ${path}\n`);
+  const sums = files.map((path) => `${md5Of(path)}  ${path}\n`);
   const fields = [
     `Version: ${debVersion}`,
     `Architecture: ${arch}`,
@@ -109,6 +110,5 @@ function writeControl(arch, folder) {
     deployed('debian/control').replace('\n', () => `\n${fields.join('\n')}\n`),
   );
   writeFile(join(control, 'md5sums'), sums.join(''));
-  writeFile(join(control, 'conffiles'), `/${settingsFile}\n`);
   for (const name of ['postinst', 'prerm', 'postrm']) writeFile(join(control, name), deployed(`debian/${name}`), 0o755);
 }

@@ -49,7 +49,7 @@ step('our package upgrades from the last release', async () => {
   checkData = dataCheck(url);
   await vm.shell(`dpkg -i released.deb; ${addSettings('/etc/default/quorate')}; systemctl enable --now quorate`);
   await runs('quorate', 'quorate');
-  await vm.shell(`dpkg --force-confold -i ${deb}`);
+  await vm.shell(`dpkg -i ${deb}`);
   await runs('quorate', 'quorate');
   equal(await property('quorate', 'NotifyAccess'), 'main');
 });

@@ -5,8 +5,8 @@
  * etcd compares names when it starts. Here, addresses are compared whenever a connection is opened, because names can
  * get other addresses at any time, and because a gateway that listens on all addresses has many.
  */
-import { networkInterfaces } from 'node:os';
 import { type Ip, isIpv4, isLoopback, isUnspecified, isWildcard, parseIp } from '../../base/ip.js';
+import { localAddresses } from '../../net/local-addresses.js';
 
 export class OwnAddress {
   /** `host` is an IP address, or empty for all interfaces. */
@@ -29,7 +29,5 @@ export class OwnAddress {
 }
 
 function isOfThisMachine({ bits }: Ip): boolean {
-  return Object.values(networkInterfaces()).some((each) =>
-    each?.some(({ address }) => parseIp(address)?.bits === bits),
-  );
+  return localAddresses().some((address) => parseIp(address)?.bits === bits);
 }

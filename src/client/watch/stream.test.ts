@@ -71,3 +71,16 @@ test('the last event of a revision is known, also if it comes in parts', async (
     [8, true],
   ]);
 });
+
+test('a resumed watch that a quota refuses is created again', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const [before, { server, stream }] = [watching(), watching()];
+  before.stream.create(before.watcher);
+  before.server.says({ created: true });
+  stream.create(before.watcher);
+  server.says({ watchId: -1, created: true, canceled: true, cancelReason: 'quorate: quota exceeded: user a' });
+  t.mock.timers.tick(1000);
+  server.says({ watchId: 1, created: true });
+  server.says({ watchId: 1, events: [event(6)] });
+  equal(before.watcher.nextRevision, 7);
+});

@@ -10,7 +10,8 @@ import {
 } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Caller, Stream, StreamEvents } from '../caller.js';
-import { EtcdError, isClientClosed } from '../errors.js';
+import { backoffMs } from '../channel/backoff.js';
+import { EtcdError, errorOf, isClientClosed } from '../errors.js';
 import { type Backoff, isTransient } from '../retry.js';
 import { WatchCompactedError } from './compacted.js';
 
@@ -43,6 +44,9 @@ export interface WatchStreamEvents<Watcher extends StreamWatch> {
   progressed?(revision: number): void;
 }
 
+/** The watches that a server has accepted, on any stream. */
+const accepted = new WeakSet<StreamWatch>();
+
 export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<WatchResponse> {
   readonly #caller: Caller;
   readonly #stream: Stream<WatchRequest>;
@@ -51,6 +55,10 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   readonly #ids = new Map<Watcher, number>();
   /** The IDs of pending create requests. The server responds to them in order. */
   readonly #asked = new Set<number>();
+  /** Resumed watches that a quota has refused. The member may still count those of a dead connection. */
+  readonly #overQuota = new Set<Watcher>();
+  #quotaRetry: NodeJS.Timeout | undefined;
+  #quotaRetries = 0;
   #nextId = 0;
   /** True once the server has accepted a watch. */
   #hasServed = false;
@@ -71,7 +79,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     this.#watchers.set(id, watcher);
     this.#ids.set(watcher, id);
     this.#asked.add(id);
-    this.#stream.send({ createRequest: watcher.request(id) });
+    this.#stream.send({ createRequest: { ...watcher.request(id), watchId: id } });
   }
 
   /**
@@ -93,6 +101,8 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   #progressed(response: WatchResponse): void {
     if (!this.#hasServed) this.#isExact = false;
     if (!this.#isExact) return;
+    // The notification says nothing about a watch that the server does not have.
+    if (this.#events.progressed !== undefined && this.#overQuota.size > 0) return;
     if (this.#events.progressed !== undefined) return this.#events.progressed(response.header?.revision ?? 0);
     // Skip watches that are still being created, because their events may arrive after this notification.
     for (const [id, watcher] of this.#watchers) if (!this.#asked.has(id)) watcher.receive(response);
@@ -100,6 +110,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
 
   /** Cancels a watch. Any further responses for it are ignored. */
   cancel(watcher: Watcher): void {
+    this.#overQuota.delete(watcher);
     const watchId = this.#ids.get(watcher);
     if (watchId === undefined) return;
     this.#forget(watchId, watcher);
@@ -121,6 +132,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
 
   close(): void {
     this.#isOver = true;
+    clearTimeout(this.#quotaRetry);
     this.#stream.cancel();
   }
 
@@ -136,16 +148,44 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     if (response.canceled) this.#canceled(id, watcher, response);
     else if (response.created) {
       this.#hasServed = true;
+      accepted.add(watcher);
+      if (this.#overQuota.delete(watcher)) this.#retryOverQuota(2);
       watcher.created(response);
       this.#events.served();
     } else watcher.receive(response);
   }
 
+  /** Tries one watch after each pause, and two more for each that is accepted. The stream's other watches go on. */
+  #awaitQuota(): void {
+    this.#quotaRetry ??= setTimeout(
+      () => {
+        this.#quotaRetry = undefined;
+        if (this.#overQuota.size > 0) this.#awaitQuota();
+        this.#retryOverQuota(1);
+      },
+      backoffMs(this.#quotaRetries++),
+    );
+  }
+
+  #retryOverQuota(count: number): void {
+    let left = count;
+    for (const watcher of this.#overQuota) {
+      if (this.#ids.has(watcher)) continue;
+      this.create(watcher);
+      if (--left === 0) return;
+    }
+  }
+
   #canceled(id: number, watcher: Watcher, response: WatchResponse): void {
     const { compactRevision, cancelReason } = response;
     this.#forget(id, watcher);
-    if (compactRevision > 0) return this.#events.refused(watcher, new WatchCompactedError(compactRevision), response);
     const cause = refusalOf(cancelReason);
+    if (response.created && cause?.is('quotaExceeded') && accepted.has(watcher)) {
+      this.#overQuota.add(watcher);
+      return this.#awaitQuota();
+    }
+    this.#overQuota.delete(watcher);
+    if (compactRevision > 0) return this.#events.refused(watcher, new WatchCompactedError(compactRevision), response);
     if (cause !== undefined) return this.#events.refused(watcher, cause, response);
     // Proxies cancel a watch without a reason when they lose their upstream watch.
     this.close();
@@ -181,6 +221,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   ended(error: EtcdError | undefined): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    clearTimeout(this.#quotaRetry);
     this.#events.lost(error);
   }
 }
@@ -201,5 +242,6 @@ export function refusalOf(cancelReason: string): EtcdError | undefined {
   const text = cancelReason.replace(statusPattern, '');
   if (text === '') return undefined;
   const plain = new EtcdError(grpcCode.unknown, text);
+  if (plain.is('quotaExceeded')) return errorOf(grpcCode.resourceExhausted, text);
   return plain.error === undefined ? plain : EtcdError.of(plain.error);
 }

@@ -60,7 +60,8 @@ export function barrier(etcd: Namespace, name: string): Barrier {
       const each = { ...options, signal, timeoutMs: undefined };
       // No condition can tell a released barrier from one that was never held, so a late copy of the write would hold it
       // again. A read finds a member that serves, and the write is repeated only if it was certainly not applied.
-      const find = () => etcd.count(name, each);
+      // The read is a transaction, so that it goes where the write will.
+      const find = () => etcd.txn().then(ref.get()).commit(each);
       const commit = () =>
         txn.commit(each).catch((cause: unknown) => {
           if (cause instanceof EtcdError && cause.is('outcomeUnknown')) return cause;

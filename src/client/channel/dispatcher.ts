@@ -141,7 +141,7 @@ export class Dispatcher {
 
   /** Called when the member of the call's last attempt has shown that it cannot serve. */
   refused({ link }: Call): void {
-    if (link !== undefined) this.#router.failed(link, this.nowMs());
+    if (link !== undefined) this.#router.refused(link, this.nowMs());
   }
 
   /** Called when a stream needs attention soon. */

@@ -127,6 +127,8 @@ export class Failover {
   }
 
   #notifyIfDue(call: StreamCall<unknown, unknown>, link: Link, nowMs: number): void {
+    // Renewals do best at the leader, and routing a write starts the search for it.
+    if (call.overdueMs !== undefined) this.router.route(call.terms.traits.isWrite, nowMs);
     if (link.health.state !== 'failed') return;
     const isAlive = link.pingWaitMs(nowMs) < silentMs;
     const isLeft =

@@ -37,7 +37,7 @@ export class Link {
   isPreferred = false;
   /** Why there is no connection. */
   fault = '';
-  /** When the member last answered a caller's request, and when it last sent a message on a stream other than renewals. */
+  /** When the member last answered a caller's request, and when it last sent data, such as events, on a stream. */
   answeredMs = 0;
   streamedMs = 0;
   renewingMs = Number.NEGATIVE_INFINITY;

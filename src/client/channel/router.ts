@@ -58,6 +58,8 @@ export class Health {
   /** When the outstanding probe was sent. */
   probeSentMs: number | undefined = undefined;
   probeEndedMs = never;
+  /** True if the last probe has timed out on the present connection. */
+  isSilent = false;
   quietProbedMs = never;
   servedMs = never;
   failedMs = never;
@@ -69,7 +71,12 @@ export class Health {
   }
 
   isUnresponsive(nowMs: number): boolean {
-    return nowMs - (this.probeSentMs ?? nowMs) >= graceMsMax;
+    return this.isSilent || nowMs - (this.probeSentMs ?? nowMs) >= graceMsMax;
+  }
+
+  /** Whether it has been in doubt for so long that the other endpoints are probed. */
+  isSuspect(nowMs: number): boolean {
+    return this.doubt !== undefined && nowMs - this.doubt.sinceMs >= this.doubt.graceMs;
   }
 }
 
@@ -124,7 +131,7 @@ export class Router<Target extends Routable> {
     if (isWrite) {
       const leader = this.#leader;
       if (leader === undefined) this.#seekLeader(nowMs);
-      else if (leader.isOpen && leader.health.state === 'serving') return leader;
+      else if (leader.isOpen && leader.health.state === 'serving' && !leader.health.isSuspect(nowMs)) return leader;
     }
     const current = this.#current;
     return current?.isOpen === true && current.health.state !== 'failed' ? current : this.#move(nowMs);
@@ -179,11 +186,19 @@ export class Router<Target extends Routable> {
     const { health } = target;
     health.state = 'serving';
     health.servedMs = nowMs;
+    health.isSilent = false;
     if (health.doubt?.isOverdue === false) health.doubt = undefined;
     if (target.isPreferred && this.#current?.isPreferred === false) this.#current = target;
   }
 
-  /** `target` has refused a call or a connection, or was overtaken. */
+  /** `target` has refused a call. That also settles its probe, which may still wait for a leader that is gone. */
+  refused(target: Target, nowMs: number): void {
+    target.health.probeSentMs = undefined;
+    target.health.isSilent = false;
+    this.failed(target, nowMs);
+  }
+
+  /** `target` cannot be reached, or was overtaken. */
   failed({ health }: Target, nowMs: number): void {
     if (health.state !== 'failed') health.troubledMs = health.doubt?.sinceMs ?? nowMs;
     health.state = 'failed';
@@ -194,6 +209,7 @@ export class Router<Target extends Routable> {
   disconnected({ health }: Target): void {
     if (health.state === 'serving') health.state = 'unproven';
     health.servedMs = never;
+    health.isSilent = false;
   }
 
   /** A caller has given up after `waitedMs`. */
@@ -206,13 +222,14 @@ export class Router<Target extends Routable> {
     const { probeSentMs: sentMs = nowMs } = health;
     health.probeSentMs = undefined;
     health.probeEndedMs = nowMs;
+    health.isSilent = result === 'unanswered' && target.isOpen;
     if (result === 'served') this.served(target, nowMs);
     else if (health.state !== 'failed') this.failed(target, nowMs);
     if (result === 'unanswered') return;
     for (const other of this.#all) {
-      const { doubt } = other.health;
+      const { doubt, state } = other.health;
       if (other === target || doubt === undefined || sentMs < doubt.sinceMs) continue;
-      const earliestMs = doubt.sinceMs + (result === 'served' ? doubt.graceMs : silenceMs);
+      const earliestMs = doubt.sinceMs + (result === 'served' || state === 'unproven' ? doubt.graceMs : silenceMs);
       doubt.failsAtMs = Math.min(doubt.failsAtMs, Math.max(earliestMs, nowMs + Math.min(nowMs - sentMs, slackMsMax)));
     }
   }
@@ -249,10 +266,13 @@ export class Router<Target extends Routable> {
       const { state, doubt, troubledMs, failedMs } = target.health;
       const isUsed = waitAt(target) !== 'none' || (isBusy && target === this.#current);
       const isMissed = target === this.#leader || (target.isPreferred && this.#current?.isPreferred === false);
-      if (doubt !== undefined && nowMs - doubt.sinceMs >= doubt.graceMs) this.#search(doubt.sinceMs, nowMs);
+      if (doubt !== undefined && target.health.isSuspect(nowMs)) this.#search(pauseAfter(nowMs - doubt.sinceMs), nowMs);
       else if (state === 'failed' && isUsed) {
-        if (this.#current?.health.state === 'failed') this.#search(troubledMs, nowMs);
-        else this.#probe(target, pauseAfter(nowMs - troubledMs), nowMs);
+        // A call that was refused finds a member by its own retries, so probes are frequent only for those that are stuck.
+        const isStuck = ['slow', 'overdue'].includes(waitAt(target));
+        const pauseMs = pauseAfter(nowMs - troubledMs);
+        if (this.#current?.health.state !== 'failed') this.#probe(target, pauseMs, nowMs);
+        else this.#search(isStuck ? pauseMs : returnProbeMs, nowMs);
       } else if (state !== 'serving' && isMissed && isBusy && nowMs - failedMs >= graceMsMax)
         this.#probe(target, state === 'failed' ? returnProbeMs : 0, nowMs);
     }
@@ -274,12 +294,12 @@ export class Router<Target extends Routable> {
     if (health.doubt !== undefined && nowMs >= health.doubt.failsAtMs) this.failed(target, nowMs);
   }
 
-  #search(sinceMs: number, nowMs: number): void {
+  #search(pauseMs: number, nowMs: number): void {
     this.isSearching = true;
     for (const target of this.#all) {
       // An endpoint may answer probes and refuse other calls, so the others get a head start.
       const hasJustFailed = target === this.#current && nowMs - target.health.failedMs < headStartMs;
-      if (!hasJustFailed) this.#probe(target, pauseAfter(nowMs - sinceMs), nowMs);
+      if (!hasJustFailed) this.#probe(target, target.isOpen ? pauseMs : Math.min(pauseMs, graceMsMax), nowMs);
     }
   }
 
@@ -336,4 +356,4 @@ const doubtOf = (sinceMs: number, graceMs: number): Doubt => ({
 const clamp = (value: number, least: number, most: number): number => Math.min(Math.max(value, least), most);
 
 /** The pause between two probes grows with the length of an outage. */
-const pauseAfter = (troubledMs: number): number => clamp(troubledMs / 20, 50, 1_000);
+const pauseAfter = (troubledMs: number): number => clamp(troubledMs / 10, 50, 1_000);

@@ -4,6 +4,7 @@
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
+import type { WatchResponse } from '../../gen/api.js';
 import { errors } from '../../wire/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
@@ -56,7 +57,9 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     }
     if (isCanceledWatch(response) && this.#losesToken(response.cancelReason)) return;
     this.#sent = undefined;
-    if (this.link !== undefined && !this.terms.traits.isRenewal) this.link.streamedMs = this.link.heardMs;
+    // A member whose disk hangs still renews leases, creates watches and reports their progress.
+    const hasData = !this.terms.traits.isRenewal && (response as Partial<WatchResponse>).events?.length !== 0;
+    if (this.link !== undefined && hasData) this.link.streamedMs = this.link.heardMs;
     this.dispatcher.answered(this, noBytes, response as WithHeader);
     // Compare later responses only with this stream's own revision, because a stream may lag behind other calls.
     this.seenRevision = (response as WithHeader).header?.revision || this.seenRevision;

@@ -7,7 +7,7 @@ import type { HistoryResetError } from '../history-reset-error.js';
 import { isTransient } from '../retry.js';
 import { signalOf } from '../time-limit.js';
 import { disposalMsMax, expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
-import { intervalMsOf, overdueMsOf, type RenewalWaiter, Renewer } from './renewer.js';
+import { intervalMsOf, type RenewalWaiter, Renewer } from './renewer.js';
 
 /** Tracks background deletions of keys and leases, so that closing the client can wait for them. */
 export class Removals {
@@ -91,7 +91,7 @@ export class LeaseKeeper {
     const { lease, state } = kept;
     if (performance.now() >= lease.endMs) return this.release(lease, notRenewed(this.#monitor.lastError));
     this.#enter(kept, 'renewing', performance.now() + intervalMsOf(lease.ttlSeconds));
-    if (state !== 'renewing') this.#renewer.renew(lease.id, kept, overdueMsOf(lease.ttlSeconds));
+    if (state !== 'renewing') this.#renewer.renew(lease.id, kept, lease.ttlSeconds);
   }
 
   #renewed(kept: KeptLease, ttlSeconds: number, sentMs: number): void {

@@ -22,7 +22,7 @@ function cluster(t: TestContext) {
     ask(name: string, id: bigint) {
       const renewed = (_: unknown, sentMs: number) => told.push(`${name} sent at ${sentMs}`);
       const waiter = { hasLeft: false, renewed, failed: () => told.push(`${name} failed`) };
-      renewer.renew(id, waiter, 500);
+      renewer.renew(id, waiter, 3);
       return waiter;
     },
     answer: (at: number, ID: bigint) => streams[at]?.events.message({ ID, TTL: 5 }),
@@ -62,16 +62,24 @@ test('a late answer counts, and ends the second stream', (t) => {
   deepEqual([open(), told], [[[1n, 2n]], ['1 sent at 0']]);
 });
 
-test('a second stream that answers takes over, and no answer is credited to a later request', (t) => {
+test('a second stream that answers quickly takes over, and the first one may still answer', (t) => {
   const { ask, answer, open, pass, told } = cluster(t);
   for (const id of [1n, 2n]) ask(`${id}`, id);
-  pass(1000);
+  pass(1100);
   answer(1, 1n);
   answer(0, 2n);
-  ask('again', 2n);
-  answer(1, 2n);
   pass(100);
-  deepEqual([open(), told], [[[1n, 2n, 2n]], ['1 sent at 1000', '2 sent at 0']]);
+  deepEqual([open(), told], [[[1n, 2n]], ['1 sent at 1000', '2 sent at 0']]);
+});
+
+test('a second stream that is slow too does not take over, and no answer is credited to a later request', (t) => {
+  const { ask, answer, open, pass, told } = cluster(t);
+  for (const id of [1n, 2n]) ask(`${id}`, id);
+  pass(2500);
+  answer(1, 1n);
+  ask('again', 1n);
+  for (const id of [1n, 2n]) answer(0, id);
+  deepEqual([open(), told], [[[1n, 2n, 1n]], ['1 sent at 1000', '2 sent at 0']]);
 });
 
 for (const [error, expected] of [

@@ -1,9 +1,9 @@
 /**
  * Sends lease renewals and delivers their answers, for the library, the gRPC proxy and `quoratectl`.
  *
- * No timeout cancels a renewal, so a late answer counts. If answers are overdue, a second stream tries the oldest renewal
- * alone. If that stream answers first, it takes over, and only then are the other renewals sent again. A pause or a slow
- * cluster therefore adds one request for each attempt, however many leases wait.
+ * No timeout cancels a renewal, so a late answer counts. If answers are overdue, a second stream tries one renewal. It takes
+ * over if it answers that one first and proves much faster, and only then are the other renewals sent again. A pause or a
+ * slow cluster therefore adds one request for each attempt, however many leases wait.
  *
  * Invariant: a waiter's answer belongs to a request that was sent after it had asked.
  */
@@ -13,14 +13,13 @@ import { type EtcdError, isClientClosed } from '../errors.js';
 import { Backoff, isTransient } from '../retry.js';
 
 const tickMs = 100;
-/** A stream that keeps answering is overdue all the same if a renewal has waited for this long. */
-const backlogMs = 2_000;
+/** No stream is given longer than this before another member is tried. */
+const overdueMsMax = 2_000;
+/** Without a TTL, a silent stream is left in time for the shortest lease, which has two seconds. */
+const unknownTtl = { silenceMs: 400, backlogMs: overdueMsMax };
 
 /** Three renewals per TTL leave time for a failover. Long leases are renewed daily, because timers are limited to 24 days. */
 export const intervalMsOf = (ttlSeconds: number): number => Math.min((ttlSeconds * 1000) / 3, 86_400_000);
-
-/** How long a stream may be silent before another member is tried, for a lease with this TTL. */
-export const overdueMsOf = (ttlSeconds: number): number => Math.min((ttlSeconds * 1000) / 6, backlogMs);
 
 export interface RenewalWaiter {
   /** True once it no longer wants the lease to be renewed. */
@@ -59,7 +58,11 @@ export class Renewer {
   #trial: RenewalStream | undefined;
   /** The stream that has lost, while it may still answer a pending renewal. */
   #former: RenewalStream | undefined;
-  #overdueMs = backlogMs;
+  /** When the main stream was last found silent. The renewals that pile up in a pause get time to drain. */
+  #stalledMs = Number.NEGATIVE_INFINITY;
+  /** A stream is overdue after this long a silence. One that keeps answering is when a renewal has waited for `#backlogMs`. */
+  #overdueMs = overdueMsMax;
+  #backlogMs = overdueMsMax;
   /** When the last trial began, and how many have begun since the last prompt answer. */
   #triedMs = Number.NEGATIVE_INFINITY;
   #trials = 0;
@@ -73,8 +76,11 @@ export class Renewer {
   }
 
   /** Renews a lease once, and retries until `waiter` has an answer or has left. */
-  renew(id: bigint, waiter: RenewalWaiter, overdueMs: number): void {
-    this.#overdueMs = this.#pending.size === 0 ? overdueMs : Math.min(overdueMs, this.#overdueMs);
+  renew(id: bigint, waiter: RenewalWaiter, ttlSeconds?: number): void {
+    if (this.#pending.size === 0) this.#overdueMs = this.#backlogMs = overdueMsMax;
+    const sixthMs = ttlSeconds === undefined ? undefined : (ttlSeconds * 1000) / 6;
+    this.#overdueMs = Math.min(this.#overdueMs, sixthMs ?? unknownTtl.silenceMs);
+    this.#backlogMs = Math.min(this.#backlogMs, sixthMs ?? unknownTtl.backlogMs);
     const known = this.#pending.get(id);
     if (known?.waiters.some(isPresent)) return void known.later.push(waiter);
     this.#pending.delete(id);
@@ -108,14 +114,21 @@ export class Renewer {
     if (from.heardMs - request.sentMs < this.#overdueMs) this.#trials = 0;
     this.#backoff.succeeded();
     const { renewal, sentMs } = request;
+    const hasWon = from === this.#trial && 2 * (from.heardMs - sentMs) < from.heardMs - this.#waitingSinceMs();
     const isFirst = this.#pending.get(ID) === renewal && this.#pending.delete(ID);
-    if (from === this.#trial) this.#takeOver(from);
-    else if (from === this.#main) this.#cancel(this.#trial);
+    if (hasWon) this.#takeOver(from);
+    else if (from === this.#trial || this.#trial?.sent.has(ID)) this.#cancel(this.#trial);
     if (from.sent.size === 0) from.stream.overdue?.(false);
     if (!isFirst) return;
     const later = renewal.later.filter(isPresent);
     if (later.length > 0) this.#begin({ id: ID, waiters: later, later: [] });
     for (const waiter of renewal.waiters) if (isPresent(waiter)) waiter.renewed(response, sentMs);
+  }
+
+  /** When the oldest request on the main stream was sent. */
+  #waitingSinceMs(): number {
+    const [oldest] = this.#main?.sent.values() ?? [];
+    return oldest?.[0]?.sentMs ?? Number.POSITIVE_INFINITY;
   }
 
   #takeOver(trial: RenewalStream): void {
@@ -135,12 +148,14 @@ export class Renewer {
 
   readonly #tick = (): void => {
     const [oldest] = this.#pending.values();
-    this.#timer = oldest && setTimeout(this.#tick, tickMs).unref();
-    if (sentMsOf(this.#former, oldest) === undefined) this.#cancel(this.#former);
+    const isIdle = oldest === undefined;
+    if (isIdle || this.#former?.sent.get(oldest.id)?.at(-1)?.renewal !== oldest) this.#cancel(this.#former);
+    this.#timer = isIdle ? undefined : setTimeout(this.#tick, tickMs).unref();
     const [main, nowMs] = [this.#main, performance.now()];
     if (main === undefined) return;
-    const silentMs = oldest === undefined ? 0 : nowMs - main.heardMs;
-    const hasBacklog = this.#former === undefined && nowMs - (sentMsOf(main, oldest) ?? nowMs) >= backlogMs;
+    const silentMs = isIdle ? 0 : nowMs - main.heardMs;
+    if (silentMs >= this.#overdueMs) this.#stalledMs = nowMs;
+    const hasBacklog = !isIdle && nowMs - Math.max(this.#waitingSinceMs(), this.#stalledMs) >= this.#backlogMs;
     main.stream.overdue?.(silentMs >= this.#overdueMs || hasBacklog);
     this.#trial?.stream.overdue?.(nowMs - this.#triedMs >= this.#overdueMs);
     // The channel knows no better endpoint, but behind a load balancer a new stream may reach another member.
@@ -149,19 +164,21 @@ export class Renewer {
 
   /** Called while the stream's member has failed, and a new stream would reach one that serves. */
   #left(from: RenewalStream): void {
-    if (from === this.#main && this.#pending.size === 0) this.#cancel(from);
+    if (this.#pending.size === 0) this.#cancel(from);
     else if (from === (this.#trial ?? this.#main) && performance.now() - this.#triedMs >= this.#overdueMs) this.#try();
   }
 
   #try(): void {
     this.#cancel(this.#trial);
     this.#dropUnwanted();
-    const [oldest] = this.#pending.values();
-    if (oldest === undefined) return this.#cancel(this.#main);
+    // A stream that has only paused will answer the oldest renewal at once. One with a backlog will be late for the newest.
+    const isSilent = performance.now() - (this.#main?.heardMs ?? 0) >= this.#overdueMs;
+    const tried = [...this.#pending.values()].at(isSilent ? 0 : -1);
+    if (tried === undefined) return this.#cancel(this.#main);
     this.#triedMs = performance.now();
     this.#trials++;
     this.#trial = this.#open();
-    send(this.#trial, oldest);
+    send(this.#trial, tried);
   }
 
   #ended(from: RenewalStream, error: EtcdError | undefined): void {
@@ -216,9 +233,6 @@ export class Renewer {
 }
 
 const isPresent = ({ hasLeft }: RenewalWaiter): boolean => !hasLeft;
-
-const sentMsOf = (on: RenewalStream | undefined, renewal: Renewal | undefined): number | undefined =>
-  renewal && on?.sent.get(renewal.id)?.find((request) => request.renewal === renewal)?.sentMs;
 
 function send(on: RenewalStream, renewal: Renewal): void {
   const sentMs = performance.now();

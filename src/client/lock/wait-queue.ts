@@ -113,6 +113,8 @@ export class WaitQueue {
   readonly #key: string | undefined;
   readonly #queue: QueueKeys;
   readonly #failFast: boolean;
+  /** The leases that were lost during a wait. Their keys are about to disappear. */
+  readonly #lostLeases = new Set<bigint>();
 
   constructor(
     keys: Namespace,
@@ -180,6 +182,7 @@ export class WaitQueue {
       } catch (cause) {
         const ended: unknown = lease.signal.reason;
         if (signal?.aborted || !(ended instanceof LeaseEndedError) || ended.reason !== 'lost') throw cause;
+        this.#lostLeases.add(lease.id);
         lease = await retry(grant, signal);
       }
     }
@@ -219,11 +222,15 @@ export class WaitQueue {
     // An existing key usually comes from an attempt whose response was lost. Another put would change its `modRevision`,
     // by which Go programs sort some queues.
     const existing = done.succeeded ? undefined : done.results[0];
-    if (existing !== undefined && (existing.lease !== lease.id || existing.text() !== value)) {
-      // The key of a lease that this waiter has lost is about to disappear. The condition makes a late copy harmless.
-      const change = existing.lease === lease.id ? put : ref.delete();
-      await keys.txn().if(ref.modRevision.equals(existing.modRevision)).then(change).commit();
-      if (change !== put) return this.#put(key, value, lease);
+    const isStale = existing !== undefined && this.#lostLeases.has(existing.lease);
+    if (existing !== undefined && (isStale || existing.text() !== value)) {
+      // The condition keeps a late copy from replacing a value that was proclaimed since.
+      await keys
+        .txn()
+        .if(ref.modRevision.equals(existing.modRevision))
+        .then(isStale ? ref.delete() : put)
+        .commit();
+      if (isStale) return this.#put(key, value, lease);
     }
     const revision = existing?.createRevision ?? done.revision;
     const [first] = done.results[1].pairs;

@@ -18,7 +18,7 @@ import { WatchCompactedError } from './compacted.js';
 /** The watch ID in responses to `askProgress`. */
 const allWatches = -1;
 const canceledMs = 1_000;
-/** How long watches wait for a member that is alive but stalled, if a compaction keeps one of them from resuming elsewhere. */
+/** How long watches wait for a stalled member, if a compaction keeps one of them from resuming elsewhere. */
 const compactedWaitMs = 30_000;
 
 /** One of the watches that a stream serves. */
@@ -197,7 +197,8 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     const nowMs = performance.now();
     const isNewStall = nowMs - this.#stall.notedMs > 2_000;
     this.#stall = { notedMs: nowMs, endMs: isNewStall ? nowMs + compactedWaitMs : this.#stall.endMs };
-    if (!isAlive || nowMs >= this.#stall.endMs) this.#leave();
+    // Waiting for a member that may be dead is worth it only if it delays no other watch.
+    if ((!isAlive && this.#ids.size > 1) || nowMs >= this.#stall.endMs) this.#leave();
     else if (isNewStall) void this.#leaveIfResumable();
   }
 

@@ -3,13 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { timerMsMax } from '../../../base/timer-limit.js';
 import type { Channel } from '../../../client/channel/channel.js';
 import { EtcdError } from '../../../client/errors.js';
-import { intervalMsOf, overdueMsOf, Renewer } from '../../../client/lease/renewer.js';
+import { intervalMsOf, Renewer } from '../../../client/lease/renewer.js';
 import { isTimeout } from '../../../client/responses.js';
 import type { LeaseKeepAliveResponse } from '../../../gen/api.js';
 
 const refusedMs = 200;
-/** The TTL is not known before the first answer, and may be short. */
-const firstOverdueMs = 400;
 
 export class KeepAlive implements Disposable {
   readonly #channel: Channel;
@@ -33,7 +31,7 @@ export class KeepAlive implements Disposable {
     const late = new Set<string | undefined>();
     const givesUp = (error: EtcdError) =>
       error.is('unreachable') || (isTimeout(error) && late.add(error.endpoint).size === timeouts);
-    return this.#renew(timeouts * this.#timeoutMs || timerMsMax, firstOverdueMs, givesUp);
+    return this.#renew(timeouts * this.#timeoutMs || timerMsMax, undefined, givesUp);
   }
 
   /** Waits until the next renewal is due, and then tries for as long as the lease can last. */
@@ -42,9 +40,13 @@ export class KeepAlive implements Disposable {
     const endMs = performance.now() + ttlSeconds * 1000 + this.#timeoutMs;
     await sleep(Math.max(0, this.#sentMs + intervalMsOf(ttlSeconds) - performance.now()));
     // A process that was paused beyond the end still asks, because only the cluster knows.
-    for (let leftMs = Math.max(endMs - performance.now(), this.#timeoutMs); ; await sleep(refusedMs)) {
+    for (
+      let leftMs = Math.max(endMs - performance.now(), this.#timeoutMs || ttlSeconds * 1000);
+      ;
+      await sleep(refusedMs)
+    ) {
       try {
-        return await this.#renew(leftMs, overdueMsOf(ttlSeconds), () => false);
+        return await this.#renew(leftMs, ttlSeconds, () => false);
       } catch (cause) {
         leftMs = endMs - performance.now() - refusedMs;
         if (leftMs <= 0) throw cause;
@@ -52,7 +54,7 @@ export class KeepAlive implements Disposable {
     }
   }
 
-  async #renew(withinMs: number, overdueMs: number, givesUp: (error: EtcdError) => boolean) {
+  async #renew(withinMs: number, ttlSeconds: number | undefined, givesUp: (error: EtcdError) => boolean) {
     let timer: NodeJS.Timeout | undefined;
     let lastError = EtcdError.of('contextDeadlineExceeded');
     const answer = new Promise<LeaseKeepAliveResponse>((resolve, failed) => {
@@ -65,7 +67,7 @@ export class KeepAlive implements Disposable {
         this.#sentMs = sentMs;
         resolve(response);
       };
-      this.#renewer.renew(this.#id, { hasLeft: false, renewed, failed }, overdueMs);
+      this.#renewer.renew(this.#id, { hasLeft: false, renewed, failed }, ttlSeconds);
     });
     return answer.finally(() => clearTimeout(timer));
   }

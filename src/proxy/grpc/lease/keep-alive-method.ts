@@ -118,8 +118,6 @@ export class JoiningKeepAliveMethod implements Method {
 }
 
 const streamsMax = 8;
-/** The proxy does not know the TTLs, so it tries another member in time for the shortest, which is two seconds. */
-const overdueMs = 400;
 /** How long idle upstream streams stay open. Many clients open a new stream for each renewal. */
 const idleMs = 30_000;
 
@@ -139,7 +137,7 @@ class SharedRenewals implements Shared {
   }
 
   renew(id: bigint, waiter: RenewalWaiter): void {
-    this.#streams[Number(BigInt.asUintN(32, id) % BigInt(streamsMax))]?.renew(id, waiter, overdueMs);
+    this.#streams[Number(BigInt.asUintN(32, id) % BigInt(streamsMax))]?.renew(id, waiter);
   }
 
   tick(nowMs: number): void {

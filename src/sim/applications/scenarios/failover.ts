@@ -170,6 +170,53 @@ const ofBoth = (way: Way): ClientScenario[] => [
 
 const ofClient: ClientScenario[] = [
   {
+    holds: 'watches leave a member whose disk hangs, although it keeps creating new ones',
+    async play(script) {
+      const etcd = script.connect();
+      const watch = etcd.watch('a');
+      await watch.ready;
+      const during = script.fault('diskHung', script.follower, 8000);
+      void script.gapMs(during, () => etcd.watch('b').ready.catch(() => {}));
+      await script.bystander().put('a', '');
+      script.atMost('time', await script.timeMs(watch.next()), 4500);
+      await during;
+    },
+  },
+  {
+    holds: 'a single idle watch outlasts a pause of its member after a compaction',
+    async play(script) {
+      const [watch, other] = [script.connect().watch('idle'), script.bystander()];
+      await watch.ready.then(() => script.warmUp(other));
+      await other.compact((await other.put('a', '')).revision);
+      await script.fault('paused', script.follower, 5500).then(() => other.put('idle', ''));
+      script.atMost('time', await script.timeMs(watch.next()), 500);
+    },
+  },
+  {
+    holds: 'a client sends few probes while no member has a leader',
+    async play(script) {
+      const [etcd, sent] = [script.connect(), script.counter('Range')];
+      for (const member of script.members) member.override = () => 'noLeader';
+      await outcomeOf(etcd.get('a'));
+      script.atMost('requests', sent(), 40);
+    },
+  },
+  {
+    holds: 'serializable reads go on in a site that is cut off',
+    async play(script) {
+      const etcd = script.connect();
+      await script.warmUp(etcd);
+      const during = script.fault('cutOff', script.follower, 15_000);
+      for (const member of [script.other, script.leader]) void script.fault('unreachable', member, 15_000);
+      void script.gapMs(during, () => etcd.get('a'));
+      script.atMost(
+        'gap',
+        await script.gapMs(during, () => etcd.get('a', { serializable: true, timeoutMs: 500 })),
+        1500,
+      );
+    },
+  },
+  {
     holds: 'a streamed read through the proxy leaves a member that hangs',
     async play(script) {
       const [path] = script.deployment.client([script.deployment.proxy(script.members)]).paths.values();

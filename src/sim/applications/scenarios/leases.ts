@@ -90,7 +90,10 @@ const ofBoth = (way: Way): ClientScenario[] => [
     holds: 'renewals leave a member that answers them steadily, but too slowly',
     async play(script) {
       const etcd = script.connect(way);
-      const lost = await script.warmUp(etcd).then(() => script.keep(etcd, 80, 10));
+      // The member's answers follow each other faster than another member can give one.
+      for (const member of script.members) script.pathTo(member).roundTripMs = 250;
+      await script.warmUp(etcd).then(() => sleep(3000));
+      const lost = await script.keep(etcd, 80, 10);
       script.leader.requestsPerSecond = 5;
       await sleep(22_000);
       script.atMost('lost', lost(), 0);
@@ -110,6 +113,15 @@ const ofBoth = (way: Way): ClientScenario[] => [
 ];
 
 const ofClient: ClientScenario[] = [
+  {
+    holds: 'short leases leave a member whose link gets slower and slower',
+    async play(script) {
+      const etcd = script.connect();
+      const lost = await script.warmUp(etcd).then(() => script.keep(etcd, 10, 2, 660));
+      for (let ms = 0; ms < 2000; ms += 20, await sleep(100)) script.pathTo(script.leader).roundTripMs = ms;
+      script.atMost('lost', lost(), 0);
+    },
+  },
   {
     holds: 'a revocation does not arrive after the client has given up its connection',
     async play(script) {

@@ -1,6 +1,13 @@
 /** Scenarios of the writes that recipes repeat, and of what their errors say. */
 import type { Init } from '../../../base/message-table.js';
-import { type CallRequest, type Etcd, EtcdError, type Interceptor, type Limits } from '../../../client/index.js';
+import {
+  type CallRequest,
+  type Etcd,
+  EtcdError,
+  type Interceptor,
+  type Limits,
+  WaitQueue,
+} from '../../../client/index.js';
 import type { TxnRequest } from '../../../gen/api.js';
 import * as recipes from '../../../recipes/index.js';
 import { outcomeOf } from '../applications.js';
@@ -106,6 +113,25 @@ export const recipeScenarios: readonly ClientScenario[] = [
       const permit = await waiting;
       await sleep(6000);
       script.atMost('lost', !permit.isHeld, 0);
+    },
+  },
+  {
+    holds: 'a barrier is held although the client cannot reach the leader any more',
+    async play(script) {
+      const etcd = script.connect();
+      await script.warmUp(etcd);
+      void script.fault('unreachable', script.leader, 20_000);
+      script.atMost('time', await script.timeMs(recipes.barrier(etcd, 'gate').hold()), 2500);
+    },
+  },
+  {
+    holds: "a waiter with a fixed key does not delete another lease's entry",
+    size: 1,
+    async play(script) {
+      const queue = () => new WaitQueue(script.bystander(), 'queue', { key: 'queue/host' });
+      const { entry } = await queue().wait('', {});
+      await queue().tryAcquire('', {});
+      script.atMost('changes', script.deployment.model.store.revision - entry.revision, 0);
     },
   },
   {

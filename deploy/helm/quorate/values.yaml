@@ -53,7 +53,8 @@ replaceLostMembers: true
 quotas:
   # Changing this restarts the members. Changing the rules does not.
   enabled: false
-  # Such as { eachChildOf: /tenants/, liveBytes: 500MiB }.
+  # Such as { eachChildOf: /tenants/, liveBytes: 100MiB, bytesPerSecond: 32KiB }. A higher rate may need a shorter
+  # compaction.retention.
   rules: []
 
 # Members without a vote, in a StatefulSet and behind a Service that have the full name with "-replica".

@@ -72,6 +72,31 @@ test('the server accepts the rendered quotas, and other rules restart no pod', a
   match((await template(withRules({ prefix: '/t/', liveBytes: 'lots' }))).stderr, /liveBytes/);
 });
 
+test('the chart warns of exactly the quota rules that will not apply', async (t) => {
+  const path = join(tempDir(t), 'quotas.yaml');
+  const changes = [
+    ...['1.5', '1.2.3G', '5 ', '0.0001k', '99999T', '1.5 GiB', '100B', 1e18, 1e9].map((liveBytes) => ({ liveBytes })),
+    ...['/a/leader', ' leader', 'leader'].map((key) => ({ exemptUpdates: [key] })),
+    ...['“/a/”', 'a'.repeat(1025), ''].map((prefix) => ({ prefix })),
+    { except: ['b'] },
+  ];
+  const rules = changes.map((change) => ({ prefix: '/a/', keys: 1, ...change }));
+  for (const rule of [...rules, { eachUser: true, leases: 1, watches: 1, except: ['b'] }]) {
+    const values = { quotas: { enabled: true, rules: [rule] } };
+    writeFileSync(path, (await render(values))('ConfigMap').data['quotas.yaml']);
+    const { code } = await run([
+      process.execPath,
+      join(root, 'bin', 'quorate.js'),
+      '--check-config',
+      `--quotas-file=${path}`,
+    ]);
+    equal((await template(values)).stdout.includes('\n# WARNING'), code !== 0, JSON.stringify(rule));
+  }
+  const input = JSON.stringify({ quotas: { rules } });
+  const { stdout } = await run(['helm', 'install', 'db', chart, '--dry-run=client', '--values=-'], { input });
+  match(stdout, /^# WARNING: quotas.rules are ignored.*^WARNING: quotas.rules are ignored.*^WARNING: .*in rule 1,/ms);
+});
+
 test('replicas share the secrets of the voters, but not their labels, placement or backups', async () => {
   const labels = { selectorLabels: { team: 'a' }, podLabels: { team: 'a', zone: 'b' }, nodeSelector: { site: 'main' } };
   const { stdout, stderr } = await template({ ...everything, ...labels });

@@ -5,6 +5,9 @@ kind: ConfigMap
 metadata:
   name: {{ include "quorate.name" . }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
+{{- range include "quorate.quotaWarnings" . | splitList "\n" | compact }}
+# {{ . }}
+{{- end }}
 data:
   initial-cluster: {{ include "quorate.initialCluster" . }}
   {{- with include "quorate.restoreRequest" . }}

@@ -260,6 +260,13 @@ export const suites = [
     proves: 'quotas follow their file beside a member of etcd, and show in du, doctor and the dashboard',
   },
   {
+    name: 'quotas-leaks',
+    args: nodeTest('tests/e2e/quota-leaks.test.js'),
+    needs: [],
+    alone: 'time',
+    proves: "under the manual's rules, a tenant's leaks cost its neighbor no request",
+  },
+  {
     name: 'quotas-kubernetes',
     args: nodeTest('tests/e2e/kubernetes/quotas.test.js'),
     needs: ['go', 'micromamba'],

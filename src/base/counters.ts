@@ -48,6 +48,9 @@ export class ServerCounters {
   waitsForSpace = 0;
   stateBytes = 0;
   stateBudgetBytes = 0;
+  leaseBytes = 0;
+  watchBytes = 0;
+  watchBudgetBytes = 0;
   memoryPressure = 0;
   diskPressure = 0;
   refusesGrowth = 0;

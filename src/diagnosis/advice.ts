@@ -176,6 +176,29 @@ export const advice = {
     text: 'It needs {usedBytes} of the {limitBytes} available for it. The cluster rejects writes.',
     steps: [...freeingMemory, disarming],
   },
+  leasesFillMemory: {
+    title: 'Leases fill the memory of {name}.',
+    text: 'They take {usedBytes} of {limitBytes}. Deleting keys does not free them.',
+    steps: [
+      {
+        text: 'List them, and look up their clients at /quorate/lease-clients?ids=ID:',
+        command: 'quoratectl lease list',
+      },
+      {
+        text: 'Stop the client that leaks them, and revoke its leases, which deletes their keys:',
+        command: 'quoratectl lease revoke ID',
+      },
+    ],
+  },
+  watchesFillMemory: {
+    title: 'Watches fill the memory that {name} has for them.',
+    text: 'They take {usedBytes} of {limitBytes}. Beyond that, new watches are refused.',
+    steps: [
+      {
+        text: 'Restart the client that leaks them. Run as root, quoratectl doctor names the clients with the most watches.',
+      },
+    ],
+  },
   memoryHigh: {
     title: '{name} is nearly out of memory.',
     text: 'It is using {usedBytes} of its {limitBytes} limit. It will be killed if it reaches the limit.',
@@ -301,8 +324,11 @@ export const advice = {
   },
   quotasUnusable: {
     title: 'The quotas file of {name} is unusable.',
-    text: 'The previous rules stay in force until the member restarts. After that, it has none.',
-    steps: [{ text: "Correct the file. The member's log names the error, and no restart is needed." }],
+    text: 'A member keeps its previous rules until it restarts. One that starts with this file has none.',
+    steps: [
+      { needs: 'unlimited', text: 'No limits are in force on {unlimited}.' },
+      { text: "Correct the file. The member's log names the error, and no restart is needed." },
+    ],
   },
   quotasMissing: {
     title: 'No quota rules are reported by {name}.',
@@ -313,11 +339,23 @@ export const advice = {
     title: 'The members have different quota rules: {groups}.',
     steps: [{ text: 'Give every member the same file. It is reloaded without a restart.' }],
   },
+  quotasLackUsers: {
+    title: 'The quota rules for users apply to nobody on {name}.',
+    text: 'Its clients have no user.',
+    steps: [{ text: 'Enable authentication, or set --client-cert-auth.' }],
+  },
+  tenantHistory: {
+    title: 'One tenant can fill {name} with history, within its quotas.',
+    text: 'It may write {rateBytes} a second through each member, and history is kept for {keptSeconds}. That makes {historyBytes}, but there is room for {roomBytes}.',
+    steps: [
+      { text: 'Lower the highest bytesPerSecond in the quotas file, compact sooner, or give the database more room.' },
+    ],
+  },
   tenantNearLimit: {
     title: 'A tenant uses {n}% of a quota.',
     steps: [
       {
-        text: 'Delete some of its keys, slow it down, or raise its limit in the quotas file. To see what it stores:',
+        text: 'Reduce its usage, or raise its limit in the quotas file. Root sees its name in quoratectl doctor and on the Usage page. To see the prefixes that you may read:',
         command: 'quoratectl du',
       },
     ],

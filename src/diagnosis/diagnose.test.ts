@@ -245,3 +245,17 @@ test('free disk space is compared with the size of the database on disk', () => 
   equal(kinds([{ database: large, vitals }]), 'diskLow');
   equal(kinds([{ database: large, vitals: { ...vitals, compressedBytes: 1e8 } }]), '');
 });
+
+test('leases, watches and the history of a tenant are named when they can fill a member', () => {
+  const state = { memoryPressure: 1, stateBytes: 100 };
+  equal(ofVitals({ ...state, leaseBytes: 10, watchBytes: 79, watchBudgetBytes: 100 }), 'stateHigh');
+  equal(
+    ofVitals({ ...state, leaseBytes: 60, watchBytes: 80, watchBudgetBytes: 100 }),
+    'stateHigh,leasesFillMemory,watchesFillMemory',
+  );
+  const rules = { quotasChecksum: 1, tenantBytesPerSecond: 1e6, historySeconds: 600 };
+  const withRoom = (room: Vitals) => ofVitals(rules, rules, { ...rules, ...room });
+  deepEqual([{ quotaBytes: 18e8 }, { quotaBytes: 1, hasNoQuota: 1 }].map(withRoom), ['', '']);
+  deepEqual([{ quotaBytes: 17e8 }, disk(17e8, 2e9)].map(withRoom), ['tenantHistory', 'tenantHistory']);
+  equal(withRoom({ quotasLackUsers: 1 }), 'quotasLackUsers');
+});

@@ -2,18 +2,21 @@
 import { printBytes } from '../base/go-text.js';
 import { type Finding, risky } from './finding.js';
 import { groupedBy } from './groups.js';
-import { type Members, namesOf } from './state.js';
+import { type MemberState, type Members, namesOf } from './state.js';
 import { thresholds } from './thresholds.js';
 import { isReplica } from './vitals.js';
 
-export const limitNames = ['liveBytes', 'keys', 'bytesPerSecond', 'requestsPerSecond'] as const;
+export const limitNames = ['liveBytes', 'keys', 'bytesPerSecond', 'requestsPerSecond', 'leases', 'watches'] as const;
 export type LimitName = (typeof limitNames)[number];
+
+export const isUserLimit = (limit: LimitName): boolean =>
+  limit === 'requestsPerSecond' || limit === 'leases' || limit === 'watches';
 
 /** What one tenant uses of one limit. A rate includes the requests that were refused. */
 export type QuotaRow = {
   /** The rule's place in the file, from 1. */
   readonly rule: number;
-  /** A prefix, or a user if the limit is `requestsPerSecond`. */
+  /** A prefix, or a user if the limit is one for users. */
   readonly tenant: string;
   readonly limit: LimitName;
   readonly used: number;
@@ -25,7 +28,7 @@ export type QuotaRow = {
 export type QuotaReport = { readonly fault: string | null; readonly rows: readonly QuotaRow[] };
 
 export const tenantText = ({ tenant, limit }: QuotaRow): string =>
-  `${limit === 'requestsPerSecond' ? 'user' : 'prefix'} ${tenant || '""'}`;
+  `${isUserLimit(limit) ? 'user' : 'prefix'} ${tenant || '""'}`;
 
 export const amountText = (limit: LimitName, amount: number): string =>
   limit === 'liveBytes' || limit === 'bytesPerSecond' ? printBytes(amount) : String(amount);
@@ -47,14 +50,38 @@ export function clusterQuotasOf(reports: readonly QuotaReport[]): QuotaRow[] {
 export function quotaFindings(members: Members): Finding[] {
   const serving = members.filter((member) => member.answers && (!member.isLearner || isReplica(member)));
   const unusable = members.filter(({ vitals }) => vitals?.quotasUnusable === 1);
+  const unloaded = unusable.filter(({ vitals }) => vitals?.quotasChecksum === undefined);
+  const userless = members.filter(({ vitals }) => vitals?.quotasLackUsers === 1);
   const withRules = serving.filter(({ vitals }) => vitals?.quotasChecksum !== undefined);
-  const without = withRules.length === 0 ? [] : serving.filter((member) => !withRules.includes(member));
+  const without =
+    withRules.length === 0 ? [] : serving.filter((member) => !withRules.includes(member) && !unloaded.includes(member));
   const groups = groupedBy(withRules, ({ vitals }) => String(vitals?.quotasChecksum));
   const share = Math.max(0, ...withRules.map(({ vitals }) => vitals?.tenantShare ?? 0));
   return [
-    ...(unusable.length > 0 ? [risky('quotasUnusable', { name: namesOf(unusable) })] : []),
+    ...(unusable.length > 0
+      ? [risky('quotasUnusable', { name: namesOf(unusable), unlimited: namesOf(unloaded) || 0 })]
+      : []),
     ...(without.length > 0 ? [risky('quotasMissing', { name: namesOf(without) })] : []),
     ...(groups.length > 1 ? [risky('quotasDiffer', { groups: groups.map(namesOf).join(' | ') })] : []),
     ...(share >= thresholds.tenantShare ? [risky('tenantNearLimit', { n: 100 * share })] : []),
+    ...(userless.length > 0 ? [risky('quotasLackUsers', { name: namesOf(userless) })] : []),
+    ...historyFindings(withRules, members.filter((member) => !member.isLearner || isReplica(member)).length),
   ];
+}
+
+/** Whether one tenant's history can fill the member with the least room, if it writes through `n` members. */
+function historyFindings(members: Members, n: number): Finding[] {
+  const [smallest] = members.toSorted((a, b) => roomBytesOf(a) - roomBytesOf(b));
+  if (smallest === undefined) return [];
+  const rateBytes = Math.max(...members.map(({ vitals }) => vitals?.tenantBytesPerSecond ?? 0));
+  const keptSeconds = Math.max(...members.map(({ vitals }) => vitals?.historySeconds ?? 0));
+  const [historyBytes, roomBytes] = [rateBytes * n * keptSeconds, roomBytesOf(smallest)];
+  const values = { name: smallest.name, rateBytes, keptSeconds, historyBytes, roomBytes };
+  return historyBytes > roomBytes ? [risky('tenantHistory', values)] : [];
+}
+
+function roomBytesOf({ vitals = {} }: MemberState): number {
+  const { hasNoQuota, quotaBytes, diskAvailableBytes = 0, diskSizeBytes, compressedBytes = 0 } = vitals;
+  const diskBytes = diskSizeBytes ? diskAvailableBytes + compressedBytes : Infinity;
+  return hasNoQuota === 1 || !quotaBytes ? diskBytes : Math.min(diskBytes, quotaBytes);
 }

@@ -5,7 +5,7 @@ import { broken, type Finding, risky } from './finding.js';
 import { canCommit } from './membership.js';
 import { type ClusterState, type Database, type MemberState, type Members, revisionOf } from './state.js';
 import { thresholds } from './thresholds.js';
-import { quotaUsedBytesOf } from './vitals.js';
+import { quotaUsedBytesOf, type Vitals } from './vitals.js';
 
 export function spaceFindings(cluster: ClusterState): Finding[] {
   const { members, alarms } = cluster;
@@ -28,6 +28,7 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
     ...members
       .filter((each) => !(full.includes(each.id) && isMemoryToBlame(each)))
       .flatMap((each) => stateFindings(each, acceptsUpdates)),
+    ...leaseFindings(members),
     ...members.flatMap(unusedSpace),
     ...missingCompaction(cluster, revision),
   ];
@@ -56,6 +57,17 @@ function stateFindings(member: MemberState, acceptsUpdates: boolean): Finding[] 
   const { memoryPressure = 0 } = member.vitals ?? {};
   if (acceptsUpdates && isRefusing(member, 'memoryPressure')) return [broken('stateRefuses', stateValues(member))];
   return memoryPressure >= pressure.warning ? [risky('stateHigh', stateValues(member))] : [];
+}
+
+/** All members have the same leases, so only one is named. */
+function leaseFindings(members: Members): Finding[] {
+  const member = members.find(
+    ({ vitals: { memoryPressure = 0, leaseBytes = 0, stateBytes = 0 } = {} }) =>
+      memoryPressure >= pressure.warning && reaches(leaseBytes, stateBytes, thresholds.leaseShare),
+  );
+  return member
+    ? [risky('leasesFillMemory', { ...stateValues(member), usedBytes: member.vitals?.leaseBytes ?? 0 })]
+    : [];
 }
 
 const stateValues = ({ name, vitals = {}, revision = 0 }: MemberState) => ({
@@ -179,16 +191,21 @@ function missingCompaction({ members, now }: ClusterState, revision: number): Fi
 /** Rules about the limits of a member's process. */
 export function resourceFindings({ name, vitals = {} }: MemberState): Finding[] {
   const { residentBytes = 0, memoryLimitBytes = 0, heapUsedBytes = 0, heapLimitBytes = 0 } = vitals;
-  const { openFds = 0, maxFds = 0 } = vitals;
+  const { openFds = 0, maxFds = 0, watchBytes = 0, watchBudgetBytes = 0 } = vitals;
   const findings: Finding[] = [];
   if (reaches(residentBytes, memoryLimitBytes, thresholds.memoryShare))
     findings.push(risky('memoryHigh', { name, usedBytes: residentBytes, limitBytes: memoryLimitBytes }));
   if (reaches(heapUsedBytes, heapLimitBytes, thresholds.heapShare))
     findings.push(risky('heapHigh', { name, usedBytes: heapUsedBytes, limitBytes: heapLimitBytes }));
+  if (isFullOfWatches(vitals))
+    findings.push(risky('watchesFillMemory', { name, usedBytes: watchBytes, limitBytes: watchBudgetBytes }));
   if (reaches(openFds, maxFds, thresholds.descriptorShare))
     findings.push(risky('descriptorsHigh', { name, n: openFds, limit: maxFds }));
   return findings;
 }
+
+export const isFullOfWatches = ({ watchBytes = 0, watchBudgetBytes = 0 }: Vitals = {}): boolean =>
+  reaches(watchBytes, watchBudgetBytes, thresholds.watchShare);
 
 /** A limit of 0 is none. */
 const reaches = (used: number, limit: number, share: number): boolean => limit > 0 && used >= share * limit;

@@ -37,6 +37,9 @@ export const thresholds = {
   /** The database and the files that a repair has set aside are named from this share of a disk that is short. */
   diskUserShare: 0.1,
   memoryShare: 0.9,
+  /** Leases are named from this share of a state that is short of memory. */
+  leaseShare: 0.33,
+  watchShare: 0.8,
   heapShare: 0.85,
   descriptorShare: 0.7,
   /** Less than the 30 days at which certificates of 90 days are commonly renewed. */

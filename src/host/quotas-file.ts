@@ -53,6 +53,7 @@ export class QuotasFile implements RulesSource {
   fault: string | undefined = undefined;
   readonly #path: string;
   readonly #log: Logger;
+  #warningsOf: (rules: readonly Rule[]) => readonly string[] = () => [];
   #lastRead: Parsed<string> | undefined;
   #adopted: Parsed<string> | undefined;
 
@@ -65,6 +66,17 @@ export class QuotasFile implements RulesSource {
   async follow(): Promise<void> {
     await this.poll();
     setTimeout(() => void this.follow(), pollMs).unref();
+  }
+
+  /** Logs the warnings about the present rules, and about all later ones. */
+  warnWith(warningsOf: (rules: readonly Rule[]) => readonly string[]): void {
+    this.#warningsOf = warningsOf;
+    this.#warn();
+  }
+
+  #warn(): void {
+    for (const warning of this.#warningsOf(this.rules))
+      this.#log.warn('check the quotas file', { path: this.#path, warning });
   }
 
   async poll(): Promise<void> {
@@ -97,9 +109,10 @@ export class QuotasFile implements RulesSource {
         error: parsed.why,
         'rules-in-force': this.rules.length,
       });
-    // A new comment must not cause a recount, during which writes pass.
+    // A new comment must not reset the counts of refusals.
     if (JSON.stringify(parsed.value) !== JSON.stringify(this.rules)) this.rules = parsed.value;
     this.#log.info('loaded the quotas file', { path, rules: this.rules.length, checksum: checksumOf(this.rules) });
+    this.#warn();
   }
 }
 

@@ -27,6 +27,8 @@ import { decodeLease, encodeLease, leaseKey } from './record.js';
 
 /** About 285 years. Source: etcd `MaxLeaseTTL`. */
 export const ttlSecondsMax = 9_000_000_000;
+/** The memory of a lease, with its deadline, and with room for the columns to double. */
+export const leaseBytes = 200;
 
 export type LeaseSlot = number;
 export type Granted =
@@ -81,9 +83,8 @@ export class LeaseStore implements LeaseAttachments {
     this.#followers.push(follower);
   }
 
-  /** With the deadlines, and with room for the columns to double. */
   get memoryBytes(): number {
-    return 200 * this.size + this.#keys.memoryBytes;
+    return leaseBytes * this.size + this.#keys.memoryBytes;
   }
 
   get size(): number {

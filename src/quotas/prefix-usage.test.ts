@@ -62,6 +62,8 @@ for (const [seed, childrenMax] of [3, 10, 10, 1000, 1000].entries())
     for (let i = 0; i < 300; i++) {
       change();
       if (random.oneIn(5)) taskQueue.run(0);
+      if (i < 200 && random.oneIn(30)) usage.setRules(rules.value.filter(() => !random.oneIn(4)));
+      if (i === 200) usage.setRules(rules.value);
     }
     while (taskQueue.busy) taskQueue.run(0);
     const live = keys.filter((key) => store.get(keyBytes(key)) !== undefined);

@@ -11,7 +11,7 @@ import { endOfPrefix } from '../base/range-ends.js';
 import { type Slices, type Task, type TaskQueue, untilWoken } from '../base/task-queue.js';
 import type { SizeListener } from '../mvcc/changes.js';
 import type { KeyIndex, KeyVisitor } from '../mvcc/key-index.js';
-import type { Rule } from './rules.js';
+import { exceptedPrefixes, type Rule } from './rules.js';
 import { NamedTenant, Tenant } from './tenant.js';
 
 /** Children whose names differ only after this length count as one. */
@@ -24,13 +24,18 @@ const candidates = 8;
 
 /** A prefix that rules name. */
 interface Scope {
+  readonly name: string;
   readonly prefix: Bytes;
   /** The longest other scope that contains this one. */
-  readonly outer: Scope | undefined;
-  readonly own: Tenant | undefined;
-  readonly childRules: readonly Rule[];
+  outer: Scope | undefined;
+  own: Tenant | undefined;
+  childRules: readonly Rule[];
+  /** The rules that are left for the children that an `except` names, by their suffixes. */
+  readonly exceptions: Map<string, readonly Rule[]>;
   readonly children: Map<string, Child>;
 }
+
+const rulesOfChild = (scope: Scope, suffix: string) => scope.exceptions.get(suffix) ?? scope.childRules;
 
 class Child extends Tenant {
   constructor(
@@ -38,7 +43,7 @@ class Child extends Tenant {
     /** What follows the scope's prefix, with one character for each byte. */
     readonly suffix: string,
   ) {
-    super(scope.childRules);
+    super(rulesOfChild(scope, suffix));
   }
 
   get name(): Bytes {
@@ -61,33 +66,74 @@ export class PrefixUsage implements SizeListener {
   readonly #parts: PrefixUsageParts;
   /** In the order of their prefixes. */
   readonly #scopes: Scope[] = [];
-  readonly #children: Child[] = [];
+  #children: Child[] = [];
   #nextCandidate = 0;
   readonly #uncounted = new Set<Tenant>();
   /** Where the search for existing children continues in each scope. */
-  readonly #searches: { readonly scope: Scope; from: Bytes }[] = [];
+  #searches: { readonly scope: Scope; from: Bytes }[] = [];
   readonly #task: Task;
 
   constructor(rules: readonly Rule[], parts: PrefixUsageParts) {
     this.#parts = parts;
-    const byName = new Map<string, Rule[]>();
-    for (const rule of rules) byName.set(rule.name, [...(byName.get(rule.name) ?? []), rule]);
-    const groups = [...byName].map(([name, alike]) => ({ prefix: utf8(name), alike }));
-    for (const { prefix, alike } of groups.sort((a, b) => compareBytes(a.prefix, b.prefix)))
-      this.#addScope(prefix, alike);
     this.#task = parts.taskQueue.start(this.#countAll());
+    this.setRules(rules);
   }
 
-  #addScope(prefix: Bytes, rules: readonly Rule[]): void {
-    const ownRules = rules.filter(({ subject }) => subject === 'prefix');
-    const childRules = rules.filter(({ subject }) => subject === 'eachChildOf');
-    const own = ownRules.length === 0 ? undefined : new NamedTenant(ownRules, prefix);
-    const scope = { prefix, outer: this.#innermost(prefix), own, childRules, children: new Map() };
-    this.#scopes.push(scope);
-    if (childRules.length > 0) this.#searches.push({ scope, from: prefix });
-    if (own === undefined) return;
-    own.uncountedFrom = prefix;
-    this.#uncounted.add(own);
+  /** A tenant that the old rules had too keeps its counts, even if its limits change. */
+  setRules(rules: readonly Rule[]): void {
+    const old = new Map(this.#scopes.splice(0).map((scope) => [scope.name, scope]));
+    const byName = new Map<string, Rule[]>();
+    for (const rule of rules) byName.set(rule.name, [...(byName.get(rule.name) ?? []), rule]);
+    const scopes = [...byName.keys()].map((name) => old.get(name) ?? emptyScope(name));
+    for (const scope of scopes.sort((a, b) => compareBytes(a.prefix, b.prefix))) {
+      scope.outer = this.#innermost(scope.prefix);
+      this.#scopes.push(scope);
+    }
+    for (const scope of new Set([...scopes, ...old.values()])) {
+      const alike = byName.get(scope.name) ?? [];
+      this.#setOwnRules(
+        scope,
+        alike.filter(({ subject }) => subject === 'prefix'),
+      );
+      this.#setChildRules(
+        scope,
+        alike.filter(({ subject }) => subject === 'eachChildOf'),
+      );
+    }
+    this.#children = this.#children.filter(({ scope }) => scope.childRules.length > 0);
+    this.#searches = this.#searches.filter(({ scope }) => scope.childRules.length > 0);
+    this.#task.wakeIfIdle();
+  }
+
+  #setOwnRules(scope: Scope, rules: readonly Rule[]): void {
+    if (rules.length === 0) {
+      if (scope.own !== undefined) this.#uncounted.delete(scope.own);
+      scope.own = undefined;
+    } else if (scope.own === undefined) {
+      scope.own = new NamedTenant(rules, scope.prefix);
+      scope.own.uncountedFrom = scope.prefix;
+      this.#uncounted.add(scope.own);
+    } else scope.own.setRules(rules);
+  }
+
+  #setChildRules(scope: Scope, rules: readonly Rule[]): void {
+    if (scope.childRules.length === 0) this.#searches.push({ scope, from: scope.prefix });
+    scope.childRules = rules;
+    scope.exceptions.clear();
+    for (const rule of rules)
+      for (const prefix of exceptedPrefixes(rule)) {
+        const suffix = String.fromCharCode(
+          ...utf8(prefix).subarray(scope.prefix.length).subarray(0, childNameBytesMax),
+        );
+        scope.exceptions.set(
+          suffix,
+          rulesOfChild(scope, suffix).filter((each) => each !== rule),
+        );
+      }
+    for (const child of scope.children.values())
+      if (rules.length > 0) child.setRules(rulesOfChild(scope, child.suffix));
+      else this.#uncounted.delete(child);
+    if (rules.length === 0) scope.children.clear();
   }
 
   close(): void {
@@ -205,6 +251,16 @@ export class PrefixUsage implements SizeListener {
     else search.from = next;
   }
 }
+
+const emptyScope = (name: string): Scope => ({
+  name,
+  prefix: utf8(name),
+  outer: undefined,
+  own: undefined,
+  childRules: [],
+  exceptions: new Map(),
+  children: new Map(),
+});
 
 const hasCounted = ({ uncountedFrom }: Tenant, key: Bytes): boolean =>
   uncountedFrom === undefined || compareBytes(key, uncountedFrom) < 0;

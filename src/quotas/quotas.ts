@@ -8,16 +8,22 @@ import { utf8 } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';
 import { visibleText } from '../base/visible-text.js';
 import { type LimitName, limitNames, type QuotaRow } from '../diagnosis/quotas.js';
+import type { AutoCompaction } from '../mvcc/auto-compaction.js';
 import type { Store } from '../mvcc/store.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
+import { HistorySpan } from './history-span.js';
 import { PrefixUsage, type PrefixUsageParts } from './prefix-usage.js';
 import { checksumOf, isForUsers, type Rule, type RulesSource } from './rules.js';
-import { budgets, NamedTenant, type RateBudget, rateOf, type Tenant } from './tenant.js';
+import { budgets, type RateBudget, rateOf, rateWithReserves, type Tenant, User } from './tenant.js';
+import { fastestRule } from './warnings.js';
 import { WriteGrowth } from './write-growth.js';
 
 export interface QuotasParts extends Omit<PrefixUsageParts, 'index'> {
   readonly store: Store;
   readonly log: Logger;
+  readonly autoCompaction: AutoCompaction | undefined;
+  /** Whether clients are known by a login or a certificate. */
+  hasUsers(): boolean;
 }
 
 /** One limit of one tenant. */
@@ -34,37 +40,50 @@ export class Quotas {
   readonly source: RulesSource;
   rules: readonly Rule[] = [];
   checksum = 0;
+  /** The highest limit on a tenant's writes, with its reserves. 0 if there is none. */
+  bytesPerSecondMax = 0;
+  /** Whether there are rules for users, but clients have none. */
+  lacksUsers = false;
+  readonly #history: HistorySpan;
   /** How many requests each rule has refused or warned of. */
   readonly excesses = new Map<Rule, { count: number; loggedMs: number }>();
   readonly #parts: QuotasParts;
   /** Undefined while a snapshot replaces the store. */
   #usage: PrefixUsage | undefined;
   #userRules: readonly Rule[] = [];
-  /** The users that were active lately. Those with the role root are kept apart, because fewer rules apply to them. */
-  readonly #users = new Map<string, Tenant>();
-  readonly #roots = new Map<string, Tenant>();
+  /** The users that were active lately, or hold leases or watches. */
+  readonly #users = new Map<string, User>();
   #sweptMs = 0;
 
   constructor(source: RulesSource, parts: QuotasParts) {
     this.source = source;
     this.#parts = parts;
+    this.#history = new HistorySpan(parts.autoCompaction);
     this.#adoptRules();
   }
 
   tick(nowMs: number): void {
     if (this.source.rules !== this.rules) this.#adoptRules();
+    const { store, log } = this.#parts;
+    this.#history.tick(nowMs, store.revision, store.compactedRevision);
+    const lacksUsers = this.hasUserRules && !this.#parts.hasUsers();
+    if (lacksUsers && !this.lacksUsers)
+      log.warn('the quota rules for users apply to nobody until authentication or --client-cert-auth is on');
+    this.lacksUsers = lacksUsers;
     if (nowMs - this.#sweptMs < sweepEveryMs) return;
     this.#sweptMs = nowMs;
-    for (const users of [this.#users, this.#roots])
-      for (const [name, user] of users) if (user.fullness(nowMs) === 0) users.delete(name);
+    for (const [name, user] of this.#users) if (user.isIdle(nowMs)) this.#users.delete(name);
   }
 
   #adoptRules(): void {
     this.rules = this.source.rules;
     this.checksum = checksumOf(this.rules);
     this.#userRules = this.rules.filter(isForUsers);
-    for (const table of [this.#users, this.#roots, this.excesses]) table.clear();
-    this.recount();
+    const fastest = fastestRule(this.rules);
+    this.bytesPerSecondMax = fastest === undefined ? 0 : Math.round(rateWithReserves(fastest));
+    this.excesses.clear();
+    for (const [name, user] of this.#users) user.setRules(this.#rulesOfUser(name, user.isRoot));
+    this.#followStore();
   }
 
   forgetCounts(): void {
@@ -74,10 +93,19 @@ export class Quotas {
 
   recount(): void {
     this.forgetCounts();
+    this.#followStore();
+  }
+
+  #followStore(): void {
     const { store } = this.#parts;
     const rules = this.rules.filter((rule) => !isForUsers(rule));
-    this.#usage = new PrefixUsage(rules, { ...this.#parts, index: store.index });
-    if (rules.length > 0) store.sizes = this.#usage;
+    this.#usage?.setRules(rules);
+    this.#usage ??= new PrefixUsage(rules, { ...this.#parts, index: store.index });
+    store.sizes = rules.length > 0 ? this.#usage : undefined;
+  }
+
+  get historySeconds(): number {
+    return Math.ceil(this.#history.ms / 1000);
   }
 
   get isCounting(): boolean {
@@ -89,15 +117,30 @@ export class Quotas {
   }
 
   /** `eachUser` leaves out root, so that a rule for all does not lock out the operators. */
-  user(name: string, isRoot: boolean): Tenant {
-    const users = isRoot ? this.#roots : this.#users;
-    let user = users.get(name);
-    if (user === undefined) {
-      const rules = this.#userRules.filter((rule) => (rule.subject === 'user' ? rule.name === name : !isRoot));
-      user = new NamedTenant(rules, utf8(name));
-      users.set(name, user);
-    }
+  #rulesOfUser(name: string, isRoot: boolean): Rule[] {
+    return this.#userRules.filter((rule) =>
+      rule.subject === 'user' ? rule.name === name : !isRoot && !rule.except?.includes(name),
+    );
+  }
+
+  user(name: string, isRoot: boolean): User {
+    let user = this.#users.get(name);
+    if (user?.isRoot === isRoot) return user;
+    user ??= new User([], utf8(name));
+    user.isRoot = isRoot;
+    user.setRules(this.#rulesOfUser(name, isRoot));
+    this.#users.set(name, user);
     return user;
+  }
+
+  /** The first limit that refuses one more lease or watch. */
+  exceededCount(tenant: User, limit: 'leases' | 'watches'): TenantLimit | undefined {
+    for (const rule of tenant.rules) {
+      if (tenant.used(limit, 0) < rule[limit]) continue;
+      if (!rule.warnOnly) return { tenant, rule, limit };
+      this.recordExcess({ tenant, rule, limit });
+    }
+    return undefined;
   }
 
   growthOf(write: RequestOp): WriteGrowth | undefined {
@@ -181,7 +224,7 @@ export class Quotas {
   }
 
   get #tenants(): Tenant[] {
-    return this.prefixTenants.concat([...this.#users.values(), ...this.#roots.values()]);
+    return this.prefixTenants.concat([...this.#users.values()]);
   }
 
   /** For each limit of each rule, the share that its fullest tenant uses. */

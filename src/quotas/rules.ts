@@ -2,7 +2,7 @@
 import { type Bytes, readUint32, utf8 } from '../base/bytes.js';
 import { sha1 } from '../base/digest.js';
 import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
-import { type LimitName, limitNames } from '../diagnosis/quotas.js';
+import { isUserLimit, type LimitName, limitNames } from '../diagnosis/quotas.js';
 
 const subjects = ['prefix', 'eachChildOf', 'user', 'eachUser'] as const;
 
@@ -16,6 +16,8 @@ export interface Rule extends Readonly<Record<LimitName, number>> {
   readonly warnOnly: boolean;
   /** Prefixes whose updates no rate holds back. In a rule for prefixes, they follow the tenant's own. */
   readonly exemptUpdates: readonly Bytes[];
+  /** The children or users that the rule leaves out. A child's name has no separator. */
+  readonly except?: readonly string[];
 }
 
 /** The host's view of the file. `rules` is a new array after each change. */
@@ -28,13 +30,30 @@ export interface RulesSource {
 const rulesMax = 1000;
 const exemptMax = 16;
 const nameBytesMax = 1024;
-const fields: readonly string[] = [...subjects, ...limitNames, 'warnOnly', 'exemptUpdates'];
+const fields: readonly string[] = [...subjects, ...limitNames, 'warnOnly', 'exemptUpdates', 'except'];
+
+export const noLimits: Readonly<Record<LimitName, number>> = {
+  liveBytes: Infinity,
+  keys: Infinity,
+  bytesPerSecond: Infinity,
+  requestsPerSecond: Infinity,
+  leases: Infinity,
+  watches: Infinity,
+};
+
+/** The whole prefixes of the children that an `eachChildOf` rule leaves out. */
+export const exceptedPrefixes = ({ name, except = [] }: Rule): string[] =>
+  except.map((child) => name + child + name.slice(-1));
 
 export const isForUsers = ({ subject }: Pick<Rule, 'subject'>): boolean => subject === 'user' || subject === 'eachUser';
 
 /** Equal for the same rules, in whatever order and spelling. */
 export function checksumOf(rules: readonly Rule[]): number {
-  const lines = rules.map((rule) => JSON.stringify({ ...rule, number: 0 })).sort();
+  // Release 0.5.0 lacks these two limits, and must report the same checksum for the same file.
+  const ifSet = (max: number) => (max < Infinity ? max : undefined);
+  const lines = rules
+    .map((rule) => JSON.stringify({ ...rule, number: 0, leases: ifSet(rule.leases), watches: ifSet(rule.watches) }))
+    .sort();
   return readUint32(sha1(utf8(lines.join())), 0);
 }
 
@@ -63,7 +82,7 @@ const isTable = (value: unknown): value is Readonly<Record<string, unknown>> =>
 function ruleOf(entry: unknown, number: number): Rule | string {
   if (!isTable(entry)) return 'expected fields such as "prefix" and "liveBytes"';
   const given = new Map<string, string>();
-  const { exemptUpdates: exempt = [], ...scalars } = entry;
+  const { exemptUpdates: exempt = [], except: excepted = [], ...scalars } = entry;
   for (const [field, value] of Object.entries(scalars)) {
     if (!fields.includes(field)) return `unknown field ${quote(field)}; the fields are ${fields.join(', ')}`;
     if (typeof value !== 'string') return `${field} needs a single value`;
@@ -78,7 +97,26 @@ function ruleOf(entry: unknown, number: number): Rule | string {
   if (typeof limits === 'string') return limits;
   const exemptUpdates = exemptPrefixesOf(exempt, isForUsers({ subject }) ? '' : name);
   if (typeof exemptUpdates === 'string') return exemptUpdates;
-  return { exemptUpdates, number, subject, name: subject === 'eachUser' ? '' : name, warnOnly, ...limits };
+  const except = exceptOf(excepted, subject, name);
+  if (typeof except === 'string') return except;
+  return {
+    exemptUpdates,
+    number,
+    subject,
+    name: subject === 'eachUser' ? '' : name,
+    warnOnly,
+    ...limits,
+    ...(except.length > 0 && { except }),
+  };
+}
+
+function exceptOf(list: unknown, subject: Rule['subject'], parent: string): string[] | string {
+  if (!Array.isArray(list) || !list.every((each) => typeof each === 'string' && each !== ''))
+    return 'except must be a list of names, such as [shop]';
+  if (list.length > 0 && (subject === 'prefix' || subject === 'user'))
+    return 'only eachChildOf and eachUser take except';
+  const hasSeparator = (name: string) => subject === 'eachChildOf' && name.endsWith(parent.slice(-1));
+  return list.map((name: string) => (hasSeparator(name) ? name.slice(0, -1) : name)).sort();
 }
 
 function exemptPrefixesOf(list: unknown, tenant: string): Bytes[] | string {
@@ -105,8 +143,8 @@ function nameFault(subject: Rule['subject'], name: string): string | undefined {
 }
 
 function limitsOf(subject: Rule['subject'], given: ReadonlyMap<string, string>): Record<LimitName, number> | string {
-  const limits = { liveBytes: Infinity, keys: Infinity, bytesPerSecond: Infinity, requestsPerSecond: Infinity };
-  const allowed = limitNames.filter((limit) => (limit === 'requestsPerSecond') === isForUsers({ subject }));
+  const limits = { ...noLimits };
+  const allowed = limitNames.filter((limit) => isUserLimit(limit) === isForUsers({ subject }));
   for (const limit of limitNames) {
     const text = given.get(limit);
     if (text === undefined) continue;

@@ -38,6 +38,7 @@ interface Excess {
  */
 export const budgets = { usual: 0, smallPut: 1, smallCompareAndSwap: 2, compareAndSwap: 3 } as const;
 export type RateBudget = (typeof budgets)[keyof typeof budgets];
+const reserves = Object.keys(budgets).length - 1;
 
 /** A leader's claim is smaller than this, and so is what Kubernetes adds to an object in order to delete it. */
 export const smallBytes = 2048;
@@ -51,6 +52,11 @@ export const rateOf = (rule: Rule): number => Math.min(rule.bytesPerSecond, rule
 
 const reserveOf = (rule: Rule): number => Math.max(rateOf(rule) / 4, isForUsers(rule) ? 8 : 16 << 10);
 
+export const rateWithReserves = (rule: Rule): number => rateOf(rule) + reserves * reserveOf(rule);
+
+/** How far updates may exceed a limit on size. */
+export const marginOf = (limit: SizeLimit, max: number): number => Math.max(max / 10, marginsMin[limit]);
+
 export abstract class Tenant {
   keys = 0;
   liveBytes = 0;
@@ -62,7 +68,27 @@ export abstract class Tenant {
   #perSecond = 0;
   #askedMs = 0;
 
-  constructor(readonly rules: readonly Rule[]) {}
+  constructor(public rules: readonly Rule[]) {}
+
+  /** Keeps what it has spent of the margins and rates that stay the same. */
+  setRules(rules: readonly Rule[]): void {
+    const [old, paidMs] = [this.rules, this.#paidMs];
+    this.rules = rules;
+    this.#excesses &&= this.#excesses.flatMap((excess) => {
+      const { limit, rule: before } = excess;
+      const rule = rules.find((each) => each[limit] === before[limit] && each.warnOnly === before.warnOnly);
+      return rule === undefined ? [] : { ...excess, rule };
+    });
+    if (paidMs === undefined) return;
+    this.#paidMs = [];
+    for (const [at, rule] of rules.entries()) {
+      const from = old.findIndex((each) => rateOf(each) === rateOf(rule) && each.warnOnly === rule.warnOnly);
+      for (let budget = 0; from >= 0 && budget <= reserves; budget++) {
+        const ms = paidMs[budget * old.length + from];
+        if (ms !== undefined) this.#paidMs[budget * rules.length + at] = ms;
+      }
+    }
+  }
 
   /** The prefix, or the user's name. */
   abstract get name(): Bytes;
@@ -88,7 +114,7 @@ export abstract class Tenant {
     if (createsKey && !claimsKey && !deletesKey) return after <= rule[limit];
     // A queue that is full of items needs room for a small key beside each, such as its count of attempts.
     const times = deletesKey && keys <= 1 && liveBytes <= smallBytes ? 2 : 1;
-    const margin = Math.max(rule[limit] / 10, marginsMin[limit]);
+    const margin = marginOf(limit, rule[limit]);
     if (after <= times * (rule[limit] + margin)) return true;
     if (growth[limit] > 0 && (createsKey || stepBytes > smallBytes)) return false;
     const known = this.#excesses?.find((each) => each.rule === rule && each.limit === limit);
@@ -140,6 +166,7 @@ export abstract class Tenant {
 
   used(limit: LimitName, nowMs: number): number {
     if (limit === 'keys') return this.keys;
+    if (limit === 'leases' || limit === 'watches') return 0;
     return limit === 'liveBytes' ? this.liveBytes : Math.round(this.#rateAt(nowMs));
   }
 
@@ -159,5 +186,23 @@ export class NamedTenant extends Tenant {
     readonly name: Bytes,
   ) {
     super(rules);
+  }
+}
+
+/** A user, with what it holds through this member. */
+export class User extends NamedTenant {
+  isRoot = false;
+  leases = 0;
+  /** Grants in flight. They count, so that a burst cannot overshoot. */
+  grants = 0;
+  watches = 0;
+
+  override used(limit: LimitName, nowMs: number): number {
+    if (limit === 'leases') return this.leases + this.grants;
+    return limit === 'watches' ? this.watches : super.used(limit, nowMs);
+  }
+
+  isIdle(nowMs: number): boolean {
+    return this.leases + this.grants + this.watches === 0 && this.fullness(nowMs) === 0;
   }
 }

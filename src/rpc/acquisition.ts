@@ -35,6 +35,7 @@ import {
   type TxnResponse,
   TxnResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
+import type { ProposalWaiter } from '../member/ports/member-api.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
 import { KeyState, type KeyVisitor } from '../mvcc/key-index.js';
 import type { Store } from '../mvcc/store.js';
@@ -43,6 +44,7 @@ import { variantBit, type WatchSink, type WatchStream } from '../mvcc/watch/watc
 import { bareError, type ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
+import type { UserLimits, WatchCount } from './clients/user-limits.js';
 import { wholeBody } from './deferred-ranges.js';
 
 /**
@@ -56,6 +58,7 @@ export interface AcquisitionParts {
   readonly hub: WatchHub;
   readonly admission: Admission;
   readonly taskQueue: TaskQueue;
+  readonly userLimits?: UserLimits | undefined;
   nextLeaseId(): LeaseId;
 }
 
@@ -117,6 +120,10 @@ export class Acquisition {
     return new CallPermission(guard, this.#caller, (caller) => guard.read(caller, key, end));
   }
 
+  watchRefusal(count: WatchCount): string | undefined {
+    return this.parts.userLimits?.watchRefusal(this.#call, this.#caller, count);
+  }
+
   /** Identifies the caller; undefined if the call was refused. */
   static of(
     parts: AcquisitionParts,
@@ -143,10 +150,8 @@ export class Acquisition {
     if (refusal !== undefined) return step.failed(refusal);
     const ID = this.parts.nextLeaseId();
     const request = create(LeaseGrantRequestSchema, { ID, TTL: sessionTtlSeconds });
-    this.#propose(requestField.leaseGrant, toBinary(LeaseGrantRequestSchema, request), {
-      done: () => step.done(ID),
-      failed: (error) => step.failed(error),
-    });
+    const granted: Step<Outcome> = { done: () => step.done(ID), failed: (error) => step.failed(error) };
+    this.#propose(requestField.leaseGrant, toBinary(LeaseGrantRequestSchema, request), granted, ID);
   }
 
   /** `putBytes` is the length of the key and the value that the transaction puts. */
@@ -247,17 +252,21 @@ export class Acquisition {
     return found;
   }
 
-  #propose(field: RequestField, bytes: Bytes, step: Step<Outcome>): void {
+  #propose(field: RequestField, bytes: Bytes, step: Step<Outcome>, newLease?: LeaseId): void {
     const { member, guard } = this.parts.answers;
     const caller = guard.present(this.#caller);
     if (typeof caller === 'string') return step.failed(caller);
-    member.propose(field, bytes, 0, bytes.length, {
+    const waiter: ProposalWaiter = {
       caller,
       span: this.#call.span,
       mayRepeat: () => !this.#call.ended,
       applied: (outcome) => (outcome.kind === 'refused' ? step.failed(outcome.error) : step.done(outcome)),
       failed: (error) => step.failed(error),
-    });
+    };
+    const { userLimits } = this.parts;
+    const admitted = userLimits && newLease ? userLimits.admitGrant(this.#call, newLease, waiter) : waiter;
+    if (admitted === undefined) step.failed('quotaExceeded');
+    else member.propose(field, bytes, 0, bytes.length, admitted);
   }
 }
 

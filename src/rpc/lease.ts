@@ -28,6 +28,7 @@ import type { Method } from '../wire/grpc/service.js';
 import { writeLeaseTimeToLive } from '../wire/messages/lease-time-to-live.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Answers } from './answers.js';
+import type { UserLimits } from './clients/user-limits.js';
 import { generatedHeader, generatedMethod, unguardedMethod, whenApplied } from './generated-method.js';
 import { KeepAliveMethod } from './lease-keep-alive.js';
 import { checkLease } from './lease-permission.js';
@@ -40,6 +41,7 @@ export interface LeaseParts {
   readonly admission: Admission;
   readonly taskQueue: TaskQueue;
   readonly renewers?: Renewers;
+  readonly userLimits?: UserLimits | undefined;
   nextLeaseId(): LeaseId;
 }
 
@@ -72,7 +74,8 @@ function grantMethod(parts: LeaseParts): Method {
       parts.renewers?.record(outcome.id, reply.call.usage?.name ?? '', reply.call.peer);
       reply.answer({ header, ID: outcome.id, TTL: BigInt(outcome.ttlSeconds) });
     });
-    answers.member.propose(requestField.leaseGrant, bytes, 0, bytes.length, answer);
+    const waiter = parts.userLimits ? parts.userLimits.admitGrant(reply.call, request.ID as LeaseId, answer) : answer;
+    if (waiter !== undefined) answers.member.propose(requestField.leaseGrant, bytes, 0, bytes.length, waiter);
   });
 }
 

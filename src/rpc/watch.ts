@@ -25,6 +25,7 @@ import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
 import type { Int64 } from '../wire/proto/int64.js';
 import type { Attributes, Span } from '../wire/traces/span.js';
 import { type Answers, refuse } from './answers.js';
+import { type UserLimits, WatchCount } from './clients/user-limits.js';
 import { invalidWatchId, WatchAnswers } from './watch-answers.js';
 
 /** etcd adds this to `max-request-bytes` wherever it limits a message. */
@@ -38,6 +39,7 @@ export interface WatchParts {
   readonly answers: Answers;
   readonly hub: WatchHub;
   readonly counters?: ServerCounters;
+  readonly userLimits?: UserLimits | undefined;
   /** Returns a whole number in [0, below). */
   random(below: number): number;
 }
@@ -53,6 +55,7 @@ export interface WatchOptions {
 class ClientWatch implements WatchSink {
   readonly stream: WatchStream;
   readonly usage: Usage | undefined;
+  count: WatchCount | undefined = undefined;
   /** Requests since the client stopped reading, apart from those that cancel a watcher. */
   unreadResponses = 0;
   /** The last caller who was permitted to watch, and the auth revision for which that holds. */
@@ -275,6 +278,12 @@ export class WatchMethod implements Method {
     const forbidden = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
     if (forbidden !== undefined) return reasonOf(forbidden);
     client.caller = typeof caller === 'string' ? undefined : caller;
+    const { userLimits } = this.#parts;
+    if (userLimits !== undefined && client.caller !== undefined) {
+      client.count ??= new WatchCount();
+      const overQuota = userLimits.watchRefusal(client.call, client.caller, client.count);
+      if (overQuota !== undefined) return overQuota;
+    }
     if (this.#isFullFor(client.call)) return errors.tooManyWatchers.text;
     const isEmpty = rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(key, rangeEnd) >= 0;
     return isEmpty ? errors.watchRangeEmpty.text : undefined;

@@ -1,11 +1,13 @@
 /** Copies values that the member keeps for its own use into the counters. Called for each scrape. */
+
 import type { Counters } from '../base/counters.js';
 import { noMember } from '../base/ids.js';
+import { leaseBytes } from '../lease/store.js';
 import type { Assembled } from '../member/assembly.js';
 import { authRevisionKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 
 export function readMetrics(
-  { member, events, store, hub, background, deadlines, leaseTasks, repair, options, resources }: Assembled,
+  { member, events, store, hub, background, leases, deadlines, leaseTasks, repair, options, resources }: Assembled,
   counters: Counters,
 ): void {
   const { server, mvcc, lease } = counters;
@@ -23,6 +25,9 @@ export function readMetrics(
   server.proposalsFailed = member.failedProposals;
   server.isCopy = repair.isCopy ? 1 : 0;
   server.diskWaitSeconds = Math.max(0, member.nowMs() - member.logWaitsSinceMs) / 1000;
+  server.leaseBytes = leases.size * leaseBytes;
+  server.watchBytes = hub.memoryBytes;
+  server.watchBudgetBytes = Number.isFinite(resources.watcherBytes) ? Math.floor(resources.watcherBytes) : 0;
   server.turns = member.turns;
   server.hasNoQuota = Number.isFinite(options.quotaBytes) ? 0 : 1;
   server.quotaBackendBytes = server.hasNoQuota ? resources.estimatedQuotaBytes : options.quotaBytes;

@@ -25,6 +25,7 @@ import { AuditLog, type AuditSink } from '../rpc/clients/audit-log.js';
 import { FairShares, lanes } from '../rpc/clients/fair-shares.js';
 import { Meter } from '../rpc/clients/meter.js';
 import { QuotaGate } from '../rpc/clients/quota-gate.js';
+import { UserLimits } from '../rpc/clients/user-limits.js';
 import { clusterMethods } from '../rpc/cluster.js';
 import { clusterMaintenanceMethods } from '../rpc/cluster-maintenance.js';
 import { electionMethods } from '../rpc/election.js';
@@ -74,8 +75,9 @@ export interface MemberServices {
   readonly renewers: Renewers;
   readonly shares: FairShares;
   readonly admission: Admission;
-  /** Both are undefined without `--quotas-file`. */
+  /** These three are undefined without `--quotas-file`. */
   readonly quotas: Quotas | undefined;
+  readonly userLimits: UserLimits | undefined;
   readonly quotaGate: QuotaGate | undefined;
   /** The memory of the messages that wait for a restore or for a login. */
   readonly waiting: { readonly bytes: number };
@@ -96,15 +98,17 @@ export function memberServices(
   const lifetimeMs = assembled.options.tokenLifetimeMs;
   const localLogins = new LocalLogins({ store: auth, lifetimeMs, nowMs: () => member.nowMs(), random });
   const answers = new Answers(member, guard, internalLeases(assembled), localLogins);
+  const verdicts = new Verdicts(counters.server, log);
+  const quotas = options.quotas && quotasOf(assembled, taskQueue, options.quotas);
+  const userLimits = quotas && new UserLimits({ quotas, guard, leases, verdicts });
   const watch = new WatchMethod(
-    { answers, hub, counters: counters.server, random },
+    { answers, hub, counters: counters.server, random, userLimits },
     { maxRequestBytes, progressNotifyMs, watcherBytes: () => resources.watcherBytes },
   );
-  const verdicts = new Verdicts(counters.server, log);
   const admission = new Admission({ store, kv, alarms, resources }, verdicts);
   const nextLeaseId = () => ids.nextLeaseId();
   const { lessor, peerLessor } = lessorsOf(assembled, taskQueue);
-  const acquisition = { answers, store, hub, admission, taskQueue, nextLeaseId };
+  const acquisition = { answers, store, hub, admission, taskQueue, nextLeaseId, userLimits };
   const health = new Health(log, assembled.options.stopServingOnDefrag);
   const renewers = new Renewers(leases, () => member.nowMs());
   const meter = new Meter(guard, member.nowMs(), options.audit && new AuditLog(options.audit));
@@ -142,7 +146,17 @@ export function memberServices(
       storageVersion: () => maintenance.storageVersion ?? '',
     }),
     ...clusterMaintenanceMethods({ answers, log, transfer, downgrades, clusterVersion: () => members.version }),
-    ...leaseMethods({ answers, store: leases, deadlines, lessor, admission, taskQueue, renewers, nextLeaseId }),
+    ...leaseMethods({
+      answers,
+      store: leases,
+      deadlines,
+      lessor,
+      admission,
+      taskQueue,
+      renewers,
+      nextLeaseId,
+      userLimits,
+    }),
     ...lockMethods(acquisition),
     ...electionMethods(acquisition),
     ...health.methods(),
@@ -151,7 +165,6 @@ export function memberServices(
   const hashCheck = new HashCheck({ ...assembled, hashing: maintenance }, assembled.options.hashCheckMs);
   const leaders = new LeaderWatch(member);
   const { mode, restoring, boundary } = assembled;
-  const quotas = options.quotas && quotasOf(assembled, taskQueue, options.quotas);
   const waitingBytesMax = assembled.budget.quotaWaitBytes;
   const quotaGate = quotas && new QuotaGate({ quotas, answers, verdicts, maxTxnOps, maxRequestBytes, waitingBytesMax });
   const whole = {
@@ -192,18 +205,27 @@ export function memberServices(
     shares,
     admission,
     quotas,
+    userLimits,
     quotaGate,
     waiting: whole.waiting,
   };
 }
 
 function quotasOf(
-  { store, log, member, restoring, budget }: Assembled,
+  { store, log, member, restoring, budget, guard, options: { autoCompaction, usersByCertificate } }: Assembled,
   taskQueue: TaskQueue,
   options: QuotaOptions,
 ): Quotas {
   const sizes = options.sizes ?? { childrenMax: budget.quotaChildren, stepsPerSlice: 100 };
-  const quotas = new Quotas(options.source, { ...sizes, store, log, taskQueue, nowMs: () => member.nowMs() });
+  const quotas = new Quotas(options.source, {
+    ...sizes,
+    store,
+    log,
+    taskQueue,
+    autoCompaction,
+    hasUsers: () => usersByCertificate || !guard.isOpen,
+    nowMs: () => member.nowMs(),
+  });
   restoring.follow({ began: () => quotas.forgetCounts(), ended: () => quotas.recount() });
   return quotas;
 }

@@ -78,9 +78,9 @@ const runbooks = {
   },
   QuorateTenantNearLimit: {
     finding: { kind: 'tenantNearLimit', level, values },
-    note: '`quoratectl doctor` names the tenant. See [Quotas](../how-to/quotas.md).',
+    note: 'See [Quotas](../how-to/quotas.md).',
   },
-  QuorateQuotasFileUnusable: { finding: { kind: 'quotasUnusable', level, values } },
+  QuorateQuotasFileUnusable: { finding: { kind: 'quotasUnusable', level, values: { ...values, unlimited: 0 } } },
   QuorateReplicaCutOff: {
     note: "The [replica](../how-to/sites.md) answers only serializable reads, from data that grows stale. Unless the voters have alerts too, they are unaffected: check the network between the replica and the voters' peer URLs.",
   },

@@ -469,6 +469,7 @@ export const chinese = {
   Prefix: '前缀',
   '(no folder)': '（无目录）',
   Quotas: '配额',
+  Leases: '租约',
   'Prefix or user': '前缀或用户',
   Limit: '限制',
   'Written/s': '每秒写入',
@@ -742,8 +743,6 @@ export const chinese = {
   'A three-member cluster tolerates one failure.': '三个成员则可容忍一个故障。',
   'The members run different versions: {versions}.': '各成员的版本不同：{versions}。',
   'The quotas file of {name} is unusable.': '{name} 的配额文件无法使用。',
-  'The previous rules stay in force until the member restarts. After that, it has none.':
-    '原有规则在该成员重启前继续生效，重启后将没有任何规则。',
   "Correct the file. The member's log names the error, and no restart is needed.":
     '请修正该文件。成员日志中有具体错误，修正后无需重启。',
   'No quota rules are reported by {name}.': '{name} 未报告任何配额规则。',
@@ -754,8 +753,31 @@ export const chinese = {
   'Give every member the same file. It is reloaded without a restart.':
     '请为每个成员提供相同的文件。文件会自动重新加载，无需重启。',
   'A tenant uses {n}% of a quota.': '有租户已使用配额的 {n}%。',
-  'Delete some of its keys, slow it down, or raise its limit in the quotas file. To see what it stores:':
-    '请删除该租户的部分键、降低其速率，或在配额文件中提高限额。查看其存储的内容：',
+  'Leases fill the memory of {name}.': '租约占满了 {name} 的内存。',
+  'They take {usedBytes} of {limitBytes}. Deleting keys does not free them.':
+    '租约占用了 {limitBytes} 中的 {usedBytes}，删除键不会释放租约。',
+  'List them, and look up their clients at /quorate/lease-clients?ids=ID:':
+    '列出租约，并通过 /quorate/lease-clients?ids=ID 查找其客户端：',
+  'Stop the client that leaks them, and revoke its leases, which deletes their keys:':
+    '停止泄漏租约的客户端并撤销其租约（关联的键也会被删除）：',
+  'Watches fill the memory that {name} has for them.': '监听占满了 {name} 为其预留的内存。',
+  'They take {usedBytes} of {limitBytes}. Beyond that, new watches are refused.':
+    '监听占用了 {limitBytes} 中的 {usedBytes}，超出后新的监听将被拒绝。',
+  'Restart the client that leaks them. Run as root, quoratectl doctor names the clients with the most watches.':
+    '请重启泄漏监听的客户端。以 root 身份运行 quoratectl doctor 可列出监听最多的客户端。',
+  'A member keeps its previous rules until it restarts. One that starts with this file has none.':
+    '成员在重启前保留原有规则，使用该文件启动的成员则没有任何规则。',
+  'No limits are in force on {unlimited}.': '{unlimited} 上当前没有任何限额生效。',
+  'Reduce its usage, or raise its limit in the quotas file. Root sees its name in quoratectl doctor and on the Usage page. To see the prefixes that you may read:':
+    '请降低该租户的用量，或在配额文件中提高限额。root 可在 quoratectl doctor 和用量页面中看到其名称。查看你有权读取的前缀：',
+  'The quota rules for users apply to nobody on {name}.': '{name} 上针对用户的配额规则未对任何人生效。',
+  'Its clients have no user.': '其客户端没有用户身份。',
+  'Enable authentication, or set --client-cert-auth.': '请启用认证，或设置 --client-cert-auth。',
+  'One tenant can fill {name} with history, within its quotas.': '单个租户在配额之内即可用历史版本占满 {name}。',
+  'It may write {rateBytes} a second through each member, and history is kept for {keptSeconds}. That makes {historyBytes}, but there is room for {roomBytes}.':
+    '它每秒可通过每个成员写入 {rateBytes}，历史版本保留 {keptSeconds}，共计 {historyBytes}，而可用空间只有 {roomBytes}。',
+  'Lower the highest bytesPerSecond in the quotas file, compact sooner, or give the database more room.':
+    '请降低配额文件中最高的 bytesPerSecond、更早压缩历史，或为数据库提供更多空间。',
   'Finish the upgrade.': '请完成升级。',
   'A downgrade to {version} is in progress.': '已开始降级到 {version}。',
   'Restart each member with version {version}, or cancel the downgrade:': '将成员替换为 {version} 版本，或者：',

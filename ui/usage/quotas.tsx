@@ -14,6 +14,8 @@ export function Quotas({ rows }: { rows: readonly QuotaRow[] }) {
     keys: [t('Keys'), whole],
     bytesPerSecond: [t('Written/s'), size],
     requestsPerSecond: [t('Requests/s'), whole],
+    leases: [t('Leases'), whole],
+    watches: [t('Watchers'), whole],
   };
   return (
     <section>

@@ -20,6 +20,9 @@ const serverRows: Rows<ServerCounters> = [
     'stateBudgetBytes',
     'Memory that keys, revisions, leases, users and the v2 store may take; 0 for no limit.',
   ],
+  ['quorate_lease_memory_bytes', 'gauge', 'leaseBytes', 'Memory of leases, without their keys.'],
+  ['quorate_watch_memory_bytes', 'gauge', 'watchBytes', 'Memory of watches and their streams.'],
+  ['quorate_watch_memory_budget_bytes', 'gauge', 'watchBudgetBytes', 'Memory that watches may take; 0 for no limit.'],
   [
     'quorate_memory_pressure',
     'gauge',

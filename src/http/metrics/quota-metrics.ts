@@ -7,7 +7,18 @@ import type { Quotas } from '../../quotas/quotas.js';
 import type { Family } from './metrics-text.js';
 
 export function quotaFamilies(
-  quotas: Pick<Quotas, 'rules' | 'checksum' | 'source' | 'isCounting' | 'highestShares' | 'excesses'>,
+  quotas: Pick<
+    Quotas,
+    | 'rules'
+    | 'checksum'
+    | 'source'
+    | 'isCounting'
+    | 'highestShares'
+    | 'excesses'
+    | 'lacksUsers'
+    | 'bytesPerSecondMax'
+    | 'historySeconds'
+  >,
 ): readonly Family[] {
   return [
     {
@@ -27,6 +38,24 @@ export function quotaFamilies(
       help: '1 while the keys of some tenant are being counted, otherwise 0. Its limits on size apply afterwards.',
       type: 'gauge',
       samples: () => [[{}, Number(quotas.isCounting)]],
+    },
+    {
+      name: vitalMetrics.quotasLackUsers,
+      help: '1 if there are rules for users, but clients have no user.',
+      type: 'gauge',
+      samples: () => [[{}, Number(quotas.lacksUsers)]],
+    },
+    {
+      name: vitalMetrics.tenantBytesPerSecond,
+      help: 'The highest bytesPerSecond in force, with its reserves; 0 for none.',
+      type: 'gauge',
+      samples: () => [[{}, quotas.bytesPerSecondMax]],
+    },
+    {
+      name: vitalMetrics.historySeconds,
+      help: 'How long history stays until it is compacted.',
+      type: 'gauge',
+      samples: () => [[{}, quotas.historySeconds]],
     },
     {
       name: tenantShareMetric,

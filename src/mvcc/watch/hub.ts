@@ -453,6 +453,7 @@ export class WatchHub implements ChangeListener {
 
   #count({ stream: { sink }, group }: Watcher, change: number): void {
     this.#watchers += change;
+    sink.count?.add(change);
     if (sink.usage === undefined) return;
     sink.usage.watchers += change;
     sink.usage.watchBytes += change * (heapBytes.watcher + groupBytesOf(group));

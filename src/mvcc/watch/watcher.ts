@@ -109,6 +109,8 @@ export class WatcherGroup {
 export interface WatchSink {
   /** The client of the stream. It must not change. */
   readonly usage?: Usage | undefined;
+  /** Follows the number of the stream's live watchers. */
+  readonly count?: { add(change: number): void } | undefined;
   /** False while the stream has too much data queued. */
   readonly writable: boolean;
   /** Shrinks as the client reads a large response. */

@@ -358,3 +358,50 @@ test('a refusal spends no margin, and a spent margin holds back no transaction t
   match(put('k0', 2001), /quota exceeded/);
   equal(ask(KV.method.txn, { success: [deleteOp('k1'), putOp('k0', 2001)] }), 'ok');
 });
+
+test('a reload keeps the counts and the debts, and except lifts a limit', () => {
+  const [each, slow] = [
+    { eachChildOf: '/t/', keys: '40' },
+    { prefix: '/slow/', bytesPerSecond: '1kB' },
+  ];
+  const { ask, put, member, setRules } = started(each, slow);
+  for (const name of ['a', 'ü'])
+    equal(ask(KV.method.txn, { success: Array.from({ length: 40 }, (_, i) => putOp(`/t/${name}/${i}`)) }), 'ok');
+  equal(put('/slow/1', 100_000), 'ok');
+  const tenants = () => member.server.services.quotas?.prefixTenants ?? [];
+  const before = tenants();
+  setRules({ prefix: '/t/ü/', keys: '41' }, slow, { ...each, except: ['ü'] });
+  equal(tenants().filter((tenant) => before.includes(tenant)).length, 3);
+  match(put('/t/a/x'), /40 of 40 \(keys, rule 3/);
+  match(put('/slow/2'), /rate limit/);
+  equal(put('/t/ü/x'), 'ok');
+  match(put('/t/ü/y'), /41 of 41/);
+});
+
+test('leases count from before their rule, in a burst and for locks, until they end', () => {
+  const { ask, begin, end, few, setRules } = started();
+  const grant = (user = 'ann', ID = 0n) => begin(Lease.method.leaseGrant, { TTL: 30n, ID }, user);
+  const granted = (user: string) =>
+    Array.from({ length: 5 }, () => grant(user)).filter((call) => end(call) === 'ok').length;
+  equal(end(grant('ann', 7n)), 'ok');
+  few.pass(11_000);
+  setRules({ eachUser: 'true', leases: '3', except: ['big'] });
+  deepEqual(['ann', 'bob', 'big', 'root'].map(granted), [2, 3, 5, 5]);
+  equal(ask(Lock.method.lock, { name: utf8('a') }), 'quorate: quota exceeded: user ann uses 3 of 3 (leases, rule 1)');
+  match(end(grant('ann', 7n)), /already exists/);
+  equal(ask(Lease.method.leaseRevoke, { ID: 7n }), 'ok');
+  equal(granted('ann'), 1);
+  few.pass(35_000);
+  equal(granted('ann'), 3);
+});
+
+test('an observer counts as a watch', () => {
+  const { begin, end, few } = started({ user: 'ann', watches: '1' });
+  const observe = () => begin(Election.method.observe, { name: utf8('a') });
+  const first = observe();
+  match(end(observe()), /1 of 1 \(watches/);
+  first.cancel();
+  const next = observe();
+  few.pass(500);
+  equal(next.ended, false);
+});

@@ -24,6 +24,7 @@ import type { Call } from '../../wire/grpc/service.js';
 import type { RequestOp } from '../../wire/messages/txn-request.js';
 import { type Answers, refuse, refuseUnproposed } from '../answers.js';
 import { hasOperation, limitedRequest, type RequestLimits } from './limited-requests.js';
+import { userOf } from './user-limits.js';
 
 const waitMsMax = 500;
 
@@ -86,7 +87,7 @@ export class QuotaGate {
       else refuse(call, this.#parts.verdicts.refuse('queueFull', call.usage));
       return false;
     }
-    const user = this.#userOf(call, caller);
+    const user = quotas.hasUserRules ? userOf(quotas, guard, call, caller) : undefined;
     if (growth?.isExempt(user)) return true;
     const paced = quotas.pace(user, growth, this.#hasRoom(1) ? waitMsMax : 0);
     if (paced === 0) return true;
@@ -112,19 +113,6 @@ export class QuotaGate {
       if (isConfirmed) this.#checkBeganMs = Infinity;
     };
     this.#parts.answers.member.readIndex({ confirmed: () => ended(true), failed: () => ended(false) });
-  }
-
-  /** Without authentication, a client is known by the name in its certificate. */
-  #userOf(call: Call, caller: Caller): Tenant | undefined {
-    const { quotas, answers } = this.#parts;
-    if (!quotas.hasUserRules) return undefined;
-    const { guard } = answers;
-    if (guard.isOpen) {
-      const name = call.certificateName ?? call.commonName;
-      return name ? quotas.user(name, name === 'root') : undefined;
-    }
-    if (caller.username === '') return undefined;
-    return quotas.user(caller.username, guard.root(caller) === undefined);
   }
 
   /** The client may just have created the key, or made room, through another member. */

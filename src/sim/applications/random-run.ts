@@ -2,7 +2,7 @@
 import { Random } from '../../base/random.js';
 import { Monitor } from '../../client/channel/monitor.js';
 import { StreamCall } from '../../client/channel/stream-call.js';
-import type { Rule } from '../../quotas/rules.js';
+import { noLimits, type Rule } from '../../quotas/rules.js';
 import { type Application, Applications, type Conditions, outcomeOf } from './applications.js';
 import { type Connected, Deployment, type DeploymentOptions } from './deployment.js';
 import { type FaultName, faults, memberFaults, partialFaults } from './faults.js';
@@ -197,8 +197,5 @@ const unlimited: Rule = {
   name: '',
   warnOnly: false,
   exemptUpdates: [],
-  liveBytes: Infinity,
-  keys: Infinity,
-  bytesPerSecond: Infinity,
-  requestsPerSecond: Infinity,
+  ...noLimits,
 };

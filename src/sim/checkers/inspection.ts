@@ -32,7 +32,7 @@ import { WatchClient } from '../clients/watch-client.js';
 import type { SimHost } from '../machine/host.js';
 import { type Checker, rule, same } from './checker.js';
 import { answerLine } from './model.js';
-import { checkQuotaUsage } from './quota-usage.js';
+import { checkQuotaUsage, checkUserCounts } from './quota-usage.js';
 
 /** The default for `Drive.revisionsMax`. */
 const revisionsMax = 24;
@@ -92,6 +92,7 @@ export class Inspection {
     const { store } = this.#host.assembled;
     await this.#drive.until(() => !quotas.isCounting && !store.isChanging, 'the count of the quotas');
     this.#checker.follow(this.#host);
+    checkUserCounts(this.#host.server.services, this.#checker.model.leases.keys());
     checkQuotaUsage(quotas, this.#checker.model.store.keysOf('', '', store.revision));
   }
 

@@ -1,21 +1,22 @@
 /** Gives simulated members quotas that only warn, and compares what they count with the model. */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../../base/bytes.js';
+import type { LeaseId } from '../../base/ids.js';
 import { KeyValueSchema } from '../../gen/mvccpb/kv_pb.js';
 import type { Quotas } from '../../quotas/quotas.js';
-import type { Rule } from '../../quotas/rules.js';
+import { noLimits, type Rule } from '../../quotas/rules.js';
 import { keyBytes, keyText } from '../../server/fixtures/key-text.js';
 import type { Fact } from '../../server/fixtures/naive-store.js';
-import type { QuotaOptions } from '../../server/services.js';
+import type { MemberServices, QuotaOptions } from '../../server/services.js';
 import { same } from './checker.js';
 
 export const hasQuotas = (seed: number): boolean => seed % 2 === 0;
 
 const limits = {
+  ...noLimits,
   liveBytes: 1000,
   keys: 3,
   bytesPerSecond: 1000,
-  requestsPerSecond: Infinity,
   warnOnly: true,
   exemptUpdates: [],
 };
@@ -23,6 +24,7 @@ const parents = ['/', '/registry/', '/registry/pods/', 'users/', 'blobs/', 'long
 const rules = ['', 'a', 'd', ...parents].map(
   (name, at): Rule => ({ ...limits, number: at + 1, subject: parents.includes(name) ? 'eachChildOf' : 'prefix', name }),
 );
+rules.push({ ...limits, ...noLimits, number: rules.length + 1, subject: 'eachUser', name: '', leases: 2, watches: 2 });
 
 export const simulatedQuotas: QuotaOptions = {
   source: { rules, fault: undefined },
@@ -38,6 +40,18 @@ export function checkQuotaUsage(quotas: Quotas, live: readonly Fact[]): void {
     const bytes = own.reduce((sum, each) => sum + each.bytes, 0);
     same(`the usage of the prefix "${prefix}"`, `${tenant.keys} ${tenant.liveBytes}`, `${own.length} ${bytes}`);
   }
+}
+
+/** The simulated clients share the user `app`. It must be charged for no lease that has ended in the model. */
+export function checkUserCounts({ quotas, userLimits, meter }: MemberServices, liveLeases: Iterable<bigint>): void {
+  if (quotas === undefined) return;
+  const user = quotas.user('app', false);
+  const own = [...liveLeases].filter((id) => userLimits?.owners.ownerOf(id as LeaseId) === user);
+  same(
+    'the leases and watches of the user',
+    `${user.leases} ${user.watches}`,
+    `${own.length} ${meter.clients.of('cert:app').watchers}`,
+  );
 }
 
 function storedBytesOf({ key, value = '', main, version, lease, ...fact }: Fact): number {

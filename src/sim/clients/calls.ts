@@ -93,7 +93,7 @@ export class ClientWire {
     this.#client = new ClientConnection({ ...end, nowMs: schedule.nowMs }, limits);
     this.#server = host.server.grpc.connect({
       ...end,
-      facts: { peer: '127.0.0.1:1', secure: false },
+      facts: { peer: '127.0.0.1:1', secure: false, commonName: 'app' },
       nowMs: host.clockMs,
     });
   }

@@ -7,6 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { withoutCredentials } from '../../../base/redact.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
+import { isFullOfWatches } from '../../../diagnosis/space.js';
 import { isReplica } from '../../../diagnosis/vitals.js';
 import type { Command } from '../../command-tree.js';
 import { text } from '../../flags.js';
@@ -26,7 +27,7 @@ import { fetchMemberInfo, findMembers, type MemberInfo, withoutForeign } from '.
 import { MetricsCollector } from './metrics-collector.js';
 import { readinessFindings } from './readiness.js';
 import { SupportBundle } from './support-bundle.js';
-import { heavyClientLines, quotaLines, readUsage } from './usage-text.js';
+import { heavyClientLines, quotaLines, readUsage, watcherLines } from './usage-text.js';
 
 const timeoutMsMin = 2_000;
 /** How long `/readyz` may wait before it fails: the default request timeout, for the leader and then for a read. */
@@ -116,7 +117,8 @@ async function busyClients(session: Session, { members }: ClusterObservations): 
   const endpoints = withoutForeign(members).flatMap(({ status, endpoint }) => (status?.leader ? endpoint : []));
   if (endpoints.length === 0) return [];
   const usage = await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session));
-  return heavyClientLines(usage, addressingOf(session)('quoratectl top'));
+  const watchers = members.some(({ vitals }) => isFullOfWatches(vitals)) ? watcherLines(usage) : [];
+  return [...watchers, ...heavyClientLines(usage, addressingOf(session)('quoratectl top'))];
 }
 
 async function fullTenants(session: Session, { members }: ClusterObservations): Promise<string[]> {

@@ -5,7 +5,7 @@ import { visibleText } from '../../../base/visible-text.js';
 import { clusterQuotasOf, type QuotaReport, quotaText } from '../../../diagnosis/quotas.js';
 import { thresholds } from '../../../diagnosis/thresholds.js';
 import { type ClusterUsage, clusterUsageOf, heavyClients, type Rates } from '../../../diagnosis/usage.js';
-import type { MemberReports } from '../../../http/ui-api/views.js';
+import type { DiskUsage, MemberReports } from '../../../http/ui-api/views.js';
 import { errorText } from '../failure.js';
 import type { ViewApi } from '../view-api.js';
 import type { Line } from './frame.js';
@@ -62,14 +62,23 @@ export function heavyClientLines(usage: ClusterUsage | string, topCommand: strin
   });
 }
 
-/** The fullest tenants, and why a quotas file is unusable. Empty unless the caller is root. */
+export function watcherLines(usage: ClusterUsage | string): string[] {
+  return (typeof usage === 'string' ? [] : usage.clients)
+    .filter(({ watchers }) => watchers > 0)
+    .sort((a, b) => b.watchers - a.watchers)
+    .slice(0, 3)
+    .map(({ name, watchers }) => `Watches of ${visibleText(name)}: ${watchers}\n`);
+}
+
+/** The fullest tenants that the caller may see. Root also learns why a quotas file is unusable. */
 export async function quotaLines(api: ViewApi, timeoutMs: number): Promise<string[]> {
   const answer = await api.ask('GET', '/quorate/quotas', timeoutMs).catch(() => undefined);
   const { members = [] }: Partial<MemberReports<QuotaReport>> = Object(answer);
   const faults = members.flatMap(({ name, told }) =>
     told?.[0]?.fault ? `Quotas file of ${name}: ${told[0].fault}` : [],
   );
-  const rows = clusterQuotasOf(members.flatMap(({ told }) => told ?? []));
+  const own = answer === undefined && (await api.ask('GET', '/quorate/du?limit=20', timeoutMs).catch(() => undefined));
+  const { quotas: rows = clusterQuotasOf(members.flatMap(({ told }) => told ?? [])) }: Partial<DiskUsage> = Object(own);
   const shown = rows.filter(({ used, max }, at) => at < 3 || (at < 20 && used / max >= thresholds.tenantShare));
   return [...faults, ...shown.map((row) => `Quota: ${quotaText(row)}`)].map((line) => `${visibleText(line)}\n`);
 }

@@ -29,6 +29,7 @@ import { backupOf } from '../settings/backup.js';
 import { discoveryOf } from '../settings/discovery.js';
 import { localAddressOf } from '../settings/local-address.js';
 import { readRotation } from '../settings/log-rotation.js';
+import { quotaWarnings } from '../settings/quota-warnings.js';
 import { replacementOf } from '../settings/replacement.js';
 import { logTls, tlsOf } from '../settings/tls.js';
 import { tracingOf } from '../settings/tracing.js';
@@ -78,7 +79,10 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
     snapshotBytesPerSecond: config.snapshotSendRateMegabytes * 1e6 || undefined,
     isQuotaDefault: !origins.has('quotaBackendBytes'),
-    quotaKnown: (bytes) => logQuota(config.quotaBackendBytes || (Number.isFinite(bytes) ? 0 : -1), log),
+    quotaKnown: (bytes) => {
+      logQuota(config.quotaBackendBytes || (Number.isFinite(bytes) ? 0 : -1), log);
+      quotasFile?.warnWith((rules) => quotaWarnings(rules, config, bytes));
+    },
     backup: backupOf(config),
     replacement: replacementOf(config, tls.client, log),
     initialCorruptCheck: featureEnabled(config.featureGates, 'InitialCorruptCheck'),

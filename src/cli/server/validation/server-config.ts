@@ -5,14 +5,17 @@
  * This module is pure: the caller supplies all input, and gets back what to print or log.
  */
 
+import { quotaBytesOf } from '../../../apply/quota.js';
 import { redactArguments } from '../../../base/redact.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { finish } from '../../../base/work.js';
 import type { LogSettings } from '../../../host/logging/open-logger.js';
 import { parseRules } from '../../../host/quotas-file.js';
+import { isForUsers } from '../../../quotas/rules.js';
 import { configText } from '../config-file/config-text.js';
 import { help, usage, versionText } from '../help.js';
 import type { Config, OptionName } from '../options.js';
+import { quotaWarnings } from '../settings/quota-warnings.js';
 import { parseCommandLine } from '../sources/command-line.js';
 import { examine, type Findings, type Inputs, type Problem } from './examine.js';
 import type { Note } from './note.js';
@@ -63,20 +66,30 @@ export function startOf(inputs: Inputs): Start {
 /** Returns the output of `--check-config`: the effective configuration, or its errors. */
 function checked(inputs: Inputs, found: Findings): Print {
   const { problems: ofOptions, notes, config } = reportOf(found);
-  const problems = [...ofOptions, ...quotasProblems(inputs, config?.quotasFile ?? '')];
+  const { faults = [], warnings = [] } = config?.quotasFile ? checkQuotas(inputs, config, found) : {};
+  const problems = [...ofOptions, ...faults];
   const prefix = found.problems[0]?.report === 'failedToVerify' ? `${failedToVerify}: ` : '';
-  const stderr = prefix + joinLines([...problems, ...notes]);
+  const stderr = prefix + joinLines([...problems, ...notes, ...warnings]);
   if (found.settled === undefined || problems.length > 0) return printed('', stderr, 1);
   return printed(configText(found.settled.config, found.settled.origins), stderr, 0);
 }
 
 /** Only the check fails for this file. A member starts without its rules. */
-function quotasProblems({ readFile }: Inputs, path: string): readonly string[] {
-  if (path === '') return [];
-  const file = readFile(path);
-  if (!file.ok) return [`--quotas-file: ${file.why}`];
+function checkQuotas(
+  { readFile }: Inputs,
+  config: Config,
+  { settled }: Findings,
+): { faults?: string[]; warnings?: string[] } {
+  const file = readFile(config.quotasFile);
+  if (!file.ok) return { faults: [`--quotas-file: ${file.why}`] };
   const rules = finish(parseRules(file.content));
-  return rules.ok ? [] : [`--quotas-file: ${path}: ${visibleText(rules.why)}`];
+  if (!rules.ok) return { faults: [`--quotas-file: ${config.quotasFile}: ${visibleText(rules.why)}`] };
+  // Without the flag, only the data says whether the database has a quota.
+  const quotaBytes = settled?.origins.has('quotaBackendBytes') ? quotaBytesOf(config.quotaBackendBytes) : Infinity;
+  const warnings = quotaWarnings(rules.value, config, quotaBytes);
+  if (!config.clientCertAuth && rules.value.some(isForUsers))
+    warnings.push('without --client-cert-auth, the rules for users apply only while authentication is enabled');
+  return { warnings: warnings.map((text) => `--quotas-file: warning: ${visibleText(text)}`) };
 }
 
 function refusal(inputs: Inputs, first: Problem, found: Findings): Start {

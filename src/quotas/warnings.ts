@@ -1,0 +1,89 @@
+/** Finds valid rules that will not do what their author expects. */
+import { printBytes, quote } from '../base/go-text.js';
+import { limitNames } from '../diagnosis/quotas.js';
+import { exceptedPrefixes, isForUsers, type Rule } from './rules.js';
+import { rateWithReserves } from './tenant.js';
+
+/** Whether each tenant of `inner` lies within one tenant of `outer`. */
+function contains(outer: Rule, inner: Rule): boolean {
+  if (isForUsers(outer) !== isForUsers(inner) || !inner.name.startsWith(outer.name)) return false;
+  if (outer.subject === inner.subject && outer.name === inner.name)
+    return outer.except?.every((name) => inner.except?.includes(name)) ?? true;
+  switch (outer.subject) {
+    case 'prefix':
+      return true;
+    case 'user':
+      return false;
+    case 'eachUser':
+      return inner.name !== 'root' && !outer.except?.includes(inner.name);
+    case 'eachChildOf':
+      return (
+        inner.name.includes(outer.name.slice(-1), outer.name.length) &&
+        !exceptedPrefixes(outer).some((prefix) => inner.name.startsWith(prefix))
+      );
+  }
+}
+
+const enforcedAround = (rule: Rule, rules: readonly Rule[]): Rule[] =>
+  rules.filter((outer) => !outer.warnOnly && contains(outer, rule));
+
+export function ruleWarnings(rules: readonly Rule[]): string[] {
+  return rules.flatMap((rule) =>
+    [...slipsIn(rule), ...unreachableLimits(rule, rules)].map((text) => `rule ${rule.number}: ${text}`),
+  );
+}
+
+function* slipsIn({ subject, name, except = [] }: Rule): Generator<string> {
+  for (const each of [name, ...except])
+    if (/[*?]|^\^|\$\{|\{\{|\s$/.test(each))
+      yield `${quote(each)} is matched literally, including any wildcard, variable or space`;
+  if (subject !== 'eachChildOf') return;
+  for (const each of except)
+    if (each.includes(name.slice(-1)))
+      yield `except takes the names of children, such as shop, so ${quote(each)} matches none`;
+}
+
+function* unreachableLimits(rule: Rule, rules: readonly Rule[]): Generator<string> {
+  const around = enforcedAround(rule, rules);
+  for (const limit of limitNames) {
+    const lower = rule[limit] < Infinity ? around.find((outer) => outer[limit] < rule[limit]) : undefined;
+    if (lower === undefined) continue;
+    const unless = lower.subject === 'eachUser' && rule.subject === 'user' ? ' unless the user has the role root' : '';
+    const remedy =
+      lower.subject.startsWith('each') && lower.name !== rule.name ? '; list the tenant under its "except"' : '';
+    yield `its ${limit} never applies${unless}, because rule ${lower.number} sets a lower limit${remedy}`;
+  }
+}
+
+/** The rule with the highest `bytesPerSecond` that a tenant can reach. */
+export function fastestRule(rules: readonly Rule[]): Rule | undefined {
+  return rules
+    .filter((rule) => !rule.warnOnly && rule.bytesPerSecond < Infinity)
+    .sort((a, b) => b.bytesPerSecond - a.bytesPerSecond)
+    .find((rule) => enforcedAround(rule, rules).every((outer) => outer.bytesPerSecond >= rule.bytesPerSecond));
+}
+
+export interface HistoryRoom {
+  readonly members: number;
+  /** Undefined without automatic compaction. */
+  readonly spanMs: number | undefined;
+  readonly quotaBytes: number;
+}
+
+export function* historyWarnings(
+  rules: readonly Rule[],
+  { members, spanMs, quotaBytes }: HistoryRoom,
+): Generator<string> {
+  if (quotaBytes === Infinity) return;
+  const ofPrefixes = rules.filter((rule) => !rule.warnOnly && !isForUsers(rule));
+  const rated = ofPrefixes.filter((rule) => rule.bytesPerSecond < Infinity);
+  const unrated = ofPrefixes.find((rule) => !rated.some((each) => contains(each, rule) || contains(rule, each)));
+  if (unrated !== undefined)
+    yield `rule ${unrated.number}: without bytesPerSecond, one tenant can fill the database with history`;
+  const rule = fastestRule(rules);
+  if (rule === undefined || spanMs === undefined) return;
+  const [rate, seconds] = [Math.round(rateWithReserves(rule)), Math.ceil(spanMs / 1000)];
+  if (rate * members * seconds <= quotaBytes) return;
+  const product = `${printBytes(rate)} a second with the reserves, through ${members === 1 ? '1 member' : `${members} members`}, for ${seconds} s`;
+  yield `rule ${rule.number}: one tenant can store ${printBytes(rate * members * seconds)} of history (${product}), but the database's quota is ${printBytes(quotaBytes)}; lower bytesPerSecond or the retention`;
+}

@@ -1,0 +1,99 @@
+/**
+ * Counts each user's leases and watches on this member, and refuses a new one at a limit. It counts even while no rule
+ * limits them, so that a rule which is added during a leak finds the true number.
+ */
+import type { Caller } from '../../auth/caller.js';
+import type { Guard } from '../../auth/guard.js';
+import type { LeaseId } from '../../base/ids.js';
+import { quotaText } from '../../diagnosis/quotas.js';
+import type { LeaseStore } from '../../lease/store.js';
+import type { ProposalWaiter } from '../../member/ports/member-api.js';
+import type { Verdicts } from '../../member/proposals/admission.js';
+import { LeaseOwners } from '../../quotas/lease-owners.js';
+import type { Quotas } from '../../quotas/quotas.js';
+import type { User } from '../../quotas/tenant.js';
+import { errors } from '../../wire/errors.js';
+import type { Call } from '../../wire/grpc/service.js';
+
+export interface UserLimitsParts {
+  readonly quotas: Quotas;
+  readonly guard: Guard;
+  readonly leases: LeaseStore;
+  readonly verdicts: Verdicts;
+}
+
+/** Without authentication, a client is known by the name in its certificate. */
+export function userOf(quotas: Quotas, guard: Guard, call: Call, caller: Caller): User | undefined {
+  const name = guard.isOpen ? (call.certificateName ?? call.commonName) : caller.username;
+  return name ? quotas.user(name, guard.isOpen ? name === 'root' : guard.root(caller) === undefined) : undefined;
+}
+
+/** The live watches of one stream. They all count for the user who last asked for one. */
+export class WatchCount {
+  #user: User | undefined;
+  #watches = 0;
+
+  add(change: number): void {
+    this.#watches += change;
+    if (this.#user !== undefined) this.#user.watches += change;
+  }
+
+  moveTo(user: User | undefined): void {
+    const watches = this.#watches;
+    this.add(-watches);
+    this.#user = user;
+    this.add(watches);
+  }
+}
+
+export class UserLimits {
+  readonly owners: LeaseOwners;
+  readonly #parts: UserLimitsParts;
+
+  constructor(parts: UserLimitsParts) {
+    const owners = new LeaseOwners((id) => parts.leases.slotOf(id));
+    parts.leases.follow({ granted() {}, revoked: (slot) => owners.revoked(slot), restored: () => owners.restored() });
+    this.owners = owners;
+    this.#parts = parts;
+  }
+
+  /** Returns the waiter with which to propose the grant, or undefined if the call was refused. */
+  admitGrant(call: Call, id: LeaseId, waiter: ProposalWaiter): ProposalWaiter | undefined {
+    const { quotas, guard, leases } = this.#parts;
+    const user = waiter.caller && userOf(quotas, guard, call, waiter.caller);
+    if (user === undefined) return waiter;
+    // A client that repeats a grant must learn that its lease exists.
+    const isNew = !leases.has(id);
+    const refusal = isNew ? this.#refusal(call, user, 'leases') : undefined;
+    if (refusal !== undefined) return void call.fail(errors.quotaExceeded.code, refusal);
+    user.grants++;
+    return {
+      ...waiter,
+      applied: (outcome) => {
+        user.grants--;
+        if (outcome.kind === 'leaseGrant') this.owners.add(id, user);
+        waiter.applied(outcome);
+      },
+      failed: (error) => {
+        user.grants--;
+        waiter.failed(error);
+      },
+    };
+  }
+
+  /** Returns the text of the error if the stream may not have one more watch. */
+  watchRefusal(call: Call, caller: Caller, count: WatchCount): string | undefined {
+    const user = userOf(this.#parts.quotas, this.#parts.guard, call, caller);
+    count.moveTo(user);
+    return user && this.#refusal(call, user, 'watches');
+  }
+
+  #refusal({ usage }: Call, user: User, limit: 'leases' | 'watches'): string | undefined {
+    const { quotas, verdicts } = this.#parts;
+    const exceeded = quotas.exceededCount(user, limit);
+    if (exceeded === undefined) return undefined;
+    quotas.recordExcess(exceeded);
+    if (usage !== undefined) usage.refused++;
+    return `${errors[verdicts.refuse('tenantSize', usage)].text}: ${quotaText(quotas.rowOf(exceeded))}`;
+  }
+}

@@ -122,6 +122,7 @@ export const routeDemands = {
     '/quorate/keys': 'user',
     '/quorate/size': 'user',
     '/quorate/du': 'user',
+    '/quorate/quota-room': 'user',
     '/quorate/history': 'user',
     '/quorate/locks': 'user',
     '/quorate/backups': 'root',

@@ -27,15 +27,21 @@ const files = [first, second].map((member) => {
 await cluster.boot();
 const etcd = first.connect();
 const ctl = (...words) => outputOf(commandOf('quoratectl', `--endpoints=${first.url}`, ...words));
-const check = (path) => run(commandOf('quorate', '--check-config', `--quotas-file=${path}`));
+const check = (path, ...flags) => run(commandOf('quorate', '--check-config', `--quotas-file=${path}`, ...flags));
 
-test("the manual's files are valid", async (t) => {
+test("the manual's files are valid, and their history fits", async (t) => {
   const blocks = [...readFileSync(join(root, 'docs/how-to/quotas.md'), 'utf8').matchAll(/```yaml\n(rules:[^`]*)/g)];
   ok(blocks.length > 0);
   const path = join(tempDir(t), 'quotas.yaml');
   for (const [, block] of blocks) {
     writeFileSync(path, block);
-    equal((await check(path)).code, 0);
+    const three = '--initial-cluster=default=http://localhost:2380,b=http://localhost:2381,c=http://localhost:2382';
+    const keeping = (time) =>
+      check(path, three, '--quota-backend-bytes=2147483648', `--auto-compaction-retention=${time}`);
+    const { code, stderr } = await keeping('5m');
+    equal(code, 0);
+    doesNotMatch(stderr, /rule \d/);
+    match((await keeping('1h')).stderr, /history .* 3 members, for 7200 s/);
   }
 });
 
@@ -115,6 +121,20 @@ test('a full queue drains, and a copy slows down to a rate', async () => {
   equal(await etcd.count({ prefix: '/slow/' }), 20);
 });
 
+test('bulk commands warn beforehand if a quota will stop them, and only then', async () => {
+  const errorsOf = async (line, input) =>
+    (await run(commandOf('quoratectl', `--endpoints=${first.url}`, ...line.split(' ')), { input })).stderr;
+  const lines = (prefix, keys) => [...keys].map((key) => JSON.stringify({ key: prefix + key, value: 'v' })).join('\n');
+  const warning = /^Warning: a quota is expected to stop this: prefix \/full\/x\/ needs 4, but may use 3/;
+  equal(await errorsOf('import', lines('/four/', '1234')), '');
+  for (const verb of ['cp', 'mv']) match(await errorsOf(`${verb} --prefix --dry-run /four/ /full/x/`), warning);
+  match(await errorsOf(`make-mirror --prefix=/four/ --dest-prefix=/full/x/ ${second.url}`), warning);
+  for (let i = 0; i < 2; i++) equal(await errorsOf('import', lines('/full/x/', '123')), '');
+  match(await errorsOf('import', lines('/full/x/', '34')), warning);
+  equal(await errorsOf('mv /full/x/1 /full/x/9'), '');
+  await etcd.delete({ prefix: '/full/' });
+});
+
 test('a full queue can start', async () => {
   for (const [name, startsWhen] of Object.entries({ manual: 'manual', sized: { size: 2 } })) {
     const jobs = queue(etcd, `/full/${name}/q`, { startsWhen });
@@ -165,7 +185,7 @@ test('a changed file applies, and an unusable one keeps the rules but not the me
   await waitFor('the fault', async () => (await first.metric('quorate_tenant_rules_unusable')) === 1);
   await rejects(etcd.put('/tenants/a/5', 'v'), QuotaExceededError);
   await first.restart();
-  match(await ctl('doctor'), /^Quotas file of m1: rule 1: keys must be/m);
+  match(await ctl('doctor'), /No limits are in force on m1.*^Quotas file of m1: rule 1: keys must be/ms);
 });
 
 test('a user sees only the quotas of what it may read', async () => {
@@ -175,4 +195,9 @@ test('a user sees only the quotas of what it may read', async () => {
   const listing = await outputOf(commandOf('quoratectl', `--endpoints=${second.url}`, '--user=b:secret', 'du'));
   match(listing, /^\/tenants\/b\/ +keys/m);
   doesNotMatch(listing, /tenants\/a/);
+  const login = { method: 'POST', body: '{"name":"b","password":"secret"}' };
+  const { token } = await (await fetch(`${second.url}/v3/auth/authenticate`, login)).json();
+  const room = await (await fetch(`${second.url}/quorate/quota-room`, { headers: { authorization: token } })).json();
+  equal(room.tenants.map(([prefix]) => atob(prefix)).join(), '/tenants/b/');
+  equal(room.limits.map(({ rule }) => rule).join(), '1,1');
 });

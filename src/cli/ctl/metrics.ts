@@ -11,8 +11,11 @@ import type { Session } from './session.js';
 
 export type Metrics = (name: string) => number | undefined;
 
+const withScheme = (endpoint: string, isSecure: boolean): string =>
+  endpoint.includes('://') ? endpoint : urlOf(isSecure ? 'https' : 'http', endpoint);
+
 export const endpointUrl = (session: Session, endpoint: string): string =>
-  endpoint.includes('://') ? endpoint : urlOf(securityOf(session).tls === undefined ? 'http' : 'https', endpoint);
+  withScheme(endpoint, securityOf(session).tls !== undefined);
 
 /** Fetches the body of a page. Rejects if the member does not respond. */
 export async function fetchPage(session: Session, endpoint: string, path: string, timeoutMs: number): Promise<string> {
@@ -24,10 +27,19 @@ export async function requestAt(
   endpoint: string,
   sent: Omit<HttpRequest, 'dialing'>,
 ): Promise<HttpReply> {
+  return requestWith(securityOf(session).tls, endpoint, sent);
+}
+
+/** The same for a cluster that has other TLS settings than the session. */
+export async function requestWith(
+  tls: ReturnType<typeof securityOf>['tls'],
+  endpoint: string,
+  sent: Omit<HttpRequest, 'dialing'>,
+): Promise<HttpReply> {
   const { request } = await import('../../net/http-client.js');
   const { SecureDialing } = await import('../../net/tls/secure-dialing.js');
-  const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
-  return request(endpointUrl(session, endpoint), { ...sent, dialing });
+  const dialing = new SecureDialing(tls ?? {}, silentLogger);
+  return request(withScheme(endpoint, tls !== undefined), { ...sent, dialing });
 }
 
 /** Returns the member's repair progress, or undefined if it reports none. */

@@ -3,13 +3,15 @@
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { countText } from '../../base/count-text.js';
 import { faultText } from '../../base/fault.js';
+import { parseJson } from '../../base/json.js';
 import { Channel } from '../../client/channel/channel.js';
 import { EtcdError } from '../../client/errors.js';
 import { type Span, spanOf } from '../../client/kv/keys.js';
 import { pagesOf } from '../../client/kv/pages.js';
 import { paced } from '../../client/paced-caller.js';
 import { Backoff } from '../../client/retry.js';
-import { type Event, EventEventType, type KeyValue } from '../../gen/api.js';
+import { authService, type Event, EventEventType, type KeyValue } from '../../gen/api.js';
+import { pageHeader } from '../../http/page-requests.js';
 import type { Command } from '../command-tree.js';
 import { int, on, text, uint } from '../flags.js';
 import { argumentBytes } from './argument-bytes.js';
@@ -17,6 +19,8 @@ import { BatchWriter, type Write } from './batch-writer.js';
 import { userAndPassword } from './connect.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 import { groups } from './groups.js';
+import { requestWith } from './metrics.js';
+import { forecastTimeoutMs, pairsUnder, warnOfQuotas } from './quota-forecast.js';
 import { inSession, type Session } from './session.js';
 import { aheadBytes, cancellationOf, ResponseWatch } from './watch/response-watch.js';
 
@@ -48,11 +52,12 @@ export const makeMirrorCommand: Command = {
     const destination = session.onlyArgument('make-mirror takes one destination argument');
     if (session.isOn('no-dest-prefix') && session.text('dest-prefix') !== '')
       throw badArguments('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
-    const target = await openTarget(session, destination);
+    const { target, get } = await openTarget(session, destination);
     const mirror = new Mirror(session, target);
     session.output.becomeLog?.();
     const report = setInterval(() => session.print(`${mirror.total}\n`), reportMs);
     try {
+      await mirror.forecast(target, get);
       await mirror.run();
     } finally {
       clearInterval(report);
@@ -63,14 +68,17 @@ export const makeMirrorCommand: Command = {
   }),
 };
 
-async function openTarget(session: Session, endpoint: string): Promise<Channel> {
+/** Fetches one of the destination's `/quorate/` pages. */
+type Get = (path: string) => Promise<unknown>;
+
+async function openTarget(session: Session, endpoint: string): Promise<{ target: Channel; get: Get }> {
   const file = (name: string) => session.text(name) || undefined;
   const [cert, key, ca, user] = ['dest-cert', 'dest-key', 'dest-cacert', 'dest-user'].map(file);
   const isPlain = session.isOn('dest-insecure-transport') && (cert ?? key ?? ca) === undefined;
   const prompt = 'Destination Password: ';
   const login = user && (await userAndPassword(session, user, session.text('dest-password'), prompt));
   try {
-    return new Channel({
+    const target = new Channel({
       endpoints: endpoint,
       dialTimeoutMs: session.connectTimeoutMs,
       keepaliveTimeMs: session.durationMs('keepalive-time'),
@@ -81,6 +89,25 @@ async function openTarget(session: Session, endpoint: string): Promise<Channel> 
       ...(!isPlain && { tls: { cert, key, ca } }),
       ...(login || {}),
     });
+    const get: Get = async (path) => {
+      const timeoutMs = forecastTimeoutMs;
+      const send = (more = {}) =>
+        requestWith(isPlain ? undefined : { cert, key, ca }, endpoint, {
+          method: 'GET',
+          path,
+          timeoutMs,
+          headers: { [pageHeader]: 'quoratectl', ...more },
+        });
+      const reply = await send();
+      if (!login || ![401, 403].includes(reply.status)) return parseJson(reply.body);
+      const { token } = await target.call(
+        authService.authenticate,
+        { name: login.user, password: login.password },
+        { timeoutMs },
+      );
+      return parseJson((await send({ Authorization: token })).body);
+    };
+    return { target, get };
   } catch (cause) {
     throw badArguments(faultText(cause));
   }
@@ -126,6 +153,17 @@ class Mirror {
         }
       },
     });
+  }
+
+  /** Warns if the first copy does not fit the destination's quotas. */
+  async forecast(target: Channel, get: Get): Promise<void> {
+    if (this.#session.number('rev') > 1) return;
+    const writes = () => this.#firstCopy();
+    await warnOfQuotas(this.#session, { under: this.#targetPrefix, writes, target: { cluster: paced(target), get } });
+  }
+
+  async *#firstCopy(): AsyncGenerator<Write> {
+    for await (const pair of pairsUnder(this.#session.bulkCaller(), this.#prefix)) yield this.#put(pair);
   }
 
   async run(): Promise<never> {

@@ -23,6 +23,7 @@ import { locksView } from './locks-view.js';
 import { memberView, sampleCountsOf } from './member-view.js';
 import { pageHeaders } from './page.js';
 import { Query } from './query.js';
+import { quotaRoomView } from './quota-room-view.js';
 import { sizeView } from './size-view.js';
 import type { ViewedMember } from './viewed-member.js';
 
@@ -54,7 +55,14 @@ const busiestIn = (table: UsageTable, nowMs: number): UsageRow[] =>
       total: totalsOf(usage),
     }));
 
-const keyViews = { keys: folderView, size: sizeView, du: duView, history: historyView, locks: locksView };
+const keyViews = {
+  keys: folderView,
+  size: sizeView,
+  du: duView,
+  history: historyView,
+  locks: locksView,
+  'quota-room': quotaRoomView,
+};
 
 /** The routes that other members query on the peer port. */
 export function peerViewRoutes(parts: ViewedMember, instruments: ViewSources): readonly HttpRoute[] {

@@ -74,7 +74,7 @@ async function restorePrefix(session: Session): Promise<void> {
           chains: wanted.cluster.chains,
           revision: Number((await headerNow())?.revision),
         });
-      await restore.run(prefix, state.pairs(prefix));
+      await restore.run(prefix, () => state.pairs(prefix));
     });
   } catch (cause) {
     if (cause instanceof EtcdError || cause instanceof Failure) throw cause;

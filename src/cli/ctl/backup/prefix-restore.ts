@@ -3,12 +3,11 @@
 import type { StoredPair } from '../../../backup/restore/restored-state.js';
 import { type Bytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import { visibleText } from '../../../base/visible-text.js';
-import { spanOf } from '../../../client/kv/keys.js';
-import { pagesOf } from '../../../client/kv/pages.js';
 import { type KeyValue, leaseService } from '../../../gen/api.js';
 import { joinByKey } from '../../key-pairs.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
 import { briefText } from '../data/plain-text.js';
+import { pairsUnder, warnOfQuotas } from '../quota-forecast.js';
 import type { Session } from '../session.js';
 
 /** The possible outcomes for a key, each with its dry-run label and its singular and plural summary lines. */
@@ -53,9 +52,12 @@ export class PrefixRestore {
     );
   }
 
-  async run(prefix: Bytes, saved: Iterator<StoredPair>): Promise<void> {
+  async run(prefix: Bytes, saved: () => Iterator<StoredPair>): Promise<void> {
+    await warnOfQuotas(this.#session, { under: prefix, writes: () => this.#planned(prefix, saved()) });
+    // A lease may have ended during the forecast.
+    this.#leases.clear();
     const isPreview = this.#session.isOn('dry-run');
-    for await (const [old, live] of joinByKey(saved, this.#livePairs(prefix))) {
+    for await (const [old, live] of joinByKey(saved(), pairsUnder(this.#session.bulkCaller(), prefix))) {
       const decided = await this.#decide(old, live);
       const action = typeof decided === 'string' ? decided : actionOf(decided);
       if (isPreview && action !== 'same') this.#session.print(previewLine(action, old, live));
@@ -99,8 +101,11 @@ export class PrefixRestore {
     return isAlive;
   }
 
-  async *#livePairs(prefix: Bytes): AsyncGenerator<KeyValue> {
-    for await (const { kvs } of pagesOf(this.#session.bulkCaller(), spanOf({ prefix }, noBytes), {})) yield* kvs;
+  async *#planned(prefix: Bytes, saved: Iterator<StoredPair>): AsyncGenerator<Write> {
+    for await (const [old, live] of joinByKey(saved, pairsUnder(this.#session.bulkCaller(), prefix))) {
+      const decided = await this.#decide(old, live);
+      if (typeof decided !== 'string') yield decided;
+    }
   }
 
   #count(action: Action): void {

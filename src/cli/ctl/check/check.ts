@@ -12,6 +12,7 @@ import { badFeature, errorText, exitCode, Failure, invalidInput } from '../failu
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
 import { fetchMetrics } from '../metrics.js';
+import { warnOfLoad } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import { Load } from './load.js';
 
@@ -109,6 +110,8 @@ const perfCommand: Command = {
     const rate = rates[sizeOf(session)];
     await demandEmpty(session, "'");
     const options = { ...rate, prefix: session.text('prefix'), keyBytes: 256, valueBytes: 1024 };
+    const [perSecond, bytesEach] = [rate.writesPerSecond, options.keyBytes + options.valueBytes];
+    await warnOfLoad(session, options.prefix, { keys: perSecond * perfSeconds, bytesEach, perSecond });
     const load = new Load(await session.channel(), options);
     await load.run((_begun, seconds) => seconds >= perfSeconds);
     await clean(session).catch((cause: unknown) =>
@@ -144,6 +147,11 @@ const datascaleCommand: Command = {
       `Start data scale check for work load [${pairs} key-value pairs, 1024 bytes per key-value, ${clients} concurrent clients].\n`,
     );
     const options = { clients, prefix: session.text('prefix'), keyBytes: 512, valueBytes: 512 };
+    await warnOfLoad(session, options.prefix, {
+      keys: pairs,
+      bytesEach: options.keyBytes + options.valueBytes,
+      perSecond: 0,
+    });
     const load = new Load(await session.channel(), options);
     await load.run((begun) => begun >= pairs);
     const used = (await memoryOf(session, 'after')) - before;

@@ -1,14 +1,17 @@
 /** `quoratectl cp` and `quoratectl mv`. The decisions are in `relocation.ts`. */
-import type { Bytes } from '../../../base/bytes.js';
+
+import { type Bytes, concatBytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/count-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
+import type { Write } from '../batch-writer.js';
 import { interruptSignal } from '../concurrency/interruption.js';
 import { badArguments, exitCode, Failure, withNote } from '../failure.js';
 import { groups } from '../groups.js';
+import { pairsUnder, warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import {
   drive,
@@ -84,6 +87,7 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
     session.output.err(
       `Warning: some of the keys belong to these locks or elections:\n${keyLines(plan.locks.map((name) => visibleText(name)))}Once they are moved, a waiter takes over while the holder goes on working. Stop their clients first.\n`,
     );
+  await warnOfQuotas(session, { under: job.to, writes: () => writesOf(session, job, plan) });
   const mayOverwrite = session.isOn('overwrite') || job.keepsNewer === true;
   if (session.isOn('dry-run')) return session.print(previewOf(plan, verb, mayOverwrite));
   if (plan.replaced.length > 0 && !mayOverwrite)
@@ -105,6 +109,19 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
       : 'in several transactions, not atomically';
   session.print(`${past} ${countText(run.done, 'key')} ${how}\n`);
   if (outcome.kind === 'inSteps' && outcome.left > 0) throw failure(leftoverText(outcome, job));
+}
+
+async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGenerator<Write> {
+  const cluster = session.bulkCaller();
+  const sources = job.isPrefix
+    ? pairsUnder(cluster, job.from)
+    : (await cluster.call(kvService.range, { key: job.from })).kvs;
+  // A single transaction deletes a prefix as a range, which a quota does not count in its favor.
+  const makesRoom = job.kind === 'move' && !(job.isPrefix && plan.fitsOneTxn);
+  for await (const { key, value } of sources) {
+    if (makesRoom) yield { key, put: undefined };
+    yield { key: concatBytes([job.to, key.subarray(job.from.length)]), put: { value } };
+  }
 }
 
 const refusals = {

@@ -1,6 +1,8 @@
 /** `quoratectl import`: validates a file of exported keys, then writes them. */
+
 import { createReadStream, statSync } from 'node:fs';
 import { Readable } from 'node:stream';
+import { noBytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/count-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
@@ -10,6 +12,7 @@ import { BatchWriter } from '../batch-writer.js';
 import { interruptSignal } from '../concurrency/interruption.js';
 import { badArguments, invalidInput, withNote } from '../failure.js';
 import { groups } from '../groups.js';
+import { warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import { readChunks } from '../stdin.js';
 import { batchesOf, InvalidRecord, PairReader, type ReadPair } from './pair-file.js';
@@ -37,6 +40,14 @@ Keys that had a lease are skipped, because without it they would never expire.`,
     } catch (cause) {
       throw withNote(cause, 'Nothing was imported.');
     }
+    await warnOfQuotas(session, {
+      under: noBytes,
+      async *writes() {
+        const modRevision = session.isOn('keep-existing') ? 0 : undefined;
+        for await (const { key, value, hasLease } of pairsIn(open()))
+          if (!hasLease || session.isOn('with-leased')) yield { key, modRevision, put: { value } };
+      },
+    });
     await writeAll(session, pairsIn(open()));
   }),
 };

@@ -284,7 +284,7 @@ function* readPage(job: Relocation, { key, limit }: Cursor): Steps<Page> {
   return { items, revision: revisionOf(result), next };
 }
 
-function* lookUp(keys: readonly Bytes[]): Steps<(KeyValue | undefined)[]> {
+export function* lookUp(keys: readonly Bytes[]): Steps<(KeyValue | undefined)[]> {
   if (keys.length === 0) return [];
   const ranges = keys.map((key) => ({ requestRange: { key } }));
   const result = keys.length === 1 ? yield* read(ranges) : yield { success: ranges };

@@ -1,0 +1,147 @@
+/**
+ * Warns before a bulk write that a quota will stop. It only warns, because other clients change the usage meanwhile,
+ * and it is silent if the endpoint does not tell its quotas.
+ */
+import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import { visibleText } from '../../base/visible-text.js';
+import { EtcdError } from '../../client/errors.js';
+import { spanOf } from '../../client/kv/keys.js';
+import { pagesOf } from '../../client/kv/pages.js';
+import { amountText } from '../../diagnosis/quotas.js';
+import { type KeyValue, kvService } from '../../gen/api.js';
+import type { QuotaRoom } from '../../http/ui-api/quota-room-view.js';
+import { marginOf } from '../../quotas/tenant.js';
+import type { Write } from './batch-writer.js';
+import { drive, lookUp } from './data/relocation.js';
+import type { Session } from './session.js';
+import { ViewApi } from './view-api.js';
+
+export const forecastTimeoutMs = 2000;
+/** What a stored pair has beside its key and value, roughly. */
+const pairBytes = 12;
+const lookUpsMax = 64;
+const warningsMax = 10;
+
+type Limit = QuotaRoom['limits'][number];
+type Sizes = { keys: number; liveBytes: number };
+type Cluster = Parameters<typeof pagesOf>[0];
+
+/** Keys and prefixes have one character for each byte here. */
+const chars = (key: Bytes): string => Buffer.from(key).toString('latin1');
+const sizeOf = (key: Bytes, pair: { readonly value: Bytes } | undefined): number =>
+  pair === undefined ? 0 : pairBytes + key.length + pair.value.length;
+
+/** What the tenants would use after some writes, and the limits that would refuse one of them. */
+class Projection {
+  readonly #limits: readonly Limit[];
+  readonly #used: Map<string, Sizes>;
+  readonly #exceeded = new Map<string, { tenant: string; limit: Limit; needed: number }>();
+
+  constructor({ limits, tenants }: QuotaRoom) {
+    const ofText = (text: string) => chars(utf8(text));
+    this.#limits = limits.map((each) => ({ ...each, prefix: ofText(each.prefix), except: each.except.map(ofText) }));
+    this.#used = new Map(tenants.map(([name, keys, liveBytes]) => [atob(name), { keys, liveBytes }]));
+  }
+
+  add(key: string, growth: Sizes, bytesPerSecond = 0): void {
+    const grown = new Set<string>();
+    for (const limit of this.#limits) {
+      const tenant = tenantOf(key, limit);
+      if (tenant === undefined) continue;
+      const used = this.#used.get(tenant) ?? { keys: 0, liveBytes: 0 };
+      if (!grown.has(tenant)) {
+        used.keys += growth.keys;
+        used.liveBytes += growth.liveBytes;
+        this.#used.set(tenant, used);
+        grown.add(tenant);
+      }
+      const { limit: name, max, rule } = limit;
+      if (name !== 'bytesPerSecond' && growth[name] <= 0) continue;
+      const needed = name === 'bytesPerSecond' ? bytesPerSecond : used[name];
+      const margin = name === 'liveBytes' && growth.keys === 0 ? marginOf(name, max) : 0;
+      if (needed > max + margin) this.#exceeded.set(`${rule} ${name} ${tenant}`, { tenant, limit, needed });
+    }
+  }
+
+  /** A size of 0 means that the key does not exist. */
+  resize(key: string, before: number, after: number): void {
+    this.add(key, { keys: Math.sign(after) - Math.sign(before), liveBytes: after - before });
+  }
+
+  get warnings(): string[] {
+    return [...this.#exceeded.values()].slice(0, warningsMax).map(({ tenant, needed, limit: { limit, max, rule } }) => {
+      const name = visibleText(Buffer.from(tenant, 'latin1')) || '""';
+      return `Warning: a quota is expected to stop this: prefix ${name} needs ${amountText(limit, needed)}, but may use ${amountText(limit, max)} (${limit}, rule ${rule}).\n`;
+    });
+  }
+}
+
+function tenantOf(key: string, { prefix, eachChild, except }: Limit): string | undefined {
+  if (!key.startsWith(prefix)) return undefined;
+  if (!eachChild) return prefix;
+  const child = key.slice(0, key.indexOf(prefix.slice(-1), prefix.length) + 1);
+  return child === '' || except.includes(child) ? undefined : child;
+}
+
+export interface BulkWrite {
+  /** The prefix of all keys that it puts. */
+  readonly under: Bytes;
+  /** Lists the writes in order. It is called only if there is a quota, and then up to twice. */
+  writes(): AsyncIterable<Write>;
+  /** By default, the session's cluster. */
+  readonly target?: { readonly cluster: Cluster; get(path: string): Promise<unknown> };
+}
+
+async function roomOf(session: Session, { under, target }: Omit<BulkWrite, 'writes'>): Promise<QuotaRoom> {
+  const path = `/quorate/quota-room?under=${Buffer.from(under).toString('hex').replace(/../g, '%$&')}`;
+  const answer = target?.get(path) ?? new ViewApi(session, 'quotas').ask('GET', path, forecastTimeoutMs);
+  return { limits: [], tenants: [], ...Object(await answer.catch(() => undefined)) };
+}
+
+export async function warnOfQuotas(session: Session, bulk: BulkWrite): Promise<void> {
+  await session.channel();
+  const room = await roomOf(session, bulk);
+  if (room.limits.every(({ limit }) => limit === 'bytesPerSecond')) return;
+  try {
+    // If it fits even with every key new, the destination need not be read.
+    const most = new Projection(room);
+    for await (const { key, put } of bulk.writes()) most.resize(chars(key), 0, sizeOf(key, put));
+    if (most.warnings.length === 0) return;
+    const { warnings } = await project(room, bulk.writes(), bulk.target?.cluster ?? session.bulkCaller());
+    for (const warning of warnings) session.output.err(warning);
+  } catch (cause) {
+    if (!(cause instanceof EtcdError)) throw cause;
+    session.output.err(`Warning: cannot tell whether this fits the quotas: ${visibleText(cause.text)}\n`);
+  }
+}
+
+async function project(room: QuotaRoom, writes: AsyncIterable<Write>, cluster: Cluster): Promise<Projection> {
+  const projection = new Projection(room);
+  const add = async (batch: readonly Write[]) => {
+    const existing = await drive(lookUp(batch.map(({ key }) => key)), (txn) => cluster.call(kvService.txn, txn));
+    for (const [at, { key, put, modRevision }] of batch.entries())
+      if (modRevision !== 0 || existing[at] === undefined)
+        projection.resize(chars(key), sizeOf(key, existing[at]), sizeOf(key, put));
+  };
+  const batch: Write[] = [];
+  for await (const write of writes) if (batch.push(write) === lookUpsMax) await add(batch.splice(0));
+  await add(batch);
+  return projection;
+}
+
+/** For a load test, which puts new keys under a prefix and does not slow down to a rate. */
+export async function warnOfLoad(
+  session: Session,
+  prefix: string,
+  load: { readonly keys: number; readonly bytesEach: number; readonly perSecond: number },
+): Promise<void> {
+  const under = utf8(prefix);
+  const projection = new Projection(await roomOf(session, { under }));
+  const bytes = pairBytes + under.length + load.bytesEach;
+  projection.add(chars(under), { keys: load.keys, liveBytes: load.keys * bytes }, load.perSecond * bytes);
+  for (const warning of projection.warnings) session.output.err(warning);
+}
+
+export async function* pairsUnder(cluster: Cluster, prefix: Bytes): AsyncGenerator<KeyValue> {
+  for await (const { kvs } of pagesOf(cluster, spanOf({ prefix }, noBytes), {})) yield* kvs;
+}

@@ -1,0 +1,53 @@
+/** `/quorate/quota-room`: the enforced rules and the usage of the prefixes that the caller may read whole. */
+import { base64Encode } from '@bufbuild/protobuf/wire';
+import { type Bytes, noBytes, startsWith, utf8 } from '../../base/bytes.js';
+import { endOfPrefix } from '../../base/range-ends.js';
+import type { Work } from '../../base/work.js';
+import { exceptedPrefixes, isForUsers } from '../../quotas/rules.js';
+import { within } from './key-tree.js';
+import { covers, type KeyView, type KeyViewParts } from './key-view.js';
+
+export type QuotaRoom = {
+  readonly limits: readonly {
+    readonly rule: number;
+    readonly prefix: string;
+    readonly eachChild: boolean;
+    /** Whole prefixes. */
+    readonly except: readonly string[];
+    readonly limit: (typeof prefixLimits)[number];
+    readonly max: number;
+  }[];
+  readonly tenants: readonly (readonly [prefixBase64: string, keys: number, liveBytes: number])[];
+};
+
+const prefixLimits = ['keys', 'liveBytes', 'bytesPerSecond'] as const;
+const tenantsPerSlice = 2000;
+const rangeOf = (start: Bytes) => ({ start, end: endOfPrefix(start) });
+
+export const quotaRoomView: KeyView = (parts, query, answer) => {
+  parts.taskQueue.compute(
+    () => roomOf(parts, query.get('under') ?? noBytes),
+    (json) => answer({ json }),
+    parts.usage,
+  );
+};
+
+function* roomOf({ quotas, readable }: KeyViewParts, under: Bytes): Work<QuotaRoom> {
+  const overlaps = (prefix: Bytes) => startsWith(prefix, under) || startsWith(under, prefix);
+  const isPartlyShown = (prefix: Bytes) => overlaps(prefix) && [...within(readable, rangeOf(prefix))].length > 0;
+  const isShown = (prefix: Bytes) => overlaps(prefix) && covers(readable, rangeOf(prefix));
+  const limits = (quotas?.rules ?? []).flatMap((rule) => {
+    const eachChild = rule.subject === 'eachChildOf';
+    if (rule.warnOnly || isForUsers(rule) || !(eachChild ? isPartlyShown : isShown)(utf8(rule.name))) return [];
+    const except = exceptedPrefixes(rule).filter((prefix) => isPartlyShown(utf8(prefix)));
+    return prefixLimits
+      .filter((limit) => rule[limit] < Infinity)
+      .map((limit) => ({ rule: rule.number, prefix: rule.name, eachChild, except, limit, max: rule[limit] }));
+  });
+  const tenants: QuotaRoom['tenants'][number][] = [];
+  for (const [at, { name, keys, liveBytes }] of (quotas?.prefixTenants ?? []).entries()) {
+    if (isShown(name)) tenants.push([base64Encode(name), keys, liveBytes]);
+    if (at % tenantsPerSlice === 0) yield;
+  }
+  return { limits, tenants };
+}

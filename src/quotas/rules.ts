@@ -137,7 +137,7 @@ function nameFault(subject: Rule['subject'], name: string): string | undefined {
   if (subject === 'eachUser') return booleanOf(name) === true ? undefined : 'eachUser must be true';
   if (utf8(name).length > nameBytesMax) return `${subject} is longer than ${nameBytesMax} bytes`;
   if (/(^|[/:])\*+(\/|$)/.test(name)) return `${subject} takes no wildcard; see eachChildOf and eachUser`;
-  if (/^[“”‘’\s]/.test(name)) return `${subject} begins with a space or a typographic quotation mark`;
+  if (/^\s/.test(name)) return `${subject} begins with a space`;
   if (subject === 'eachChildOf' && !/[/:]$/.test(name)) return 'eachChildOf must end with "/" or ":"';
   return subject === 'user' && name === '' ? 'user is empty' : undefined;
 }

@@ -20,7 +20,7 @@ test('slips and unreachable limits are named', () => {
   match(warned(each, more), /^rule 2: its keys never applies.*except/);
   match(warned({ eachUser: 'true', leases: '1' }, { user: 'a', leases: '2' }), /leases never applies/);
   match(warned({ ...each, except: ['/t/a/'] }), /matches none/);
-  match(warned({ ...more, prefix: '/a*' }), /literally/);
+  for (const prefix of ['/a*', '“/a/”']) match(warned({ ...more, prefix }), /literally/);
   for (const change of [{ except: ['a'] }, { except: ['a/'] }, { warnOnly: 'true' }])
     equal(warned({ ...each, ...change }, more, { ...more, prefix: '/t/' }), '');
 });

@@ -35,8 +35,8 @@ export function ruleWarnings(rules: readonly Rule[]): string[] {
 
 function* slipsIn({ subject, name, except = [] }: Rule): Generator<string> {
   for (const each of [name, ...except])
-    if (/[*?]|^\^|\$\{|\{\{|\s$/.test(each))
-      yield `${quote(each)} is matched literally, including any wildcard, variable or space`;
+    if (/[*?]|^[\u2018-\u201e^]|\$\{|\{\{|\s$/.test(each))
+      yield `${quote(each)} is matched literally, including any wildcard, variable, quotation mark or space`;
   if (subject !== 'eachChildOf') return;
   for (const each of except)
     if (each.includes(name.slice(-1)))

@@ -23,8 +23,8 @@ WARNING: The members will reject all of quotas.rules: {{ . }}.
 {{- range concat (list $prefix (.user | default "")) (.exemptUpdates | default list) }}
 {{- if gt (len .) 1024 }}
 a name is longer than 1024 bytes
-{{- else if regexMatch `^[“”‘’\s\v\p{Z}\x{feff}]` . }}
-a name begins with a space or a typographic quotation mark
+{{- else if regexMatch `^[\s\v\p{Z}\x{feff}]` . }}
+a name begins with a space
 {{- end }}
 {{- end }}
 {{- range .exemptUpdates }}

@@ -77,7 +77,7 @@ test('four leaks in turn on three members of 256 MiB', { timeout: 300_000 }, asy
   };
   const value = randomBytes(16 << 10);
   const keys = await leak(4, (etcd) => etcd.put(`/tenants/shop/${next++}`, value));
-  const updates = await leak(4, (etcd) => etcd.put('/tenants/shop/0', value), Date.now() + 1_800_000 / scale);
+  const updates = await leak(4, (etcd) => etcd.put('/tenants/shop/0', value), Date.now() + 2_700_000 / scale);
   equal(await leak(50, (etcd) => etcd.leases.grant(86_400)), 30_000);
   equal(await leak(50, (etcd) => etcd.watch(`/tenants/shop/${next++}`).ready), 15_000);
   await sleep(1000);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { QuotaExceededError, retry } from '../../dist/client/index.js';
 import { goQueue, queue, tasks, whileLeading } from '../../dist/recipes/index.js';
+import { ctlCommand, folderPlace, untilSaved } from '../harness/backup-places.js';
 import { openBrowser, openContext } from '../harness/browser.js';
 import { createCluster } from '../harness/cluster.js';
 import { startMember } from '../harness/member.js';
@@ -133,6 +134,24 @@ test('bulk commands warn beforehand if a quota will stop them, and only then', a
   match(await errorsOf('import', lines('/full/x/', '34')), warning);
   equal(await errorsOf('mv /full/x/1 /full/x/9'), '');
   await etcd.delete({ prefix: '/full/' });
+});
+
+test('the dry run of a restore warns of a quota, and so does a load test', async (t) => {
+  const [place, path] = [folderPlace(t), join(tempDir(t), 'quotas.yaml')];
+  writeFileSync(path, 'rules: [{ eachChildOf: /, keys: 1 }]');
+  const flags = [...place.flags, '--backup-interval=100ms', '--backup-verify-interval=0', `--quotas-file=${path}`];
+  const member = await startMember(t, { flags });
+  await untilSaved(member);
+  const client = member.connect();
+  await client.put('/a/old', 'v');
+  await client.delete('/a/old');
+  await client.put('/a/new', 'v');
+  await untilSaved(member);
+  const restore = (...more) =>
+    run(ctlCommand(member, 'backup', 'restore', place.name, '--prefix=/a/', '--revision=2', ...more));
+  match((await restore('--dry-run')).stderr, /prefix \/a\/ needs 2, but may use 1/);
+  doesNotMatch((await restore('--dry-run', '--delete')).stderr, /quota/);
+  match((await run(ctlCommand(member, 'check', 'datascale'))).stderr, /needs 10000, but may use 1/);
 });
 
 test('a full queue can start', async () => {

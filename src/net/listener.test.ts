@@ -327,6 +327,18 @@ test('a listener that has stopped holding closes its connections until it holds 
   await listener.close(0);
 });
 
+test('a held request is dropped if its client gives up, and is served otherwise', { timeout: 60_000 }, async (t) => {
+  const listener = new Listener();
+  t.after(() => listener.close(0));
+  const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });
+  const [waiting, gone] = [await dial(port), await dial(port)];
+  waiting.write('GET /waiting HTTP/1.0\r\n\r\n');
+  gone.end(`PUT /gone HTTP/1.0\r\nContent-Length: 200000\r\n\r\n${'x'.repeat(200_000)}`);
+  deepEqual(await gone.toArray(), []);
+  listener.serve({ http1: http1() });
+  match((await waiting.toArray()).join(''), /GET \/waiting/);
+});
+
 test('a connection that never shows its protocol is closed', async () => {
   const listener = serving({ grpc: createGrpcServer(services), http1: http1() }, { handshakeTimeoutMs: 30 });
   const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });

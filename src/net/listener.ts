@@ -10,7 +10,7 @@
  *     ...
  *     await listener.close(5_000);
  *
- * Connections that arrive before `serve` are accepted and held: nothing is read from them until then. Replies may be
+ * Connections that arrive before `serve` are accepted and held, unless their clients give up. Replies may be
  * given at any time. All output that a connection gets in one turn of the event loop leaves in one write.
  */
 import type { Server, Socket } from 'node:net';
@@ -25,6 +25,7 @@ import { addressKey, addressOfUrl, isSecure, type NetAddress, printAddress, reso
 import { bind } from './bind.js';
 import type { Connections } from './connections.js';
 import { FirstBytes, type FirstProtocol } from './first-bytes.js';
+import { HeldConnections } from './held-connections.js';
 import type { Http1Server } from './http1/server.js';
 import { IdleTicker } from './idle-ticker.js';
 import { factsOf, isEncrypted } from './socket-facts.js';
@@ -97,7 +98,7 @@ export class Listener {
   /** The listening sockets, by address. */
   readonly #bindings = new Map<string, Binding>();
   /** Connections that wait for `serve`. */
-  readonly #held = new Map<Socket, Binding>();
+  readonly #held = new HeldConnections();
   #holds = true;
   readonly #firstBytes = new FirstBytes();
   readonly #sockets = new Set<MachineSocket<ServerCall>>();
@@ -120,14 +121,13 @@ export class Listener {
   serve(serving: Serving): void {
     if (this.#serving !== undefined) this.#dismiss(this.#serving);
     this.#serving = serving;
-    for (const [socket, binding] of this.#held) this.#begin(socket, binding);
-    this.#held.clear();
+    this.#held.release();
   }
 
   /** Sets whether connections wait for `serve`. If not, they are closed, and so are those that wait already. */
   hold(holds: boolean): void {
     this.#holds = holds;
-    if (!holds) for (const socket of this.#held.keys()) socket.destroy();
+    if (!holds) this.#held.close();
   }
 
   #drain(): void {
@@ -217,9 +217,7 @@ export class Listener {
     this.#ticker.wake();
     if (this.#serving !== undefined) return this.#begin(socket, binding);
     if (!this.#holds) return void socket.destroy();
-    this.#held.set(socket, binding);
-    socket.on('error', () => socket.destroy());
-    socket.on('close', () => this.#held.delete(socket));
+    this.#held.add(socket, () => this.#begin(socket, binding));
   }
 
   #begin(socket: Socket, { isPlain, handshakes }: Binding): void {
@@ -296,7 +294,7 @@ export class Listener {
   async close(graceMs: number): Promise<void> {
     for (const server of this.#servers) server.close();
     this.#servers.clear();
-    for (const socket of this.#held.keys()) socket.destroy();
+    this.#held.close();
     for (const { handshakes } of this.#bindings.values()) handshakes?.close();
     this.#firstBytes.close();
     this.#drain();

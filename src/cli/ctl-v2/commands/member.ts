@@ -55,7 +55,7 @@ const addCommand = memberCommand('add', 'add a new member to the etcd cluster', 
   if (learnersMax !== undefined) session.print(`ETCD_MAX_LEARNERS="${learnersMax}"`);
 });
 
-/** The `--max-learners` for a new member, if a learner is running. The v2 API reports neither, but the metrics do. */
+/** The `--max-learners` for a new member, if there may be a learner. The v2 API reports neither, but the metrics do. */
 async function limitBesideLearners(session: Session, members: readonly Member[]): Promise<number | undefined> {
   const limits = { signal: session.timeLimit(), headMs: 0 };
   const metricsAt = (url: string) =>
@@ -65,7 +65,11 @@ async function limitBesideLearners(session: Session, members: readonly Member[])
     );
   const all = await Promise.all(members.flatMap(({ clientURLs }) => clientURLs.map(metricsAt)));
   const hasLearner = all.some((samplesOf) => totalOf(samplesOf('etcd_server_is_learner')) === 1);
-  return hasLearner ? limitForNewMember(all.map(vitalsOf)) : undefined;
+  const vitals = all.map(vitalsOf);
+  const limit = limitForNewMember(vitals);
+  // A member that does not answer may be a learner.
+  const mayHaveLearner = limit !== 1 && vitals.some(({ learnersMax }) => learnersMax === undefined);
+  return hasLearner || mayHaveLearner ? limit : undefined;
 }
 
 const about = 'remove an existing member from the etcd cluster';

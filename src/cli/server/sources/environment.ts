@@ -63,8 +63,15 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
     notes.push({ level: 'warn', msg: 'cannot set special environment variable', fields });
     used.add(key);
   }
+  // `member add` prints this variable, and scripts that export its output may set the limit themselves.
+  const printed = 'ETCD_MAX_LEARNERS';
+  if (environment[printed] && (flagged.has(printed) || setVariables(environment, 'max-learners').length > 1)) {
+    const fields = { 'environment-variable': `${printed}=${environment[printed]}` };
+    notes.push({ level: 'warn', msg: 'ignored an environment variable, because its option is also set', fields });
+    used.add(printed);
+  }
   for (const { flag, option } of slots) {
-    const [variable, other] = setVariables(environment, flag);
+    const [variable, other] = setVariables(environment, flag).filter((each) => !used.has(each));
     if (variable === undefined || flagged.has(variable)) continue;
     if (other !== undefined) {
       conflicts.push(bothSet(variable, other));

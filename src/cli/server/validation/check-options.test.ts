@@ -203,3 +203,10 @@ test("a refused start has etcd's error first, and the others after it", () => {
   const { error, 'other-errors': others } = logged.late.at(-1)?.fields ?? {};
   deepEqual([error, others], ['--heartbeat-interval must be >0 (set to 0ms)', ['unknown auto-compaction-mode "odd"']]);
 });
+
+test('the limit on learners that `member add` prints yields to one that a script sets itself', () => {
+  const environment = { ETCD_MAX_LEARNERS: '4' };
+  expect({ environment }, { learnersMax: 4 });
+  expect({ environment, args: ['--max-learners=6'] }, { learnersMax: 6 });
+  expect({ environment: { ...environment, QUORATE_MAX_LEARNERS: '6' } }, { learnersMax: 6 });
+});

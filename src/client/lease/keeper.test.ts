@@ -85,3 +85,23 @@ test('a connection that breaks during one renewal renews the leases that await n
   pass(200);
   deepEqual(sent, [1n, 2n]);
 });
+
+test("short leases survive etcd's proxy, which answers only when its own renewal is due", (t) => {
+  const pass = clock(t);
+  const leases = [2, 3, 4].map((TTL) => {
+    const periodMs = TTL === 2 ? 1010 : 1510;
+    const open = (_method: unknown, events: StreamEvents<object>) => ({
+      send: (request: object) =>
+        setTimeout(() => events.message({ ...request, TTL }), periodMs - (Date.now() % periodMs)),
+      cancel() {},
+    });
+    const lease = new Lease({} as LeaseHost, 1n, TTL, 0);
+    new LeaseKeeper({ open } as unknown as Caller, { on() {} } as unknown as Monitor).keep(lease, 0);
+    return lease;
+  });
+  pass(60_000);
+  deepEqual(
+    leases.map(({ isAlive }) => isAlive),
+    [true, true, true],
+  );
+});

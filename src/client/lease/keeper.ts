@@ -28,11 +28,17 @@ export class Removals {
 
 /** The pause before a renewal that the cluster has refused is tried again. A permission may be restored meanwhile. */
 const refusedMs = 500;
+/**
+ * Leases up to this TTL are renewed on schedule even while an answer is outstanding. etcd's gRPC proxy answers only when
+ * its own renewal is due, which for them takes up to half of the TTL.
+ */
+const shortTtlSeconds = 3;
 
 interface KeptLease extends RenewalWaiter {
   readonly lease: Lease;
   hasLeft: boolean;
   state: 'waiting' | 'renewing';
+  askedMs: number;
   timer: NodeJS.Timeout | undefined;
 }
 
@@ -56,6 +62,7 @@ export class LeaseKeeper {
       lease,
       hasLeft: false,
       state: 'waiting',
+      askedMs,
       timer: undefined,
       renewed: ({ TTL }, sentMs) => this.#renewed(kept, TTL, sentMs),
       failed: () => this.#enter(kept, 'waiting', performance.now() + refusedMs),
@@ -91,7 +98,9 @@ export class LeaseKeeper {
     const { lease, state } = kept;
     if (performance.now() >= lease.endMs) return this.release(lease, notRenewed(this.#monitor.lastError));
     this.#enter(kept, 'renewing', performance.now() + intervalMsOf(lease.ttlSeconds));
-    if (state !== 'renewing') this.#renewer.renew(lease.id, kept, lease.ttlSeconds);
+    if (state === 'renewing' && lease.ttlSeconds > shortTtlSeconds) return;
+    kept.askedMs = performance.now();
+    this.#renewer.renew(lease.id, kept, lease.ttlSeconds);
   }
 
   #renewed(kept: KeptLease, ttlSeconds: number, sentMs: number): void {
@@ -100,7 +109,7 @@ export class LeaseKeeper {
     lease.renewed(sentMs, ttlSeconds);
     // If this process was paused, the lease may have been declared expired before this response was read.
     if (!lease.isAlive) return this.release(lease, notRenewed());
-    this.#enter(kept, 'waiting', sentMs + intervalMsOf(lease.ttlSeconds));
+    this.#enter(kept, 'waiting', Math.max(sentMs, kept.askedMs) + intervalMsOf(lease.ttlSeconds));
   }
 
   #lost(error: EtcdError | undefined, delayMs: number): void {

@@ -75,14 +75,14 @@ export class Renewer {
     this.#lost = lost;
   }
 
-  /** Renews a lease once, and retries until `waiter` has an answer or has left. */
+  /** Renews a lease once, and retries until `waiter` has an answer or has left. If it asks again, both answers count. */
   renew(id: bigint, waiter: RenewalWaiter, ttlSeconds?: number): void {
     if (this.#pending.size === 0) this.#overdueMs = this.#backlogMs = overdueMsMax;
     const sixthMs = ttlSeconds === undefined ? undefined : (ttlSeconds * 1000) / 6;
     this.#overdueMs = Math.min(this.#overdueMs, sixthMs ?? unknownTtl.silenceMs);
     this.#backlogMs = Math.min(this.#backlogMs, sixthMs ?? unknownTtl.backlogMs);
     const known = this.#pending.get(id);
-    if (known?.waiters.some(isPresent)) return void known.later.push(waiter);
+    if (known?.waiters.some((each) => each !== waiter && isPresent(each))) return void known.later.push(waiter);
     this.#pending.delete(id);
     this.#begin({ id, waiters: [...(known?.later ?? []), waiter], later: [] });
   }
@@ -115,14 +115,13 @@ export class Renewer {
     this.#backoff.succeeded();
     const { renewal, sentMs } = request;
     const hasWon = from === this.#trial && 2 * (from.heardMs - sentMs) < from.heardMs - this.#waitingSinceMs();
-    const isFirst = this.#pending.get(ID) === renewal && this.#pending.delete(ID);
+    const isLatest = this.#pending.get(ID) === renewal && this.#pending.delete(ID);
     if (hasWon) this.#takeOver(from);
-    else if (from === this.#trial || this.#trial?.sent.has(ID)) this.#cancel(this.#trial);
+    else if (from === this.#trial || this.#trial?.sent.get(ID)?.[0]?.renewal === renewal) this.#cancel(this.#trial);
     if (from.sent.size === 0) from.stream.overdue?.(false);
-    if (!isFirst) return;
-    const later = renewal.later.filter(isPresent);
+    const later = isLatest ? renewal.later.filter(isPresent) : [];
     if (later.length > 0) this.#begin({ id: ID, waiters: later, later: [] });
-    for (const waiter of renewal.waiters) if (isPresent(waiter)) waiter.renewed(response, sentMs);
+    for (const waiter of renewal.waiters.splice(0)) if (isPresent(waiter)) waiter.renewed(response, sentMs);
   }
 
   /** When the oldest request on the main stream was sent. */
@@ -185,18 +184,20 @@ export class Renewer {
     const isRefusal = error !== undefined && !isTransient(error) && !error.is('contextCanceled');
     // The member that serves may need another token, which only the waiters can get.
     if (from !== this.#main && !(from === this.#trial && isRefusal)) return this.#cancel(from);
+    const [oldest] = [...from.sent.values()].flat().sort((a, b) => a.sentMs - b.sentMs);
     this.#cancelAll();
     const delayMs = this.#backoff.delayMs();
     this.#retry = setTimeout(() => this.#reopen(), delayMs);
-    if (isRefusal) this.#refuse(error);
+    if (isRefusal) this.#refuse(error, oldest?.renewal.id);
     if (isClientClosed(error)) this.close();
     this.#lost?.(error, delayMs);
   }
 
   /** A member answers in order, so an error concerns the oldest renewal, unless it is about the token that all share. */
-  #refuse(error: EtcdError): void {
+  #refuse(error: EtcdError, oldestId: bigint | undefined): void {
     const concernsAll = error.is('invalidAuthToken', 'authOldRevision', 'userEmpty', 'clientClosed');
-    for (const { id, waiters, later } of [...this.#pending.values()].slice(0, concernsAll ? undefined : 1)) {
+    for (const { id, waiters, later } of [...this.#pending.values()]) {
+      if (!concernsAll && id !== oldestId) continue;
       this.#pending.delete(id);
       for (const waiter of [...waiters, ...later]) if (isPresent(waiter)) waiter.failed(error);
     }

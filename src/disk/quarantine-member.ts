@@ -50,6 +50,8 @@ export function quarantineMember(folders: MemberFolders): string {
   return finished;
 }
 
+export const hasQuarantine = (dataDir: string): boolean => existsSync(join(dataDir, 'member', 'replaced'));
+
 export function finishQuarantine(folders: MemberFolders): void {
   if (existsSync(join(folders.dataDir, 'member', 'replacing'))) quarantineMember(folders);
 }

@@ -15,7 +15,7 @@ import type { Logger } from '../base/logger.js';
 import { timerDelayMs } from '../base/timer-limit.js';
 import { missingData } from '../disk/data-dir.js';
 import { diskStorage } from '../disk/disk-storage.js';
-import { finishQuarantine, quarantineMember } from '../disk/quarantine-member.js';
+import { finishQuarantine, hasQuarantine, quarantineMember } from '../disk/quarantine-member.js';
 import { repairDirectory } from '../disk/repair-directory.js';
 import { type Identity, memoryStorage, type Storage } from '../disk/storage.js';
 import { replicaFaults, requestTimeoutMsOf } from '../member/config/options.js';
@@ -160,6 +160,8 @@ class FirstStart {
     if (this.options.requireData === true) throw missingData(urls.dataDir);
     this.result ??= await bootstrapCluster({
       ...this.options.cluster(),
+      // Members that were removed together must not found an empty cluster at the old one's addresses.
+      ...(replacement !== undefined && hasQuarantine(urls.dataDir) && { state: 'existing' }),
       name: member.name,
       advertisePeerUrls: urls.advertisePeerUrls,
       learnersMax: member.learnersMax,

@@ -5,6 +5,7 @@ import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { quarantineMember } from '../../dist/disk/quarantine-member.js';
 import { Certificates } from '../harness/certificates.js';
 import { startCluster } from '../harness/cluster.js';
 import { freePort, Member } from '../harness/member.js';
@@ -319,4 +320,12 @@ test('a signal ends a removed member that waits to join again', async (t) => {
   await untilSaid(removed.start(), 'the cluster has reached --max-learners');
   removed.process?.signal('SIGTERM');
   await waitFor('the end of the process', () => removed.process?.isRunning === false);
+});
+
+test('members whose data is quarantined do not found an empty cluster together', async (t) => {
+  const { members } = await startWithData(t, { flags: replacing });
+  for (const member of members) await member.stop();
+  for (const { dataDir } of members) quarantineMember({ dataDir, walDir: '' });
+  for (const member of members) member.start();
+  for (const member of members) await untilSaid(member, waiting);
 });

@@ -5,7 +5,7 @@
  *     all respond                   -> the lowest major.minor among them, but never lower than before
  *     an older version is decided   -> it stays until an operator finalizes the move, so that members can go back
  *     a downgrade is enabled        -> its target, exactly one minor version lower
- *     a downgrade is canceled       -> the version before the downgrade, once all servers support it
+ *     a downgrade is canceled       -> the version before the downgrade, if all servers support it
  */
 import { apiVersion, joinedVersionMin, minClusterVersion } from '../base/version.js';
 import type { Downgrade } from './store.js';

@@ -143,24 +143,26 @@ test('a canceled downgrade restores the version from before it, and no higher on
   equal(afterCancel('3.7.1', '3.6', ''), '3.6.0');
 });
 
-for (const [state, atCancel] of [
-  ['down', ''],
-  ['already older', '3.6.9'],
+for (const [state, atCancel, version] of [
+  ['down', '', '3.7.0'],
+  ['already older', '3.6.9', '3.6.0'],
 ] as const)
-  test(`a downgrade that is canceled while a server is ${state} is undone when it returns`, () => {
+  test(`a downgrade that is canceled while a server is ${state} leaves ${version} when it returns`, () => {
     const few = led({});
     request(few, (downgrades, ended) => downgrades.enable('3.6', ended));
     runs(few, { 3: atCancel });
-    few.member(3).crash();
+    if (state === 'down') few.member(3).crash();
+    else few.member(3).parts.downgrades.tick = () => {};
     request(few, (downgrades, ended) => downgrades.cancel(ended));
     few.member(2).crash();
     few.member(2).restart();
     few.pass(20_000);
     equal(versionsOf(few)[0], '3.6.0');
     runs(few, {});
+    if (state !== 'down') few.member(3).crash();
     few.member(3).restart();
     few.pass(10_000);
-    deepEqual(versionsOf(few), ['3.7.0', '3.7.0', '3.7.0']);
+    deepEqual(versionsOf(few), [version, version, version]);
   });
 
 test('a downgrade that a member only passes through while it catches up does not finalize a move', () => {

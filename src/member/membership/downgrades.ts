@@ -4,7 +4,7 @@
  *
  * In the log, a canceled downgrade looks like a completed one. But none can complete while this server runs, because it
  * is newer than the target. So each member that has seen a downgrade in progress undoes it once it has ended, and keeps
- * trying until all servers support the earlier version. A restart forgets this, and leaves it to the other members.
+ * trying while a server is silent. A restart forgets this, and leaves it to the other members.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
@@ -20,6 +20,7 @@ import {
   type Known,
   minorOf,
   parseVersion,
+  shortVersion,
   type Version,
   versionText,
 } from '../../cluster/version.js';
@@ -95,7 +96,12 @@ export class Downgrades {
   #undo(target: string): void {
     this.#isBusy = true;
     this.#setVersion(
-      (known) => afterCanceledDowngrade(known, target),
+      (known) => {
+        // With a server at the target, this is a move from that version, which only an operator may finalize.
+        if (known.servers.some((server) => server && shortVersion(server) === shortVersion(target)))
+          this.#seenTarget = undefined;
+        return afterCanceledDowngrade(known, target);
+      },
       () => {
         this.#isBusy = false;
         if (this.#members.version !== target) this.#seenTarget = undefined;

@@ -21,6 +21,7 @@ const setups: readonly (readonly [name: string, client: TlsSettings, peer: TlsSe
   ["the system's CAs", { requestCert: true }, { requestCert: true }, true],
   ['an empty list of names', one, { ...one, allowedCommonNames: [] }, true],
   ['common names', one, { ...one, allowedCommonNames: ['member'] }, false],
+  ['names without a CA', one, { allowedCommonNames: ['member'] }, true],
   ['host names', one, { ...one, allowedHosts: ['member'] }, false],
   ['two CAs of one name', one, namesake, false],
   ['two CAs below one root', users, below('members'), false],

@@ -18,6 +18,12 @@ export function watchPeerTrust({ client = {}, peer = {} }: MemberTls, urls: Urls
     [...urls.listenClientUrls, ...urls.listenClientHttpUrls].some(isSecure) && requiresCertificates(client);
   const checksPeers = urls.listenPeerUrls.some(isSecure) && requiresCertificates(peer);
   const checksNames = Boolean(peer.allowedCommonNames?.length || peer.allowedHosts?.length);
+  if (checksNames && !checksPeers) {
+    log.warn('the peer port asks for no certificate, so the allowed names have no effect', {
+      'what-to-do': 'use https peer URLs, and set --peer-trusted-ca-file; see docs/how-to/tls.md',
+    });
+    return () => true;
+  }
   if (!checksClients || !checksPeers || checksNames) return () => false;
   // The listeners log the files that cannot be reloaded.
   const isShared = new FileBacked([client.ca, peer.ca], sharesCa, () => {});

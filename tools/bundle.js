@@ -78,6 +78,8 @@ async function bundle(part) {
     sourcesContent: false,
   });
   const [map, code] = ['.map', '.cjs'].map((end) => outputFiles.find(({ path }) => path.endsWith(end)).text);
+  const foreign = /^.*[\u0080-\uffff].*/m.exec(code);
+  if (foreign !== null) throw new Error(`bundles are read as Latin-1, so use \\u escapes in: ${foreign[0].trim()}`);
   writeFileSync(
     join(unfinished, `${part}.lines.json`),
     JSON.stringify(lineTable(JSON.parse(map), code.split('\n').length)),

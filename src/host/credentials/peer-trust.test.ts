@@ -22,6 +22,7 @@ const setups: readonly (readonly [name: string, client: TlsSettings, peer: TlsSe
   ['an empty list of names', one, { ...one, allowedCommonNames: [] }, true],
   ['common names', one, { ...one, allowedCommonNames: ['member'] }, false],
   ['names without a CA', one, { allowedCommonNames: ['member'] }, true],
+  ['peers without certificates', one, {}, true],
   ['host names', one, { ...one, allowedHosts: ['member'] }, false],
   ['two CAs of one name', one, namesake, false],
   ['two CAs below one root', users, below('members'), false],
@@ -35,3 +36,10 @@ for (const [name, client, peer, isOpen] of setups)
     equal(watchPeerTrust({ client, peer }, urls, { ...silentLogger, warn: () => void warnings++ })(), isOpen);
     equal(warnings, Number(isOpen));
   });
+
+test('a peer port without TLS counts only if other machines can reach it', () => {
+  for (const [host, isOpen] of Object.entries({ '0.0.0.0': true, localhost: false, '[::1]': false })) {
+    const urls = { listenClientUrls: ['https://a:1'], listenClientHttpUrls: [], listenPeerUrls: [`http://${host}:2`] };
+    equal(watchPeerTrust({ client: one }, urls, silentLogger)(), isOpen);
+  }
+});

@@ -1,6 +1,8 @@
 /** Detects a peer port that accepts clients' certificates. That port serves all data, and checks no permissions. */
+
+import { isLoopback, parseIp } from '../../base/ip.js';
 import type { Logger } from '../../base/logger.js';
-import { isSecure } from '../../net/address.js';
+import { addressOfUrl, isSecure } from '../../net/address.js';
 import { FileBacked } from '../../net/file-backed.js';
 import { readCas } from '../../net/tls/certificate-files.js';
 import { requiresCertificates } from '../../net/tls/tls-settings.js';
@@ -18,8 +20,9 @@ export function watchPeerTrust({ client = {}, peer = {} }: MemberTls, urls: Urls
     [...urls.listenClientUrls, ...urls.listenClientHttpUrls].some(isSecure) && requiresCertificates(client);
   const checksPeers = urls.listenPeerUrls.some(isSecure) && requiresCertificates(peer);
   const checksNames = Boolean(peer.allowedCommonNames?.length || peer.allowedHosts?.length);
-  if (checksNames && !checksPeers) {
-    log.warn('the peer port asks for no certificate, so the allowed names have no effect', {
+  const isUnchecked = (url: string) => !(isSecure(url) && checksPeers) && (checksNames || !isLocal(url));
+  if ((checksClients || checksNames) && urls.listenPeerUrls.some(isUnchecked)) {
+    log.warn('the peer port asks for no certificate, and serves all data without checking permissions', {
       'what-to-do': 'use https peer URLs, and set --peer-trusted-ca-file; see docs/how-to/tls.md',
     });
     return () => true;
@@ -33,6 +36,13 @@ export function watchPeerTrust({ client = {}, peer = {} }: MemberTls, urls: Urls
         "list the common names of all members' certificates in --peer-cert-allowed-cn (tls.peerCommonName in the Helm chart), or give the members their own CA; see docs/how-to/tls.md",
     });
   return () => isShared.value;
+}
+
+/** A single server keeps the default peer URL, which no other machine can reach. */
+function isLocal(url: string): boolean {
+  const { host, path } = addressOfUrl(url);
+  const ip = parseIp(host);
+  return path !== '' || host === 'localhost' || (ip !== undefined && isLoopback(ip));
 }
 
 /** Whether a CA of the peers is one of the clients' CAs, or has signed one. No file stands for the system's CAs. */

@@ -70,7 +70,7 @@ const serverRows: Rows<ServerCounters> = [
     'quorate_peer_port_accepts_clients',
     'gauge',
     'peerPortAcceptsClients',
-    '1 if the peer port trusts a CA of the clients and checks no names, otherwise 0.',
+    '1 if the peer port lets in the clients, who need certificates at their own port, otherwise 0.',
   ],
   [
     'quorate_auth_v2_only',

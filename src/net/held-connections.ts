@@ -1,52 +1,54 @@
 /**
- * Connections that wait until their port is served. They are read meanwhile, because that is the only way to notice that a
- * client has given up. Its request must not run minutes later, after it has made newer ones elsewhere.
+ * Connections that wait until their port is served. A write that has waited for long is never run, because its client has
+ * probably given up and made newer ones elsewhere. Clients that wait for the server's greeting, as Go's does, stay.
  */
 import type { Socket } from 'node:net';
 
-/** A connection whose bytes would exceed this total is closed. */
-const heldBytesMax = 16 << 20;
+/** The default request timeout, for which any write can be under way. */
+const staleMs = 7_000;
+const [tlsHandshake, prefaceBytes, frameHeadBytes, headersFrame] = [0x16, 24, 9, 1];
 
 export class HeldConnections {
-  /** For each connection, the function that passes it on. */
-  readonly #releases = new Map<Socket, () => void>();
-  #bytes = 0;
+  readonly #held = new Map<Socket, { readonly sinceMs: number; readonly begin: () => void }>();
 
   get size(): number {
-    return this.#releases.size;
+    return this.#held.size;
   }
 
-  /** When `begin` is called, the socket delivers all its bytes again. */
   add(socket: Socket, begin: () => void): void {
-    const chunks: Buffer[] = [];
-    const close = () => socket.destroy();
-    const read = () => {
-      for (let chunk: Buffer | null = socket.read(); chunk !== null; chunk = socket.read()) {
-        chunks.push(chunk);
-        this.#bytes += chunk.length;
-        if (this.#bytes > heldBytesMax) close();
-      }
-    };
-    const forget = () => {
-      this.#releases.delete(socket);
-      socket.off('readable', read).off('end', close).off('close', forget);
-      for (const { length } of chunks.splice(0)) this.#bytes -= length;
-    };
-    socket.on('readable', read).on('end', close).on('close', forget).on('error', close);
-    this.#releases.set(socket, () => {
-      const received = Buffer.concat(chunks);
-      forget();
-      if (socket.destroyed) return;
-      if (received.length > 0) socket.unshift(received);
-      begin();
-    });
+    this.#held.set(socket, { sinceMs: performance.now(), begin });
+    socket.on('error', () => socket.destroy()).on('close', () => this.#held.delete(socket));
   }
 
   release(): void {
-    for (const release of this.#releases.values()) release();
+    for (const [socket, { sinceMs, begin }] of this.#held) {
+      if (performance.now() - sinceMs >= staleMs) this.#inspect(socket, begin);
+      else if (this.#held.delete(socket)) begin();
+    }
+  }
+
+  #inspect(socket: Socket, begin: () => void): void {
+    const decide = () => {
+      if (!this.#held.delete(socket) || socket.destroyed) return;
+      const received: Buffer | null = socket.read();
+      if (socket.readableEnded || (received !== null && mayWrite(received))) return void socket.destroy();
+      if (received !== null) socket.unshift(received);
+      begin();
+    };
+    // What the kernel has is read in the poll phase, which lies between two rounds of immediates.
+    socket.read(0);
+    setImmediate(() => setImmediate(decide));
   }
 
   close(): void {
-    for (const socket of this.#releases.keys()) socket.destroy();
+    for (const socket of this.#held.keys()) socket.destroy();
   }
+}
+
+function mayWrite(bytes: Buffer): boolean {
+  const method = bytes.toString('latin1', 0, 4);
+  if (method !== 'PRI ') return method !== 'GET ' && bytes[0] !== tlsHandshake;
+  for (let at = prefaceBytes; at + frameHeadBytes <= bytes.length; at += frameHeadBytes + bytes.readUIntBE(at, 3))
+    if (bytes[at + 3] === headersFrame) return true;
+  return false;
 }

@@ -327,16 +327,29 @@ test('a listener that has stopped holding closes its connections until it holds 
   await listener.close(0);
 });
 
-test('a held request is dropped if its client gives up, and is served otherwise', { timeout: 60_000 }, async (t) => {
+test('writes that were held for long are dropped, and other connections are served', { timeout: 60_000 }, async (t) => {
   const listener = new Listener();
   t.after(() => listener.close(0));
   const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });
-  const [waiting, gone] = [await dial(port), await dial(port)];
-  waiting.write('GET /waiting HTTP/1.0\r\n\r\n');
-  gone.end(`PUT /gone HTTP/1.0\r\nContent-Length: 200000\r\n\r\n${'x'.repeat(200_000)}`);
-  deepEqual(await gone.toArray(), []);
-  listener.serve({ http1: http1() });
-  match((await waiting.toArray()).join(''), /GET \/waiting/);
+  const send = async (text: string) => {
+    const socket = await dial(port);
+    await new Promise((sent) => socket.write(text, sent));
+    return socket;
+  };
+  const greeting = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0';
+  const stale = [await send('PUT /a HTTP/1.0\r\n\r\n'), await send(`${greeting}\0\0\0\x01\0\0\0\0\x01`)];
+  const [get, greeted, idle] = [await send('GET /a HTTP/1.0\r\n\r\n'), await send(greeting), await dial(port)];
+  const laterMs = performance.now() + 60_000;
+  t.mock.method(performance, 'now', () => laterMs);
+  const fresh = await send('PUT /fresh HTTP/1.0\r\n\r\n');
+  listener.serve({ grpc: createGrpcServer(services), http1: http1() });
+  deepEqual(await Promise.all(stale.map((socket) => socket.toArray())), [[], []]);
+  match((await get.toArray()).join(''), /GET \/a/);
+  match((await fresh.toArray()).join(''), /PUT \/fresh/);
+  await once(greeted, 'data');
+  greeted.destroy();
+  idle.write('PUT /later HTTP/1.0\r\n\r\n');
+  match((await idle.toArray()).join(''), /PUT \/later/);
 });
 
 test('a connection that never shows its protocol is closed', async () => {

@@ -10,7 +10,7 @@
  *     ...
  *     await listener.close(5_000);
  *
- * Connections that arrive before `serve` are accepted and held, unless their clients give up. Replies may be
+ * Connections that arrive before `serve` are accepted and held: nothing is read from them until then. Replies may be
  * given at any time. All output that a connection gets in one turn of the event loop leaves in one write.
  */
 import type { Server, Socket } from 'node:net';

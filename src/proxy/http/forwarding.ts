@@ -53,6 +53,7 @@ class Forwarding implements Receiver {
   readonly #parts: ForwardingParts;
   readonly #body: Receiver;
   readonly #beganMs = performance.now();
+  #mayHaveLeft = false;
   #attempt: Attempt | undefined;
   #response: IncomingMessage | undefined;
 
@@ -77,6 +78,7 @@ class Forwarding implements Receiver {
 
   /** Cancels a long poll, because the client may have left and the change may never come. */
   halfClosed(): void {
+    this.#mayHaveLeft = true;
     if (/(?:^|&)(?:wait|stream)=true(?:&|$)/.test(this.#exchange.head.query)) this.#exchange.abort();
   }
 
@@ -116,7 +118,9 @@ class Forwarding implements Receiver {
       counts.dropped(head.method, 'failed_sending_request');
       log.warn('failed to direct request', { endpoint: url, error });
       upstreams.failed(url);
-      if (mayBeSeen && request.method === 'POST') this.#giveUp(at + 1);
+      // A client that has given up may have made newer writes since.
+      const isAbandoned = this.#mayHaveLeft && head.method !== 'GET';
+      if (mayBeSeen && (request.method === 'POST' || isAbandoned)) this.#giveUp(at + 1);
       else this.#try(urls, at + 1, body);
     };
     const answered = (response: IncomingMessage) => {

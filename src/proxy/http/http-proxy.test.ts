@@ -224,6 +224,20 @@ test('a client that leaves or stops sending ends its request to the member, and 
   }
 });
 
+test('a write whose client has left is not repeated at another member', async () => {
+  let writes = 0;
+  const breaking = () =>
+    start((asked, response) => {
+      if (asked.method !== 'PUT') return void response.end();
+      writes++;
+      asked.socket.destroy();
+    });
+  const { url } = await proxyFor([await breaking(), await breaking()]);
+  const socket = connect({ port: Number(new URL(url).port), host: '127.0.0.1', allowHalfOpen: true });
+  await socket.end('PUT /v2/keys/a HTTP/1.1\r\nHost: a\r\n\r\n').toArray();
+  equal(writes, 1);
+});
+
 test('a long response waits for its reader, and one that breaks off is not taken for complete', async () => {
   const total = 48 << 20;
   let isAllSent = false;

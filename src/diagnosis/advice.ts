@@ -309,7 +309,7 @@ export const advice = {
     text: 'That port checks no permissions, so any user with a certificate can read all data there.',
     steps: [
       {
-        text: "Restart one member at a time with peer TLS, --peer-trusted-ca-file and the common names of all members' certificates in --peer-cert-allowed-cn, or give the members their own CA: see docs/how-to/tls.md.",
+        text: "If the peer URLs use http, first follow 'Enable TLS on a running cluster', because restarts alone would cost the quorum. Restart one member at a time with --peer-trusted-ca-file and the common names of all members' certificates in --peer-cert-allowed-cn, or give the members their own CA: see docs/how-to/tls.md.",
       },
       { text: 'With the Helm chart, set tls.peerCommonName. With the manifests, apply deploy/kubernetes/tls-closed.' },
     ],

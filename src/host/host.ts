@@ -160,8 +160,7 @@ class FirstStart {
     if (this.options.requireData === true) throw missingData(urls.dataDir);
     this.result ??= await bootstrapCluster({
       ...this.options.cluster(),
-      // Members that were removed together must not found an empty cluster at the old one's addresses.
-      ...(replacement !== undefined && hasQuarantine(urls.dataDir) && { state: 'existing' }),
+      isRejoining: replacement !== undefined && hasQuarantine(urls.dataDir),
       name: member.name,
       advertisePeerUrls: urls.advertisePeerUrls,
       learnersMax: member.learnersMax,

@@ -600,8 +600,8 @@ export const chinese = {
   "The peer port of {name} accepts clients' certificates.": '{name} 的对等端口接受客户端证书。',
   'That port checks no permissions, so any user with a certificate can read all data there.':
     '该端口不检查权限，任何持有证书的用户都能从中读取全部数据。',
-  "Restart one member at a time with peer TLS, --peer-trusted-ca-file and the common names of all members' certificates in --peer-cert-allowed-cn, or give the members their own CA: see docs/how-to/tls.md.":
-    '请在成员间启用 TLS，设置 --peer-trusted-ca-file，在 --peer-cert-allowed-cn 中列出所有成员证书的通用名称并逐个重启成员，或为成员使用单独的 CA：见 docs/how-to/tls.md。',
+  "If the peer URLs use http, first follow 'Enable TLS on a running cluster', because restarts alone would cost the quorum. Restart one member at a time with --peer-trusted-ca-file and the common names of all members' certificates in --peer-cert-allowed-cn, or give the members their own CA: see docs/how-to/tls.md.":
+    '如果成员间的 URL 使用 http，请先按“Enable TLS on a running cluster”操作，仅靠重启会失去法定人数。请设置 --peer-trusted-ca-file，在 --peer-cert-allowed-cn 中列出所有成员证书的通用名称并逐个重启成员，或为成员使用单独的 CA：见 docs/how-to/tls.md。',
   'With the Helm chart, set tls.peerCommonName. With the manifests, apply deploy/kubernetes/tls-closed.':
     '使用 Helm chart 时，请设置 tls.peerCommonName。使用清单文件时，请应用 deploy/kubernetes/tls-closed。',
   'Authentication is enabled for the v2 API, but not for v3.': 'v2 API 已启用认证，但 v3 尚未启用。',

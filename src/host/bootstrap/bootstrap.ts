@@ -44,6 +44,8 @@ export interface BootstrapOptions extends Local {
   /** Finds the initial cluster. `initialCluster` is then ignored. */
   readonly discovery?: Discovery | undefined;
   readonly state: 'new' | 'existing';
+  /** Its data is quarantined. Members that were removed together must not found an empty cluster at the old addresses. */
+  readonly isRejoining?: boolean;
   readonly learnersMax: number;
   /** `--replica`. Such a member founds no cluster, and joins one only as a learner. */
   readonly readReplica?: boolean;
@@ -113,7 +115,7 @@ async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   );
   const { own, members } = named;
   const clusterId = clusterIdFrom(named);
-  const mayCreate = options.state === 'new' && options.readReplica !== true;
+  const mayCreate = options.state === 'new' && options.readReplica !== true && options.isRejoining !== true;
   if (!mayCreate && members.length === 1) throw new Error('--initial-cluster names no other member to join');
   let isReplacing = false;
   if (members.length > 1) answerAsEmpty(ports, mayCreate ? clusterId : undefined, () => isReplacing);

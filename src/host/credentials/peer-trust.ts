@@ -23,7 +23,8 @@ export function watchPeerTrust({ client = {}, peer = {} }: MemberTls, urls: Urls
   const isUnchecked = (url: string) => !(isSecure(url) && checksPeers) && (checksNames || !isLocal(url));
   if ((checksClients || checksNames) && urls.listenPeerUrls.some(isUnchecked)) {
     log.warn('the peer port asks for no certificate, and serves all data without checking permissions', {
-      'what-to-do': 'use https peer URLs, and set --peer-trusted-ca-file; see docs/how-to/tls.md',
+      'what-to-do':
+        'with https peer URLs, set --peer-trusted-ca-file; with http, follow docs/how-to/tls.md#enable-tls-on-a-running-cluster',
     });
     return () => true;
   }

@@ -64,12 +64,10 @@ async function limitBesideLearners(session: Session, members: readonly Member[])
       () => samplesIn(''),
     );
   const all = await Promise.all(members.flatMap(({ clientURLs }) => clientURLs.map(metricsAt)));
-  const hasLearner = all.some((samplesOf) => totalOf(samplesOf('etcd_server_is_learner')) === 1);
-  const vitals = all.map(vitalsOf);
-  const limit = limitForNewMember(vitals);
+  const flags = all.map((samplesOf) => totalOf(samplesOf('etcd_server_is_learner')));
+  const limit = limitForNewMember(all.map(vitalsOf));
   // A member that does not answer may be a learner.
-  const mayHaveLearner = limit !== 1 && vitals.some(({ learnersMax }) => learnersMax === undefined);
-  return hasLearner || mayHaveLearner ? limit : undefined;
+  return flags.includes(1) || (limit !== 1 && flags.includes(undefined)) ? limit : undefined;
 }
 
 const about = 'remove an existing member from the etcd cluster';

@@ -1,5 +1,7 @@
 /** Waits for the next change of something that was read. It survives every loss of the connection, every compaction and a restore. */
 
+import { abortable } from '../abortable.js';
+import { QuotaExceededError } from '../errors.js';
 import { HistoryResetError } from '../history-reset-error.js';
 import type { Key, Keys } from '../kv/keys.js';
 import type { Namespace } from '../namespace.js';
@@ -9,19 +11,26 @@ import type { Change } from './change.js';
 import { WatchCompactedError } from './compacted.js';
 import type { WatchOptions } from './watch.js';
 
+/** While a quota refuses the watch, the caller reads this often instead. A lock must not end for lack of a watch. */
+const pollMs = 500;
+
 /**
  * Watches the key or range `what` in the namespace `keys`, and resolves to the first change at or after
- * `options.revision`. Resolves to undefined if a change may have been missed, because the history was compacted or the
- * cluster was restored from a backup. Read the keys again in that case. Rejects with the signal's reason on abort, and
+ * `options.revision`. Resolves to undefined if a change may have been missed, because the history was compacted, the
+ * cluster was restored from a backup, or a quota refused the watch.
+ * Read the keys again in that case. Rejects with the signal's reason on abort, and
  * with `contextDeadlineExceeded` if nothing changes within `timeoutMs`.
  */
 export async function untilChanged(keys: Namespace, what: Keys, options: WatchOptions): Promise<Change | undefined> {
-  using watch = keys.watch(what, { ...options, signal: signalOf(options), timeoutMs: undefined });
+  const signal = signalOf(options);
+  using watch = keys.watch(what, { ...options, signal, timeoutMs: undefined });
   try {
     return (await watch.next()).value;
   } catch (cause) {
     if (cause instanceof WatchCompactedError || cause instanceof HistoryResetError) return undefined;
-    throw cause;
+    if (!(cause instanceof QuotaExceededError)) throw cause;
+    await abortable(new Promise((resolve) => setTimeout(resolve, pollMs)), signal);
+    return undefined;
   }
 }
 

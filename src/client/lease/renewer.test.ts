@@ -75,11 +75,11 @@ test('a second stream that answers quickly takes over, and the first one may sti
 test('a second stream that is slow too does not take over, and no answer is credited to a later request', (t) => {
   const { ask, answer, open, pass, told } = cluster(t);
   for (const id of [1n, 2n]) ask(`${id}`, id);
-  pass(2500);
-  answer(1, 1n);
+  pass(8000);
+  answer(3, 1n);
   ask('again', 1n);
   for (const id of [1n, 2n]) answer(0, id);
-  deepEqual([open(), told], [[[1n, 2n, 1n]], ['1 sent at 1000', '2 sent at 0']]);
+  deepEqual([open(), told], [[[1n, 2n, 1n]], ['1 sent at 2600', '2 sent at 0']]);
 });
 
 for (const [error, expected] of [

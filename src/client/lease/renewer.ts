@@ -158,7 +158,11 @@ export class Renewer {
     main.stream.overdue?.(silentMs >= this.#overdueMs || hasBacklog);
     this.#trial?.stream.overdue?.(nowMs - this.#triedMs >= this.#overdueMs);
     // The channel knows no better endpoint, but behind a load balancer a new stream may reach another member.
-    if (Math.min(silentMs, nowMs - this.#triedMs) >= 2 * this.#overdueMs * 2 ** Math.min(this.#trials, 4)) this.#try();
+    // In etcd, a stream also stays stuck on a former leader. So the trials slow down only after the length of an election.
+    const backoffMs = 2 * this.#overdueMs * 2 ** Math.min(this.#trials, 4);
+    const knowsTtl = this.#backlogMs === this.#overdueMs;
+    const pauseMs = knowsTtl && this.#trials < 3 ? 1.5 * this.#overdueMs : backoffMs;
+    if (silentMs >= 2 * this.#overdueMs && Math.min(silentMs, nowMs - this.#triedMs) >= pauseMs) this.#try();
   };
 
   /** Called while the stream's member has failed, and a new stream would reach one that serves. */

@@ -5,6 +5,7 @@ import type { Init } from '../../base/message-table.js';
 import { type Event, WatchResponse } from '../../gen/api.js';
 import { decode, encode } from '../../wire/proto/table-codec.js';
 import type { Caller, Stream, StreamEvents } from '../caller.js';
+import { EtcdError } from '../errors.js';
 import { WatchStream } from './stream.js';
 import { Watcher } from './watcher.js';
 
@@ -83,4 +84,20 @@ test('a resumed watch that a quota refuses is created again', async (t) => {
   server.says({ watchId: 1, created: true });
   server.says({ watchId: 1, events: [event(6)] });
   equal(before.watcher.nextRevision, 7);
+});
+
+test('after a compaction, only an owner that could not recover waits for a silent member', async () => {
+  const caller = {
+    call: () => Promise.reject(EtcdError.of('compacted')),
+    open: () => ({ send() {}, cancel() {} }),
+  } as unknown as Caller;
+  const left: boolean[] = [];
+  for (const endsOnCompaction of [true, false]) {
+    const lost = () => void left.push(endsOnCompaction);
+    const stream = new WatchStream(caller, { endsOnCompaction, served() {}, refused() {}, lost });
+    stream.create(watching().watcher);
+    stream.silent(false);
+  }
+  await new Promise(setImmediate);
+  deepEqual(left, [false]);
 });

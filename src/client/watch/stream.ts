@@ -31,6 +31,8 @@ export interface StreamWatch {
 }
 
 export interface WatchStreamEvents<Watcher extends StreamWatch> {
+  /** True if the owner cannot recover from a compaction, and so would rather wait for a member that may be dead. */
+  readonly endsOnCompaction?: boolean;
   /** Called when the server accepts a watch. */
   served(): void;
   /** Called when the server rejects a watch permanently. */
@@ -197,8 +199,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     const nowMs = performance.now();
     const isNewStall = nowMs - this.#stall.notedMs > 2_000;
     this.#stall = { notedMs: nowMs, endMs: isNewStall ? nowMs + compactedWaitMs : this.#stall.endMs };
-    // Waiting for a member that may be dead is worth it only if it delays no other watch.
-    if ((!isAlive && this.#ids.size > 1) || nowMs >= this.#stall.endMs) this.#leave();
+    if ((!isAlive && this.#events.endsOnCompaction !== true) || nowMs >= this.#stall.endMs) this.#leave();
     else if (isNewStall) void this.#leaveIfResumable();
   }
 

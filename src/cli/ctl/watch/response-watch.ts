@@ -42,6 +42,7 @@ export class ResponseWatch implements StreamWatch {
 
   #open(): WatchStream<ResponseWatch> {
     const stream = new WatchStream<ResponseWatch>(this.#caller, {
+      endsOnCompaction: true,
       served: () => this.#backoff.succeeded(),
       refused: (_watch, _cause, response) => {
         this.#responses.push(response);

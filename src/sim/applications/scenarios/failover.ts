@@ -183,13 +183,17 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a single idle watch outlasts a pause of its member after a compaction',
+    holds: 'a waiter leaves a dead member promptly, also after a compaction',
     async play(script) {
-      const [watch, other] = [script.connect().watch('idle'), script.bystander()];
-      await watch.ready.then(() => script.warmUp(other));
+      const [etcd, other] = [script.connect('through the proxy'), script.bystander()];
+      const held = await other.lock('lock');
+      const waiting = etcd.lock('lock');
+      await sleep(3000).then(() => script.warmUp(other));
       await other.compact((await other.put('a', '')).revision);
-      await script.fault('paused', script.follower, 5500).then(() => other.put('idle', ''));
-      script.atMost('time', await script.timeMs(watch.next()), 500);
+      void script.fault('unreachable', script.follower, 30_000);
+      void outcomeOf(etcd.get('a'));
+      await held.release();
+      script.atMost('time', await script.timeMs(waiting), 7000);
     },
   },
   {

@@ -114,6 +114,21 @@ const ofBoth = (way: Way): ClientScenario[] => [
 
 const ofClient: ClientScenario[] = [
   {
+    holds: "leases survive an election that leaves their only member's streams stuck, as in etcd",
+    size: 1,
+    async play(script) {
+      const lost = await script.keep(script.connect(), 10, 5, 1665);
+      await sleep(6000);
+      const [electedMs, stuck] = [script.nowMs + 1900, new WeakSet<object>()];
+      script.leader.override = (method, call) => {
+        if (method === 'LeaseKeepAlive' && script.nowMs < electedMs) stuck.add(call);
+        return stuck.has(call) ? 'silence' : undefined;
+      };
+      await sleep(10_000);
+      script.atMost('lost', lost(), 0);
+    },
+  },
+  {
     holds: 'short leases leave a member whose link gets slower and slower',
     async play(script) {
       const etcd = script.connect();

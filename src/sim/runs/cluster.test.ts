@@ -9,7 +9,9 @@ import { checkTotals, forRuns } from './runs.js';
 
 test('a cluster keeps its rules under faults, and recovers', async () => {
   const totals = noClusterTotals();
-  await forRuns('node tools/sim.js cluster --seconds 30', [3], (seed) => simulateCluster(seed, totals, 'none', 30_000));
+  await forRuns('node tools/sim.js cluster --seconds 30', [3, 13], (seed) =>
+    simulateCluster(seed, totals, 'none', 30_000),
+  );
   checkTotals(totals, { elections: 2, entries: 100, answers: 50, starts: 4, v2Changes: 30, v2Events: 30 });
   checkTotals(totals, { replicasServing: 1, handOvers: 1 });
 });

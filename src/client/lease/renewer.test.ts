@@ -92,3 +92,14 @@ for (const [error, expected] of [
     streams[0]?.events.ended(EtcdError.of(error));
     deepEqual(told, expected);
   });
+
+test('a trial that began without a better endpoint does not delay the move to one', (t) => {
+  const { ask, pass, streams } = cluster(t);
+  ask('a', 1n);
+  pass(1100);
+  for (let told = 0; told < 2; told++) streams[0]?.events.silent?.();
+  deepEqual(
+    streams.map(({ isOpen }) => isOpen),
+    [true, false, true],
+  );
+});

@@ -2,8 +2,8 @@
  * Sends lease renewals and delivers their answers, for the library, the gRPC proxy and `quoratectl`.
  *
  * No timeout cancels a renewal, so a late answer counts. If answers are overdue, a second stream tries one renewal. It takes
- * over if it answers that one first and proves much faster, and only then are the other renewals sent again. A pause or a
- * slow cluster therefore adds one request for each attempt, however many leases wait.
+ * over if it answers that one first and proves much faster, and only then are the other renewals sent again. A pause
+ * therefore adds one request for each attempt, however many leases wait. A backlog at every member can double them.
  *
  * Invariant: a waiter's answer belongs to a request that was sent after it had asked.
  */
@@ -66,6 +66,8 @@ export class Renewer {
   /** When the last trial began, and how many have begun since the last prompt answer. */
   #triedMs = Number.NEGATIVE_INFINITY;
   #trials = 0;
+  /** The trial began before a better endpoint was known, so it gives way once there is one. */
+  #isGuess = false;
   readonly #backoff = new Backoff();
   #retry: NodeJS.Timeout | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -162,16 +164,18 @@ export class Renewer {
     const backoffMs = 2 * this.#overdueMs * 2 ** Math.min(this.#trials, 4);
     const knowsTtl = this.#backlogMs === this.#overdueMs;
     const pauseMs = knowsTtl && this.#trials < 3 ? 1.5 * this.#overdueMs : backoffMs;
-    if (silentMs >= 2 * this.#overdueMs && Math.min(silentMs, nowMs - this.#triedMs) >= pauseMs) this.#try();
+    if (silentMs >= 2 * this.#overdueMs && Math.min(silentMs, nowMs - this.#triedMs) >= pauseMs) this.#try(true);
   };
 
   /** Called while the stream's member has failed, and a new stream would reach one that serves. */
   #left(from: RenewalStream): void {
     if (this.#pending.size === 0) this.#cancel(from);
+    else if (from === this.#main && this.#trial !== undefined && this.#isGuess) this.#try();
     else if (from === (this.#trial ?? this.#main) && performance.now() - this.#triedMs >= this.#overdueMs) this.#try();
   }
 
-  #try(): void {
+  #try(isGuess = false): void {
+    this.#isGuess = isGuess;
     this.#cancel(this.#trial);
     this.#dropUnwanted();
     // A stream that has only paused will answer the oldest renewal at once. One with a backlog will be late for the newest.

@@ -59,7 +59,7 @@ export async function* follow<Value>(
       yield { type: 'current', revision };
       if (followed.lastReset() !== reset) continue;
       backoff.succeeded();
-      yield* followed.watch({ revision: revision + 1, signal });
+      yield* followed.watch({ revision: revision + 1, signal, waitsForRoom: true });
       return;
     } catch (cause) {
       // Deletions may have been missed after a compaction or a restore, so list all keys again.

@@ -130,6 +130,7 @@ export class WatchHub implements WatcherHost {
     const stream = new WatchStream<Watcher>(this.#caller, {
       served: () => this.#served(),
       refused: (watcher, cause) => this.#fail(watcher, cause),
+      overQuota: (cause, delayMs) => delayMs !== undefined && this.monitor.retrying(cause, delayMs),
       lost: (cause) => this.#lost(cause),
     });
     this.#stream = stream;

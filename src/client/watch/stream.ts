@@ -1,14 +1,13 @@
-/** One watch stream. It routes responses and rejections to their watchers. */
+/**
+ * One watch stream. It routes responses and rejections to their watchers.
+ *
+ * A quota ends only a new watch that the application itself has asked for. Every other watch waits for room.
+ */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
-import {
-  kvService,
-  type WatchCreateRequest,
-  type WatchRequest,
-  type WatchResponse,
-  watchService,
-} from '../../gen/api.js';
+import { kvService, type WatchCreateRequest, type WatchRequest, WatchResponse, watchService } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
+import { decode, encode } from '../../wire/proto/table-codec.js';
 import type { Caller, Stream, StreamEvents } from '../caller.js';
 import { backoffMs } from '../channel/backoff.js';
 import { EtcdError, errorOf, isClientClosed } from '../errors.js';
@@ -23,6 +22,8 @@ const compactedWaitMs = 30_000;
 
 /** One of the watches that a stream serves. */
 export interface StreamWatch {
+  /** True if it waits for room in a quota even when it is new. */
+  readonly waitsForRoom?: boolean;
   request(watchId: number): Init<WatchCreateRequest>;
   /** A key of the watch, and the revision at which it would resume. */
   readonly resumesAt: { readonly key: Bytes; readonly revision: number };
@@ -37,6 +38,8 @@ export interface WatchStreamEvents<Watcher extends StreamWatch> {
   served(): void;
   /** Called when the server rejects a watch permanently. */
   refused(watcher: Watcher, cause: EtcdError, response: WatchResponse): void;
+  /** Called when a quota refuses a watch. `delayMs` is set if that begins a pause before the next attempt. */
+  overQuota?(cause: EtcdError, delayMs: number | undefined): void;
   /** Called when the stream ends unexpectedly. */
   lost(cause: EtcdError | undefined): void;
   /**
@@ -48,6 +51,8 @@ export interface WatchStreamEvents<Watcher extends StreamWatch> {
 
 /** The watches that a server has accepted, on any stream. */
 const accepted = new WeakSet<StreamWatch>();
+/** Those that were created again since. Acceptance alone says little, because a proxy accepts before it asks a member. */
+const resumed = new WeakSet<StreamWatch>();
 
 export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<WatchResponse> {
   readonly #caller: Caller;
@@ -57,8 +62,10 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   readonly #ids = new Map<Watcher, number>();
   /** The IDs of pending create requests. The server responds to them in order. */
   readonly #asked = new Set<number>();
-  /** Resumed watches that a quota has refused. The member may still count those of a dead connection. */
+  /** The watches that wait for room. The member may still count those of a dead connection. */
   readonly #overQuota = new Set<Watcher>();
+  /** Those that have yet to be tried since the last pause, the next one last. A refusal empties it. */
+  #untried: Watcher[] = [];
   #quotaRetry: NodeJS.Timeout | undefined;
   #quotaRetries = 0;
   #nextId = 0;
@@ -77,6 +84,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   }
 
   create(watcher: Watcher): void {
+    if (accepted.has(watcher)) resumed.add(watcher);
     const id = this.#nextId++;
     this.#watchers.set(id, watcher);
     this.#ids.set(watcher, id);
@@ -158,35 +166,41 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   }
 
   /** Tries one watch after each pause, and two more for each that is accepted. The stream's other watches go on. */
-  #awaitQuota(): void {
-    this.#quotaRetry ??= setTimeout(
-      () => {
-        this.#quotaRetry = undefined;
-        if (this.#overQuota.size > 0) this.#awaitQuota();
-        this.#retryOverQuota(1);
-      },
-      backoffMs(this.#quotaRetries++),
-    );
+  #awaitQuota(): number | undefined {
+    if (this.#quotaRetry !== undefined) return undefined;
+    const delayMs = backoffMs(this.#quotaRetries++);
+    this.#quotaRetry = setTimeout(() => {
+      this.#quotaRetry = undefined;
+      this.#untried = [...this.#overQuota].reverse();
+      if (this.#overQuota.size > 0) this.#awaitQuota();
+      this.#retryOverQuota(1);
+    }, delayMs);
+    return delayMs;
   }
 
   #retryOverQuota(count: number): void {
-    let left = count;
-    for (const watcher of this.#overQuota) {
-      if (this.#ids.has(watcher)) continue;
+    for (let left = count; left > 0; ) {
+      const watcher = this.#untried.pop();
+      if (watcher === undefined) return;
+      if (this.#ids.has(watcher) || !this.#overQuota.has(watcher)) continue;
       this.create(watcher);
-      if (--left === 0) return;
+      left--;
     }
   }
 
   #canceled(id: number, watcher: Watcher, response: WatchResponse): void {
     const { compactRevision, cancelReason } = response;
     this.#forget(id, watcher);
-    const cause = refusalOf(cancelReason);
-    if (response.created && cause?.is('quotaExceeded') && accepted.has(watcher)) {
-      this.#overQuota.add(watcher);
-      return this.#awaitQuota();
-    }
     this.#overQuota.delete(watcher);
+    const cause = refusalOf(cancelReason);
+    if (cause?.is('quotaExceeded')) {
+      const waits = watcher.waitsForRoom === true || resumed.has(watcher);
+      this.#untried = [];
+      if (waits) this.#overQuota.add(watcher);
+      const delayMs = waits ? this.#awaitQuota() : undefined;
+      this.#events.overQuota?.(cause, delayMs);
+      if (waits) return;
+    }
     if (compactRevision > 0) return this.#events.refused(watcher, new WatchCompactedError(compactRevision), response);
     if (cause !== undefined) return this.#events.refused(watcher, cause, response);
     // Proxies cancel a watch without a reason when they lose their upstream watch.
@@ -222,9 +236,18 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
 
   ended(error: EtcdError | undefined): void {
     if (this.#isOver) return;
+    if (error?.is('quotaExceeded')) return this.#refusedWhole(error);
     this.#isOver = true;
     clearTimeout(this.#quotaRetry);
     this.#events.lost(error);
+  }
+
+  /** A quota has refused the stream, and so each of its watches. To those that wait, that is a transient error. */
+  #refusedWhole(cause: EtcdError): void {
+    const refusal = { header: {}, watchId: allWatches, created: true, canceled: true, cancelReason: cause.text };
+    const response = decode(WatchResponse, encode(WatchResponse, refusal));
+    for (const [id, watcher] of [...this.#watchers]) if (!this.#isOver) this.#canceled(id, watcher, response);
+    this.ended(new EtcdError(cause.code, `no room: ${cause.text}`, { cause }));
   }
 }
 

@@ -53,7 +53,7 @@ const readTogether = 100;
 
 /** Watches for messages from now on. */
 export const watchFor = <Value>({ messages, signal }: Reading<Value>): Watch<Value> =>
-  messages.watch({ prefix: '' }, { only: 'put', signal });
+  messages.watch({ prefix: '' }, { only: 'put', signal, waitsForRoom: true });
 
 /** `watch` must already be running, so that new messages are delivered even if they expire before they are read. */
 export async function* messagesOf<Value>(

@@ -114,7 +114,7 @@ export class QueueMonitor {
     // workers.
     const watch = this.#keys.watch(
       { from: this.#layout.later(), to: this.#layout.worker('~') },
-      { revision: revision + 1, signal },
+      { revision: revision + 1, signal, waitsForRoom: true },
     );
     const waitMs = Math.min(Math.max(dueMs - Date.now(), 0), timerMsMax);
     const timer = setTimeout(() => watch.close(), waitMs);

@@ -54,6 +54,8 @@ export class ClientWatcher implements EventFilter {
   feed: Feed | undefined = undefined;
   within: Span | undefined = undefined;
   isBehind = false;
+  /** Whether an earlier feed has served it. */
+  wasServed = false;
   /** True until it has been sent the events that its feed had when it began. */
   #isResuming = true;
 

@@ -38,6 +38,10 @@ export class Feed implements StreamWatch {
   #requestsBefore = 0;
   /** Whether the cluster has ever accepted the watch. */
   wasServed = false;
+  /** A quota must not end a watcher that only changes feeds. */
+  waitsForRoom = false;
+  /** Whether it was opened while the proxy kept idle feeds, which may be what fills a quota. */
+  isBesideIdleFeeds = false;
   /** When the last watcher left. */
   idleSinceMs = Number.POSITIVE_INFINITY;
 
@@ -87,6 +91,7 @@ export class Feed implements StreamWatch {
   add(watcher: ClientWatcher): void {
     this.idleSinceMs = Number.POSITIVE_INFINITY;
     this.watchers.add(watcher);
+    this.waitsForRoom ||= watcher.wasServed;
     watcher.feed = this;
     watcher.catchUp(this.window.since(watcher.next));
   }
@@ -95,6 +100,7 @@ export class Feed implements StreamWatch {
   delete(watcher: ClientWatcher): void {
     if (!watcher.isBehind) watcher.skipTo(this.watchers.dueFor(watcher, this.#next));
     this.watchers.delete(watcher);
+    watcher.wasServed ||= this.wasServed;
     watcher.feed = undefined;
   }
 

@@ -36,6 +36,12 @@ export interface WatchClient {
   lostLeader(): void;
 }
 
+/** Idle feeds count against their user's quota, whatever their token. So the proxy keeps none once a quota has refused. */
+export interface IdleFeeds {
+  readonly areKept: boolean;
+  stopKeeping(): void;
+}
+
 /** How long to keep a feed without watchers, in case its clients reconnect. */
 const idleMs = 30_000;
 const idleFeedsMax = 1_000;
@@ -47,6 +53,7 @@ export class JoinedWatches implements FeedEvents, Shared {
   readonly #caller: Caller;
   readonly #windows: Windows;
   readonly #changed: (key: Bytes) => void;
+  readonly #idleFeeds: IdleFeeds;
   /** Feeds by span name. */
   readonly #feeds = new Map<string, Set<Feed>>();
   /** Feeds that cover more than one key. */
@@ -63,8 +70,9 @@ export class JoinedWatches implements FeedEvents, Shared {
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
 
-  constructor(caller: Caller, windows: Windows, changed: (key: Bytes) => void) {
+  constructor(caller: Caller, windows: Windows, changed: (key: Bytes) => void, idleFeeds: IdleFeeds) {
     this.#caller = caller;
+    this.#idleFeeds = idleFeeds;
     this.admission = new WatchAdmission(caller);
     this.#windows = windows;
     this.#changed = changed;
@@ -99,6 +107,7 @@ export class JoinedWatches implements FeedEvents, Shared {
     if (feed === undefined) return;
     feed.delete(watcher);
     if (feed.watchers.size > 0) return;
+    if (!this.#idleFeeds.areKept) return this.#close(feed);
     feed.idleSinceMs = performance.now();
     this.#idle.add(feed);
     if (this.#idle.size > idleFeedsMax) for (const longest of this.#idle) return this.#close(longest);
@@ -116,6 +125,7 @@ export class JoinedWatches implements FeedEvents, Shared {
 
   #open(watcher: ClientWatcher): Feed {
     const feed = new Feed(this, this.#windows, watcher);
+    feed.isBesideIdleFeeds = this.#idleFeeds.areKept;
     const { name, isOneKey } = feed.span;
     const others = this.#feeds.get(name) ?? new Set();
     this.#feeds.set(name, others.add(feed));
@@ -167,6 +177,7 @@ export class JoinedWatches implements FeedEvents, Shared {
     const stream = new WatchStream<Feed>(this.#caller, {
       served: () => this.#served(),
       refused: (feed, cause) => this.#refused(feed, cause),
+      overQuota: () => this.#idleFeeds.stopKeeping(),
       lost: (cause) => this.#lost(cause),
       progressed: (revision) => this.#progressed(revision),
     });
@@ -209,12 +220,13 @@ export class JoinedWatches implements FeedEvents, Shared {
     this.#forget(feed);
     // These watches were accepted earlier, so the token has become invalid. Only the clients can log in again.
     const needsLogin = !feed.isServed && requiresLogin(cause);
+    const mayFitNow = feed.isBesideIdleFeeds && cause.is('quotaExceeded');
     for (const watcher of watchers) {
       const isSame = watcher.span.name === feed.span.name;
       if (needsLogin) watcher.interrupt('the auth token is no longer valid: log in again to resume the watches');
       else if (cause instanceof WatchCompactedError && watcher.next < cause.revision)
         watcher.cancel({ compactRevision: cause.revision });
-      else if (cause instanceof WatchCompactedError || !isSame) this.add(watcher);
+      else if (cause instanceof WatchCompactedError || !isSame || mayFitNow) this.add(watcher);
       else watcher.cancel({ cancelReason: statusText(cause) });
     }
     if (this.#feeds.size === 0) this.#end();
@@ -259,6 +271,10 @@ export class JoinedWatches implements FeedEvents, Shared {
       if (nowMs - feed.idleSinceMs < idleMs) return;
       this.#close(feed);
     }
+  }
+
+  closeIdleFeeds(): void {
+    for (const feed of this.#idle) this.#close(feed);
   }
 
   close(): void {

@@ -36,7 +36,14 @@ export class JoiningWatchMethod implements Method {
   /** `changed` is called with the key of each event, before clients are sent the event. */
   constructor(caller: Caller, changed: (key: Bytes) => void, bytesMax = windowBytesMax) {
     this.#windows = new Windows(bytesMax);
-    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, this.#windows, changed));
+    const idleFeeds = {
+      areKept: true,
+      stopKeeping: () => {
+        if (idleFeeds.areKept) for (const joined of this.#joined.all()) joined.closeIdleFeeds();
+        idleFeeds.areKept = false;
+      },
+    };
+    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, this.#windows, changed, idleFeeds));
   }
 
   open(call: Call): void {

@@ -1,6 +1,7 @@
 /** Scenarios of the limits on a user's leases and watches. */
 import { QuotaExceededError } from '../../../client/index.js';
 import { noLimits } from '../../../quotas/rules.js';
+import { queue, tasks, topic } from '../../../recipes/index.js';
 import { outcomeOf } from '../applications.js';
 import { sleep } from '../runtime.js';
 import { type ClientScenario, type Script, type Way, ways } from './script.js';
@@ -44,8 +45,98 @@ const resumedWatches = (way: Way): ClientScenario => ({
   },
 });
 
+/** With `hasStream`, the quota refuses single watches of an open stream. Otherwise it refuses the stream. */
+const backgroundWatches = (way: Way, hasStream: boolean): ClientScenario => ({
+  ...withUsers,
+  holds: `mirrors and recipes ${way} wait until there is room for their ${hasStream ? 'watches' : 'stream'}`,
+  async play(script) {
+    const [etcd, other] = [script.connect(way, [script.follower]), script.bystander()];
+    await limit(script, { watches: 1 });
+    await (hasStream ? etcd : script.bystander(script.follower)).watch('leaked').ready;
+    using mirror = etcd.mirror('key');
+    let errors = 0;
+    mirror.on('error', () => errors++);
+    const timeoutMs = 30_000;
+    const taken = script.timeMs(
+      queue(etcd, 'queue')
+        .take({ timeoutMs })
+        .then((item) => item.done()),
+    );
+    const heard = script.timeMs(
+      topic(etcd, 'topic')
+        .subscribe()
+        .then((messages) => messages.next()),
+    );
+    const worker = await tasks(etcd, 'pool').work(() => {});
+    worker.on('error', () => errors++);
+    await sleep(5000);
+    const refusal = await etcd
+      .watch('new')
+      .next()
+      .catch((cause: unknown) => cause);
+    script.atMost('other errors', !(refusal instanceof QuotaExceededError), 0);
+    await other.put('key', '');
+    await queue(other, 'queue').add('item');
+    await limit(script, { watches: 100 });
+    await sleep(2000);
+    await topic(other, 'topic').publish('news');
+    const task = await tasks(other, 'pool').submit('');
+    script.atMost('ms for a task', await script.timeMs(task.result({ timeoutMs })), 1000);
+    script.atMost('ms for an item and a message', Math.max(await taken, await heard), 12_000);
+    script.atMost('errors and stale mirrors', errors + Number(!mirror.has('key')), 0);
+    await worker.leave();
+  },
+});
+
+const proxyScenarios: readonly ClientScenario[] = [
+  {
+    ...withUsers,
+    holds: 'watches that resume at another proxy wait for room, at a bounded rate',
+    async play(script) {
+      const { deployment, follower } = script;
+      let proxy = deployment.proxy([follower]);
+      const { etcd, paths } = deployment.client([{ accept: (socket) => proxy.accept(socket) }]);
+      const keys = [...'0123456789'];
+      const events = script.timeMs(Promise.all(keys.map((key) => etcd.watch(key).next())));
+      await sleep(500);
+      await limit(script, { watches: 11 });
+      proxy = deployment.proxy([follower]);
+      for (const path of paths.values()) path.reset();
+      await sleep(2000);
+      const sent = script.counter('Watch');
+      await sleep(10_000);
+      script.atMost('attempts', sent(), 100);
+      for (const key of keys) await etcd.put(key, '');
+      await limit(script, { watches: 20 });
+      script.atMost('ms until all events', await events, 16_000);
+    },
+  },
+  ...[1, 20].map(
+    (logins): ClientScenario => ({
+      ...withUsers,
+      holds: `the proxy's idle feeds give way to new watches of ${logins === 1 ? 'the same' : 'another'} login`,
+      async play(script) {
+        const proxy = script.deployment.proxy([script.follower]);
+        const clients = Array.from({ length: logins }, () => script.deployment.client([proxy]).etcd);
+        await limit(script, { watches: 5 });
+        let refused = 0;
+        for (let key = 0; key < 20; )
+          for (const etcd of clients) {
+            using watch = etcd.watch(`${++key}`);
+            await watch.ready;
+            await etcd.put(`${key}`, '');
+            await watch.next().catch(() => refused++);
+          }
+        script.atMost('refused', refused, 0);
+      },
+    }),
+  ),
+];
+
 export const quotaScenarios: readonly ClientScenario[] = [
   ...ways.map(resumedWatches),
+  ...ways.flatMap((way) => [true, false].map((hasStream) => backgroundWatches(way, hasStream))),
+  ...proxyScenarios,
   {
     ...withUsers,
     holds: 'a grant is refused exactly when the model has the limit of leases from that member',

@@ -41,10 +41,10 @@ import { KeyState, type KeyVisitor } from '../mvcc/key-index.js';
 import type { Store } from '../mvcc/store.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
 import { variantBit, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
-import { bareError, type ErrorName } from '../wire/errors.js';
+import { bareError, type ErrorName, errors } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
-import type { UserLimits, WatchCount } from './clients/user-limits.js';
+import { type UserLimits, WatchCount } from './clients/user-limits.js';
 import { wholeBody } from './deferred-ranges.js';
 
 /**
@@ -107,6 +107,7 @@ export class Acquisition {
   /** The caller when the call began. A step may come hours later, when users and permissions have changed. */
   readonly #caller: Caller;
   readonly #call: Call;
+  readonly #count = new WatchCount();
 
   constructor(parts: AcquisitionParts, caller: Caller, call: Call) {
     this.parts = parts;
@@ -120,8 +121,20 @@ export class Acquisition {
     return new CallPermission(guard, this.#caller, (caller) => guard.read(caller, key, end));
   }
 
-  watchRefusal(count: WatchCount): string | undefined {
-    return this.parts.userLimits?.watchRefusal(this.#call, this.#caller, count);
+  /**
+   * Counts the call as a watch until `uncount`, or refuses it and returns false. A lock asks before it puts its key, since
+   * a later refusal could neither leave the key nor safely delete it.
+   */
+  countAsWatch(): boolean {
+    const refusal = this.parts.userLimits?.watchRefusal(this.#call, this.#caller, this.#count);
+    if (refusal === undefined) return true;
+    this.uncount();
+    this.#call.fail(errors.quotaExceeded.code, refusal);
+    return false;
+  }
+
+  uncount(): void {
+    this.#count.moveTo(undefined);
   }
 
   /** Identifies the caller; undefined if the call was refused. */

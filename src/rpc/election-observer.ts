@@ -18,7 +18,6 @@ import { keyOfKeyValue } from '../wire/messages/key-value.js';
 import type { Acquisition } from './acquisition.js';
 import type { Answers } from './answers.js';
 import { BlockingCall } from './blocking-method.js';
-import { WatchCount } from './clients/user-limits.js';
 
 const kvTag = 0x12;
 
@@ -31,8 +30,6 @@ export function leaderResponse(answers: Answers, revision: number, kv: Bytes): B
 }
 
 export class Observer extends BlockingCall implements WatchSink {
-  /** It counts as one watch, also while it looks for the next leader. */
-  readonly #quota = new WatchCount();
   readonly #acquisition: Acquisition;
   readonly #call: Call;
   readonly #prefix: Bytes;
@@ -56,7 +53,7 @@ export class Observer extends BlockingCall implements WatchSink {
   }
 
   cancel(): void {
-    this.#quota.moveTo(undefined);
+    this.#acquisition.uncount();
     this.#acquisition.parts.hub.close(this.#stream);
   }
 
@@ -73,12 +70,6 @@ export class Observer extends BlockingCall implements WatchSink {
           // The search may have taken several turns.
           const { refusal } = this.#permission;
           if (refusal !== undefined) return this.#end(refusal);
-          const overQuota = this.#watching === undefined ? this.#acquisition.watchRefusal(this.#quota) : undefined;
-          if (overQuota !== undefined) {
-            this.cancel();
-            return this.#call.fail(errors.quotaExceeded.code, overQuota);
-          }
-          if (this.#watching === undefined) this.#quota.add(1);
           if (leader === undefined) this.#watch('anyPut', this.#prefix, revision);
           // The leader's value may have been written during the search, after `revision`.
           else this.#sendLeader(leader.kv, Math.max(revision, leader.main));

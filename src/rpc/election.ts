@@ -42,7 +42,8 @@ export function electionMethods(parts: AcquisitionParts): [string, Method][] {
       path('Campaign'),
       new BlockingMethod('unary', answers, CampaignRequestSchema, (call, { name, lease, value }) => {
         const acquisition = Acquisition.of(parts, call);
-        return acquisition && new Campaign(acquisition, call, { name, value, lease: lease as LeaseId });
+        if (!acquisition?.countAsWatch()) return undefined;
+        return new Campaign(acquisition, call, { name, value, lease: lease as LeaseId });
       }),
     ],
     [path('Proclaim'), proclaimMethod(parts)],
@@ -52,7 +53,7 @@ export function electionMethods(parts: AcquisitionParts): [string, Method][] {
       new BlockingMethod('serverStream', answers, LeaderRequestSchema, (call, { name }) => {
         // As in etcd, the stream of a caller who may not read just ends.
         const acquisition = Acquisition.of(parts, call, () => call.end());
-        return acquisition && new Observer(acquisition, call, prefixOf(name));
+        return acquisition?.countAsWatch() ? new Observer(acquisition, call, prefixOf(name)) : undefined;
       }),
     ],
     [path('Resign'), resignMethod(parts)],
@@ -162,11 +163,12 @@ class Campaign extends BlockingCall {
     this.#value = wanted.value;
     acquisition.lease(wanted.lease, {
       done: (lease) => this.#enter(lease),
-      failed: (error) => refuseBare(this.#call, error),
+      failed: (error) => this.#refuse(error),
     });
   }
 
   cancel(byServer: boolean): void {
+    this.#acquisition.uncount();
     this.#hasGivenUp = !byServer;
     this.#wait?.cancel();
     if (this.#wait !== undefined && this.#hasGivenUp) this.#resign();
@@ -182,7 +184,7 @@ class Campaign extends BlockingCall {
     };
     this.#acquisition.txn(request, key.length + this.#value.length, {
       done: (txn) => this.#hasEntered(key, lease, txn),
-      failed: (error) => refuseBare(this.#call, error),
+      failed: (error) => this.#refuse(error),
     });
   }
 
@@ -201,7 +203,7 @@ class Campaign extends BlockingCall {
     }
     proclaim(this.#acquisition, this.#elected, this.#value, {
       done: () => this.#awaitTurn(),
-      failed: (error) => refuseBare(this.#call, error),
+      failed: (error) => this.#refuse(error),
     });
   }
 
@@ -209,17 +211,23 @@ class Campaign extends BlockingCall {
     if (this.#call.ended) return;
     this.#wait = new DeletionsWait(this.#acquisition, prefixOf(this.#name), this.#elected.revision - 1, {
       done: () => this.#answer(),
-      failed: (error) => refuseBare(this.#call, error),
+      failed: (error) => this.#refuse(error),
     });
   }
 
   #answer(): void {
     const { key, revision, lease } = this.#elected;
     // etcd omits this check, and then tells both this caller and the next one that they lead.
-    if (!this.#acquisition.isQueued(key, revision)) return refuseBare(this.#call, 'electionNotLeader');
+    if (!this.#acquisition.isQueued(key, revision)) return this.#refuse('electionNotLeader');
     const header = generatedHeader(this.#acquisition.parts.answers, this.#entered);
     const leader = { name: this.#name, key, rev: BigInt(revision), lease };
+    this.#acquisition.uncount();
     this.#call.reply(toBinary(CampaignResponseSchema, create(CampaignResponseSchema, { header, leader })));
+  }
+
+  #refuse(error: ErrorName): void {
+    this.#acquisition.uncount();
+    refuseBare(this.#call, error);
   }
 
   #resign(): void {

@@ -36,7 +36,7 @@ export function lockMethods(parts: AcquisitionParts): [string, Method][] {
       '/v3lockpb.Lock/Lock',
       new BlockingMethod('unary', parts.answers, LockRequestSchema, (call, { name, lease }) => {
         const acquisition = Acquisition.of(parts, call);
-        return acquisition && new Lock(acquisition, call, name, lease as LeaseId);
+        return acquisition?.countAsWatch() ? new Lock(acquisition, call, name, lease as LeaseId) : undefined;
       }),
     ],
     ['/v3lockpb.Lock/Unlock', unlockMethod(parts)],
@@ -77,6 +77,7 @@ class Lock extends BlockingCall {
   }
 
   cancel(byServer: boolean): void {
+    this.#acquisition.uncount();
     this.#hasGivenUp = !byServer;
     this.#wait?.cancel();
     if (this.#wait !== undefined && this.#hasGivenUp) this.#release();
@@ -149,10 +150,12 @@ class Lock extends BlockingCall {
 
   #answer(revision: number): void {
     const header = generatedHeader(this.#acquisition.parts.answers, revision);
+    this.#acquisition.uncount();
     this.#call.reply(toBinary(LockResponseSchema, create(LockResponseSchema, { header, key: this.#key })));
   }
 
   #refuse(error: ErrorName): void {
+    this.#acquisition.uncount();
     refuseBare(this.#call, error);
   }
 }

@@ -144,6 +144,10 @@ export class WatchMethod implements Method {
     this.#answers = new WatchAnswers(this.#member, options.maxRequestBytes + overheadBytes, parts.counters);
   }
 
+  get streams(): WatchStream[] {
+    return Array.from(this.#clients, ({ stream }) => stream);
+  }
+
   open(call: Call): void {
     if (this.#isFullFor(call)) return refuse(call, 'tooManyWatchers');
     const client = new ClientWatch(
@@ -155,6 +159,21 @@ export class WatchMethod implements Method {
     );
     call.state = client;
     this.#clients.add(client);
+    const caller = this.#parts.userLimits && this.#parts.answers.guard.identify(call);
+    if (typeof caller === 'object') this.#checkQuota(client, caller);
+  }
+
+  /** Returns the reason if the caller may not have another watch. A stream that has none then ends, to free its memory. */
+  #checkQuota(client: ClientWatch, caller: Caller): string | undefined {
+    const { userLimits } = this.#parts;
+    if (userLimits === undefined) return undefined;
+    client.count ??= new WatchCount();
+    const refusal = userLimits.watchRefusal(client.call, caller, client.count);
+    if (refusal !== undefined && client.stream.watchers.size === 0) {
+      this.#close(client);
+      client.call.fail(errors.quotaExceeded.code, refusal);
+    }
+    return refusal;
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
@@ -237,6 +256,7 @@ export class WatchMethod implements Method {
   #close(client: ClientWatch): void {
     client.call.state = undefined;
     this.#clients.delete(client);
+    client.count?.moveTo(undefined);
     this.#hub.close(client.stream);
   }
 
@@ -245,7 +265,7 @@ export class WatchMethod implements Method {
     const { rangeEnd, startRevision } = request;
     const reason = this.#reasonAgainst(client, key, request);
     if (reason !== undefined) {
-      this.#refuse(client, reason);
+      if (!client.call.ended) this.#refuse(client, reason);
       return;
     }
     const watched = this.#hub.watch(client.stream, {
@@ -278,12 +298,8 @@ export class WatchMethod implements Method {
     const forbidden = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
     if (forbidden !== undefined) return reasonOf(forbidden);
     client.caller = typeof caller === 'string' ? undefined : caller;
-    const { userLimits } = this.#parts;
-    if (userLimits !== undefined && client.caller !== undefined) {
-      client.count ??= new WatchCount();
-      const overQuota = userLimits.watchRefusal(client.call, client.caller, client.count);
-      if (overQuota !== undefined) return overQuota;
-    }
+    const overQuota = client.caller && this.#checkQuota(client, client.caller);
+    if (overQuota !== undefined) return overQuota;
     if (this.#isFullFor(client.call)) return errors.tooManyWatchers.text;
     const isEmpty = rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(key, rangeEnd) >= 0;
     return isEmpty ? errors.watchRangeEmpty.text : undefined;

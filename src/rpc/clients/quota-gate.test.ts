@@ -5,7 +5,7 @@ import { create, type DescMethod, toBinary } from '@bufbuild/protobuf';
 import { callerOf } from '../../auth/caller.js';
 import { allowAllGuard, type Guard } from '../../auth/guard.js';
 import { text, utf8 } from '../../base/bytes.js';
-import { KV, Lease } from '../../gen/etcdserverpb/rpc_pb.js';
+import { KV, Lease, Watch } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
 import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
 import { rulesOf } from '../../quotas/rules.js';
@@ -405,3 +405,32 @@ test('an observer counts as a watch', () => {
   few.pass(500);
   equal(next.ended, false);
 });
+
+test('a stream counts as a watch even if it has none, and is refused whole', () => {
+  const { begin, end, few } = started({ user: 'eve', watches: '3' });
+  const watch = (key: string) =>
+    begin(Watch.method.watch, { requestUnion: { case: 'createRequest', value: { key: utf8(key) } } }, 'eve');
+  for (let round = 0; round < 2; round++) {
+    const streams = [watch('/eve/a'), watch('forbidden'), begin(Watch.method.watch, {}, 'eve')];
+    match(end(watch('/eve/b')), /3 of 3 \(watches/);
+    few.pass(200);
+    ok(streams.every(({ ended }) => !ended));
+    for (const stream of streams) stream.cancel();
+  }
+});
+
+for (const method of [Lock.method.lock, Election.method.campaign])
+  test(`a call of ${method.name} counts as a watch until it ends`, () => {
+    const { ask, begin, end, few, member } = started({ user: 'ann', watches: '2' });
+    const acquire = (lease: bigint) => begin(method, { name: utf8('a'), lease });
+    for (const ID of [1n, 2n]) ask(Lease.method.leaseGrant, { TTL: 300n, ID });
+    match(end(acquire(9n)), /not found/);
+    equal(end(acquire(1n)), 'ok');
+    const [waiting, leaving] = [acquire(2n), acquire(0n)];
+    match(end(acquire(2n)), /2 of 2 \(watches/);
+    few.pass(200);
+    leaving.cancel();
+    ask(Lease.method.leaseRevoke, { ID: 1n });
+    equal(end(waiting), 'ok');
+    equal(member.server.services.quotas?.user('ann', false).watches, 0);
+  });

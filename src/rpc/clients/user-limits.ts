@@ -28,21 +28,31 @@ export function userOf(quotas: Quotas, guard: Guard, call: Call, caller: Caller)
   return name ? quotas.user(name, guard.isOpen ? name === 'root' : guard.root(caller) === undefined) : undefined;
 }
 
-/** The live watches of one stream. They all count for the user who last asked for one. */
+/**
+ * The live watches of one call. They all count for the user who last asked for one. A call without any counts as one,
+ * because it takes more memory than a watch does.
+ */
 export class WatchCount {
   #user: User | undefined;
   #watches = 0;
 
   add(change: number): void {
+    const user = this.#user;
+    this.moveTo(undefined);
     this.#watches += change;
-    if (this.#user !== undefined) this.#user.watches += change;
+    this.moveTo(user);
+  }
+
+  /** Whether one more watch would leave the user's count as it is. */
+  hasRoomFor(user: User): boolean {
+    return this.#user === user && this.#watches === 0;
   }
 
   moveTo(user: User | undefined): void {
-    const watches = this.#watches;
-    this.add(-watches);
+    const counted = Math.max(1, this.#watches);
+    if (this.#user !== undefined) this.#user.watches -= counted;
     this.#user = user;
-    this.add(watches);
+    if (user !== undefined) user.watches += counted;
   }
 }
 
@@ -81,11 +91,12 @@ export class UserLimits {
     };
   }
 
-  /** Returns the text of the error if the stream may not have one more watch. */
+  /** Returns the text of the error if the call may not have one more watch. Either way, the call counts from now on. */
   watchRefusal(call: Call, caller: Caller, count: WatchCount): string | undefined {
     const user = userOf(this.#parts.quotas, this.#parts.guard, call, caller);
+    const refusal = user === undefined || count.hasRoomFor(user) ? undefined : this.#refusal(call, user, 'watches');
     count.moveTo(user);
-    return user && this.#refusal(call, user, 'watches');
+    return refusal;
   }
 
   #refusal({ usage }: Call, user: User, limit: 'leases' | 'watches'): string | undefined {

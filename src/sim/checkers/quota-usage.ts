@@ -43,14 +43,21 @@ export function checkQuotaUsage(quotas: Quotas, live: readonly Fact[]): void {
 }
 
 /** The simulated clients share the user `app`. It must be charged for no lease that has ended in the model. */
-export function checkUserCounts({ quotas, userLimits, meter }: MemberServices, liveLeases: Iterable<bigint>): void {
+export function checkUserCounts(
+  { quotas, userLimits, meter, watch }: MemberServices,
+  liveLeases: Iterable<bigint>,
+): void {
   if (quotas === undefined) return;
   const user = quotas.user('app', false);
   const own = [...liveLeases].filter((id) => userLimits?.owners.ownerOf(id as LeaseId) === user);
+  const usage = meter.clients.of('cert:app');
+  const emptyStreams = watch.streams.filter(
+    ({ sink, watchers }) => sink.usage === usage && [...watchers.values()].every(({ state }) => state === 'compacted'),
+  );
   same(
     'the leases and watches of the user',
     `${user.leases} ${user.watches}`,
-    `${own.length} ${meter.clients.of('cert:app').watchers}`,
+    `${own.length} ${usage.watchers + emptyStreams.length}`,
   );
 }
 

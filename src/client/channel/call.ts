@@ -33,6 +33,8 @@ export interface CallSettings {
 export abstract class Call implements ClientEvents {
   readonly madeMs: number;
   readonly deadlineMs: number;
+  /** The dispatcher numbers calls from 1, in the order in which they are submitted. */
+  serial = 0;
   /** When the last attempt began. */
   begunMs = 0;
   /** After a failed attempt: the earliest time of the next one. */

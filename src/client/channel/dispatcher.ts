@@ -9,6 +9,7 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
+import { SerialMap } from '../../base/serial-map.js';
 import { authService } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
@@ -65,7 +66,8 @@ export class Dispatcher {
     quickened: (hadStopped) => (hadStopped ? this.#resume : this.#tick)(this.nowMs()),
     rested: () => this.monitor.rested(),
   });
-  readonly #calls = new Set<Call>();
+  readonly #calls = new SerialMap<Call>();
+  #lastSerial = 0;
   readonly #failover = new Failover({
     call: (method, request, terms) => this.#callOwn(method, request, terms),
     hedge: (call, link) => this.#hedge(call, link),
@@ -108,7 +110,8 @@ export class Dispatcher {
   }
 
   submit(call: Call): void {
-    this.#calls.add(call);
+    call.serial = ++this.#lastSerial;
+    this.#calls.add(call.serial, call);
     if (call.terms.isBackground !== true) this.#callTimer.hold(call.isStream);
     // Fail asynchronously, because the caller does not have the stream object yet.
     if (this.#isClosed) return queueMicrotask(() => call.fail(clientClosed(call.context())));
@@ -117,7 +120,8 @@ export class Dispatcher {
 
   /** Called by each call when it has ended. */
   ended(call: Call): void {
-    if (this.#calls.delete(call) && call.terms.isBackground !== true) this.#callTimer.release(call.isStream);
+    const wasOpen = this.#calls.take(call.serial) !== undefined;
+    if (wasOpen && call.terms.isBackground !== true) this.#callTimer.release(call.isStream);
   }
 
   /** Called with the bytes of a unary call's response, also in the proxy. */
@@ -246,7 +250,7 @@ export class Dispatcher {
     const waiting = this.#waiting;
     this.#waiting = new Set();
     for (const call of waiting) {
-      if (!this.#calls.has(call)) continue;
+      if (this.#calls.get(call.serial) === undefined) continue;
       if (nowMs >= call.deadlineMs) call.fail(this.#late(call));
       else if (nowMs < call.notBeforeMs) this.#waiting.add(call);
       else if (!this.#begin(call, nowMs)) this.#keepWaiting(call, nowMs);
@@ -277,7 +281,7 @@ export class Dispatcher {
   #beat(): void {
     const nowMs = this.nowMs();
     this.#tick(nowMs);
-    this.#failover.tick(this.#calls, nowMs);
+    this.#failover.tick(this.#calls.values(), nowMs);
     if (this.#router.isSearching) this.#callTimer.quicken();
     if (this.#waiting.size > 0) this.pump();
   }
@@ -350,7 +354,7 @@ export class Dispatcher {
   /** Ends all calls. */
   close(): void {
     this.#isClosed = true;
-    for (const call of this.#calls) call.fail(clientClosed(call.context()));
+    for (const call of this.#calls.values()) call.fail(clientClosed(call.context()));
     this.#waiting = new Set();
     this.#callTimer.stop();
     this.monitor.closed();

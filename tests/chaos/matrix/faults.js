@@ -119,12 +119,7 @@ const faults = {
 /** @type {Record<string, Fault>} */
 const faultsOfAll = {
   killed: { title: 'killed', needsMachine: true, prepare: crashed },
-  staggered: {
-    title: 'killed, and one returns before the others',
-    needsMachine: true,
-    isBenchmark: true,
-    prepare: staggered,
-  },
+  staggered: { title: 'killed, and one returns before the others', needsMachine: true, prepare: staggered },
   'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: slowDisk },
 };
 
@@ -228,8 +223,8 @@ function crashed({ member }) {
 }
 
 /**
- * The first member returns at once, and the others after 5 s. The users redial without a backoff, so their outage only
- * measures how fast processes start. One more client checks that it is not sent away while there is nowhere to go.
+ * The first member returns at once, and the others after 3 s, which is within the timeout of a request. The users redial
+ * without a backoff, so one more client checks that it is not sent away while there is nowhere to go.
  *
  * @param {Victim} victim
  */
@@ -237,7 +232,7 @@ function staggered({ cluster, member }) {
   return async () => {
     await member.stop('SIGKILL');
     if (member !== cluster.members[0]) {
-      const started = sleep(5000).then(() => void cluster.start(member));
+      const started = sleep(3000).then(() => void cluster.start(member));
       return () => started;
     }
     await cluster.start(member).process?.logged('restarting local member');

@@ -283,7 +283,7 @@ export const suites = [
   {
     name: 'replicas',
     args: nodeTest('tests/e2e/replicas/operations.test.js'),
-    needs: [],
+    needs: ['go'],
     release: true,
     proves:
       'read replicas are added, replaced, repaired and promoted as the manual says, and clients fall back from them',

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { quarantineMember } from '../../dist/disk/quarantine-member.js';
 import { Certificates } from '../harness/certificates.js';
 import { startCluster } from '../harness/cluster.js';
-import { freePort, Member } from '../harness/member.js';
+import { freePort, Member, startMember } from '../harness/member.js';
 import { pageOf } from '../harness/page.js';
 import { outputOf } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
@@ -22,6 +22,12 @@ import { waitFor } from '../harness/wait.js';
 const replacing = ['--replace-lost-member'];
 const waiting = 'waiting for peers to confirm whether it has run before';
 const promoted = 'promoted this member';
+
+const succeeds = (/** @type {Promise<unknown>} */ change) =>
+  change.then(
+    () => true,
+    () => false,
+  );
 
 /** @param {Member} member */
 async function loseDisk(member) {
@@ -291,12 +297,7 @@ test('a removed member stays out, unless it is told to join again', async (t) =>
   const [, , removed] = members;
   await removed.stop();
   const id = /** @type {bigint} */ (before[removed.name]);
-  await waitFor('the removal', () =>
-    etcd.cluster.remove(id).then(
-      () => true,
-      () => false,
-    ),
-  );
+  await waitFor('the removal', () => succeeds(etcd.cluster.remove(id)));
   equal(await removed.start().process?.exited, 0);
   removed.flags = [...replacing, '--rejoin-after-removal'];
   await checkReplaced(removed.start(), removed.connect(), before);
@@ -307,11 +308,6 @@ test('a signal ends a removed member that waits to join again', async (t) => {
   const { members, etcd, before } = await startWithData(t, { flags: replacing });
   const [, , removed] = members;
   await removed.stop();
-  const succeeds = (/** @type {Promise<unknown>} */ change) =>
-    change.then(
-      () => true,
-      () => false,
-    );
   await waitFor('the removal', () => succeeds(etcd.cluster.remove(/** @type {bigint} */ (before[removed.name]))));
   // This takes the only place for a learner.
   const { peerUrl } = await Member.create(t);
@@ -328,4 +324,20 @@ test('members whose data is quarantined do not found an empty cluster together',
   for (const { dataDir } of members) quarantineMember({ dataDir, walDir: '' });
   for (const member of members) member.start();
   for (const member of members) await untilSaid(member, waiting);
+});
+
+test('a removed member of a cluster that was founded through discovery joins again', async (t) => {
+  const registry = await startMember(t);
+  await registry.connect().put('/_etcd/registry/token/_config/size', '3');
+  const discovery = ['--discovery-token=token', `--discovery-endpoints=${registry.url}`];
+  const members = await notStarted(t, [...discovery, ...replacing, '--rejoin-after-removal']);
+  for (const member of members) member.initialCluster = '';
+  await Promise.all(members.map((member) => member.start().ready()));
+  const [first, , removed] = members;
+  const etcd = first.connect();
+  await etcd.put('kept', 'yes');
+  const before = await idsOf(etcd);
+  await removed.stop();
+  await waitFor('the removal', () => succeeds(etcd.cluster.remove(/** @type {bigint} */ (before[removed.name]))));
+  await checkReplaced(removed.start(), removed.connect(), before);
 });

@@ -221,3 +221,17 @@ test('every addition beside a replica gets the limit, and a learner must fit int
   await replica.stop();
   match(await add('--learner'), /ETCD_MAX_LEARNERS="2"\nWarning: the --max-learners of m4 is unknown/);
 });
+
+test("v2's `member add` prints no limit beside a member of etcd, if there is no learner", async (t) => {
+  const { members } = await startCluster(t, { programs: ['quorate', 'etcd'], flags: ['--max-learners=6'] });
+  const [ours] = /** @type {[Member, Member]} */ (members);
+  ours.flags = [...ours.flags, '--enable-v2'];
+  await ours.restart();
+  const { peerUrl } = await Member.create(t);
+  const add = commandOf('quoratectl', `--endpoints=${ours.url}`, '--no-sync', 'member', 'add', 'new', peerUrl);
+  const said = await waitFor(
+    'the addition',
+    async () => (await run(add, { env: { ETCDCTL_API: '2' } })).stdout || false,
+  );
+  match(said, /\nETCD_INITIAL_CLUSTER_STATE="existing"\n$/);
+});

@@ -22,6 +22,7 @@ import { rangeKvSize, writeRangeEnd, writeRangeKvPrefix } from '../wire/messages
 import { highOf, lowOf } from '../wire/proto/int64.js';
 import { varintSize, Writer } from '../wire/proto/writer.js';
 import { KeyState, type KeyVisitor } from './key-index.js';
+import type { PageCounts } from './page-counts.js';
 import type { Detachment, Pinned } from './pins.js';
 import { RangeEntries } from './range-entries.js';
 import { RangeQuery, valueSource } from './range-query.js';
@@ -93,6 +94,9 @@ export class RangeCursor implements Pinned {
   /** The first key after the remembered window, if there is one. */
   #beyond: Bytes | undefined;
   #kvsBytes = 0;
+  /** Set for a page at an older revision, along with the first key that its limit cuts off. */
+  #pageCounts: PageCounts | undefined;
+  #firstLeft: Bytes = noBytes;
 
   // Progress of the writing.
   /** Small pieces to write next: a prefix, the tail, or a window that is made from the index alone. */
@@ -180,7 +184,7 @@ export class RangeCursor implements Pinned {
     this.count = this.returned = this.bodyBytes = this.heldBytes = 0;
     this.#countKnown = this.#satisfied = this.#prefixed = this.#tailed = false;
     this.#counted = this.#kvsBytes = this.#readyAt = this.#entry = this.#offset = 0;
-    this.#beyond = undefined;
+    this.#beyond = this.#pageCounts = undefined;
     this.#isSelected = this.#isDetaching = false;
     this.#selecting = this.#order = undefined;
     this.#entries = this.#window;
@@ -212,7 +216,7 @@ export class RangeCursor implements Pinned {
       this.#countKnown = true;
       this.count = this.#store.index.count(key, this.#end, 0);
       if (countOnly) return this.#finishPlan();
-    }
+    } else if (walkLimit > 0) this.#pageCounts = this.#store.pageCounts;
     if (!collected || countOnly) return;
     this.heldBytes = this.#selection.bytesFor(key, this.#end);
     this.#beginSelection();
@@ -276,6 +280,7 @@ export class RangeCursor implements Pinned {
       this.#satisfied = walkLimit > 0 && selection.matched > walkLimit;
       return !this.#satisfied || !this.#countKnown;
     }
+    if (this.#pageCounts !== undefined) this.#metOnPage(this.#pageCounts, key);
     if (walkLimit > 0 && this.returned === walkLimit) {
       this.more = this.#satisfied = true;
       return !this.#countKnown;
@@ -284,6 +289,16 @@ export class RangeCursor implements Pinned {
     this.#kvsBytes += rangeKvSize(this.#lengthOf(key, state));
     if (this.#beyond === undefined) this.#remember(key, state);
     return true;
+  }
+
+  #metOnPage(counts: PageCounts, key: Bytes): void {
+    if (this.returned === this.#query.walkLimit) this.#firstLeft = key.slice();
+    // Some clients begin a page with the last key of the previous one.
+    if (this.#countKnown || this.returned > 1) return;
+    const left = counts.take(this.revision, key, this.#end ?? noBytes);
+    if (left === undefined) return;
+    this.#countKnown = true;
+    this.count = this.returned + left;
   }
 
   /** Adds a key to the window. Returns false when the window is full; the key then begins the next one. */
@@ -317,6 +332,8 @@ export class RangeCursor implements Pinned {
 
   #finishPlan(): void {
     if (!this.#countKnown) this.count = this.#counted;
+    if (this.more)
+      this.#pageCounts?.add(this.revision, this.#firstLeft, this.#end ?? noBytes, this.count - this.returned);
     this.#selecting = undefined;
     if (this.#isSelected) {
       const { returned, matched, kvsBytes, entries, order } = this.#selection;

@@ -21,6 +21,7 @@ import { Compactor } from './compaction.js';
 import { CompactionHashes } from './compaction-hashes.js';
 import { type KeyIndex, KeyState, type KeyVisitor } from './key-index.js';
 import type { LeaseAttachments } from './lease-attachments.js';
+import { PageCounts } from './page-counts.js';
 import { Pins } from './pins.js';
 import type { ValueStore } from './value-store.js';
 import { WriteTxn } from './write-txn.js';
@@ -70,6 +71,9 @@ export class Store implements History {
   /** Number of times the whole content was replaced. Sliced work that pins nothing starts again when this changes. */
   resets = 0;
 
+  /** It is replaced with the content, so that a reader of the old content cannot add to the new one's. */
+  pageCounts = new PageCounts();
+
   readonly counters: MvccCounters;
   readonly log: Logger;
   readonly pins: Pins;
@@ -104,6 +108,7 @@ export class Store implements History {
     this.pins.loseAll();
     this.compactor.reset();
     this.hashes.clear();
+    this.pageCounts = new PageCounts();
   }
 
   get keptRevision(): number {

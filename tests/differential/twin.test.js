@@ -4,7 +4,7 @@
 //   TWIN_GENERATORS  `all`, or names from `twin/generators.js` separated by commas
 //   TWIN_SEED        the seed of the first sequence
 //   TWIN_SEQUENCES   the number of sequences
-//   TWIN_ACTIONS     the length of a sequence of `ordinary`
+//   TWIN_ACTIONS     the length of a sequence of `ordinary` or `pages`
 //   TWIN_FLAGS       further flags for `tests/go/twin`, such as `-verbose -keep-going`
 import { ok } from 'node:assert/strict';
 import { testScenarios } from '../harness/scenarios.js';

@@ -1,5 +1,5 @@
 // @ts-check
-/** The four sources of requests for `twin.test.js`. The default sizes are those of the full tier. */
+/** The sources of requests for `twin.test.js`. The default sizes are those of the full tier. */
 import { equal, match } from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,6 +8,7 @@ import { tempDir } from '../../harness/scope.js';
 import { compare, compareSequences } from './compare.js';
 import { fastFlags, startTwin, waitForVersions } from './members.js';
 import { Run } from './ordinary/one-run.js';
+import { comparePages } from './pages.js';
 
 /** @import { TestContext } from 'node:test' */
 /** @typedef {{ seed?: number, sequences?: number, actions?: number, flags: string[] }} Options */
@@ -21,6 +22,9 @@ export const generators = {
     const report = await compareSequences(t, { ...size, sequences }, [...(await startPair(t, [])), ...flags]);
     match(report, /^\d+ sequences, \d+ requests, [1-9]\d* watch events/m);
   },
+
+  /** Lists in pages at one revision, between writes, compactions and restarts. */
+  pages: comparePages,
 
   /** Requests of many users while users, roles and permissions change, with simple tokens and with signed ones. */
   async auth(t, { sequences = 400, flags, ...size }) {

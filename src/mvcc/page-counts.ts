@@ -1,0 +1,41 @@
+/**
+ * How many keys the recent pages of lists have left over.
+ *
+ * Each page reports the number of keys up to the end of its range. At an older revision, the index can count them only
+ * by a walk, which would make a whole list quadratic. So a page leaves that number for the next one. It is filed under
+ * the first key that was not returned, because clients differ in how they spell the start of the next page.
+ *
+ * Invariant: every revision here is finished, so its keys never change.
+ */
+import { type Bytes, compareBytes } from '../base/bytes.js';
+
+/** Each list that is under way has one entry. */
+const entriesMax = 128;
+const keyBytesMax = 4096;
+
+/** The keys of [key, end) that are alive at `revision`. An empty `end` means "to the last key". */
+interface Rest {
+  readonly revision: number;
+  readonly key: Bytes;
+  readonly end: Bytes;
+  readonly count: number;
+}
+
+export class PageCounts {
+  /** Oldest first. */
+  readonly #rests: Rest[] = [];
+
+  add(revision: number, key: Bytes, end: Bytes, count: number): void {
+    if (key.length + end.length > keyBytesMax) return;
+    if (this.#rests.length === entriesMax) this.#rests.shift();
+    this.#rests.push({ revision, key: key.slice(), end: end.slice(), count });
+  }
+
+  /** Returns a count and forgets it. */
+  take(revision: number, key: Bytes, end: Bytes): number | undefined {
+    const at = this.#rests.findLastIndex(
+      (rest) => rest.revision === revision && compareBytes(rest.key, key) === 0 && compareBytes(rest.end, end) === 0,
+    );
+    return at < 0 ? undefined : this.#rests.splice(at, 1)[0]?.count;
+  }
+}

@@ -33,6 +33,7 @@ export class Watcher {
   isPlaced: boolean;
   /** True if a history reset ended the watch. */
   wasReset = false;
+  /** @internal */
   waitsForRoom = false;
   /** Undefined until the watch knows at which revision it begins. */
   #position: Position | undefined;

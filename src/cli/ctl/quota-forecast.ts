@@ -21,6 +21,12 @@ export const forecastTimeoutMs = 2000;
 const pairBytes = 12;
 const lookUpsMax = 64;
 const warningsMax = 10;
+const warningStart = 'Warning: a quota is expected to stop this:';
+
+export interface PlannedWrite extends Write {
+  /** A key that its transaction deletes, or requires while it writes little. That key's tenants grant their margin. */
+  readonly source?: { readonly key: Bytes; readonly isDeleted: boolean } | undefined;
+}
 
 type Limit = QuotaRoom['limits'][number];
 type Sizes = { keys: number; liveBytes: number };
@@ -28,27 +34,28 @@ type Cluster = Parameters<typeof pagesOf>[0];
 
 /** Keys and prefixes have one character for each byte here. */
 const chars = (key: Bytes): string => Buffer.from(key).toString('latin1');
-const sizeOf = (key: Bytes, pair: { readonly value: Bytes } | undefined): number =>
+export const sizeOf = (key: Bytes, pair: { readonly value: Bytes } | undefined): number =>
   pair === undefined ? 0 : pairBytes + key.length + pair.value.length;
 
 /** What the tenants would use after some writes, and the limits that would refuse one of them. */
 class Projection {
   readonly #limits: readonly Limit[];
-  readonly #used: Map<string, Sizes>;
+  readonly #used = new Map<string, Sizes>();
+  readonly #initial: ReadonlyMap<string, Sizes>;
   readonly #exceeded = new Map<string, { tenant: string; limit: Limit; needed: number }>();
 
   constructor({ limits, tenants }: QuotaRoom) {
     const ofText = (text: string) => chars(utf8(text));
     this.#limits = limits.map((each) => ({ ...each, prefix: ofText(each.prefix), except: each.except.map(ofText) }));
-    this.#used = new Map(tenants.map(([name, keys, liveBytes]) => [atob(name), { keys, liveBytes }]));
+    this.#initial = new Map(tenants.map(([name, keys, liveBytes]) => [atob(name), { keys, liveBytes }]));
   }
 
-  add(key: string, growth: Sizes, bytesPerSecond = 0): void {
+  add(key: string, growth: Sizes, bytesPerSecond = 0, source?: PlannedWrite['source']): void {
     const grown = new Set<string>();
     for (const limit of this.#limits) {
       const tenant = tenantOf(key, limit);
       if (tenant === undefined) continue;
-      const used = this.#used.get(tenant) ?? { keys: 0, liveBytes: 0 };
+      const used = this.#used.get(tenant) ?? { keys: 0, liveBytes: 0, ...this.#initial.get(tenant) };
       if (!grown.has(tenant)) {
         used.keys += growth.keys;
         used.liveBytes += growth.liveBytes;
@@ -58,20 +65,26 @@ class Projection {
       const { limit: name, max, rule } = limit;
       if (name !== 'bytesPerSecond' && growth[name] <= 0) continue;
       const needed = name === 'bytesPerSecond' ? bytesPerSecond : used[name];
-      const margin = name === 'liveBytes' && growth.keys === 0 ? marginOf(name, max) : 0;
-      if (needed > max + margin) this.#exceeded.set(`${rule} ${name} ${tenant}`, { tenant, limit, needed });
+      let allowed = max;
+      if (name !== 'bytesPerSecond') {
+        const isWithin = source !== undefined && chars(source.key).startsWith(tenant);
+        if (isWithin || growth.keys === 0) allowed += marginOf(name, max);
+        // A move that adds nothing passes at any usage.
+        if (isWithin && source.isDeleted) allowed = Math.max(allowed, this.#initial.get(tenant)?.[name] ?? 0);
+      }
+      if (needed > allowed) this.#exceeded.set(`${rule} ${name} ${tenant}`, { tenant, limit, needed });
     }
   }
 
   /** A size of 0 means that the key does not exist. */
-  resize(key: string, before: number, after: number): void {
-    this.add(key, { keys: Math.sign(after) - Math.sign(before), liveBytes: after - before });
+  resize(key: string, before: number, after: number, source?: PlannedWrite['source']): void {
+    this.add(key, { keys: Math.sign(after) - Math.sign(before), liveBytes: after - before }, 0, source);
   }
 
   get warnings(): string[] {
     return [...this.#exceeded.values()].slice(0, warningsMax).map(({ tenant, needed, limit: { limit, max, rule } }) => {
       const name = visibleText(Buffer.from(tenant, 'latin1')) || '""';
-      return `Warning: a quota is expected to stop this: prefix ${name} needs ${amountText(limit, needed)}, but may use ${amountText(limit, max)} (${limit}, rule ${rule}).\n`;
+      return `${warningStart} prefix ${name} needs ${amountText(limit, needed)}, but may use ${amountText(limit, max)} (${limit}, rule ${rule}).\n`;
     });
   }
 }
@@ -87,7 +100,7 @@ export interface BulkWrite {
   /** The prefix of all keys that it puts. */
   readonly under: Bytes;
   /** Lists the writes in order. It is called only if there is a quota, and then up to twice. */
-  writes(): AsyncIterable<Write>;
+  writes(): AsyncIterable<PlannedWrite>;
   /** By default, the session's cluster. */
   readonly target?: { readonly cluster: Cluster; get(path: string): Promise<unknown> };
 }
@@ -95,7 +108,7 @@ export interface BulkWrite {
 async function roomOf(session: Session, { under, target }: Omit<BulkWrite, 'writes'>): Promise<QuotaRoom> {
   const path = `/quorate/quota-room?under=${Buffer.from(under).toString('hex').replace(/../g, '%$&')}`;
   const answer = target?.get(path) ?? new ViewApi(session, 'quotas').ask('GET', path, forecastTimeoutMs);
-  return { limits: [], tenants: [], ...Object(await answer.catch(() => undefined)) };
+  return { limits: [], tenants: [], rates: [], ...Object(await answer.catch(() => undefined)) };
 }
 
 export async function warnOfQuotas(session: Session, bulk: BulkWrite): Promise<void> {
@@ -115,15 +128,15 @@ export async function warnOfQuotas(session: Session, bulk: BulkWrite): Promise<v
   }
 }
 
-async function project(room: QuotaRoom, writes: AsyncIterable<Write>, cluster: Cluster): Promise<Projection> {
+async function project(room: QuotaRoom, writes: AsyncIterable<PlannedWrite>, cluster: Cluster): Promise<Projection> {
   const projection = new Projection(room);
-  const add = async (batch: readonly Write[]) => {
+  const add = async (batch: readonly PlannedWrite[]) => {
     const existing = await drive(lookUp(batch.map(({ key }) => key)), (txn) => cluster.call(kvService.txn, txn));
-    for (const [at, { key, put, modRevision }] of batch.entries())
+    for (const [at, { key, put, modRevision, source }] of batch.entries())
       if (modRevision !== 0 || existing[at] === undefined)
-        projection.resize(chars(key), sizeOf(key, existing[at]), sizeOf(key, put));
+        projection.resize(chars(key), sizeOf(key, existing[at]), sizeOf(key, put), source);
   };
-  const batch: Write[] = [];
+  const batch: PlannedWrite[] = [];
   for await (const write of writes) if (batch.push(write) === lookUpsMax) await add(batch.splice(0));
   await add(batch);
   return projection;
@@ -136,7 +149,13 @@ export async function warnOfLoad(
   load: { readonly keys: number; readonly bytesEach: number; readonly perSecond: number },
 ): Promise<void> {
   const under = utf8(prefix);
-  const projection = new Projection(await roomOf(session, { under }));
+  const room = await roomOf(session, { under });
+  for (const { rule, max } of room.rates)
+    if (load.perSecond > max)
+      session.output.err(
+        `${warningStart} your user needs ${load.perSecond}, but may use ${max} (requestsPerSecond, rule ${rule}).\n`,
+      );
+  const projection = new Projection(room);
   const bytes = pairBytes + under.length + load.bytesEach;
   projection.add(chars(under), { keys: load.keys, liveBytes: load.keys * bytes }, load.perSecond * bytes);
   for (const warning of projection.warnings) session.output.err(warning);

@@ -1,7 +1,7 @@
 /** Code shared by the key endpoints. Each endpoint shows only the keys that its caller may read. */
 
 import type { KeyRange } from '../../auth/key-range.js';
-import { compareBytes } from '../../base/bytes.js';
+import { type Bytes, compareBytes } from '../../base/bytes.js';
 import type { JsonOut } from '../../base/json.js';
 import { compareEnds } from '../../base/range-ends.js';
 import type { TaskQueue } from '../../base/task-queue.js';
@@ -9,6 +9,7 @@ import type { Usage } from '../../base/usage.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { Store } from '../../mvcc/store.js';
 import type { Quotas } from '../../quotas/quotas.js';
+import type { User } from '../../quotas/tenant.js';
 import { errors } from '../../wire/errors.js';
 import type { Query } from './query.js';
 
@@ -18,6 +19,8 @@ export interface KeyViewParts {
   readonly readable: readonly KeyRange[];
   readonly taskQueue: TaskQueue;
   readonly quotas?: Quotas | undefined;
+  /** The caller, as the quotas see it. */
+  readonly writer?: { readonly user: User | undefined; mayPut(key: Bytes): boolean } | undefined;
   /** The usage counters of the requesting client. */
   readonly usage?: Usage | undefined;
   nowMs(): number;

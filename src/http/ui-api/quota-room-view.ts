@@ -1,4 +1,7 @@
-/** `/quorate/quota-room`: the enforced rules and the usage of the prefixes that the caller may read whole. */
+/**
+ * `/quorate/quota-room`: the enforced rules and the usage of the prefixes that the caller may read whole or write into.
+ * A refusal would tell a writer the same.
+ */
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type Bytes, noBytes, startsWith, utf8 } from '../../base/bytes.js';
 import { endOfPrefix } from '../../base/range-ends.js';
@@ -18,6 +21,8 @@ export type QuotaRoom = {
     readonly max: number;
   }[];
   readonly tenants: readonly (readonly [prefixBase64: string, keys: number, liveBytes: number])[];
+  /** The caller's own limits of `requestsPerSecond`. */
+  readonly rates: readonly { readonly rule: number; readonly max: number }[];
 };
 
 const prefixLimits = ['keys', 'liveBytes', 'bytesPerSecond'] as const;
@@ -32,10 +37,12 @@ export const quotaRoomView: KeyView = (parts, query, answer) => {
   );
 };
 
-function* roomOf({ quotas, readable }: KeyViewParts, under: Bytes): Work<QuotaRoom> {
+function* roomOf({ quotas, readable, writer }: KeyViewParts, under: Bytes): Work<QuotaRoom> {
   const overlaps = (prefix: Bytes) => startsWith(prefix, under) || startsWith(under, prefix);
   const isPartlyShown = (prefix: Bytes) => overlaps(prefix) && [...within(readable, rangeOf(prefix))].length > 0;
-  const isShown = (prefix: Bytes) => overlaps(prefix) && covers(readable, rangeOf(prefix));
+  const isWritten = (prefix: Bytes) =>
+    [...within(readable, rangeOf(prefix))].some(({ start }) => writer?.mayPut(start));
+  const isShown = (prefix: Bytes) => overlaps(prefix) && (covers(readable, rangeOf(prefix)) || isWritten(prefix));
   const limits = (quotas?.rules ?? []).flatMap((rule) => {
     const eachChild = rule.subject === 'eachChildOf';
     if (rule.warnOnly || isForUsers(rule) || !(eachChild ? isPartlyShown : isShown)(utf8(rule.name))) return [];
@@ -49,5 +56,8 @@ function* roomOf({ quotas, readable }: KeyViewParts, under: Bytes): Work<QuotaRo
     if (isShown(name)) tenants.push([base64Encode(name), keys, liveBytes]);
     if (at % tenantsPerSlice === 0) yield;
   }
-  return { limits, tenants };
+  const rates = (writer?.user?.rules ?? [])
+    .filter((rule) => !rule.warnOnly && rule.requestsPerSecond < Infinity)
+    .map((rule) => ({ rule: rule.number, max: rule.requestsPerSecond }));
+  return { limits, tenants, rates };
 }

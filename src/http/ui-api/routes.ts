@@ -3,10 +3,12 @@
  * its user may see. `docs/reference/http-api.md` describes them.
  */
 
+import { type Bytes, noBytes } from '../../base/bytes.js';
 import { type JsonOut, jsonText } from '../../base/json.js';
 import { totalsOf, type UsageTable } from '../../base/usage.js';
 import type { QuotaReport } from '../../diagnosis/quotas.js';
 import type { UsageRow } from '../../diagnosis/usage.js';
+import { userOf } from '../../rpc/clients/user-limits.js';
 import type { AccessRules } from '../access.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, methodNotAllowed } from '../message.js';
 import { credentialsOf } from '../root-refusal.js';
@@ -107,15 +109,22 @@ export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules:
     ...Object.entries(keyViews).map(
       ([name, view]): HttpRoute => [
         `/quorate/${name}`,
-        forReaders((request, respond, { readable }) => {
+        forReaders((request, respond, { caller, readable }) => {
           if (mode.current !== 'running') return respond(busyRestoring);
           const asked = new Query(request.query);
           const usage = instruments.meter.identify(credentialsOf(request));
           if (Number.isNaN(asked.limit)) return respond(errorResponse(400, 'limit is not a number'));
-          view({ store, leases, readable, taskQueue, usage, quotas, nowMs: () => member.nowMs() }, asked, (found) =>
-            respond(
-              'json' in found ? viewResponse(jsonText(found.json)) : errorResponse(found.status ?? 400, found.fault),
-            ),
+          const writer = quotas && {
+            user: userOf(quotas, guard, request, caller),
+            mayPut: (key: Bytes) => guard.write(caller, key, noBytes) === undefined,
+          };
+          view(
+            { store, leases, readable, taskQueue, usage, quotas, writer, nowMs: () => member.nowMs() },
+            asked,
+            (found) =>
+              respond(
+                'json' in found ? viewResponse(jsonText(found.json)) : errorResponse(found.status ?? 400, found.fault),
+              ),
           );
         }),
       ],

@@ -23,7 +23,12 @@ export interface UserLimitsParts {
 }
 
 /** Without authentication, a client is known by the name in its certificate. */
-export function userOf(quotas: Quotas, guard: Guard, call: Call, caller: Caller): User | undefined {
+export function userOf(
+  quotas: Quotas,
+  guard: Guard,
+  call: { readonly certificateName?: string | undefined; readonly commonName?: string | undefined },
+  caller: Caller,
+): User | undefined {
   const name = guard.isOpen ? (call.certificateName ?? call.commonName) : caller.username;
   return name ? quotas.user(name, guard.isOpen ? name === 'root' : guard.root(caller) === undefined) : undefined;
 }

@@ -150,7 +150,8 @@ const datascaleCommand: Command = {
     await warnOfLoad(session, options.prefix, {
       keys: pairs,
       bytesEach: options.keyBytes + options.valueBytes,
-      perSecond: 0,
+      // Each client waits for its answer, and a request is refused if its turn is over half a second away.
+      perSecond: 2 * clients,
     });
     const load = new Load(await session.channel(), options);
     await load.run((begun) => begun >= pairs);

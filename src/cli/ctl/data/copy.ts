@@ -4,14 +4,14 @@ import { type Bytes, concatBytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/count-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { kvService } from '../../../gen/api.js';
+import { smallBytes } from '../../../quotas/tenant.js';
 import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
-import type { Write } from '../batch-writer.js';
 import { interruptSignal } from '../concurrency/interruption.js';
 import { badArguments, exitCode, Failure, withNote } from '../failure.js';
 import { groups } from '../groups.js';
-import { pairsUnder, warnOfQuotas } from '../quota-forecast.js';
+import { type PlannedWrite, pairsUnder, sizeOf, warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import {
   drive,
@@ -111,16 +111,21 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
   if (outcome.kind === 'inSteps' && outcome.left > 0) throw failure(leftoverText(outcome, job));
 }
 
-async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGenerator<Write> {
+async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGenerator<PlannedWrite> {
   const cluster = session.bulkCaller();
   const sources = job.isPrefix
     ? pairsUnder(cluster, job.from)
     : (await cluster.call(kvService.range, { key: job.from })).kvs;
   // A single transaction deletes a prefix as a range, which a quota does not count in its favor.
   const makesRoom = job.kind === 'move' && !(job.isPrefix && plan.fitsOneTxn);
+  const requiresSource = job.kind === 'move' || !plan.fitsOneTxn;
+  let txnBytes = 0;
   for await (const { key, value } of sources) {
     if (makesRoom) yield { key, put: undefined };
-    yield { key: concatBytes([job.to, key.subarray(job.from.length)]), put: { value } };
+    const write = { key: concatBytes([job.to, key.subarray(job.from.length)]), put: { value } };
+    txnBytes = (plan.fitsOneTxn ? txnBytes : 0) + sizeOf(write.key, write.put);
+    const hasMargin = makesRoom || (requiresSource && txnBytes <= smallBytes);
+    yield { ...write, source: hasMargin ? { key, isDeleted: makesRoom } : undefined };
   }
 }
 

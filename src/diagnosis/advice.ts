@@ -346,10 +346,26 @@ export const advice = {
   },
   tenantHistory: {
     title: 'One tenant can fill {name} with history, within its quotas.',
-    text: 'It may write {rateBytes} a second through each member, and history is kept for {keptSeconds}. That makes {historyBytes}, but there is room for {roomBytes}.',
+    text: 'Small writes can add {rateBytes} a second through each member, and history is kept for {keptSeconds}. That makes {historyBytes}, but there is room for {roomBytes}.',
     steps: [
       { text: 'Lower the highest bytesPerSecond in the quotas file, compact sooner, or give the database more room.' },
     ],
+  },
+  tenantHistoryMemory: {
+    title: 'One tenant can fill the memory of {name} with history, within its quotas.',
+    text: 'Small writes can add {rateBytes} a second through each member, and history is kept for {keptSeconds}. That makes {historyBytes}, but there is room for {roomBytes}.',
+    steps: [
+      { text: 'Lower the highest bytesPerSecond in the quotas file, compact sooner, or raise the memory limit.' },
+    ],
+  },
+  tenantWithoutRate: {
+    title: 'Quota rule {n} leaves a tenant without a write rate, so it can fill the cluster with history.',
+    steps: [{ text: 'Set bytesPerSecond in that rule, and in a rule for each name under its except.' }],
+  },
+  tenantRevisions: {
+    title: 'One tenant can fill {name} with history, within its quotas.',
+    text: 'Compaction keeps a number of revisions, however large they are.',
+    steps: [{ text: 'Set --auto-compaction-mode=periodic, with a duration as the retention.' }],
   },
   tenantNearLimit: {
     title: 'A tenant uses {n}% of a quota.',

@@ -257,5 +257,8 @@ test('leases, watches and the history of a tenant are named when they can fill a
   const withRoom = (room: Vitals) => ofVitals(rules, rules, { ...rules, ...room });
   deepEqual([{ quotaBytes: 18e8 }, { quotaBytes: 1, hasNoQuota: 1 }].map(withRoom), ['', '']);
   deepEqual([{ quotaBytes: 17e8 }, disk(17e8, 2e9)].map(withRoom), ['tenantHistory', 'tenantHistory']);
+  deepEqual([{ stateBudgetBytes: 19e8 }, { stateBudgetBytes: 21e8 }].map(withRoom), ['tenantHistoryMemory', '']);
+  equal(withRoom({ unratedRule: 2 }), 'tenantWithoutRate');
+  equal(ofVitals(rules, rules, { quotasChecksum: 1, tenantBytesPerSecond: 1 }), 'tenantRevisions');
   equal(withRoom({ quotasLackUsers: 1 }), 'quotasLackUsers');
 });

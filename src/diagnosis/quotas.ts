@@ -3,7 +3,7 @@ import { printBytes } from '../base/go-text.js';
 import { type Finding, risky } from './finding.js';
 import { groupedBy } from './groups.js';
 import { type MemberState, type Members, namesOf } from './state.js';
-import { thresholds } from './thresholds.js';
+import { thresholds, unreservedShare } from './thresholds.js';
 import { isReplica } from './vitals.js';
 
 export const limitNames = ['liveBytes', 'keys', 'bytesPerSecond', 'requestsPerSecond', 'leases', 'watches'] as const;
@@ -57,6 +57,7 @@ export function quotaFindings(members: Members): Finding[] {
     withRules.length === 0 ? [] : serving.filter((member) => !withRules.includes(member) && !unloaded.includes(member));
   const groups = groupedBy(withRules, ({ vitals }) => String(vitals?.quotasChecksum));
   const share = Math.max(0, ...withRules.map(({ vitals }) => vitals?.tenantShare ?? 0));
+  const unrated = Math.max(0, ...withRules.map(({ vitals }) => vitals?.unratedRule ?? 0));
   return [
     ...(unusable.length > 0
       ? [risky('quotasUnusable', { name: namesOf(unusable), unlimited: namesOf(unloaded) || 0 })]
@@ -65,6 +66,7 @@ export function quotaFindings(members: Members): Finding[] {
     ...(groups.length > 1 ? [risky('quotasDiffer', { groups: groups.map(namesOf).join(' | ') })] : []),
     ...(share >= thresholds.tenantShare ? [risky('tenantNearLimit', { n: 100 * share })] : []),
     ...(userless.length > 0 ? [risky('quotasLackUsers', { name: namesOf(userless) })] : []),
+    ...(unrated > 0 ? [risky('tenantWithoutRate', { n: unrated })] : []),
     ...historyFindings(withRules, members.filter((member) => !member.isLearner || isReplica(member)).length),
   ];
 }
@@ -73,14 +75,22 @@ export function quotaFindings(members: Members): Finding[] {
 function historyFindings(members: Members, n: number): Finding[] {
   const [smallest] = members.toSorted((a, b) => roomBytesOf(a) - roomBytesOf(b));
   if (smallest === undefined) return [];
+  // Vitals leave out a value that is infinite.
+  const endless = members.filter(({ vitals }) => vitals?.tenantBytesPerSecond && vitals.historySeconds === undefined);
+  if (endless.length > 0) return [risky('tenantRevisions', { name: namesOf(endless) })];
   const rateBytes = Math.max(...members.map(({ vitals }) => vitals?.tenantBytesPerSecond ?? 0));
   const keptSeconds = Math.max(...members.map(({ vitals }) => vitals?.historySeconds ?? 0));
   const [historyBytes, roomBytes] = [rateBytes * n * keptSeconds, roomBytesOf(smallest)];
   const values = { name: smallest.name, rateBytes, keptSeconds, historyBytes, roomBytes };
-  return historyBytes > roomBytes ? [risky('tenantHistory', values)] : [];
+  const kind = roomBytes === memoryBytesOf(smallest) ? 'tenantHistoryMemory' : 'tenantHistory';
+  return historyBytes > roomBytes ? [risky(kind, values)] : [];
 }
 
-function roomBytesOf({ vitals = {} }: MemberState): number {
+const roomBytesOf = (member: MemberState): number => Math.min(memoryBytesOf(member), storageBytesOf(member));
+
+const memoryBytesOf = ({ vitals }: MemberState): number => unreservedShare * (vitals?.stateBudgetBytes || Infinity);
+
+function storageBytesOf({ vitals = {} }: MemberState): number {
   const { hasNoQuota, quotaBytes, diskAvailableBytes = 0, diskSizeBytes, compressedBytes = 0 } = vitals;
   const diskBytes = diskSizeBytes ? diskAvailableBytes + compressedBytes : Infinity;
   return hasNoQuota === 1 || !quotaBytes ? diskBytes : Math.min(diskBytes, quotaBytes);

@@ -59,3 +59,6 @@ export const alertThresholds = {
   certificateCriticalSeconds: 3 * day,
   scrubSeconds: day,
 } as const;
+
+/** The share of the memory budget that comes before the reserve. */
+export const unreservedShare = 0.9;

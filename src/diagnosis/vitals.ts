@@ -35,6 +35,7 @@ export const vitalMetrics = {
   quotasUnusable: 'quorate_tenant_rules_unusable',
   quotasLackUsers: 'quorate_tenant_users_missing',
   tenantBytesPerSecond: 'quorate_tenant_max_bytes_per_second',
+  unratedRule: 'quorate_tenant_rule_without_rate',
   historySeconds: 'quorate_tenant_history_seconds',
   hasNoQuota: 'quorate_quota_unlimited',
   keys: 'etcd_debugging_mvcc_keys_total',

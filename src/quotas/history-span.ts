@@ -6,9 +6,9 @@ const hourMs = 3_600_000;
 const kubernetesMs = 600_000;
 const samplesPerAge = 128;
 
-/** The retention plus one interval. Of the revision mode, only the interval is known. */
+/** The retention plus one interval. A number of revisions can last any time, because large writes are few. */
 export const configuredSpanMs = (wanted: AutoCompaction): number =>
-  wanted.mode === 'revision' ? 300_000 : wanted.retentionMs + Math.min(wanted.retentionMs, hourMs);
+  wanted.mode === 'revision' ? Infinity : wanted.retentionMs + Math.min(wanted.retentionMs, hourMs);
 
 export class HistorySpan {
   readonly #wanted: AutoCompaction | undefined;
@@ -18,6 +18,10 @@ export class HistorySpan {
   /** The age of the oldest history now, and just before each of the last two compactions. */
   #ageMs = 0;
   #peaksMs: number[] = [];
+  /** When the last three compactions were seen, newest first. */
+  #compactedMs: number[] = [];
+  /** Whether there were three, and the next is not overdue. A few by hand promise no more. */
+  #isRegular = false;
 
   constructor(wanted: AutoCompaction | undefined) {
     this.#wanted = wanted;
@@ -26,9 +30,12 @@ export class HistorySpan {
   tick(nowMs: number, revision: number, compacted: number): void {
     if (compacted > (this.#compacted ?? compacted)) {
       this.#peaksMs = [...this.#peaksMs.slice(-1), this.#ageMs];
+      this.#compactedMs = [nowMs, ...this.#compactedMs.slice(0, 2)];
       this.#samples = this.#samples.filter((sample) => sample.revision > compacted);
     }
     this.#compacted = compacted;
+    const [newestMs = 0, , oldestMs = Infinity] = this.#compactedMs;
+    this.#isRegular = nowMs - newestMs <= newestMs - oldestMs;
     this.#ageMs = nowMs - (this.#samples[0]?.atMs ?? nowMs);
     const last = this.#samples.at(-1) ?? { atMs: -Infinity, revision: compacted };
     // The samples thin out with age, so a year without a compaction takes about 2,000.
@@ -36,12 +43,12 @@ export class HistorySpan {
       this.#samples.push({ atMs: nowMs, revision });
   }
 
-  /** Until it has seen two compactions, it goes by the flags, or else expects those of Kubernetes. */
+  /** Unless clients compact regularly, it goes by the flags, or else expects the compactions of Kubernetes. */
   get ms(): number {
     const wanted = this.#wanted;
-    const expectedMs = wanted === undefined ? kubernetesMs : configuredSpanMs(wanted);
-    // A flood soon outruns any number of revisions, however long they last now.
-    const seenMs = Math.min(Math.max(this.#ageMs, ...this.#peaksMs), wanted === undefined ? Infinity : expectedMs);
-    return this.#peaksMs.length < 2 ? Math.max(seenMs, expectedMs) : seenMs;
+    const seenMs = Math.max(this.#ageMs, ...this.#peaksMs);
+    if (wanted === undefined) return this.#isRegular ? seenMs : Math.max(seenMs, kubernetesMs);
+    const isByClients = this.#isRegular && wanted.mode === 'periodic' && seenMs < wanted.retentionMs;
+    return isByClients ? seenMs : configuredSpanMs(wanted);
   }
 }

@@ -14,8 +14,8 @@ import type { RequestOp } from '../wire/messages/txn-request.js';
 import { HistorySpan } from './history-span.js';
 import { PrefixUsage, type PrefixUsageParts } from './prefix-usage.js';
 import { checksumOf, isForUsers, type Rule, type RulesSource } from './rules.js';
-import { budgets, type RateBudget, rateOf, rateWithReserves, type Tenant, User } from './tenant.js';
-import { fastestRule } from './warnings.js';
+import { budgets, historyRateOf, type RateBudget, rateOf, type Tenant, User } from './tenant.js';
+import { fastestRule, unratedTenant } from './warnings.js';
 import { WriteGrowth } from './write-growth.js';
 
 export interface QuotasParts extends Omit<PrefixUsageParts, 'index'> {
@@ -40,8 +40,10 @@ export class Quotas {
   readonly source: RulesSource;
   rules: readonly Rule[] = [];
   checksum = 0;
-  /** The highest limit on a tenant's writes, with its reserves. 0 if there is none. */
+  /** How fast the history of a tenant with a rate can grow. 0 if none has one. */
   bytesPerSecondMax = 0;
+  /** The number of a rule that leaves a tenant without a rate, or 0. */
+  unratedRule = 0;
   /** Whether there are rules for users, but clients have none. */
   lacksUsers = false;
   readonly #history: HistorySpan;
@@ -80,7 +82,8 @@ export class Quotas {
     this.checksum = checksumOf(this.rules);
     this.#userRules = this.rules.filter(isForUsers);
     const fastest = fastestRule(this.rules);
-    this.bytesPerSecondMax = fastest === undefined ? 0 : Math.round(rateWithReserves(fastest));
+    this.bytesPerSecondMax = fastest === undefined ? 0 : historyRateOf(fastest);
+    this.unratedRule = unratedTenant(this.rules)?.number ?? 0;
     this.excesses.clear();
     for (const [name, user] of this.#users) user.setRules(this.#rulesOfUser(name, user.isRoot));
     this.#followStore();

@@ -52,7 +52,12 @@ export const rateOf = (rule: Rule): number => Math.min(rule.bytesPerSecond, rule
 
 const reserveOf = (rule: Rule): number => Math.max(rateOf(rule) / 4, isForUsers(rule) ? 8 : 16 << 10);
 
-export const rateWithReserves = (rule: Rule): number => rateOf(rule) + reserves * reserveOf(rule);
+/**
+ * How fast a tenant's history can grow through one member, in memory and in the database. The smallest writes cost the
+ * most: a key that is created and deleted takes four times what its rate is charged, and an update twice. Only updates
+ * can use the reserves.
+ */
+export const historyRateOf = (rule: Rule): number => Math.round(4 * rateOf(rule) + 2 * reserves * reserveOf(rule));
 
 /** How far updates may exceed a limit on size. */
 export const marginOf = (limit: SizeLimit, max: number): number => Math.max(max / 10, marginsMin[limit]);

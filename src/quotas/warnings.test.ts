@@ -1,9 +1,9 @@
 // Proves: rules that cannot apply, or that allow too much history, get a warning, and sound ones get none.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { HistorySpan } from './history-span.js';
+import { configuredSpanMs, HistorySpan } from './history-span.js';
 import { checksumOf, rulesOf } from './rules.js';
-import { historyWarnings, ruleWarnings } from './warnings.js';
+import { type HistoryRoom, historyWarnings, ruleWarnings } from './warnings.js';
 
 function parsed(...rules: object[]) {
   const result = rulesOf({ rules });
@@ -25,13 +25,41 @@ test('slips and unreachable limits are named', () => {
     equal(warned({ ...each, ...change }, more, { ...more, prefix: '/t/' }), '');
 });
 
-test('history is the rate with its reserves, times the members and the time', () => {
-  const rule = { eachChildOf: '/t/', bytesPerSecond: '1MB' };
-  const warned = (quotaBytes: number, ...rules: object[]) =>
-    [...historyWarnings(parsed(...rules), { members: 3, spanMs: 100_000, quotaBytes })].join();
-  match(warned(524e6, rule), /525 MB of history/);
-  deepEqual([warned(525e6, rule), warned(1e8, rule, { prefix: '', bytesPerSecond: '1kB' })], ['', '']);
-  match(warned(1e9, { prefix: '', keys: '1' }), /without bytesPerSecond/);
+const rated = { eachChildOf: '/t/', bytesPerSecond: '1MB' };
+const ample = { members: 3, spanMs: 10_000, quotaBytes: Infinity, memoryBytes: Infinity };
+const ofHistory = (room: Partial<HistoryRoom>, ...rules: object[]) =>
+  [...historyWarnings(parsed(...rules), { ...ample, ...room })].join();
+
+test('the history of the smallest writes must fit the quota and the memory', () => {
+  match(ofHistory({ memoryBytes: 164e6 }, rated), /165 MB of history.*memory/);
+  match(ofHistory({ quotaBytes: 164e6 }, rated), /165 MB of history.*quota/);
+  equal(ofHistory({ quotaBytes: 165e6, memoryBytes: 165e6 }, rated), '');
+  equal(ofHistory({ quotaBytes: 1e7 }, rated, { prefix: '', bytesPerSecond: '1kB' }), '');
+});
+
+test('every tenant needs a rate, but a limit that tenants share does not', () => {
+  const sized = { eachChildOf: '/t/', keys: '1' };
+  const shop = { prefix: '/t/shop/', bytesPerSecond: '1kB' };
+  const others = { ...rated, except: ['shop'] };
+  match(ofHistory({}, sized), /without bytesPerSecond/);
+  match(ofHistory({}, sized, shop), /rule 1: without bytesPerSecond, a child of "\/t\/"/);
+  match(ofHistory({}, others, { ...shop, prefix: '/t/shops/' }), /the prefix "\/t\/shop\/"/);
+  equal(ofHistory({}, sized, others, shop, { prefix: '/t/', keys: '9' }), '');
+});
+
+test('a number of revisions bounds nothing', () => {
+  const wanted = { mode: 'revision', retention: 100_000 } as const;
+  match(ofHistory({ spanMs: configuredSpanMs(wanted) }, rated), /mode=periodic/);
+  equal(new HistorySpan(wanted).ms, Infinity);
+});
+
+test('compactions by clients shorten the retention only while they go on', () => {
+  const span = new HistorySpan({ mode: 'periodic', retentionMs: 50_000 });
+  const seconds = [0, 1, 2, 3, 3, 3, 3].map((compacted, second) => {
+    span.tick(1000 * second, second + 2, compacted);
+    return span.ms / 1000;
+  });
+  deepEqual(seconds, [100, 100, 100, 1, 2, 3, 100]);
 });
 
 test('the span of history follows the compactions that clients make, and their end', () => {

@@ -2,7 +2,7 @@
 import { printBytes, quote } from '../base/go-text.js';
 import { limitNames } from '../diagnosis/quotas.js';
 import { exceptedPrefixes, isForUsers, type Rule } from './rules.js';
-import { rateWithReserves } from './tenant.js';
+import { historyRateOf } from './tenant.js';
 
 /** Whether each tenant of `inner` lies within one tenant of `outer`. */
 function contains(outer: Rule, inner: Rule): boolean {
@@ -63,27 +63,50 @@ export function fastestRule(rules: readonly Rule[]): Rule | undefined {
     .find((rule) => enforcedAround(rule, rules).every((outer) => outer.bytesPerSecond >= rule.bytesPerSecond));
 }
 
+/** A rule whose tenants have no `bytesPerSecond`, or such a child under its `except` as a rule with the same number. */
+export function unratedTenant(rules: readonly Rule[]): Rule | undefined {
+  const ofPrefixes = rules.filter((rule) => !rule.warnOnly && !isForUsers(rule));
+  const rated = ofPrefixes.filter((rule) => rule.bytesPerSecond < Infinity);
+  const excepted = ofPrefixes.flatMap((rule) =>
+    exceptedPrefixes(rule).map((name): Rule => ({ ...rule, subject: 'prefix', name, except: [] })),
+  );
+  // A limit that children share needs no rate if each of them has one.
+  const names = new Set(rated.map(({ name }) => name));
+  return [...ofPrefixes, ...excepted].find(
+    (rule) => !names.has(rule.name) && !rated.some((each) => contains(each, rule)),
+  );
+}
+
 export interface HistoryRoom {
   readonly members: number;
-  /** Undefined without automatic compaction. */
+  /** Undefined without automatic compaction, and infinite if that keeps a number of revisions. */
   readonly spanMs: number | undefined;
   readonly quotaBytes: number;
+  /** The memory that the data may take before new keys are refused. */
+  readonly memoryBytes: number;
 }
 
 export function* historyWarnings(
   rules: readonly Rule[],
-  { members, spanMs, quotaBytes }: HistoryRoom,
+  { members, spanMs, quotaBytes, memoryBytes }: HistoryRoom,
 ): Generator<string> {
-  if (quotaBytes === Infinity) return;
-  const ofPrefixes = rules.filter((rule) => !rule.warnOnly && !isForUsers(rule));
-  const rated = ofPrefixes.filter((rule) => rule.bytesPerSecond < Infinity);
-  const unrated = ofPrefixes.find((rule) => !rated.some((each) => contains(each, rule) || contains(rule, each)));
-  if (unrated !== undefined)
-    yield `rule ${unrated.number}: without bytesPerSecond, one tenant can fill the database with history`;
+  const unrated = unratedTenant(rules);
+  if (unrated !== undefined) {
+    const tenant = `${unrated.subject === 'prefix' ? 'the prefix' : 'a child of'} ${quote(unrated.name)}`;
+    yield `rule ${unrated.number}: without bytesPerSecond, ${tenant} can fill the cluster with history`;
+  }
   const rule = fastestRule(rules);
   if (rule === undefined || spanMs === undefined) return;
-  const [rate, seconds] = [Math.round(rateWithReserves(rule)), Math.ceil(spanMs / 1000)];
-  if (rate * members * seconds <= quotaBytes) return;
-  const product = `${printBytes(rate)} a second with the reserves, through ${members === 1 ? '1 member' : `${members} members`}, for ${seconds} s`;
-  yield `rule ${rule.number}: one tenant can store ${printBytes(rate * members * seconds)} of history (${product}), but the database's quota is ${printBytes(quotaBytes)}; lower bytesPerSecond or the retention`;
+  if (spanMs === Infinity) {
+    yield `rule ${rule.number}: bytesPerSecond does not bound the history of a number of revisions; use --auto-compaction-mode=periodic`;
+    return;
+  }
+  const [rate, seconds] = [historyRateOf(rule), Math.ceil(spanMs / 1000)];
+  if (rate * members * seconds <= Math.min(quotaBytes, memoryBytes)) return;
+  const product = `${printBytes(rate)} a second with the smallest writes, through ${members === 1 ? '1 member' : `${members} members`}, for ${seconds} s`;
+  const room =
+    memoryBytes < quotaBytes
+      ? `the memory has room for ${printBytes(memoryBytes)}`
+      : `the database's quota is ${printBytes(quotaBytes)}`;
+  yield `rule ${rule.number}: one tenant can store ${printBytes(rate * members * seconds)} of history (${product}), but ${room}; lower bytesPerSecond or the retention`;
 }

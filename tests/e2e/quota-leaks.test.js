@@ -10,14 +10,22 @@ import { startCluster } from '../harness/cluster.js';
 import { root } from '../harness/programs.js';
 import { tempDir } from '../harness/scope.js';
 
-/** Divides the stored bytes and the retention. Counts stay, because the memory does, so requests may come that much faster. */
-const scale = 60;
+const guide = readFileSync(join(root, 'docs/how-to/quotas.md'), 'utf8');
+const retentionSeconds = 60 * /--auto-compaction-retention=(\d+)m/.exec(guide)[1];
+/** Time runs this much faster. The memory stays, and so do the counts and the amount of history. */
+const scale = 6;
+const times = (size, factor) => size.replace(/\d+/, (amount) => amount * factor);
 
 function scaledRules() {
-  const { rules } = parse(/```yaml\n([^`]*)/.exec(readFileSync(join(root, 'docs/how-to/quotas.md'), 'utf8'))[1]);
+  const { rules } = parse(/```yaml\n([^`]*)/.exec(guide)[1]);
   for (const rule of rules)
-    if (rule.eachUser) rule.requestsPerSecond *= scale;
-    else rule.liveBytes = rule.liveBytes.replace(/\d+/, (amount) => amount / scale);
+    if (rule.eachUser) rule.requestsPerSecond *= 60;
+    else {
+      // Live values take no memory, and would take hours to write.
+      rule.liveBytes = times(rule.liveBytes, 1 / 100);
+      // The reserves of a low rate are fixed, so the rate stands in for them: 48 KiB of updates weigh as much as 24 KiB.
+      rule.bytesPerSecond = `${(Number.parseInt(rule.bytesPerSecond, 10) + 24) * scale}KiB`;
+    }
   return JSON.stringify({ rules });
 }
 
@@ -28,8 +36,8 @@ test('four leaks in turn on three members of 256 MiB', { timeout: 300_000 }, asy
     flags: [
       `--quotas-file=${path}`,
       `--memory-limit-bytes=${256 << 20}`,
-      `--quota-backend-bytes=${Math.round(2 ** 31 / scale)}`,
-      `--auto-compaction-retention=${300 / scale}s`,
+      `--quota-backend-bytes=${256 << 20}`,
+      `--auto-compaction-retention=${retentionSeconds / scale}s`,
       '--bcrypt-cost=4',
     ],
   });
@@ -75,15 +83,37 @@ test('four leaks in turn on three members of 256 MiB', { timeout: 300_000 }, asy
     await Promise.all(shops.flatMap((etcd) => Array.from({ length: callers }, () => repeat(etcd))));
     return count;
   };
+  const pastTwoCompactions = () => Date.now() + (2500 * retentionSeconds) / scale;
+  const putAll = (etcd, keyOf) =>
+    etcd
+      .txn()
+      .then(...Array.from({ length: 100 }, (_, at) => etcd.at(keyOf(at)).put('')))
+      .commit();
+  let peakBytes = 0;
+  const measuring = (async () => {
+    for (; !isOver; await sleep(500))
+      peakBytes = Math.max(peakBytes, await members[0].metric('quorate_state_memory_bytes'));
+  })();
+  const rewrites = await leak(8, (etcd) => putAll(etcd, (at) => `/tenants/shop/c${at}`), pastTwoCompactions());
+  const createAndDelete = async (etcd) => {
+    const prefix = `/tenants/shop/${(next++).toString(36)}/`;
+    await putAll(etcd, (at) => prefix + at);
+    await etcd.delete({ prefix });
+  };
+  const deletions = await leak(8, createAndDelete, pastTwoCompactions());
   const value = randomBytes(16 << 10);
+  await shops[0].put('/tenants/shop/0', value);
   const keys = await leak(4, (etcd) => etcd.put(`/tenants/shop/${next++}`, value));
-  const updates = await leak(4, (etcd) => etcd.put('/tenants/shop/0', value), Date.now() + 2_700_000 / scale);
+  const updates = await leak(4, (etcd) => etcd.put('/tenants/shop/0', value), pastTwoCompactions());
   equal(await leak(50, (etcd) => etcd.leases.grant(86_400)), 30_000);
   equal(await leak(50, (etcd) => etcd.watch(`/tenants/shop/${next++}`).ready), 15_000);
   await sleep(1000);
   isOver = true;
-  await Promise.all(neighbors);
+  await Promise.all([...neighbors, measuring]);
+  t.diagnostic(
+    `${100 * rewrites} small rewrites and ${100 * deletions} deleted keys took up to ${peakBytes} bytes of memory`,
+  );
   t.diagnostic(`${keys} keys and ${updates} updates, beside ${rounds} rounds of the neighbor`);
-  ok(keys > 0 && updates > 0 && rounds > 0);
+  ok(rewrites > 0 && deletions > 0 && keys > 0 && updates > 0 && rounds > 0);
   deepEqual(failures, []);
 });

@@ -1,5 +1,7 @@
 // Proves: quotas hold for real clients beside a member of etcd, follow their file, and show in the tools and the dashboard.
 import { doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -31,18 +33,25 @@ const ctl = (...words) => outputOf(commandOf('quoratectl', `--endpoints=${first.
 const check = (path, ...flags) => run(commandOf('quorate', '--check-config', `--quotas-file=${path}`, ...flags));
 
 test("the manual's files are valid, and their history fits", async (t) => {
-  const blocks = [...readFileSync(join(root, 'docs/how-to/quotas.md'), 'utf8').matchAll(/```yaml\n(rules:[^`]*)/g)];
-  ok(blocks.length > 0);
+  const guide = readFileSync(join(root, 'docs/how-to/quotas.md'), 'utf8');
+  const blocks = [...guide.matchAll(/```yaml\n(rules:[^`]*)/g)].map(([, block]) => block);
+  equal(blocks.length, 2);
+  const [ofChart] = /\{ eachChildOf.*\}/.exec(readFileSync(join(root, 'deploy/helm/quorate/values.yaml'), 'utf8'));
   const path = join(tempDir(t), 'quotas.yaml');
-  for (const [, block] of blocks) {
+  for (const [block, retention, mebibytes] of [
+    [blocks[0], '1m', 256],
+    [blocks[1], '5m', 4096],
+    [`rules: [${ofChart}]`, '5m', 1024],
+  ]) {
     writeFileSync(path, block);
     const three = '--initial-cluster=default=http://localhost:2380,b=http://localhost:2381,c=http://localhost:2382';
-    const keeping = (time) =>
-      check(path, three, '--quota-backend-bytes=2147483648', `--auto-compaction-retention=${time}`);
-    const { code, stderr } = await keeping('5m');
+    const keeping = (time, ...flags) => check(path, three, `--auto-compaction-retention=${time}`, ...flags);
+    const [quota, memory] = ['--quota-backend-bytes=2147483648', `--memory-limit-bytes=${mebibytes * 2 ** 20}`];
+    const { code, stderr } = await keeping(retention, quota, memory);
     equal(code, 0);
     doesNotMatch(stderr, /rule \d/);
-    match((await keeping('1h')).stderr, /history .* 3 members, for 7200 s/);
+    match((await keeping('1h', memory)).stderr, /history .* 3 members, for 7200 s.*memory/);
+    match((await keeping('1h', quota)).stderr, /history .* 3 members, for 7200 s.*quota/);
   }
 });
 
@@ -152,6 +161,33 @@ test('the dry run of a restore warns of a quota, and so does a load test', async
   match((await restore('--dry-run')).stderr, /prefix \/a\/ needs 2, but may use 1/);
   doesNotMatch((await restore('--dry-run', '--delete')).stderr, /quota/);
   match((await run(ctlCommand(member, 'check', 'datascale'))).stderr, /needs 10000, but may use 1/);
+});
+
+test("the forecast knows margins, a shared limit and a user's rate", async (t) => {
+  const path = join(tempDir(t), 'quotas.yaml');
+  writeFileSync(
+    path,
+    'rules: [{ eachChildOf: /t/, keys: 250 }, { prefix: /t/, keys: 300 }, { user: b, requestsPerSecond: 20 }]',
+  );
+  const member = await startMember(t, { flags: [`--quotas-file=${path}`, '--bcrypt-cost=4'] });
+  const ask = (line, input) => run(ctlCommand(member, ...line.split(' ')), { input });
+  const lines = (prefix, length) =>
+    Array.from({ length }, (_, at) => JSON.stringify({ key: prefix + at, value: 'v' })).join('\n');
+  await ask('import', lines('/t/a/x/', 130));
+  for (const line of ['cp --prefix /t/a/x/ /t/a/y/', 'mv --prefix /t/a/y/12 /t/a/z', 'mv /t/a/x/1 /t/a/one'])
+    await t.test(line, async () => equal((await ask(line)).stderr, ''));
+  match((await ask('cp /t/a/one /t/a/two')).stderr, /expected to stop.*quota exceeded/s);
+  const setUp = ['user add root:secret', 'user add b:secret', 'role add b', 'user grant-role b b'];
+  for (const line of [...setUp, 'role grant-permission b readwrite /t/b/ --prefix', 'auth enable']) await ask(line);
+  await t.test('a shared limit', async () =>
+    match((await ask('--user=b:secret import', lines('/t/b/', 50))).stderr, /prefix \/t\/ needs 310, but may use 300/),
+  );
+  await t.test("a user's rate", async () => {
+    const [program, ...words] = ctlCommand(member, '--user=b:secret', 'check', 'perf', '--prefix=/t/b/p/');
+    const load = spawn(program, words);
+    defer(t, () => load.kill('SIGKILL'));
+    match(String(await once(load.stderr, 'data')), /needs 150, but may use 20 \(requestsPerSecond, rule 3/);
+  });
 });
 
 test('a full queue can start', async () => {

@@ -66,7 +66,7 @@ function tenantFamilies() {
   const rules = parsed.ok ? parsed.value : [];
   return quotaFamilies({
     ...{ rules, checksum: 0, source: { rules, fault: undefined }, isCounting: false, excesses: new Map() },
-    ...{ lacksUsers: false, bytesPerSecondMax: 0, historySeconds: 0 },
+    ...{ lacksUsers: false, bytesPerSecondMax: 0, unratedRule: 0, historySeconds: 0 },
     *highestShares() {
       for (const rule of rules) yield [rule, 'keys', 0];
     },

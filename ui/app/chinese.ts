@@ -774,10 +774,21 @@ export const chinese = {
   'Its clients have no user.': '其客户端没有用户身份。',
   'Enable authentication, or set --client-cert-auth.': '请启用认证，或设置 --client-cert-auth。',
   'One tenant can fill {name} with history, within its quotas.': '单个租户在配额之内即可用历史版本占满 {name}。',
-  'It may write {rateBytes} a second through each member, and history is kept for {keptSeconds}. That makes {historyBytes}, but there is room for {roomBytes}.':
-    '它每秒可通过每个成员写入 {rateBytes}，历史版本保留 {keptSeconds}，共计 {historyBytes}，而可用空间只有 {roomBytes}。',
+  'Small writes can add {rateBytes} a second through each member, and history is kept for {keptSeconds}. That makes {historyBytes}, but there is room for {roomBytes}.':
+    '小型写入每秒可通过每个成员增加 {rateBytes}，历史版本保留 {keptSeconds}，共计 {historyBytes}，而可用空间只有 {roomBytes}。',
   'Lower the highest bytesPerSecond in the quotas file, compact sooner, or give the database more room.':
     '请降低配额文件中最高的 bytesPerSecond、更早压缩历史，或为数据库提供更多空间。',
+  'One tenant can fill the memory of {name} with history, within its quotas.':
+    '单个租户在配额之内即可用历史版本占满 {name} 的内存。',
+  'Lower the highest bytesPerSecond in the quotas file, compact sooner, or raise the memory limit.':
+    '请降低配额文件中最高的 bytesPerSecond、更早压缩历史，或提高内存上限。',
+  'Quota rule {n} leaves a tenant without a write rate, so it can fill the cluster with history.':
+    '配额规则 {n} 未限制某个租户的写入速率，该租户可用历史版本占满集群。',
+  'Set bytesPerSecond in that rule, and in a rule for each name under its except.':
+    '请在该规则中设置 bytesPerSecond，并为其 except 中的每个名称另设带有该限制的规则。',
+  'Compaction keeps a number of revisions, however large they are.': '压缩会保留固定数量的修订版本，而不论其大小。',
+  'Set --auto-compaction-mode=periodic, with a duration as the retention.':
+    '请设置 --auto-compaction-mode=periodic，并以时长作为保留量。',
   'Finish the upgrade.': '请完成升级。',
   'A downgrade to {version} is in progress.': '已开始降级到 {version}。',
   'Restart each member with version {version}, or cancel the downgrade:': '将成员替换为 {version} 版本，或者：',

@@ -53,8 +53,8 @@ replaceLostMembers: true
 quotas:
   # Changing this restarts the members. Changing the rules does not.
   enabled: false
-  # Such as { eachChildOf: /tenants/, liveBytes: 100MiB, bytesPerSecond: 32KiB }. A higher rate may need a shorter
-  # compaction.retention.
+  # Such as { eachChildOf: /tenants/, liveBytes: 100MiB, bytesPerSecond: 32KiB }. The history of that rate needs
+  # a compaction.retention of 5m and 1Gi of memory, or 8Gi for the default of 1h.
   rules: []
 
 # Members without a vote, in a StatefulSet and behind a Service that have the full name with "-replica".

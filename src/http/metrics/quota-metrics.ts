@@ -17,6 +17,7 @@ export function quotaFamilies(
     | 'excesses'
     | 'lacksUsers'
     | 'bytesPerSecondMax'
+    | 'unratedRule'
     | 'historySeconds'
   >,
 ): readonly Family[] {
@@ -47,13 +48,19 @@ export function quotaFamilies(
     },
     {
       name: vitalMetrics.tenantBytesPerSecond,
-      help: 'The highest bytesPerSecond in force, with its reserves; 0 for none.',
+      help: 'How fast history can grow under the highest bytesPerSecond in force; 0 for none.',
       type: 'gauge',
       samples: () => [[{}, quotas.bytesPerSecondMax]],
     },
     {
+      name: vitalMetrics.unratedRule,
+      help: 'The number of a rule that leaves a prefix without bytesPerSecond; 0 for none.',
+      type: 'gauge',
+      samples: () => [[{}, quotas.unratedRule]],
+    },
+    {
       name: vitalMetrics.historySeconds,
-      help: 'How long history stays until it is compacted.',
+      help: 'How long history stays until it is compacted. It is infinite in the revision mode.',
       type: 'gauge',
       samples: () => [[{}, quotas.historySeconds]],
     },

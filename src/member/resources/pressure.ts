@@ -10,6 +10,8 @@
  */
 import type { MemberId } from '../../base/ids.js';
 
+import { unreservedShare } from '../../diagnosis/thresholds.js';
+
 export const levels = ['ok', 'warning', 'low', 'full'] as const;
 export type Level = (typeof levels)[number];
 export type Resource = 'memory' | 'disk';
@@ -22,9 +24,6 @@ export function levelOf(headroom: number, before: Level): Level {
   if (headroom < (before === 'low' || before === 'full' ? 1 + hysteresis : 1)) return 'low';
   return headroom < (before === 'ok' ? 2 : 2 + hysteresis) ? 'warning' : 'ok';
 }
-
-/** The share of the memory budget that comes before the reserve. */
-export const unreservedShare = 0.9;
 
 export const memoryHeadroomOf = (usedBytes: number, budgetBytes: number): number =>
   (1 - usedBytes / budgetBytes) / (1 - unreservedShare);

@@ -9,6 +9,7 @@
 
 import type { ServerCounters } from '../../base/counters.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
+import { unreservedShare } from '../../diagnosis/thresholds.js';
 import { type MemoryPlan, memoryPlanOf } from '../config/memory-plan.js';
 import type { Mode } from '../ports/mode.js';
 import {
@@ -25,7 +26,6 @@ import {
   ownStatusOf,
   type Resource,
   type SpaceStatus,
-  unreservedShare,
   type Voter,
   withStatus,
 } from './pressure.js';

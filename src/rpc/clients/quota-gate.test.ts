@@ -9,6 +9,7 @@ import { KV, Lease, Watch } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
 import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
 import { rulesOf } from '../../quotas/rules.js';
+import { historyRateOf } from '../../quotas/tenant.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { messageType } from '../../wire/raftpb/types.js';
@@ -434,3 +435,20 @@ for (const method of [Lock.method.lock, Election.method.campaign])
     equal(end(waiting), 'ok');
     equal(member.server.services.quotas?.user('ann', false).watches, 0);
   });
+
+test('the history of tiny keys that come and go takes no more memory than the warnings expect', (t) => {
+  const { ask, member } = started({ prefix: '/tenants/a/', bytesPerSecond: '1GB' });
+  const [tenant] = member.server.services.quotas?.prefixTenants ?? [];
+  ok(tenant?.rules[0]);
+  let chargedBytes = 0;
+  for (let round = 0; round < 100; round++) {
+    const keys = Array.from({ length: 100 }, (_, at) => `/tenants/a/${Math.imul(100 * round + at, 0x9e3779b1) >>> 12}`);
+    ask(KV.method.txn, { success: keys.map((key) => putOp(key, 0)) });
+    chargedBytes += tenant.liveBytes;
+    ask(KV.method.txn, { success: keys.map(deleteOp) });
+  }
+  const share = (member.server.assembled.store.index.memoryBytes ?? 0) / chargedBytes;
+  t.diagnostic(`${share} bytes for each that was charged`);
+  // The reserves are spent on updates meanwhile, which take 30 bytes for 20.
+  ok(share > 1 && share + 0.75 * 1.5 <= historyRateOf(tenant.rules[0]) / 1e9, `${share}`);
+});

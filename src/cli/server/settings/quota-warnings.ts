@@ -1,12 +1,20 @@
 /** The warnings about `--quotas-file` that `--check-config` prints and a member logs. */
+
+import { unreservedShare } from '../../../diagnosis/thresholds.js';
+import { memoryPlanOf } from '../../../member/config/memory-plan.js';
 import { configuredSpanMs } from '../../../quotas/history-span.js';
 import type { Rule } from '../../../quotas/rules.js';
 import { historyWarnings, ruleWarnings } from '../../../quotas/warnings.js';
 import type { Config } from '../options.js';
 import { autoCompactionOf } from './auto-compaction.js';
 
-/** `quotaBytes` is the database's quota, or `Infinity` if none is known. */
-export function quotaWarnings(rules: readonly Rule[], config: Config, quotaBytes: number): string[] {
+/** The database's quota and the memory limit are `Infinity` if they are unknown. */
+export function quotaWarnings(
+  rules: readonly Rule[],
+  config: Config,
+  quotaBytes: number,
+  memoryLimitBytes: number,
+): string[] {
   const compaction = autoCompactionOf(config);
   const spanMs = compaction.ok ? compaction.value && configuredSpanMs(compaction.value) : undefined;
   const members =
@@ -16,5 +24,6 @@ export function quotaWarnings(rules: readonly Rule[], config: Config, quotaBytes
         .filter(Boolean)
         .map((entry) => entry.split('=')[0]),
     ).size || 1;
-  return [...ruleWarnings(rules), ...historyWarnings(rules, { members, spanMs, quotaBytes })];
+  const memoryBytes = unreservedShare * memoryPlanOf({ memoryLimitBytes }).stateBytes;
+  return [...ruleWarnings(rules), ...historyWarnings(rules, { members, spanMs, quotaBytes, memoryBytes })];
 }

@@ -81,7 +81,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     isQuotaDefault: !origins.has('quotaBackendBytes'),
     quotaKnown: (bytes) => {
       logQuota(config.quotaBackendBytes || (Number.isFinite(bytes) ? 0 : -1), log);
-      quotasFile?.warnWith((rules) => quotaWarnings(rules, config, bytes));
+      quotasFile?.warnWith((rules) => quotaWarnings(rules, config, bytes, limit()));
     },
     backup: backupOf(config),
     replacement: replacementOf(config, tls.client, log),

@@ -86,7 +86,8 @@ function checkQuotas(
   if (!rules.ok) return { faults: [`--quotas-file: ${config.quotasFile}: ${visibleText(rules.why)}`] };
   // Without the flag, only the data says whether the database has a quota.
   const quotaBytes = settled?.origins.has('quotaBackendBytes') ? quotaBytesOf(config.quotaBackendBytes) : Infinity;
-  const warnings = quotaWarnings(rules.value, config, quotaBytes);
+  const memoryLimitBytes = config.memoryLimitBytes > 0 ? config.memoryLimitBytes : Infinity;
+  const warnings = quotaWarnings(rules.value, config, quotaBytes, memoryLimitBytes);
   if (!config.clientCertAuth && rules.value.some(isForUsers))
     warnings.push('without --client-cert-auth, the rules for users apply only while authentication is enabled');
   return { warnings: warnings.map((text) => `--quotas-file: warning: ${visibleText(text)}`) };

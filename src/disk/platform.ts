@@ -125,8 +125,8 @@ export function bootId(): string {
 }
 
 interface LockLibrary {
-  /** A length of 0 means the whole file. */
-  tryLock(descriptor: number, offset: number, length: number, options: { readonly shared: boolean }): boolean;
+  /** Throws if the lock is taken. A length of 0 means the whole file. */
+  tryLock(descriptor: number, offset: number, length: number, isExclusive: boolean): void;
 }
 
 /** The offset to lock on Windows. It lies beyond the end of any file that we lock. */
@@ -139,7 +139,10 @@ function loadLockLibrary(): LockLibrary | string {
   // The library calls libuv functions that Deno lacks, so the first call would crash the process.
   if ('deno' in process.versions) return 'the package fs-native-extensions does not work in Deno';
   try {
-    return createRequire(import.meta.url)('fs-native-extensions') as LockLibrary;
+    // The package's own search for this file takes 12 ms. Its version is pinned, so the file and its interface are known.
+    const name = 'fs-native-extensions';
+    const system = `${process.platform}-${process.arch}${fs.existsSync('/etc/alpine-release') ? '-musl' : ''}`;
+    return createRequire(import.meta.url)(`${name}/prebuilds/${system}/${name}.node`) as LockLibrary;
   } catch (cause) {
     const [why] = String(cause instanceof Error ? cause.message : cause).split('\n');
     return `the package fs-native-extensions cannot be loaded on this system: ${why}`;
@@ -163,10 +166,11 @@ export function tryLock(descriptor: number, kind: 'exclusive' | 'shared'): boole
   // A shared lock only probes for other holders, so it also covers the first byte, which Go etcd locks.
   const [offset, length] = process.platform === 'win32' && !shared ? [lockedByteOnWindows, 1] : [0, 0];
   try {
-    return lockLibrary.tryLock(descriptor, offset, length, { shared });
+    lockLibrary.tryLock(descriptor, offset, length, !shared);
+    return true;
   } catch (cause) {
     // POSIX allows EACCES for a lock that is taken, and SMB mounts use it. Windows reports EBUSY.
-    if (['EACCES', 'EBUSY'].includes(codeOf(cause))) return false;
+    if (['EAGAIN', 'EACCES', 'EBUSY'].includes(codeOf(cause))) return false;
     throw cause;
   }
 }

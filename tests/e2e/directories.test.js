@@ -165,7 +165,7 @@ test('a member that cannot lock files says so', async (t) => {
   writeFileSync(
     preload,
     `const M = require('node:module'), load = M._load;
-    M._load = (name, ...rest) => { if (name === 'fs-native-extensions') throw new Error('no binary'); return load(name, ...rest); };`,
+    M._load = (name, ...rest) => { if (name.startsWith('fs-native-extensions')) throw new Error('no binary'); return load(name, ...rest); };`,
   );
   const member = await Member.create(t);
   process.env.NODE_OPTIONS = `--require=${preload}`;

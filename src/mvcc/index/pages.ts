@@ -11,10 +11,10 @@ export const pageBytes = 4096;
 export const noPage = 0;
 
 /**
- * 16 MiB. Large enough to keep the number of buffers small for the garbage collector, small enough for memory to follow
- * the need.
+ * 4 MiB, which keeps the number of buffers small. V8 counts a buffer in full even while it is untouched, so a first chunk
+ * of 16 MiB would cost each start a full garbage collection.
  */
-const defaultChunkPagesLog2 = 12;
+const defaultChunkPagesLog2 = 10;
 
 /** The state of a pool beside its pages: how many were ever allocated, and the list of free ones. */
 export interface PoolMarks {

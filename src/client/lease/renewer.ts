@@ -16,7 +16,7 @@ const tickMs = 100;
 /** No stream is given longer than this before another member is tried. */
 const overdueMsMax = 2_000;
 /** Without a TTL, a silent stream is left in time for the shortest lease, which has two seconds. */
-const unknownTtl = { silenceMs: 400, backlogMs: overdueMsMax };
+const unknownTtl = { promptMs: 400, backlogMs: overdueMsMax };
 
 /** Three renewals per TTL leave time for a failover. Long leases are renewed daily, because timers are limited to 24 days. */
 export const intervalMsOf = (ttlSeconds: number): number => Math.min((ttlSeconds * 1000) / 3, 86_400_000);
@@ -60,9 +60,11 @@ export class Renewer {
   #former: RenewalStream | undefined;
   /** When the main stream was last found silent. The renewals that pile up in a pause get time to drain. */
   #stalledMs = Number.NEGATIVE_INFINITY;
-  /** A stream is overdue after this long a silence. One that keeps answering is when a renewal has waited for `#backlogMs`. */
-  #overdueMs = overdueMsMax;
+  /** An answer within this time is prompt. A stream that keeps answering is overdue when a renewal has waited for `#backlogMs`. */
+  #promptMs = overdueMsMax;
   #backlogMs = overdueMsMax;
+  /** How long the last answer took. */
+  #tookMs = 0;
   /** When the last trial began, and how many have begun since the last prompt answer. */
   #triedMs = Number.NEGATIVE_INFINITY;
   #trials = 0;
@@ -77,11 +79,16 @@ export class Renewer {
     this.#lost = lost;
   }
 
+  /** A stream is overdue after this long a silence. */
+  get #overdueMs(): number {
+    return Math.min(this.#backlogMs, Math.max(this.#promptMs, 1.5 * this.#tookMs));
+  }
+
   /** Renews a lease once, and retries until `waiter` has an answer or has left. If it asks again, both answers count. */
   renew(id: bigint, waiter: RenewalWaiter, ttlSeconds?: number): void {
-    if (this.#pending.size === 0) this.#overdueMs = this.#backlogMs = overdueMsMax;
+    if (this.#pending.size === 0) this.#promptMs = this.#backlogMs = overdueMsMax;
     const sixthMs = ttlSeconds === undefined ? undefined : (ttlSeconds * 1000) / 6;
-    this.#overdueMs = Math.min(this.#overdueMs, sixthMs ?? unknownTtl.silenceMs);
+    this.#promptMs = Math.min(this.#promptMs, sixthMs ?? unknownTtl.promptMs);
     this.#backlogMs = Math.min(this.#backlogMs, sixthMs ?? unknownTtl.backlogMs);
     const known = this.#pending.get(id);
     if (known?.waiters.some((each) => each !== waiter && isPresent(each))) return void known.later.push(waiter);
@@ -113,10 +120,11 @@ export class Renewer {
     if (request === undefined) return;
     if (from.sent.get(ID)?.length === 0) from.sent.delete(ID);
     from.heardMs = performance.now();
-    if (from.heardMs - request.sentMs < this.#overdueMs) this.#trials = 0;
+    this.#tookMs = from.heardMs - request.sentMs;
+    if (this.#tookMs < this.#promptMs) this.#trials = 0;
     this.#backoff.succeeded();
     const { renewal, sentMs } = request;
-    const hasWon = from === this.#trial && 2 * (from.heardMs - sentMs) < from.heardMs - this.#waitingSinceMs();
+    const hasWon = from === this.#trial && 2 * this.#tookMs < from.heardMs - this.#waitingSinceMs();
     const isLatest = this.#pending.get(ID) === renewal && this.#pending.delete(ID);
     if (hasWon) this.#takeOver(from);
     else if (from === this.#trial || this.#trial?.sent.get(ID)?.[0]?.renewal === renewal) this.#cancel(this.#trial);
@@ -161,9 +169,7 @@ export class Renewer {
     this.#trial?.stream.overdue?.(nowMs - this.#triedMs >= this.#overdueMs);
     // The channel knows no better endpoint, but behind a load balancer a new stream may reach another member.
     // In etcd, a stream also stays stuck on a former leader. So the trials slow down only after the length of an election.
-    const backoffMs = 2 * this.#overdueMs * 2 ** Math.min(this.#trials, 4);
-    const knowsTtl = this.#backlogMs === this.#overdueMs;
-    const pauseMs = knowsTtl && this.#trials < 3 ? 1.5 * this.#overdueMs : backoffMs;
+    const pauseMs = this.#overdueMs * (this.#trials < 3 ? 1.5 : 16);
     if (silentMs >= 2 * this.#overdueMs && Math.min(silentMs, nowMs - this.#triedMs) >= pauseMs) this.#try(true);
   };
 

@@ -23,6 +23,18 @@ const ofBoth = (way: Way): ClientScenario[] => [
   slowAnswers(way, 1, 10, 3600),
   slowAnswers(way, 3, 10, 3600),
   slowAnswers(way, 1, 20, 5400),
+  {
+    holds: 'trials die down while every member is slower than the interval of short leases',
+    async play(script) {
+      const lost = await script.keep(script.connect(way), 5, 3, 1000);
+      for (const member of script.members) script.pathTo(member).responses.delayMs = 1300;
+      await sleep(10_000);
+      const sent = script.counter(renewal);
+      await sleep(20_000);
+      script.atMost('lost', lost(), 0);
+      script.atMost('renewals', sent(), 1.1 * 5 * 20);
+    },
+  },
   ...(['notPrimaryLessor', 'timeout', 'silence'] as const).map(
     (answer): ClientScenario => ({
       holds: `renewals leave a member that serves all other calls, but answers them with ${answer}`,

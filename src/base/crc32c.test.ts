@@ -2,7 +2,7 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, utf8 } from './bytes.js';
-import { crc32c } from './crc32c.js';
+import { combineCrc32c, crc32c } from './crc32c.js';
 import { forSeeds } from './fixtures/seeds.js';
 
 /** The oracle: polynomial division, one bit at a time. */
@@ -34,4 +34,12 @@ test('any bytes, split anywhere, inside a larger buffer', () => {
     equal(crc32c(bytes, start, end), wanted);
     equal(crc32c(bytes, cut, end, crc32c(bytes, start, cut)), wanted);
   });
+});
+
+test('the checksums of two pieces combine into that of the whole', () => {
+  const whole = new Uint8Array(2 ** 24 + 70_000).fill(7);
+  const agrees = (bytes: Bytes, cut: number) =>
+    equal(combineCrc32c(crc32c(bytes, 0, cut), crc32c(bytes, cut), bytes.length - cut), crc32c(bytes));
+  for (const length of [0, 1, 255, 256, 65_535, 65_536, whole.length - 9]) agrees(whole.subarray(0, 9 + length), 9);
+  forSeeds(100, (random) => agrees(random.bytes(5000), random.below(5001)));
 });

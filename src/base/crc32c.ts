@@ -57,3 +57,41 @@ export function crc32c(bytes: Bytes, start = 0, end = bytes.length, previous = 0
   for (; at < end; at++) sum = (sum >>> 8) ^ (t[(sum ^ (bytes[at] as number)) & 0xff] as number);
   return ~sum >>> 0;
 }
+
+/**
+ * Returns the checksum of two pieces in a row, from the checksum of each. A checksum is a polynomial, and each byte that
+ * follows multiplies it by x^8.
+ */
+export function combineCrc32c(first: number, second: number, secondBytes: number): number {
+  shifts ??= makeShifts();
+  let sum = first | 0;
+  for (let left = secondBytes, table = 0; left > 0; left >>>= 8, table += 256)
+    sum = multiply(sum, shifts[table + (left & 0xff)] as number);
+  return (sum ^ second) >>> 0;
+}
+
+/** Index k * 256 + n holds the factor for n * 256^k bytes. */
+let shifts: Int32Array | undefined;
+
+function makeShifts(): Int32Array {
+  const made = new Int32Array(4 * 256);
+  // The bits are reversed, so the highest one stands for x^0.
+  const one = 1 << 31;
+  let step = one >>> 8;
+  for (let table = 0; table < made.length; table += 256) {
+    let factor = one;
+    for (let n = 0; n < 256; n++, factor = multiply(factor, step)) made[table + n] = factor;
+    step = factor;
+  }
+  return made;
+}
+
+/** Multiplies modulo the polynomial. It masks instead of branching, because the bits are unpredictable. */
+function multiply(a: number, b: number): number {
+  let product = 0;
+  for (let bits = a, term = b; bits !== 0; bits <<= 1) {
+    product ^= term & (bits >> 31);
+    term = (term >>> 1) ^ (reversedPolynomial & -(term & 1));
+  }
+  return product;
+}

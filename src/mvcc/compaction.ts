@@ -21,6 +21,7 @@
  * the key is alive. Here it stays.
  */
 
+import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { printDuration } from '../base/go-text.js';
 import type { Work } from '../base/work.js';
@@ -35,7 +36,7 @@ import { RevisionSet } from './revision-set.js';
 import { sizeFields } from './size-fields.js';
 import { isAnyAlive } from './sliced-scans.js';
 import type { Store, StoreOptions } from './store.js';
-import type { ValueStore, ValueVisitor } from './value-store.js';
+import type { PackedValue, ValueStore, ValueVisitor } from './value-store.js';
 
 /** A slice ends after this many bytes of values, even if they are only a few: half a millisecond of unpacking. */
 const sliceBytesMax = 224 << 10;
@@ -227,7 +228,7 @@ export class Compactor {
     return any;
   }
 
-  readonly #visit: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
+  readonly #visit: ValueVisitor<Bytes | PackedValue> = (main, sub, tombstone, value, skippedBytes) => {
     if (this.#seen === this.#batchLimit || this.#seenBytes >= sliceBytesMax) {
       this.#nextMain = main;
       this.#nextSub = sub;
@@ -251,7 +252,8 @@ export class Compactor {
     this.#seen = this.#seenBytes = 0;
     this.#gone = [];
     const [main, sub] = [this.#nextMain, this.#nextSub];
-    values.scan(main, sub, job.revision + 1, this.#visit);
+    if (values.scanPacked === undefined) values.scan(main, sub, job.revision + 1, this.#visit);
+    else values.scanPacked(main, sub, job.revision + 1, this.#visit);
     this.#debt.paid(this.#seen * rowBytes + this.#seenBytes);
     const gone = this.#gone;
     for (let i = 0; i < gone.length; i += 4)

@@ -2,11 +2,12 @@
 
 import type { Bytes } from '../base/bytes.js';
 import { utf8 } from '../base/bytes.js';
-import { crc32c } from '../base/crc32c.js';
+import { combineCrc32c, crc32c } from '../base/crc32c.js';
 import type { Checksum } from '../wire/wal/format.js';
 import { buckets } from './buckets.js';
 import type { KvHash } from './compaction-hashes.js';
 import { revisionBytes, writeRevision } from './revision-bytes.js';
+import type { PackedValue } from './value-store.js';
 
 const bucket = utf8(buckets.key);
 
@@ -33,10 +34,14 @@ export class KvHasher {
    * the compacted revision is kept but not hashed: etcd before 3.5.16 did not keep it, and hashes had to stay equal
    * across versions.
    */
-  add(main: number, sub: number, tombstone: boolean, value: Bytes): void {
+  add(main: number, sub: number, tombstone: boolean, value: Bytes | PackedValue): void {
     if (main > this.#revision || (tombstone && main === this.#compactRevision)) return;
     const length = writeRevision(this.#key, 0, main, sub, tombstone);
-    this.#sum = this.checksum(value, 0, value.length, crc32c(this.#key, 0, length, this.#sum));
+    const sum = crc32c(this.#key, 0, length, this.#sum);
+    this.#sum =
+      'checksum' in value
+        ? combineCrc32c(sum, value.checksum(), value.length)
+        : this.checksum(value, 0, value.length, sum);
   }
 
   end(): KvHash {

@@ -22,13 +22,20 @@ import type { Checksum } from '../wire/wal/format.js';
  * `skippedBytes` is what it cost to pass the dropped revisions before this one. A scan that runs in slices must charge
  * it along with the value, because a few small values may lie among gigabytes of dropped ones.
  */
-export type ValueVisitor = (
+export type ValueVisitor<Value = Bytes> = (
   main: number,
   sub: number,
   tombstone: boolean,
-  value: Bytes,
+  value: Value,
   skippedBytes: number,
 ) => boolean;
+
+/** A value that a scan has left compressed. It is valid only during the visitor's call. */
+export interface PackedValue {
+  /** The length and the CRC-32C are those of the uncompressed value. */
+  readonly length: number;
+  checksum(): number;
+}
 
 /**
  * Called for each record of a scan. The bytes are valid only during the call. There may be millions of records: return
@@ -72,6 +79,8 @@ export interface ValueStore {
    * reached.
    */
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void;
+  /** Like `scan`, and checks the same stored bytes, but leaves values compressed where that saves work. */
+  scanPacked?(main: number, sub: number, endMain: number, visit: ValueVisitor<Bytes | PackedValue>): void;
   /** Removes a revision. Only compaction does this. Knowing the `length` of its value may save a read. */
   drop(main: number, sub: number, tombstone: boolean, length?: number): void;
 

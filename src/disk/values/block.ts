@@ -28,7 +28,7 @@ export const rowHeaderBytes = 16;
 /** Maximum size of a block. Only a block with a single row may be larger. */
 export const blockBytesMax = 4096;
 /** Compressed files allow larger blocks if they have few rows, because fewer blocks need less index memory. */
-const packedBlock = { bytesMax: 12 << 10, rowsMax: 4 };
+export const packedBlock = { bytesMax: 12 << 10, rowsMax: 4 };
 /** The size limit of a block. It exceeds any request, so a larger length means that the header is damaged. */
 const blockBytesLimit = 1 << 30;
 const packedHeaderBytes = 12;
@@ -204,6 +204,11 @@ export class Block {
 
   get valueLength(): number {
     return this.#view.getUint32(this.row + 12, true);
+  }
+
+  /** Whether each value is unpacked only when it is read. */
+  get hasPackedValues(): boolean {
+    return this.#packed !== undefined && this.bytes === this.#unpacked.bytes;
   }
 
   value(): Bytes {

@@ -3,6 +3,7 @@
  * passed without opening them.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
+import type { ValueVisitor } from '../../mvcc/value-store.js';
 import { viewed } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import { Block, type BlockWriter, rowHeaderBytes } from './block.js';
@@ -73,6 +74,20 @@ export class ScanReader {
     if (this.hasBlock) this.block.seek(main, sub);
   }
 
+  /** Visits the rows that are live now. If `packed` is given, it takes the place of each value that is still compressed. */
+  visitRows<Packed = never>(endMain: number, visit: ValueVisitor<Bytes | Packed>, packed?: Packed): void {
+    for (; this.hasBlock; this.nextBlock()) {
+      const { block, valueFile, rowsBefore } = this;
+      const unread = block.hasPackedValues ? packed : undefined;
+      for (; block.hasRow; block.next()) {
+        const here = block.main;
+        if (here >= endMain) return;
+        if (valueFile.droppedRows > 0 && valueFile.isDropped(rowsBefore + block.position)) this.skipRow();
+        else if (!visit(here, block.sub, block.isTombstone, unread ?? block.value(), this.takeSkippedBytes())) return;
+      }
+    }
+  }
+
   /** The read buffer. A new reader can reuse the buffer of a finished one. */
   get buffer(): Bytes {
     return this.#buffer.bytes;
@@ -80,6 +95,16 @@ export class ScanReader {
 
   set buffer(bytes: Bytes) {
     this.#buffer = viewed(bytes);
+  }
+
+  /** The position of `block` in the index of its file. */
+  get blockNumber(): number {
+    return this.#blockAt;
+  }
+
+  /** The verified checksum of `block`, which must have come from the file. */
+  get storedChecksum(): number {
+    return this.#buffer.view.getUint32(this.valueFile.index.offsetOf(this.#blockAt) - this.#from, true);
   }
 
   /** Counts the current row of `block` as skipped. */

@@ -15,7 +15,7 @@ import { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import { faultText } from '../../base/fault.js';
 import { fullCaches } from '../../member/config/memory-plan.js';
-import type { RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
+import type { PackedValue, RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import type { Io } from '../io.js';
 import { makeFolders } from '../make-folders.js';
@@ -32,6 +32,7 @@ import { freeBytesOf, HeldFiles } from './held-files.js';
 import type { Manifest } from './manifest.js';
 import { ScanReader } from './scan-reader.js';
 import { StoredView } from './stored-view.js';
+import { ValueChecksums } from './value-checksums.js';
 import { type ValueFile, valueFileOf } from './value-file.js';
 import { ValueFiles } from './value-files.js';
 import { unwrittenAt } from './write-blocks.js';
@@ -107,6 +108,7 @@ export class StoredValues implements ValueStore {
   /** The files that a failed `replace` has left in `#content`. They belong to `#held`, which closes them. */
   #replaced: ValueFiles | undefined;
   #cache: BlockCache;
+  readonly #checksums: ValueChecksums;
   #writer: BlockWriter;
   #scanBuffer = noBytes;
   readonly #block = new Block();
@@ -134,6 +136,7 @@ export class StoredValues implements ValueStore {
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
     this.#cacheBytes = options.cacheBytes ?? fullCaches.valueBytes;
     this.#cache = new BlockCache(this.io, this.#cacheBytes);
+    this.#checksums = new ValueChecksums(() => this.#content.valueFiles.all, this.#cacheBytes / 4);
     this.#onCollectFailed = options.onCollectFailed ?? (() => {});
     this.#freeBytes = () => options.room?.spareBytes() ?? freeBytesOf(folder, io);
     this.#held = new HeldFiles(this.#freeBytes, () => io.nowMs(), this.#counters);
@@ -231,26 +234,25 @@ export class StoredValues implements ValueStore {
   }
 
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void {
+    const reader = this.#beginScan(main, sub);
+    reader.visitRows(endMain, visit);
+    this.#scanBuffer = reader.buffer;
+  }
+
+  scanPacked(main: number, sub: number, endMain: number, visit: ValueVisitor<Bytes | PackedValue>): void {
+    const reader = this.#beginScan(main, sub);
+    reader.visitRows(endMain, visit, this.#checksums.follow(reader));
+    this.#scanBuffer = reader.buffer;
+  }
+
+  #beginScan(main: number, sub: number): ScanReader {
     const { valueFiles, changes } = this.#content;
     const reader = new ScanReader(valueFiles.all, changes.blocks, this.#writer);
     // A visitor may begin another scan, which then gets a buffer of its own.
     reader.buffer = this.#scanBuffer;
     this.#scanBuffer = noBytes;
     reader.begin(main, sub);
-    this.#visitRows(reader, endMain, visit);
-    this.#scanBuffer = reader.buffer;
-  }
-
-  #visitRows(reader: ScanReader, endMain: number, visit: ValueVisitor): void {
-    for (; reader.hasBlock; reader.nextBlock()) {
-      const { block, valueFile, rowsBefore } = reader;
-      for (; block.hasRow; block.next()) {
-        const here = block.main;
-        if (here >= endMain) return;
-        if (valueFile.droppedRows > 0 && valueFile.isDropped(rowsBefore + block.position)) reader.skipRow();
-        else if (!visit(here, block.sub, block.isTombstone, block.value(), reader.takeSkippedBytes())) return;
-      }
-    }
+    return reader;
   }
 
   drop(main: number, sub: number, _tombstone: boolean, length?: number): void {

@@ -61,6 +61,8 @@ export interface DiskStorageOptions extends V2Options {
   readonly unsafeNoFsync: boolean;
   /** The size of the cache for values. */
   readonly cacheBytes?: number;
+  /** See `StoredValuesOptions`. */
+  readonly pageCacheBytes?: () => number;
   readonly quotaBytes?: number;
   readonly memoryLimitBytes?: number;
   readonly walsMax: number;
@@ -125,6 +127,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     const onCollectFailed = (error: string) => log.warn('failed to reclaim space; trying again later', { error });
     const sizes = {
       cacheBytes: options.cacheBytes,
+      pageCacheBytes: options.pageCacheBytes,
       quotaBytes: options.quotaBytes,
       unwrittenBytesMax: io.scaled(budget.unwrittenBytes),
       fileBytes: space.valueFileBytes,

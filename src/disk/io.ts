@@ -29,6 +29,8 @@ export interface OpenFile {
   /** Reads into `into[at, at + length)`. Returns the number of bytes read. */
   readNow(into: Bytes, at: number, length: number, offset: number): number;
   read(into: Bytes, offset: number): Promise<number>;
+  /** Brings bytes into the page cache, with one thread and little memory. It may do only a part. */
+  prefetch(offset: number, length: number): Promise<void>;
   /** Writes all bytes. After a failure, some of them may have been written. */
   writeNow(bytes: Bytes, offset: number): void;
   /** Like `writeNow`. It takes a callback, because every write to the log goes through it. */

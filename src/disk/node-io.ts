@@ -111,6 +111,8 @@ function called<T = void>(call: (done: (failure: Error | null, result?: T) => vo
   );
 }
 
+let discarded: Bytes | undefined;
+
 class NodeFile implements OpenFile {
   readonly #descriptor: number;
   /**
@@ -134,6 +136,13 @@ class NodeFile implements OpenFile {
 
   read(into: Bytes, offset: number): Promise<number> {
     return called((done) => fs.read(this.#descriptor, into, 0, into.length, offset, done));
+  }
+
+  /** Node has no `posix_fadvise`, so this reads piece after piece into the same buffer, in one call. */
+  async prefetch(offset: number, length: number): Promise<void> {
+    discarded ??= new Uint8Array(128 << 10);
+    const pieces = new Array<Bytes>(Math.ceil(length / discarded.length)).fill(discarded);
+    await called<number>((done) => fs.readv(this.#descriptor, pieces, offset, done));
   }
 
   writeNow(bytes: Bytes, offset: number): void {

@@ -7,6 +7,7 @@ import { type Viewed, viewed } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import type { Io } from '../io.js';
 import { type Block, blockBytesMax } from './block.js';
+import type { ReadAhead } from './read-ahead.js';
 import { ReadWindows, type WindowSource } from './read-windows.js';
 
 const slotBytes = blockBytesMax;
@@ -26,7 +27,6 @@ class Arena {
 
 /** The file from which the cache reads. */
 export interface BlockSource extends WindowSource {
-  readonly path: string;
   readonly dictionary: Viewed | undefined;
 }
 
@@ -47,9 +47,13 @@ export class BlockCache {
   #stored = viewed(noBytes);
   #large: (Viewed & { readonly end: number }) | undefined;
 
-  constructor(io: Io, sizeBytes: number) {
+  constructor(
+    io: Io,
+    sizeBytes: number,
+    private readonly reader: ReadAhead,
+  ) {
     this.#slots = Math.ceil(io.scaled(Math.max(slotsPerArenaMax * slotBytes, sizeBytes)) / slotBytes);
-    this.#windows = new ReadWindows(io);
+    this.#windows = new ReadWindows(io, reader);
     this.#valueFiles = new Float64Array(this.#slots).fill(empty);
     this.#offsets = new Float64Array(this.#slots);
     this.#lengths = new Uint16Array(this.#slots);
@@ -93,7 +97,7 @@ export class BlockCache {
     const { bytes } = this.#stored;
     const isRead =
       (isNear && this.#windows.copy(source, offset, end, bytes, 0)) ||
-      source.file.readNow(bytes, 0, length, offset) === length;
+      this.reader.readNow(source, bytes, 0, length, offset) === length;
     const damage = () => damagedBytes(source.path, offset, end);
     if (!isRead || !block.openStored(this.#stored, 0, length, source.dictionary, damage)) throw damage();
   }

@@ -3,17 +3,16 @@
  * disk, though not in key order.
  */
 import type { Bytes } from '../../base/bytes.js';
-import type { Io, OpenFile } from '../io.js';
+import type { Io } from '../io.js';
+import type { CachedFile, ReadAhead } from './read-ahead.js';
 
 const windowBytesMax = 64 << 10;
 const windows = 16;
 const empty = -1;
 
 /** The file to read. Bytes up to `writtenBytes` never change. */
-export interface WindowSource {
+export interface WindowSource extends CachedFile {
   readonly number: number;
-  readonly file: OpenFile;
-  readonly writtenBytes: number;
 }
 
 export class ReadWindows {
@@ -24,7 +23,10 @@ export class ReadWindows {
   readonly #places = new Float64Array(windows);
   readonly #lengths = new Float64Array(windows);
 
-  constructor(io: Io) {
+  constructor(
+    io: Io,
+    private readonly reader: ReadAhead,
+  ) {
     this.#windowBytes = io.scaled(windowBytesMax);
     this.#bytes = new Uint8Array(this.#windowBytes * windows);
   }
@@ -41,7 +43,7 @@ export class ReadWindows {
     if (!held || (this.#lengths[window] as number) < end - from) {
       this.#valueFiles[window] = empty;
       const length = Math.min(windowBytes, source.writtenBytes - from);
-      this.#lengths[window] = source.file.readNow(this.#bytes, start, length, from);
+      this.#lengths[window] = this.reader.readNow(source, this.#bytes, start, length, from);
       this.#places[window] = place;
       this.#valueFiles[window] = source.number;
     }

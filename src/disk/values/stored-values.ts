@@ -30,6 +30,7 @@ import { type CollectCallback, Collector, type Compression } from './collector.j
 import { Committer } from './committer.js';
 import { freeBytesOf, HeldFiles } from './held-files.js';
 import type { Manifest } from './manifest.js';
+import { ReadAhead } from './read-ahead.js';
 import { ScanReader } from './scan-reader.js';
 import { StoredView } from './stored-view.js';
 import { ValueChecksums } from './value-checksums.js';
@@ -53,6 +54,8 @@ export interface StoredValuesOptions {
   /** The compression mode. Default: `copies`. */
   readonly compression?: Compression;
   readonly cacheBytes?: number | undefined;
+  /** The memory that is left for the page cache. Without it, nothing is read ahead. */
+  readonly pageCacheBytes?: (() => number) | undefined;
   /** The disk reserve. Without one, a full disk is fatal. */
   readonly room?: DiskReserve;
   readonly space?: DiskSpace;
@@ -73,6 +76,8 @@ interface Content {
   readonly changes: Changes;
   readonly committer: Committer;
   readonly collector: Collector;
+  readonly readAhead: ReadAhead;
+  readonly cache: BlockCache;
 }
 
 export function openStoredValues(folder: string, options: StoredValuesOptions): StoredValues {
@@ -102,12 +107,12 @@ export class StoredValues implements ValueStore {
   quotaBytes: number;
   readonly #unwrittenBytesMax: number;
   readonly #cacheBytes: number;
+  readonly #pageCacheBytes: () => number;
   readonly #counters: DiskCounters;
   readonly #held: HeldFiles;
   #content: Content;
   /** The files that a failed `replace` has left in `#content`. They belong to `#held`, which closes them. */
   #replaced: ValueFiles | undefined;
-  #cache: BlockCache;
   readonly #checksums: ValueChecksums;
   #writer: BlockWriter;
   #scanBuffer = noBytes;
@@ -135,7 +140,7 @@ export class StoredValues implements ValueStore {
     );
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
     this.#cacheBytes = options.cacheBytes ?? fullCaches.valueBytes;
-    this.#cache = new BlockCache(this.io, this.#cacheBytes);
+    this.#pageCacheBytes = options.pageCacheBytes ?? (() => 0);
     this.#checksums = new ValueChecksums(() => this.#content.valueFiles.all, this.#cacheBytes / 4);
     this.#onCollectFailed = options.onCollectFailed ?? (() => {});
     this.#freeBytes = () => options.room?.spareBytes() ?? freeBytesOf(folder, io);
@@ -201,7 +206,9 @@ export class StoredValues implements ValueStore {
       failed: this.#onCollectFailed,
       freeBytes: this.#freeBytes,
     });
-    return { catalog, valueFiles, changes, committer, collector };
+    const readAhead = new ReadAhead(io, valueFiles, this.#pageCacheBytes);
+    const cache = new BlockCache(io, this.#cacheBytes, readAhead);
+    return { catalog, valueFiles, changes, committer, collector, readAhead, cache };
   }
 
   /**
@@ -413,7 +420,6 @@ export class StoredValues implements ValueStore {
     swap();
     this.#content = this.#open();
     this.#replaced = undefined;
-    this.#cache = new BlockCache(this.io, this.#cacheBytes);
     this.#writer = this.#newWriter();
     this.#resume();
     // Complete pending defragmentations, because the old contents have been discarded.
@@ -421,10 +427,10 @@ export class StoredValues implements ValueStore {
   }
 
   async #untilIdle(): Promise<void> {
-    const { committer, collector, catalog } = this.#content;
+    const { committer, collector, catalog, readAhead } = this.#content;
     collector.stop();
     while (!committer.failed && (committer.isRunning || collector.isCopying)) await committer.runEnded();
-    await Promise.all([collector.close(), catalog.stop()]);
+    await Promise.all([collector.close(), catalog.stop(), readAhead.stop()]);
   }
 
   /** Prepares for appends at startup. They go to the last value file, and must follow its last revision. */
@@ -470,7 +476,7 @@ export class StoredValues implements ValueStore {
     const offset = valueFile.index.offsetOf(block);
     this.#rowsBefore = valueFile.index.rowsBefore(block);
     if (offset < valueFile.writtenBytes) {
-      this.#cache.read(valueFile, offset, valueFile.endOf(block), this.#block);
+      this.#content.cache.read(valueFile, offset, valueFile.endOf(block), this.#block);
     } else {
       const { slab, view, start, end } = unwrittenAt(changes.blocks, valueFile, offset);
       this.#block.reopen(slab, view, start, end);

@@ -384,6 +384,10 @@ class SimOpenFile implements OpenFile {
     });
   }
 
+  prefetch(_offset: number, length: number): Promise<void> {
+    return this.io.promised(this.#call('read', length), () => this.#checkOpen());
+  }
+
   writeNow(bytes: Bytes, offset: number): void {
     if (this.io.hasEnded) return;
     this.io.allocate(this.inode, offset + bytes.length, this.path);

@@ -40,7 +40,8 @@ import { startFields } from './start-fields.js';
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
   const faults = startFaults(config);
   if (faults.length > 0) throw new Error(faults.join('\n'));
-  const limit = config.memoryLimitBytes > 0 ? () => config.memoryLimitBytes : followedMemoryLimit();
+  const groupLimit = followedMemoryLimit();
+  const limit = config.memoryLimitBytes > 0 ? () => config.memoryLimitBytes : groupLimit;
   const limitBytes = limit();
   tuneCollector(limit);
   const { valueCacheBytes, ...sizes } = sizesFor(limitBytes, config.maxRequestBytes);
@@ -89,6 +90,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     disk: {
       ...pick(config, 'walDir', 'unsafeNoFsync', 'walsMax', 'snapshotsMax', 'reserveBytes', 'defragThresholdMegabytes'),
       cacheBytes: valueCacheBytes,
+      pageCacheBytes: () => Math.min(limit(), groupLimit()) - process.memoryUsage.rss(),
     },
     beforeOpen() {
       log.info('starting an etcd server', startFields(config, localAddress));

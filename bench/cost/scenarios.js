@@ -3,7 +3,7 @@
 import { equal, ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { utf8 } from '../../dist/base/bytes.js';
-import { Compare_CompareTarget, KV, Lease, Watch } from '../../dist/gen/etcdserverpb/rpc_pb.js';
+import { Compare_CompareTarget, KV, Lease, Maintenance, Watch } from '../../dist/gen/etcdserverpb/rpc_pb.js';
 
 /**
  * @typedef {import('./stepped-cluster.js').SteppedCluster} Cluster
@@ -37,10 +37,10 @@ const rangeOf = (/** @type {string} */ kind) => ({
   rangeEnd: utf8(`/registry/${kind}0`),
 });
 
-/** @type {(cluster: Cluster, kind: string, batch: { turn: number, size: number, bytes: number }) => Promise<bigint>} */
-async function putBatch(cluster, kind, { turn, size, bytes }) {
+/** @type {(cluster: Cluster, kind: string, batch: { turn: number, size: number, bytes: number, keys?: number }) => Promise<bigint>} */
+async function putBatch(cluster, kind, { turn, size, bytes, keys = 2000 }) {
   const put = (/** @type {number} */ n) =>
-    cluster.open(KV.method.put).ask({ key: keyOf(kind, n % 2000), value: objectOf(n, bytes) });
+    cluster.open(KV.method.put).ask({ key: keyOf(kind, n % keys), value: objectOf(n, bytes) });
   const responses = await Promise.all(Array.from({ length: size }, (_, i) => put(turn * size + i)));
   return responses.at(-1)?.header?.revision ?? 0n;
 }
@@ -95,6 +95,37 @@ export const loads = {
       for (let turn = 0; turn < 20; turn++) await putBatch(cluster, 'nodes', { turn, size: 50, bytes: 256 });
       return async () =>
         equal((await cluster.open(KV.method.range).ask({ ...rangeOf('nodes'), limit: 500n })).kvs.length, 500);
+    },
+  },
+  /** A list of twenty pages at one revision, with a write before each page. */
+  pinnedPage: {
+    ...{ turns: 60, warmUp: 200, requests: 1 },
+    async prepare(cluster) {
+      for (let turn = 0; turn < 200; turn++)
+        await putBatch(cluster, 'nodes', { turn, size: 50, bytes: 256, keys: 10_000 });
+      let request = { ...rangeOf('nodes'), limit: 500n, revision: 0n };
+      return async (turn) => {
+        const revision = await putBatch(cluster, 'leases', { turn, size: 1, bytes: 256 });
+        if (turn % 20 === 0) request = { ...request, ...rangeOf('nodes'), revision };
+        const { kvs, count } = await cluster.open(KV.method.range).ask(request);
+        equal(Number(count), 10_000 - 500 * (turn % 20));
+        request.key = Uint8Array.of(...(kvs.at(-1)?.key ?? []), 0);
+      };
+    },
+  },
+  /** Each compaction drops one revision, and keeps 2,000 compressed values. */
+  compaction: {
+    ...{ turns: 10, warmUp: 40, requests: 1 },
+    async prepare(cluster) {
+      const compact = async (/** @type {number} */ turn) => {
+        const revision = await putBatch(cluster, 'pods', { turn, size: 1, bytes: 3000 });
+        await cluster.open(KV.method.compact).ask({ revision, physical: true });
+      };
+      for (let turn = 0; turn < 40; turn++) await putBatch(cluster, 'pods', { turn, size: 50, bytes: 3000 });
+      // A defragmentation compresses the file, once that has a dropped row.
+      await compact(0);
+      await cluster.open(Maintenance.method.defragment).ask({});
+      return compact;
     },
   },
   renewal: {

@@ -1,19 +1,18 @@
 // @ts-check
 /** Measures a large database of Kubernetes objects. It needs root and Linux. See docs/reference/size.md. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Cluster } from '../../tests/harness/cluster.js';
 import { ControlGroup } from '../../tests/harness/control-group.js';
-import { kubernetesPrograms } from '../../tests/harness/kubernetes/programs.js';
 import { Member } from '../../tests/harness/member.js';
 import { outputOf } from '../../tests/harness/processes.js';
-import { commandOf, goProgram, root } from '../../tests/harness/programs.js';
+import { commandOf, goProgram } from '../../tests/harness/programs.js';
 import { cpuSeconds } from '../../tests/harness/resource-usage.js';
+import { evict, recordedObjects } from './objects.js';
 
 /** @import { Scope } from '../../tests/harness/scope.js' */
 
@@ -30,7 +29,7 @@ const { values: options, positionals: programs } = parseArgs({
 });
 const keys = Number(options.keys);
 const puts = keys * Number(options.revisions);
-const recorded = join(root, 'tmp', 'objects.json');
+const recorded = await recordedObjects();
 const patience = { timeoutMs: 3_600_000 };
 /** So that a new member needs a snapshot, also after few large transactions. */
 const flags = [`--quota-backend-bytes=${2 ** 38}`, '--snapshot-count=10000'];
@@ -105,18 +104,7 @@ const steps = {
   /** Right after the last write, and without the member's files in the page cache. */
   async start(member) {
     await member.stop('SIGKILL');
-    execFileSync('find', [
-      member.dataDir,
-      '-type',
-      'f',
-      '-exec',
-      'dd',
-      'if={}',
-      'iflag=nocache',
-      'count=0',
-      'status=none',
-      ';',
-    ]);
+    evict(member.dataDir);
     const seconds = await secondsFor(() => untilServes(member.start()));
     return { seconds, idleAfterSeconds: await secondsFor(() => untilIdle(member)) };
   },
@@ -182,13 +170,6 @@ const steps = {
   },
 };
 
-if (!existsSync(recorded)) {
-  goProgram('etcd');
-  const env = { PATH: `${kubernetesPrograms()}:${process.env.PATH}`, TEST_BUILT: 'etcd' };
-  await outputOf(['unshare', '--net', process.execPath, join(root, 'bench', 'size', 'record-objects.js'), recorded], {
-    env,
-  });
-}
 goProgram('etcdctl');
 
 for (const program of programs.length > 0 ? programs : ['quorate', 'etcd']) {

@@ -12,7 +12,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { startMember } from '../tests/harness/member.js';
+import { readReleases } from '../tests/harness/releases.js';
 import { waitFor } from '../tests/harness/wait.js';
+import { buildOf } from './cost/measure.js';
 import { generate } from './load.js';
 import { cpuMicrosOf, waitUntilIdle } from './report/processes.js';
 
@@ -34,7 +36,8 @@ const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: { loads: { type: 'string', default: '3KB,100KB' } },
 });
-const programs = positionals.length > 0 ? positionals : ['etcd', 'quorate-a0706f30', 'quorate'];
+const programs = positionals.length > 0 ? positionals : ['etcd', `quorate-${readReleases().at(-1)?.commit}`, 'quorate'];
+for (const program of programs) if (program.startsWith('quorate-')) buildOf(program.slice('quorate-'.length));
 
 /** @param {string} folder */
 function mebibytesIn(folder) {

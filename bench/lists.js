@@ -5,11 +5,12 @@
  *
  * A CPU time covers all threads, until the server is idle again.
  */
-import { equal } from 'node:assert/strict';
+import { equal, ok } from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../dist/base/random.js';
+import { startApiServer } from '../tests/e2e/kubernetes/lone-api-server.js';
 import { startMember } from '../tests/harness/member.js';
 import { outputOf } from '../tests/harness/processes.js';
 import { commandOf } from '../tests/harness/programs.js';
@@ -89,6 +90,19 @@ async function mainThreadDuring(pid, work) {
   };
 }
 
+/** @type {(member: Member, podBytes: number) => Promise<number>} Starts a kube-apiserver, and stops it once it is ready. */
+async function secondsUntilReady(member, podBytes) {
+  const sentBytes = async () => Number(await member.metric('etcd_network_client_grpc_sent_bytes_total'));
+  /** @type {(() => unknown)[]} */
+  const releases = [];
+  const [sentBefore, beganMs] = [await sentBytes(), performance.now()];
+  await startApiServer({ after: (release) => releases.push(release) }, { etcdUrl: member.url, encrypted: ['secrets'] });
+  const seconds = (performance.now() - beganMs) / 1000;
+  for (const release of releases) await release();
+  ok((await sentBytes()) - sentBefore >= podBytes, 'kube-apiserver has not read all pods');
+  return seconds;
+}
+
 /** @type {(program: string, recorded: string) => Promise<void>} */
 async function measure(program, recorded) {
   const member = await startMember(processScope, { program });
@@ -127,6 +141,9 @@ async function measure(program, recorded) {
     print(`${cold.megabytes.toFixed(0)} MB`, 'that the main thread read from the disk');
     print(`${cold.seconds.toFixed(2)} s`, `elapsed, against ${warm.seconds.toFixed(2)} s when warm`);
   }
+  await printCpu('that start', 1, async () =>
+    print(`${(await secondsUntilReady(member, bytes)).toFixed(0)} s`, 'until a starting kube-apiserver is ready'),
+  );
   // Kubernetes compacts up to the revision that it saw at its previous compaction.
   const random = new Random(1);
   const revision = await churn(etcd, keys, random);

@@ -84,7 +84,9 @@ async function start(scope, { members, cloud, secured, load }, command) {
   processes.push(...processes.splice(0, (await Promise.all(leads)).indexOf(true)));
   const backlogBytes = async () => {
     const pages = await Promise.all(metricsPorts.map((port) => pageOf(port, '/metrics', 10_000)));
-    return Math.max(...pages.map((page) => Number(/^quorate_db_backlog_bytes (.+)$/m.exec(page)?.[1] ?? 0)));
+    // Most loads never compact, so deferred compression is only postponed.
+    const gauges = pages.map((page) => [...page.matchAll(/^quorate_db_(?:backlog|deferred)_bytes (.+)$/gm)]);
+    return Math.max(...gauges.map((found) => found.reduce((sum, [, bytes]) => sum + Number(bytes), 0)));
   };
   const first = {
     dataDir: join(dirs[0] ?? '', 'data'),

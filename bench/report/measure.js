@@ -3,6 +3,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { writePauseMsMax } from '../../dist/disk/values/deferral.js';
 import { outputOf, TestProcess } from '../../tests/harness/processes.js';
 import { commandOf } from '../../tests/harness/programs.js';
 import { defer } from '../../tests/harness/scope.js';
@@ -141,7 +142,10 @@ async function inSteadyState(system, running, load, { seconds, warmup }) {
     if (await isSteady()) return figures;
     if (spent < unsteadySecondsMax) continue;
 
-    const [beganMs, cpuBefore] = [performance.now(), cpuMicrosOf(processes)];
+    const cpuBefore = cpuMicrosOf(processes);
+    // Deferred compression begins after this pause. Only the work that is done meanwhile counts.
+    await sleep(writePauseMsMax);
+    const beganMs = performance.now() - Math.min(writePauseMsMax, (cpuMicrosOf(processes) - cpuBefore) / 1000);
     await waitFor('the backlog to shrink', () => sleep(200).then(isSteady));
     const catchUpSeconds = (performance.now() - beganMs) / 1000;
     const operations = (figures.rate ?? 0) * seconds;

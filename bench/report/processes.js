@@ -2,6 +2,7 @@
 /** Reads the CPU time and the memory of running processes from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { writePauseMsMax } from '../../dist/disk/values/deferral.js';
 
 /** @import { TestProcess } from '../../tests/harness/processes.js' */
 
@@ -19,6 +20,7 @@ export function cpuMicrosOf(processes) {
 
 /** @param {readonly TestProcess[]} processes */
 export async function waitUntilIdle(processes) {
+  await sleep(writePauseMsMax);
   for (let before = -idleMicros; cpuMicrosOf(processes) - before >= idleMicros; await sleep(2000))
     before = cpuMicrosOf(processes);
 }

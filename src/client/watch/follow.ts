@@ -1,5 +1,6 @@
 /** List-then-watch: the basis of caches and controllers. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Caller } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import type { Keys } from '../kv/keys.js';
@@ -9,7 +10,10 @@ import type { Space } from '../kv/space.js';
 import { Backoff, isTransient } from '../retry.js';
 import { explainTimeout, signalOf } from '../time-limit.js';
 import type { Change, Put } from './change.js';
+import { pollMs } from './until-changed.js';
 import type { Watch, WatchOptions } from './watch.js';
+
+const pollMsMax = 30_000;
 
 /**
  * `follow` yields this marker when it starts or starts over. Discard everything that you have received so far, because
@@ -48,20 +52,29 @@ export async function* follow<Value>(
   // Only the first listing has a time limit.
   let limit = signalOf({ signal, timeoutMs }) ?? signal;
   const backoff = new Backoff();
-  for (;;) {
+  for (let listingMs = 0; ; ) {
     try {
       yield { type: 'reset' };
+      const beganMs = performance.now();
       const reset = followed.lastReset();
       const revision = yield* existing(followed, limit);
+      listingMs = performance.now() - beganMs;
       // Start over if the cluster was restored between two pages.
       if (followed.lastReset() !== reset) continue;
       limit = signal;
       yield { type: 'current', revision };
       if (followed.lastReset() !== reset) continue;
       backoff.succeeded();
-      yield* followed.watch({ revision: revision + 1, signal, waitsForRoom: true });
+      yield* followed.watch({ revision: revision + 1, signal, waitsForRoom: false });
       return;
     } catch (cause) {
+      if (cause instanceof EtcdError && cause.is('quotaExceeded')) {
+        // Listings take the place of the watch. A large range is listed less often.
+        await sleep(Math.min(pollMs + 10 * listingMs, pollMsMax), undefined, { signal }).catch(() =>
+          signal.throwIfAborted(),
+        );
+        continue;
+      }
       // Deletions may have been missed after a compaction or a restore, so list all keys again.
       const isGone = cause instanceof EtcdError && cause.is('compacted', 'futureRevision', 'historyReset');
       if (limit.aborted || !(isGone || isTransient(cause))) throw cause;

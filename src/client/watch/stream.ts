@@ -1,7 +1,8 @@
 /**
  * One watch stream. It routes responses and rejections to their watchers.
  *
- * A quota ends only a new watch that the application itself has asked for. Every other watch waits for room.
+ * A quota ends a new watch, and lets a resumed one wait for room. But a watch that other clients may depend on, such as that
+ * of a lock, never waits: it ends, and its owner reads the keys instead.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
@@ -19,11 +20,13 @@ const allWatches = -1;
 const canceledMs = 1_000;
 /** How long watches wait for a stalled member, if a compaction keeps one of them from resuming elsewhere. */
 const compactedWaitMs = 30_000;
+/** A proxy accepts a watch before it asks a member, so a refusal may follow. */
+const refusalWaitMs = 50;
 
 /** One of the watches that a stream serves. */
 export interface StreamWatch {
-  /** True if it waits for room in a quota even when it is new. */
-  readonly waitsForRoom?: boolean;
+  /** Whether it waits for room in a quota. By default, it does once it has been resumed. */
+  readonly waitsForRoom?: boolean | undefined;
   request(watchId: number): Init<WatchCreateRequest>;
   /** A key of the watch, and the revision at which it would resume. */
   readonly resumesAt: { readonly key: Bytes; readonly revision: number };
@@ -159,7 +162,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     else if (response.created) {
       this.#hasServed = true;
       accepted.add(watcher);
-      if (this.#overQuota.delete(watcher)) this.#retryOverQuota(2);
+      if (this.#overQuota.delete(watcher)) setTimeout(() => this.#retryOverQuota(2), refusalWaitMs).unref();
       watcher.created(response);
       this.#events.served();
     } else watcher.receive(response);
@@ -179,7 +182,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   }
 
   #retryOverQuota(count: number): void {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0 && !this.#isOver; ) {
       const watcher = this.#untried.pop();
       if (watcher === undefined) return;
       if (this.#ids.has(watcher) || !this.#overQuota.has(watcher)) continue;
@@ -194,7 +197,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     this.#overQuota.delete(watcher);
     const cause = refusalOf(cancelReason);
     if (cause?.is('quotaExceeded')) {
-      const waits = watcher.waitsForRoom === true || resumed.has(watcher);
+      const waits = watcher.waitsForRoom ?? resumed.has(watcher);
       this.#untried = [];
       if (waits) this.#overQuota.add(watcher);
       const delayMs = waits ? this.#awaitQuota() : undefined;

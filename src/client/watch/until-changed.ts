@@ -12,7 +12,7 @@ import { WatchCompactedError } from './compacted.js';
 import type { WatchOptions } from './watch.js';
 
 /** While a quota refuses the watch, the caller reads this often instead. A lock must not end for lack of a watch. */
-const pollMs = 500;
+export const pollMs = 500;
 
 /**
  * Watches the key or range `what` in the namespace `keys`, and resolves to the first change at or after
@@ -23,7 +23,7 @@ const pollMs = 500;
  */
 export async function untilChanged(keys: Namespace, what: Keys, options: WatchOptions): Promise<Change | undefined> {
   const signal = signalOf(options);
-  using watch = keys.watch(what, { ...options, signal, timeoutMs: undefined });
+  using watch = keys.watch(what, { ...options, signal, timeoutMs: undefined, waitsForRoom: false });
   try {
     return (await watch.next()).value;
   } catch (cause) {

@@ -28,7 +28,7 @@ export interface WatchOptions {
    * Default: no timeout.
    */
   readonly timeoutMs?: number | undefined;
-  /** For the watches of mirrors and recipes, which outlast a full quota. @internal */
+  /** See `StreamWatch`. @internal */
   readonly waitsForRoom?: boolean;
 }
 
@@ -59,7 +59,7 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
     this.#signal = signal;
     const question = { ...space.span(keys), filters: only === undefined ? [] : filters[only], prevKv: previous };
     this.#watcher = new Watcher(hub, question, revisionOf(revision) || undefined);
-    this.#watcher.waitsForRoom = options.waitsForRoom === true;
+    this.#watcher.waitsForRoom = options.waitsForRoom;
     if (signal?.aborted) this.#watcher.close(signal.reason);
     else {
       if (signal !== undefined) listenForAbort(signal, this.#abort);

@@ -34,7 +34,7 @@ export class Watcher {
   /** True if a history reset ended the watch. */
   wasReset = false;
   /** @internal */
-  waitsForRoom = false;
+  waitsForRoom: boolean | undefined;
   /** Undefined until the watch knows at which revision it begins. */
   #position: Position | undefined;
   readonly #events = new Feed<ReportedEvent>();

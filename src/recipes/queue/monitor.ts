@@ -1,4 +1,5 @@
 /** Scans a queue for its next items, and waits for new ones. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { check } from '../../base/check.js';
 import { timerMsMax } from '../../base/timer-limit.js';
 import {
@@ -6,12 +7,16 @@ import {
   type Listing,
   type Namespace,
   type Pair,
+  QuotaExceededError,
   retry,
   signalOf,
   WatchCompactedError,
 } from '../../client/index.js';
 import { firstOwn, numbered, type Range } from '../names.js';
 import { type QueueLayout, togetherMax } from './layout.js';
+
+/** While a quota refuses its watch, the queue is scanned this often. Other consumers wait in line behind this one. */
+const pollMs = 500;
 
 /** The key range that holds the next items. */
 export type Window = Range;
@@ -114,7 +119,7 @@ export class QueueMonitor {
     // workers.
     const watch = this.#keys.watch(
       { from: this.#layout.later(), to: this.#layout.worker('~') },
-      { revision: revision + 1, signal, waitsForRoom: true },
+      { revision: revision + 1, signal, waitsForRoom: false },
     );
     const waitMs = Math.min(Math.max(dueMs - Date.now(), 0), timerMsMax);
     const timer = setTimeout(() => watch.close(), waitMs);
@@ -131,7 +136,9 @@ export class QueueMonitor {
         if (type === 'delete' && key === this.#layout.taken(item)) moved = item;
       }
     } catch (cause) {
-      if (!(cause instanceof WatchCompactedError)) throw cause;
+      if (cause instanceof QuotaExceededError)
+        await sleep(pollMs, undefined, { signal }).catch(() => signal.throwIfAborted());
+      else if (!(cause instanceof WatchCompactedError)) throw cause;
     } finally {
       clearTimeout(timer);
     }

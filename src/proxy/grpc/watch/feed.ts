@@ -38,8 +38,8 @@ export class Feed implements StreamWatch {
   #requestsBefore = 0;
   /** Whether the cluster has ever accepted the watch. */
   wasServed = false;
-  /** A quota must not end a watcher that only changes feeds. */
-  waitsForRoom = false;
+  /** Only the clients know whether their watches can wait. */
+  readonly waitsForRoom = false;
   /** Whether it was opened while the proxy kept idle feeds, which may be what fills a quota. */
   isBesideIdleFeeds = false;
   /** When the last watcher left. */
@@ -91,7 +91,6 @@ export class Feed implements StreamWatch {
   add(watcher: ClientWatcher): void {
     this.idleSinceMs = Number.POSITIVE_INFINITY;
     this.watchers.add(watcher);
-    this.waitsForRoom ||= watcher.wasServed;
     watcher.feed = this;
     watcher.catchUp(this.window.since(watcher.next));
   }

@@ -227,6 +227,9 @@ export class JoinedWatches implements FeedEvents, Shared {
       else if (cause instanceof WatchCompactedError && watcher.next < cause.revision)
         watcher.cancel({ compactRevision: cause.revision });
       else if (cause instanceof WatchCompactedError || !isSame || mayFitNow) this.add(watcher);
+      // Its client resumes the watch, and meets the limit as it would at a member.
+      else if (watcher.wasServed && cause.is('quotaExceeded'))
+        watcher.interrupt('a quota has refused to resume a watch');
       else watcher.cancel({ cancelReason: statusText(cause) });
     }
     if (this.#feeds.size === 0) this.#end();

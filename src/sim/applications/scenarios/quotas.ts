@@ -48,7 +48,7 @@ const resumedWatches = (way: Way): ClientScenario => ({
 /** With `hasStream`, the quota refuses single watches of an open stream. Otherwise it refuses the stream. */
 const backgroundWatches = (way: Way, hasStream: boolean): ClientScenario => ({
   ...withUsers,
-  holds: `mirrors and recipes ${way} wait until there is room for their ${hasStream ? 'watches' : 'stream'}`,
+  holds: `mirrors and recipes ${way} outlast the refusal of their ${hasStream ? 'watches' : 'stream'}`,
   async play(script) {
     const [etcd, other] = [script.connect(way, [script.follower]), script.bystander()];
     await limit(script, { watches: 1 });
@@ -84,6 +84,32 @@ const backgroundWatches = (way: Way, hasStream: boolean): ClientScenario => ({
     script.atMost('ms for a task', await script.timeMs(task.result({ timeoutMs })), 1000);
     script.atMost('ms for an item and a message', Math.max(await taken, await heard), 12_000);
     script.atMost('errors and stale mirrors', errors + Number(!mirror.has('key')), 0);
+    await worker.leave();
+  },
+});
+
+/** With `resumes`, the watches have run, and meet the limit after a reset. Otherwise they meet it from the start. */
+const blockedOthers = (way: Way, resumes: boolean): ClientScenario => ({
+  ...withUsers,
+  holds: `locks, queues and tasks ${way} go on while a quota refuses their ${resumes ? 'resumed' : 'new'} watches`,
+  async play(script) {
+    const [etcd, other] = [script.connect(way, [script.follower]), script.bystander()];
+    const timeoutMs = 30_000;
+    await script.bystander(script.follower).watch('leaked').ready;
+    const first = await other.lock('wanted');
+    if (!resumes) await limit(script, { watches: 1 });
+    const held = await etcd.lock('held');
+    const waits = [etcd.lock('wanted', { timeoutMs }), queue(etcd, 'queue').take({ timeoutMs })];
+    const worker = await tasks(etcd, 'pool').work(() => {});
+    await sleep(2000);
+    await limit(script, { watches: 1 });
+    if (resumes) script.pathTo(script.follower).reset();
+    await sleep(2000);
+    await Promise.all([first.release(), other.delete({ prefix: 'held/' }), queue(other, 'queue').add('item')]);
+    const task = await tasks(other, 'pool').submit('');
+    script.atMost('ms for all', await script.timeMs(Promise.all([...waits, task.result({ timeoutMs })])), 3000);
+    await sleep(1000);
+    script.atMost('deleted locks that count as held', held.isHeld, 0);
     await worker.leave();
   },
 });
@@ -136,6 +162,7 @@ const proxyScenarios: readonly ClientScenario[] = [
 export const quotaScenarios: readonly ClientScenario[] = [
   ...ways.map(resumedWatches),
   ...ways.flatMap((way) => [true, false].map((hasStream) => backgroundWatches(way, hasStream))),
+  ...ways.flatMap((way) => [true, false].map((resumes) => blockedOthers(way, resumes))),
   ...proxyScenarios,
   {
     ...withUsers,

@@ -22,6 +22,8 @@ export class Dispatcher {
   readonly #signal: AbortSignal;
   readonly #board: Mirror;
   readonly #plan = new Assignments();
+  /** The revisions of accepted claims that the mirror has yet to reach. If it lists the keys again, it may skip a claim. */
+  readonly #claimedAt = new Map<string, number>();
   #sending = 0;
 
   /** The dispatcher runs until the signal aborts. */
@@ -61,6 +63,11 @@ export class Dispatcher {
   }
 
   #assign(): void {
+    for (const [task, revision] of this.#claimedAt) {
+      if (revision > this.#board.revision) continue;
+      this.#claimedAt.delete(task);
+      this.#releaseIfUnclaimed(task);
+    }
     while (this.#sending < sendingMax && !this.#signal.aborted) {
       const assignment = this.#plan.next();
       if (assignment === undefined) return;
@@ -71,19 +78,23 @@ export class Dispatcher {
 
   async #send(assignment: Assignment): Promise<void> {
     const { task } = assignment;
-    const isAccepted = await this.#claim(assignment).catch(() => false);
+    const revision = await this.#claim(assignment).catch(() => undefined);
     this.#sending--;
-    if (!isAccepted) {
+    if (revision === undefined) {
       await sleep(pauseMs, undefined, { signal: this.#signal }).catch(() => {});
-      if (!this.#board.has(`claims/${task}`)) this.#plan.release(task, this.#board.has(`tasks/${task}`));
-    }
+      this.#releaseIfUnclaimed(task);
+    } else this.#claimedAt.set(task, revision);
     this.#assign();
   }
 
-  /** Resolves to false if the task or the worker is gone, or somebody else has the task. */
-  async #claim({ task: id, worker }: Assignment): Promise<boolean> {
+  #releaseIfUnclaimed(task: string): void {
+    if (!this.#board.has(`claims/${task}`)) this.#plan.release(task, this.#board.has(`tasks/${task}`));
+  }
+
+  /** Resolves to the claim's revision, or to undefined if the task or the worker is gone, or somebody else has the task. */
+  async #claim({ task: id, worker }: Assignment): Promise<number | undefined> {
     const lease = this.#board.get(`workers/${worker}`)?.lease;
-    if (lease === undefined) return false;
+    if (lease === undefined) return undefined;
     const { task, claim, tries } = taskRefs(this.#keys, id);
     const offer = this.#keys.at(`board/workers/${worker}`);
     const inbox = this.#keys.at(inboxKey(worker, id));
@@ -91,6 +102,7 @@ export class Dispatcher {
       .txn()
       .if(task.version.greaterThan(0), claim.version.equals(0), offer.lease.equals(lease))
       .then(claim.put(worker, { lease }), inbox.put('', { lease }), tries.put(''));
-    return (await txn.commit({ signal: this.#signal, timeoutMs })).succeeded;
+    const { succeeded, revision } = await txn.commit({ signal: this.#signal, timeoutMs });
+    return succeeded ? revision : undefined;
   }
 }

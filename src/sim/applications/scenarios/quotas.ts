@@ -114,6 +114,21 @@ const blockedOthers = (way: Way, resumes: boolean): ClientScenario => ({
   },
 });
 
+const unseenClaims: ClientScenario = {
+  ...withUsers,
+  holds: "a worker's slot is freed although its claim came and went between two listings",
+  async play(script) {
+    await script.bystander(script.follower).watch('leaked').ready;
+    await limit(script, { watches: 1 });
+    const pool = tasks(script.bystander(script.follower), 'pool');
+    const worker = await pool.work(() => {});
+    const submitted = await Promise.all([...'01234567'].map((input) => pool.submit(input)));
+    const results = Promise.all(submitted.map((task) => task.result({ timeoutMs: 30_000 })));
+    script.atMost('ms for all', await script.timeMs(results), 20_000);
+    await worker.leave();
+  },
+};
+
 const proxyScenarios: readonly ClientScenario[] = [
   {
     ...withUsers,
@@ -163,6 +178,7 @@ export const quotaScenarios: readonly ClientScenario[] = [
   ...ways.map(resumedWatches),
   ...ways.flatMap((way) => [true, false].map((hasStream) => backgroundWatches(way, hasStream))),
   ...ways.flatMap((way) => [true, false].map((resumes) => blockedOthers(way, resumes))),
+  unseenClaims,
   ...proxyScenarios,
   {
     ...withUsers,

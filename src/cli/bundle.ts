@@ -5,7 +5,7 @@
  * Each bundle has a V8 code cache, which only the Node version that built it can use. A bundle that is older than the
  * modules, as after a plain `tsc -b`, is ignored so that stale code never runs.
  */
-import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -29,16 +29,12 @@ export function openBundle(name: string, folder = builtFolder): Bundle | undefin
   const made = statSync(path, { throwIfNoEntry: false });
   const modules = statSync(join(folder, '..', '.tsbuildinfo'), { throwIfNoEntry: false });
   if (made === undefined || (modules !== undefined && modules.mtimeMs > made.mtimeMs)) return undefined;
-  const text = read(path, ...wrapper);
-  const source = text.toString('latin1');
-  text.buffer.resize(0);
   const cachedData = compiledCode(compiledCodePath(name, folder));
-  const script = new Script(source, {
+  const script = new Script(wrapper.join(readFileSync(path, 'latin1')), {
     // V8's compiled code keeps the name it was built under, wherever the package is installed.
     filename: scriptName(name),
     ...(cachedData !== undefined && { cachedData }),
   });
-  cachedData?.buffer.resize(0);
   return {
     script,
     run() {
@@ -54,29 +50,10 @@ export function openBundle(name: string, folder = builtFolder): Bundle | undefin
 export const compiledCodePath = (name: string, folder = builtFolder): string =>
   join(folder, `${name}-${process.version}-${process.arch}.code`);
 
-function compiledCode(path: string): Buffer<ArrayBuffer> | undefined {
+function compiledCode(path: string): Buffer | undefined {
   try {
-    return read(path);
+    return readFileSync(path);
   } catch {
     return undefined;
-  }
-}
-
-/** Reads a file into a resizable buffer, whose megabytes can be returned to the system without a garbage collection. */
-function read(path: string, before = '', after = ''): Buffer<ArrayBuffer> {
-  const file = openSync(path, 'r');
-  try {
-    const end = before.length + fstatSync(file).size;
-    const length = end + after.length;
-    const bytes = Buffer.from(new ArrayBuffer(length, { maxByteLength: length }), 0, length);
-    for (let at = bytes.write(before); at < end; ) {
-      const count = readSync(file, bytes, at, end - at, null);
-      if (count === 0) throw new Error(`${path} was truncated while it was being read`);
-      at += count;
-    }
-    bytes.write(after, end);
-    return bytes;
-  } finally {
-    closeSync(file);
   }
 }

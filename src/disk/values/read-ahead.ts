@@ -4,6 +4,8 @@
  *
  * Rules:
  * - One read is in flight at most, so the log finds a free thread.
+ * - It may block the main thread's reads. So it takes no longer than those have waited without it, plus a quarter of a
+ *   second, and on a slow disk it reads small pieces.
  * - Reading goes on only while the main thread still waits, and while all files fit in the page cache.
  * - Nothing depends on the result. A failure is left for the reader that needs those bytes.
  */
@@ -15,8 +17,12 @@ import type { ValueFile } from './value-file.js';
 const cachedMsMax = (bytes: number) => 0.04 + bytes / 1e6;
 /** A preempted read looks like a wait, so it takes several among the reads of one sample. */
 const sample = { waitsMin: 16, readsMax: 256, msMax: 1000 };
-/** A read can only start between two turns, and each turn of a cold list waits many times. */
-const readBytes = 16 << 20;
+/** A read can only start between two turns, and each turn of a cold list waits many times. So pieces grow while they are quick. */
+const piece = { bytesMin: 512 << 10, bytesMax: 16 << 20, msMax: 50 };
+/** A longer wait counts only this much, because a throttled disk may still be paying for the last piece. */
+const credit = { msMax: 250, msMaxPerWait: 1 };
+/** Value files may take this share of the page cache. The rest is left for the log, and for copies of files. */
+export const pageCacheShare = 0.75;
 /** If a file is cold again sooner than this, others are competing for the page cache. */
 const repeatMsMin = 60_000;
 
@@ -24,11 +30,15 @@ export type CachedFile = Pick<ValueFile, 'path' | 'file' | 'writtenBytes'>;
 
 export class ReadAhead {
   readonly #queue = new Set<CachedFile>();
+  /** Where the loading of an unfinished file goes on. */
+  readonly #offsets = new WeakMap<CachedFile, number>();
   readonly #triedMs = new WeakMap<CachedFile, number>();
   #sampleMs = 0;
   #reads = 0;
   #waits = 0;
   #waitedMs = 0;
+  #creditMs = credit.msMax;
+  #pieceBytes = piece.bytesMin;
   #running: Promise<void> | undefined;
   #isStopped = false;
 
@@ -55,6 +65,10 @@ export class ReadAhead {
     }
     if (nowMs - beganMs <= cachedMsMax(bytes) || ++this.#waits < sample.waitsMin) return;
     this.#waitedMs = nowMs;
+    if (this.#running === undefined) {
+      this.#creditMs = Math.min(this.#creditMs + Math.min(nowMs - beganMs, credit.msMaxPerWait), credit.msMax);
+      if (this.#creditMs < piece.msMax) return;
+    }
     if (nowMs - (this.#triedMs.get(file) ?? Number.NEGATIVE_INFINITY) < repeatMsMin) return;
     this.#queue.add(file);
     this.#running ??= this.#run();
@@ -68,29 +82,48 @@ export class ReadAhead {
 
   async #run(): Promise<void> {
     for (const file of this.#queue) {
-      await this.#load(file).catch(() => {});
-      this.#queue.delete(file);
+      if (await this.#load(file).catch(() => true)) {
+        this.#offsets.delete(file);
+        this.#triedMs.set(file, this.io.nowMs());
+      }
+      if (!this.#mayGoOn()) break;
     }
+    this.#queue.clear();
     this.#running = undefined;
   }
 
-  /** Uses a descriptor of its own, because the store may close or delete the file meanwhile. */
-  async #load(file: CachedFile): Promise<void> {
-    const { io } = this;
-    if (io.nowMs() - this.#waitedMs > sample.msMax) return;
-    this.#triedMs.set(file, io.nowMs());
-    if (!this.#mayRead(file)) return;
-    await withFile(io, file.path, 'read', async (opened) => {
-      const end = file.writtenBytes;
-      for (let at = 0; at < end && this.#mayRead(file); at += readBytes)
-        await opened.prefetch(at, Math.min(readBytes, end - at));
+  /**
+   * Resolves to false if the rest of the file has to wait. It uses a descriptor of its own, because the store may close or
+   * delete the file meanwhile.
+   */
+  async #load(file: CachedFile): Promise<boolean> {
+    if (!this.#mayRead(file)) return true;
+    return withFile(this.io, file.path, 'read', async (opened) => {
+      for (let at = this.#offsets.get(file) ?? 0, end = file.writtenBytes; at < end && this.#mayRead(file); ) {
+        if (!this.#mayGoOn()) return false;
+        const [beganMs, length] = [this.io.nowMs(), Math.min(this.#pieceBytes, end - at)];
+        await opened.prefetch(at, length);
+        at += length;
+        this.#offsets.set(file, at);
+        this.#charge(this.io.nowMs() - beganMs);
+      }
+      return true;
     });
+  }
+
+  #charge(tookMs: number): void {
+    this.#creditMs -= tookMs;
+    const bytes = this.#pieceBytes * (tookMs <= piece.msMax ? 2 : 1 / 2);
+    this.#pieceBytes = Math.min(Math.max(bytes, piece.bytesMin), piece.bytesMax);
+  }
+
+  #mayGoOn(): boolean {
+    return this.#creditMs > 0 && this.io.nowMs() - this.#waitedMs <= sample.msMax;
   }
 
   #mayRead(file: CachedFile): boolean {
     const { all } = this.files;
     if (this.#isStopped || !all.includes(file)) return false;
-    // The rest is left for the log, and for copies of files.
-    return all.reduce((bytes, { writtenBytes }) => bytes + writtenBytes, 0) <= 0.75 * this.pageCacheBytes();
+    return all.reduce((bytes, { writtenBytes }) => bytes + writtenBytes, 0) <= pageCacheShare * this.pageCacheBytes();
   }
 }

@@ -26,6 +26,7 @@ import { collect, eachDroppedSince, pickRun, pickSparsest, type RunRules, type S
 import { type Debt, restMsOf, shareOf } from './debt.js';
 import { Deferral } from './deferral.js';
 import type { HeldFiles } from './held-files.js';
+import { pageCacheShare } from './read-ahead.js';
 import type { RecodeSource, RecodeTask } from './recode.js';
 import { Recoder } from './recoder.js';
 import type { ValueFile } from './value-file.js';
@@ -49,6 +50,7 @@ export interface CollectorParts {
   readonly appendedBytes: () => number;
   /** How much more data views may keep on disk before the store nears its quota. */
   readonly holdableBytes: () => number;
+  readonly pageCacheBytes: () => number;
   /** Whether to copy files even if less than half of their data is dropped. */
   readonly isCrowded: () => boolean;
   /** Asks for the next `place` and `begin`, usually because a copy has finished or failed. */
@@ -246,8 +248,14 @@ export class Collector {
   }
 
   #updateDeferral(): void {
-    const { io, valueFiles, fileBytes, room, holdableBytes, counters } = this.#parts;
-    this.#deferral.update(valueFiles.all.slice(0, -1).filter(awaitsCompression), {
+    const { io, valueFiles, fileBytes, room, holdableBytes, pageCacheBytes, counters } = this.#parts;
+    const plain = valueFiles.all.slice(0, -1).filter(awaitsCompression);
+    const otherBytes = valueFiles.all.reduce(
+      (bytes, file) => bytes + (awaitsCompression(file) ? 0 : file.length),
+      fileBytes,
+    );
+    this.#deferral.update(plain, {
+      cacheBytes: plain.length === 0 ? 0 : pageCacheShare * pageCacheBytes() - otherBytes,
       nowMs: io.nowMs(),
       lastWriteMs: this.#written.atMs,
       fileBytes,

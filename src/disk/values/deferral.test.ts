@@ -9,17 +9,18 @@ const newFile = () => ({ length: 100 });
 function setUp() {
   const deferral = new Deferral();
   const deferredAt = (nowMs: number, files: { length: number }[], facts: Partial<DeferralFacts> = {}) => {
-    deferral.update(files, { nowMs, lastWriteMs: nowMs, fileBytes: 100, surplusBytes: 1e9, ...facts });
+    deferral.update(files, { nowMs, lastWriteMs: nowMs, fileBytes: 100, surplusBytes: 1e9, cacheBytes: 1e9, ...facts });
     return files.flatMap((file, at) => (deferral.has(file) ? at : []));
   };
   return { deferral, deferredAt };
 }
 
-test('the oldest files are deferred, within an eighth of the surplus and 64 files', () => {
+test('the oldest files are deferred, within an eighth of the surplus, the page cache and 64 files', () => {
   const { deferral, deferredAt } = setUp();
   const files = Array.from({ length: 70 }, newFile);
   deepEqual([deferredAt(0, files).length, deferral.bytes], [64, 6400]);
   deepEqual(deferredAt(0, files, { surplusBytes: 2399 }), [0, 1]);
+  deepEqual(deferredAt(0, files, { cacheBytes: 399 }), [0, 1, 2]);
   deepEqual([deferredAt(0, files, { surplusBytes: 0 }), deferral.bytes], [[], 0]);
 });
 

@@ -2,7 +2,8 @@
  * Decides which full value files are not compressed yet, because compactions may soon drop most of their rows.
  *
  * Rule: a file is deferred for at most 15 minutes after it became full, and only while clients keep writing. Together,
- * the deferred files take at most an eighth of the surplus disk space, and the size of 64 files. They are no debt.
+ * the deferred files take at most an eighth of the surplus disk space, and the size of 64 files. They push no other
+ * file out of the page cache, and are no debt.
  */
 
 /** Kubernetes drops a revision five to ten minutes after the next one was written. */
@@ -19,6 +20,8 @@ export interface DeferralFacts {
   readonly fileBytes: number;
   /** The disk space that nothing else needs. It is 0 if the disk or the quota is short. */
   readonly surplusBytes: number;
+  /** What the other value files leave of the page cache. */
+  readonly cacheBytes: number;
 }
 
 export class Deferral<File extends { readonly length: number }> {
@@ -35,9 +38,9 @@ export class Deferral<File extends { readonly length: number }> {
    * Chooses among the full files that await compression, which are given oldest first. If not all fit, it keeps the
    * oldest. Otherwise each file would be pushed out, and compressed, shortly before its rows are dropped.
    */
-  update(files: readonly File[], { nowMs, lastWriteMs, fileBytes, surplusBytes }: DeferralFacts): void {
+  update(files: readonly File[], { nowMs, lastWriteMs, fileBytes, surplusBytes, cacheBytes }: DeferralFacts): void {
     const isPaused = nowMs - lastWriteMs >= writePauseMsMax;
-    const bytesMax = isPaused ? 0 : Math.min(surplusShareMax * surplusBytes, filesMax * fileBytes);
+    const bytesMax = isPaused ? 0 : Math.min(surplusShareMax * surplusBytes, filesMax * fileBytes, cacheBytes);
     this.#deferred.clear();
     this.bytes = 0;
     for (const file of files) {

@@ -27,6 +27,15 @@ export function followedMemoryLimit(): () => number {
   };
 }
 
+/** What this process leaves of a limit. It is 0 if that cannot be read, as when no file descriptor is free. */
+export function unusedBytesOf(limitBytes: number): number {
+  try {
+    return limitBytes - process.memoryUsage.rss();
+  } catch {
+    return 0;
+  }
+}
+
 /** In version 1, only `memory.stat` shows the limit of a parent that the container does not see. */
 const limitIn = (text: string): number => Number(/^hierarchical_memory_limit (\d+)$/m.exec(text)?.[1] ?? text);
 

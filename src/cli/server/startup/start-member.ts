@@ -14,7 +14,7 @@ import { startHost } from '../../../host/host.js';
 import type { HostOptions } from '../../../host/host-options.js';
 import { openAuditFile } from '../../../host/logging/audit-file.js';
 import { loadDashboard } from '../../../host/page-files.js';
-import { followedMemoryLimit } from '../../../host/process/memory-limit.js';
+import { followedMemoryLimit, unusedBytesOf } from '../../../host/process/memory-limit.js';
 import { QuotasFile } from '../../../host/quotas-file.js';
 import { advisedBytesMin, fullBuffersBytes, memoryPlanOf, sizesFor } from '../../../member/config/memory-plan.js';
 import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
@@ -90,7 +90,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     disk: {
       ...pick(config, 'walDir', 'unsafeNoFsync', 'walsMax', 'snapshotsMax', 'reserveBytes', 'defragThresholdMegabytes'),
       cacheBytes: valueCacheBytes,
-      pageCacheBytes: () => Math.min(limit(), groupLimit()) - process.memoryUsage.rss(),
+      pageCacheBytes: () => unusedBytesOf(Math.min(limit(), groupLimit())),
     },
     beforeOpen() {
       log.info('starting an etcd server', startFields(config, localAddress));

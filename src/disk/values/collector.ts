@@ -250,12 +250,13 @@ export class Collector {
   #updateDeferral(): void {
     const { io, valueFiles, fileBytes, room, holdableBytes, pageCacheBytes, counters } = this.#parts;
     const plain = valueFiles.all.slice(0, -1).filter(awaitsCompression);
+    if (plain.length === 0 && this.#deferral.bytes === 0) return;
     const otherBytes = valueFiles.all.reduce(
       (bytes, file) => bytes + (awaitsCompression(file) ? 0 : file.length),
       fileBytes,
     );
     this.#deferral.update(plain, {
-      cacheBytes: plain.length === 0 ? 0 : pageCacheShare * pageCacheBytes() - otherBytes,
+      cacheBytes: pageCacheShare * pageCacheBytes() - otherBytes,
       nowMs: io.nowMs(),
       lastWriteMs: this.#written.atMs,
       fileBytes,
@@ -295,7 +296,8 @@ export class Collector {
         ...rules,
         takes: (file) => this.#deferral.has(file) === isDeferred && rules.takes(file),
       });
-    const run = [runOf(false), runOf(true)].find(({ length }) => length > 0) ?? [];
+    const due = runOf(false);
+    const run = due.length > 0 || this.#deferral.bytes === 0 ? due : runOf(true);
     if (run.length === 0) return !rules.eager && isCrowded() ? pickSparsest(valueFiles.all, rules) : run;
     if (this.#copyBytesOf(run) <= freeBytes()) return run;
     const singles = valueFiles.all.filter((file) => pickRun([file], rules).length > 0);

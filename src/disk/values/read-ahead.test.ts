@@ -11,15 +11,15 @@ import { committed, openStoredValues } from './stored-values.js';
 
 const mib = 2 ** 20;
 
-/** Two files of 20 MiB on virtual time. The test completes each background read. */
+/** Two files of 5 MiB on virtual time. The test completes each background read. */
 class Rig {
   nowMs = 0;
-  roomBytes = 60 * mib;
+  roomBytes = 15 * mib;
   openFiles = 0;
   readonly pending: { readonly name: string; readonly length: number; resolve(): void; reject(cause: Error): void }[] =
     [];
   #readMs = 0;
-  readonly all = ['a', 'b'].map((path) => ({ path, file: this.#fileOf(path), writtenBytes: 20 * mib }));
+  readonly all = ['a', 'b'].map((path) => ({ path, file: this.#fileOf(path), writtenBytes: 5 * mib }));
   readonly #io: Io = {
     ...nodeIo,
     nowMs: () => this.nowMs,
@@ -65,13 +65,13 @@ class Rig {
 }
 
 const [a, b] = [
-  ['a 0+0.5', 'a 0.5+1', 'a 1.5+2', 'a 3.5+4', 'a 7.5+8', 'a 15.5+4.5'],
-  ['b 0+16', 'b 16+4'],
+  ['a 0+2', 'a 2+2', 'a 4+1'],
+  ['b 0+2', 'b 2+2', 'b 4+1'],
 ];
 
 test('repeated waits load each file, at most once a minute', async () => {
   const rig = new Rig();
-  for (const wanted of [[...a, ...b], [], ['a 0+16', 'a 16+4', ...b]]) {
+  for (const wanted of [[...a, ...b], [], [...a, ...b]]) {
     rig.read(40, 0.2);
     deepEqual(await rig.drain(), wanted);
     rig.nowMs += 40_000;
@@ -91,7 +91,7 @@ test('cached reads, large reads and occasional waits load nothing', async () => 
 
 test('nothing is loaded unless all files fit', async () => {
   const rig = new Rig();
-  rig.roomBytes = 50 * mib;
+  rig.roomBytes = 12.5 * mib;
   rig.read(40, 0.2);
   deepEqual(await rig.drain(), []);
 });
@@ -101,27 +101,29 @@ for (const bytesPerMs of [5000, 12_000, 125_000])
     const rig = new Rig();
     rig.roomBytes = 1e10;
     for (const file of rig.all) file.writtenBytes = 500 * mib;
-    let loadedBytes = 0;
+    let loadedMs = 0;
     for (let turn = 0; turn < 100; turn++) {
       const { length = 0, resolve } = rig.pending.pop() ?? {};
-      ok(length / bytesPerMs < 150);
-      loadedBytes += length;
+      // The first pieces are in the page cache.
+      const tookMs = turn < 8 ? 0 : length / bytesPerMs;
+      ok(tookMs < 500, 'a stall is far shorter than an election timeout');
+      loadedMs += tookMs;
       // The main thread's next read queues behind the piece.
-      rig.read(1, length / bytesPerMs);
+      rig.read(1, tookMs);
       rig.read(40, 0.5);
       resolve?.();
       await nextTurn();
     }
     ok(rig.nowMs < 2 * 2000 + 400, `${rig.nowMs} ms`);
-    ok(loadedBytes / bytesPerMs > 500, 'it goes on after its first credit');
+    ok(loadedMs > 500, 'it goes on after its first credit');
   });
 
 const interruptions: [string, (rig: Rig) => unknown, string[]][] = [
-  ['the memory limit falls', (rig) => (rig.roomBytes = mib), ['a 0+0.5']],
-  ['the file is replaced', (rig) => rig.all.shift(), ['a 0+0.5', 'b 0+1', 'b 1+2', 'b 3+4', 'b 7+8', 'b 15+5']],
-  ['the read fails', (rig) => rig.pending.pop()?.reject(new Error('EIO')), a.map((name) => name.replace('a', 'b'))],
-  ['the waits end', (rig) => (rig.nowMs += 2000), ['a 0+0.5']],
-  ['the store closes', (rig) => rig.readAhead.stop(), ['a 0+0.5']],
+  ['the memory limit falls', (rig) => (rig.roomBytes = mib), ['a 0+2']],
+  ['the file is replaced', (rig) => rig.all.shift(), ['a 0+2', ...b]],
+  ['the read fails', (rig) => rig.pending.pop()?.reject(new Error('EIO')), b],
+  ['the waits end', (rig) => (rig.nowMs += 2000), ['a 0+2']],
+  ['the store closes', (rig) => rig.readAhead.stop(), ['a 0+2']],
 ];
 for (const [name, interrupt, wanted] of interruptions) {
   test(`during a read, ${name}`, async () => {

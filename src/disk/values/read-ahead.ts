@@ -5,7 +5,7 @@
  * Rules:
  * - One read is in flight at most, so the log finds a free thread.
  * - It may block the main thread's reads. So it takes no longer than those have waited without it, plus a quarter of a
- *   second, and on a slow disk it reads small pieces.
+ *   second and one piece.
  * - Reading goes on only while the main thread still waits, and while all files fit in the page cache.
  * - Nothing depends on the result. A failure is left for the reader that needs those bytes.
  */
@@ -17,10 +17,10 @@ import type { ValueFile } from './value-file.js';
 const cachedMsMax = (bytes: number) => 0.04 + bytes / 1e6;
 /** A preempted read looks like a wait, so it takes several among the reads of one sample. */
 const sample = { waitsMin: 16, readsMax: 256, msMax: 1000 };
-/** A read can only start between two turns, and each turn of a cold list waits many times. So pieces grow while they are quick. */
-const piece = { bytesMin: 512 << 10, bytesMax: 16 << 20, msMax: 50 };
+/** A piece cannot be canceled, and a quick one may have been cached. So all are small enough for the slowest disk. */
+const pieceBytes = 2 << 20;
 /** A longer wait counts only this much, because a throttled disk may still be paying for the last piece. */
-const credit = { msMax: 250, msMaxPerWait: 1 };
+const credit = { msMin: 50, msMax: 250, msMaxPerWait: 1 };
 /** Value files may take this share of the page cache. The rest is left for the log, and for copies of files. */
 export const pageCacheShare = 0.75;
 /** If a file is cold again sooner than this, others are competing for the page cache. */
@@ -38,7 +38,6 @@ export class ReadAhead {
   #waits = 0;
   #waitedMs = 0;
   #creditMs = credit.msMax;
-  #pieceBytes = piece.bytesMin;
   #running: Promise<void> | undefined;
   #isStopped = false;
 
@@ -67,7 +66,7 @@ export class ReadAhead {
     this.#waitedMs = nowMs;
     if (this.#running === undefined) {
       this.#creditMs = Math.min(this.#creditMs + Math.min(nowMs - beganMs, credit.msMaxPerWait), credit.msMax);
-      if (this.#creditMs < piece.msMax) return;
+      if (this.#creditMs < credit.msMin) return;
     }
     if (nowMs - (this.#triedMs.get(file) ?? Number.NEGATIVE_INFINITY) < repeatMsMin) return;
     this.#queue.add(file);
@@ -101,20 +100,14 @@ export class ReadAhead {
     return withFile(this.io, file.path, 'read', async (opened) => {
       for (let at = this.#offsets.get(file) ?? 0, end = file.writtenBytes; at < end && this.#mayRead(file); ) {
         if (!this.#mayGoOn()) return false;
-        const [beganMs, length] = [this.io.nowMs(), Math.min(this.#pieceBytes, end - at)];
+        const [beganMs, length] = [this.io.nowMs(), Math.min(pieceBytes, end - at)];
         await opened.prefetch(at, length);
         at += length;
         this.#offsets.set(file, at);
-        this.#charge(this.io.nowMs() - beganMs);
+        this.#creditMs -= this.io.nowMs() - beganMs;
       }
       return true;
     });
-  }
-
-  #charge(tookMs: number): void {
-    this.#creditMs -= tookMs;
-    const bytes = this.#pieceBytes * (tookMs <= piece.msMax ? 2 : 1 / 2);
-    this.#pieceBytes = Math.min(Math.max(bytes, piece.bytesMin), piece.bytesMax);
   }
 
   #mayGoOn(): boolean {

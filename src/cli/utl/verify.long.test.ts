@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { Random } from '../../base/random.js';
 import { verify } from '../../disk/offline/verify/verify.js';
-import { fillDirectory, shortenSegments } from '../fixtures/filled-directory.js';
+import { fillDirectory, recordedSnapshot, shortenSegments } from '../fixtures/filled-directory.js';
 import { serveAndKill } from '../fixtures/killed-member.js';
 import { runUtility } from '../fixtures/run-utility.js';
 
@@ -49,6 +49,9 @@ after(() => rmSync(home, { recursive: true }));
 before(async () => {
   await fillDirectory(dir);
   cpSync(dir, join(home, 'whole.etcd'), { recursive: true });
+  // The stop can come between a snapshot's file and its record in the log. Nothing would miss such a file.
+  const recorded = recordedSnapshot(dir);
+  for (const path of filesIn(dir)) if (Number(`0x${/-(\w{16})\.snap$/.exec(path)?.[1]}`) > recorded) rmSync(path);
   await shortenSegments(dir, segmentBytes);
   // The disk reserve holds no data, and exists only if the member ran long enough to create it.
   rmSync(join(dir, 'member', 'reserve'), { recursive: true, force: true });
@@ -76,11 +79,8 @@ test('every flipped bit is found in what a member reads', () => {
 test('every file that is cut or missing is found', () => {
   const random = new Random(8);
   // A member removes its oldest files itself. The newest snapshot and the log after it have to be there.
-  const old = ['.snap', '.wal'].flatMap((end) =>
-    filesIn(dir)
-      .filter((path) => path.endsWith(end))
-      .slice(0, 1),
-  );
+  const filesWith = (end: string) => filesIn(dir).filter((path) => path.endsWith(end));
+  const old = [...filesWith('.snap').slice(0, -1), ...filesWith('.wal').slice(0, 1)];
   for (const path of filesIn(dir)) {
     const bytes = readFileSync(path);
     for (let i = 0; i < 3; i++) {

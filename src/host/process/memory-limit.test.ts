@@ -1,13 +1,13 @@
 // Proves: the memory limit is found in both versions of control groups, inside and outside of containers.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { memoryLimitBytes } from './memory-limit.js';
+import { memoryLimitBytes, pageCacheBytes } from './memory-limit.js';
 
 const machineBytes = 8_000_000_000;
 
-function limitOf(groups: string, files: Readonly<Record<string, string>>): number {
+function limitOf(groups: string, files: Readonly<Record<string, string>>, measure = memoryLimitBytes): number {
   const read = (path: string) => (path === '/proc/self/cgroup' ? groups : files[path.replace('/sys/fs/cgroup/', '')]);
-  return memoryLimitBytes((path) => read(path) ?? '', machineBytes);
+  return measure((path) => read(path) ?? '', machineBytes);
 }
 
 test('version 2, in a container', () => {
@@ -37,4 +37,21 @@ test('without a limit, it is the memory of the machine', () => {
   equal(limitOf('0::/\n', { 'memory.max': 'max\n' }), machineBytes);
   equal(limitOf('4:memory:/\n', { 'memory/memory.limit_in_bytes': '9223372036854771712\n' }), machineBytes);
   equal(limitOf('', {}), machineBytes);
+});
+
+test('other processes reduce the page cache, under a shared limit and on the machine', () => {
+  const v2 = {
+    'a/memory.max': '2000\n',
+    'a/memory.stat': 'anon 1500\nfile 400\nanon_thp 7\n',
+    'a/q/memory.max': '1000\n',
+    'a/q/memory.high': 'max\n',
+    'a/q/memory.stat': 'anon 100\n',
+  };
+  equal(limitOf('0::/a/q\n', v2, pageCacheBytes), 500);
+  const v1 = { 'memory/a/memory.limit_in_bytes': '2000\n', 'memory/a/memory.stat': 'rss 1\ntotal_rss 1700\n' };
+  equal(limitOf('4:memory:/a/q\n', v1, pageCacheBytes), 300);
+  equal(
+    pageCacheBytes(() => '', 200),
+    200,
+  );
 });

@@ -5,7 +5,8 @@
  * `process.constrainedMemory()` reads only the process's own group, so it misses the limit of a systemd slice.
  */
 import { readFileSync } from 'node:fs';
-import { totalmem } from 'node:os';
+import { freemem, totalmem } from 'node:os';
+import { posix } from 'node:path';
 
 const rereadMs = 2000;
 
@@ -18,22 +19,39 @@ export function memoryLimitBytes(read: Read = readOrEmpty, machineBytes = totalm
   return Math.min(machineBytes, ...limits.filter((bytes) => bytes > 0));
 }
 
-/** Returns a function for the present limit, which Kubernetes and systemd can change in place. It is cheap to call. */
-export function followedMemoryLimit(): () => number {
-  let [bytes, readMs] = [0, Number.NEGATIVE_INFINITY];
-  return () => {
-    if (performance.now() - readMs >= rereadMs) [bytes, readMs] = [memoryLimitBytes(), performance.now()];
-    return bytes;
-  };
+/** The memory that all processes leave for the page cache, on the machine and under each limit of this one. */
+export function pageCacheBytes(read: Read = readOrEmpty, availableBytes = freemem()): number {
+  const unused = limitFiles(read('/proc/self/cgroup')).map((path) => {
+    const limitBytes = limitIn(read(path));
+    // The statistics of a large group are slow to read, so those without a limit are skipped.
+    if (!(limitBytes > 0 && Number.isSafeInteger(limitBytes))) return availableBytes;
+    const [, usedBytes = 0] = /^(?:anon|total_rss) (\d+)$/m.exec(read(`${posix.dirname(path)}/memory.stat`)) ?? [];
+    return limitBytes - Number(usedBytes);
+  });
+  return Math.min(availableBytes, ...unused);
 }
 
-/** What this process leaves of a limit. It is 0 if that cannot be read, as when no file descriptor is free. */
-export function unusedBytesOf(limitBytes: number): number {
-  try {
-    return limitBytes - process.memoryUsage.rss();
-  } catch {
-    return 0;
-  }
+/** Returns a function for the present limit, which Kubernetes and systemd can change in place. It is cheap to call. */
+export const followedMemoryLimit = (): (() => number) => followed(memoryLimitBytes);
+
+/** The same for the page cache, within what this process leaves of a limit of its own. */
+export function followedPageCache(limitBytes: () => number): () => number {
+  return followed(() => {
+    try {
+      return Math.min(pageCacheBytes(), limitBytes() - process.memoryUsage.rss());
+    } catch {
+      // No file descriptor is free.
+      return 0;
+    }
+  });
+}
+
+function followed(measure: () => number): () => number {
+  let [bytes, readMs] = [0, Number.NEGATIVE_INFINITY];
+  return () => {
+    if (performance.now() - readMs >= rereadMs) [bytes, readMs] = [measure(), performance.now()];
+    return bytes;
+  };
 }
 
 /** In version 1, only `memory.stat` shows the limit of a parent that the container does not see. */

@@ -14,7 +14,7 @@ import { startHost } from '../../../host/host.js';
 import type { HostOptions } from '../../../host/host-options.js';
 import { openAuditFile } from '../../../host/logging/audit-file.js';
 import { loadDashboard } from '../../../host/page-files.js';
-import { followedMemoryLimit, unusedBytesOf } from '../../../host/process/memory-limit.js';
+import { followedMemoryLimit, followedPageCache } from '../../../host/process/memory-limit.js';
 import { QuotasFile } from '../../../host/quotas-file.js';
 import { advisedBytesMin, fullBuffersBytes, memoryPlanOf, sizesFor } from '../../../member/config/memory-plan.js';
 import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
@@ -40,8 +40,7 @@ import { startFields } from './start-fields.js';
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
   const faults = startFaults(config);
   if (faults.length > 0) throw new Error(faults.join('\n'));
-  const groupLimit = followedMemoryLimit();
-  const limit = config.memoryLimitBytes > 0 ? () => config.memoryLimitBytes : groupLimit;
+  const limit = config.memoryLimitBytes > 0 ? () => config.memoryLimitBytes : followedMemoryLimit();
   const limitBytes = limit();
   tuneCollector(limit);
   const { valueCacheBytes, ...sizes } = sizesFor(limitBytes, config.maxRequestBytes);
@@ -90,7 +89,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     disk: {
       ...pick(config, 'walDir', 'unsafeNoFsync', 'walsMax', 'snapshotsMax', 'reserveBytes', 'defragThresholdMegabytes'),
       cacheBytes: valueCacheBytes,
-      pageCacheBytes: () => unusedBytesOf(Math.min(limit(), groupLimit())),
+      pageCacheBytes: followedPageCache(limit),
     },
     beforeOpen() {
       log.info('starting an etcd server', startFields(config, localAddress));

@@ -117,7 +117,7 @@ export class Collector {
     this.#parts = parts;
     this.#recoder = new Recoder(parts.io, parts.mayUseThread);
     // The age of these files is unknown. With a new deadline, frequent restarts could defer them forever.
-    this.#deferral.expire(parts.valueFiles.all);
+    this.endDeferral();
     parts.counters.deferredBytes = 0;
   }
 
@@ -153,6 +153,12 @@ export class Collector {
     for (const valueFile of this.#parts.valueFiles.all.slice(0, -1)) this.#askedFiles.add(valueFile);
     if (this.#copy !== undefined) this.#askedFiles.add(this.#copy.into);
     this.#deferral.expire(this.#askedFiles);
+  }
+
+  /** Makes the compression of all existing files due. */
+  endDeferral(): void {
+    this.#deferral.expire(this.#parts.valueFiles.all);
+    if (this.#copy !== undefined) this.#deferral.expire([this.#copy.into]);
   }
 
   /** Calls the callbacks of all `collectAll` calls. */

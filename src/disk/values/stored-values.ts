@@ -337,6 +337,11 @@ export class StoredValues implements ValueStore {
     this.#content.catalog.rewrite(failed);
   }
 
+  /** See `Collector.endDeferral`. */
+  endDeferral(): void {
+    this.#content.collector.endDeferral();
+  }
+
   /** The number of open value files, including those that only views use. */
   get openFiles(): number {
     return this.#content.valueFiles.all.length + this.#held.count;

@@ -106,3 +106,16 @@ test('a follower compresses the deferred files of a snapshot, even if no write f
   ok(follower.world.paths.filesCompressed >= 6);
   await cluster.end();
 });
+
+test('a leader that sends a snapshot compresses its deferred files, so that a further one is smaller', async () => {
+  const cluster = await ScriptedCluster.start(1, {});
+  const { leader, follower } = cluster;
+  await cluster.fallBehind(follower, () => deferFiles(cluster));
+  const deferred = plainFilesOf(leader);
+  ok(deferred.length >= 6);
+  cluster.network.openAll();
+  await write(cluster, 30_000);
+  equal(follower.world.paths.fileTransfers, 1);
+  equal(plainFilesOf(leader).filter((file) => deferred.includes(file)).length, 0);
+  await cluster.end();
+});

@@ -2,12 +2,11 @@
 /** Runs one scenario on one system, with fresh servers. */
 
 import { spawnSync } from 'node:child_process';
+import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writePauseMsMax } from '../../dist/disk/values/deferral.js';
 import { outputOf, TestProcess } from '../../tests/harness/processes.js';
 import { commandOf } from '../../tests/harness/programs.js';
 import { defer } from '../../tests/harness/scope.js';
-import { waitFor } from '../../tests/harness/wait.js';
 import { generate } from '../load.js';
 import { runApiServerBenchmark } from './apiserver.js';
 import { afterFilling } from './large-database.js';
@@ -138,18 +137,19 @@ async function inSteadyState(system, running, load, { seconds, warmup }) {
       sleep(warmup * 1000).then(backlogBytes),
       underLoad(system, running, load, { seconds, warmup }),
     ]);
-    const isSteady = async () => (await backlogBytes()) - before <= backlogStepBytes;
-    if (await isSteady()) return figures;
+    const after = await backlogBytes();
+    if (after - before <= backlogStepBytes) return figures;
     if (spent < unsteadySecondsMax) continue;
 
     const cpuBefore = cpuMicrosOf(processes);
-    // Deferred compression begins after this pause. Only the work that is done meanwhile counts.
-    await sleep(writePauseMsMax);
-    const beganMs = performance.now() - Math.min(writePauseMsMax, (cpuMicrosOf(processes) - cpuBefore) / 1000);
-    await waitFor('the backlog to shrink', () => sleep(200).then(isSteady));
-    const catchUpSeconds = (performance.now() - beganMs) / 1000;
+    await waitUntilIdle(processes);
+    // Part of that work was left by the warm-up.
+    const share = (after - before) / Math.max(after - (await backlogBytes()), backlogStepBytes);
+    const catchUpMicros = share * (cpuMicrosOf(processes) - cpuBefore);
+    // Each member compresses on one thread.
+    const catchUpSeconds = catchUpMicros / 1e6 / Math.min(processes.length, availableParallelism());
     const operations = (figures.rate ?? 0) * seconds;
-    const cpuMicros = (figures.cpuMicros ?? 0) + (cpuMicrosOf(processes) - cpuBefore) / operations;
+    const cpuMicros = (figures.cpuMicros ?? 0) + catchUpMicros / operations;
     return { ...figures, rate: operations / (seconds + catchUpSeconds), cpuMicros, catchUpSeconds };
   }
 }

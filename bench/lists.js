@@ -10,7 +10,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../dist/base/random.js';
-import { startApiServer } from '../tests/e2e/kubernetes/lone-api-server.js';
+import { startApiServer } from '../tests/harness/kubernetes/lone-api-server.js';
 import { startMember } from '../tests/harness/member.js';
 import { outputOf } from '../tests/harness/processes.js';
 import { commandOf } from '../tests/harness/programs.js';

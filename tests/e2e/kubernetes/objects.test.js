@@ -7,13 +7,13 @@ import { after, test } from 'node:test';
 import { readStored } from '../../../dist/kubernetes/stored.js';
 import { jsonOf } from '../../../dist/kubernetes/tree.js';
 import { openBrowser, openPage } from '../../harness/browser.js';
+import { startApiServer } from '../../harness/kubernetes/lone-api-server.js';
 import { startMember } from '../../harness/member.js';
 import { outputOf, run, TestProcess } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
 import { picture } from '../diagnosis/pictures.js';
-import { startApiServer } from './lone-api-server.js';
 
 const file = { after };
 const member = await startMember(file, { flags: ['--ui=on'] });

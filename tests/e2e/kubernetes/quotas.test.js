@@ -5,10 +5,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startCluster } from '../../harness/cluster.js';
+import { startApiServer } from '../../harness/kubernetes/lone-api-server.js';
 import { kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { TestProcess } from '../../harness/processes.js';
 import { defer, tempDir } from '../../harness/scope.js';
-import { startApiServer } from './lone-api-server.js';
 
 const backendQuota = `--quota-backend-bytes=${24 << 20}`;
 const errorOf = (running) =>

@@ -3,14 +3,14 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Certificates } from '../../harness/certificates.js';
-import { kubernetesPrograms } from '../../harness/kubernetes/programs.js';
-import { freePort } from '../../harness/member.js';
-import { outputOf, run, TestProcess } from '../../harness/processes.js';
-import { defer, tempDir } from '../../harness/scope.js';
-import { waitFor } from '../../harness/wait.js';
+import { Certificates } from '../certificates.js';
+import { freePort } from '../member.js';
+import { outputOf, run, TestProcess } from '../processes.js';
+import { defer, tempDir } from '../scope.js';
+import { waitFor } from '../wait.js';
+import { kubernetesPrograms } from './programs.js';
 
-/** @import { Scope } from '../../harness/scope.js' */
+/** @import { Scope } from '../scope.js' */
 
 /**
  * Returns a function that runs kubectl. Its properties tell other programs how to connect.
@@ -46,7 +46,7 @@ export async function startApiServer(scope, { etcdUrl, encrypted, prefix = '/reg
     '--feature-gates=CBORServingAndStorage=true',
   ]);
   defer(scope, () => server.stop('SIGKILL'));
-  /** @type {import('../../harness/programs.js').Command} */
+  /** @type {import('../programs.js').Command} */
   const kubectl = [
     join(programs, 'kubectl'),
     ...[

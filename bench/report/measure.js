@@ -167,6 +167,11 @@ async function underLoad(system, { endpoints, processes, flags }, load, { second
   const run = (options) =>
     generate(servers, { ...load, realistic: true, ...options }, [...system.generator(), ...flags]);
   if (load.work === 'get') await run({ work: 'fill', total: load.keys ?? 0, writesPerSecond: 0 });
+  if (load.work === 'list-pods') {
+    await run({ work: 'create-pods', clients: 50, total: load.keys ?? 0, writesPerSecond: 0 });
+    // Values that are not yet compressed would be cheaper to list.
+    await waitUntilIdle(processes);
+  }
   const emulators = emulatorPids();
   const result = await run({ seconds, warmup, ...(emulators.length > 0 && { emulators }) });
   const { length } = processes;

@@ -8,8 +8,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { outputOf } from '../../tests/harness/processes.js';
 import { root } from '../../tests/harness/programs.js';
+import { median } from '../load.js';
 import { chartOf } from './chart.js';
-import { reported as scenarios } from './scenarios.js';
+import { headlineRoundsMin, headlines, reported as scenarios } from './scenarios.js';
 
 /** @import { Figures } from './measure.js' */
 /** @import { Run } from './run.js' */
@@ -18,7 +19,6 @@ import { reported as scenarios } from './scenarios.js';
 const recordPath = join(root, 'bench', 'report', 'recorded.json');
 const documents = ['README.md', 'docs/reference/performance.md'].map((path) => join(root, path));
 const chartPath = join(root, 'docs', 'images', 'performance.svg');
-const headlines = ['3-put-3k', '3-get', '1-put-100k'];
 /** With enough clients to keep a member's cores busy. */
 const saturating = ['3-put-3k', '3-put-many', '3-get', '1-put-many', '1-get'];
 const itemized = ['3-put-3k', '3-put-one', '3-get', '3-kubernetes', '3-cloud', '3-cloud-one'];
@@ -28,6 +28,10 @@ const names = { quorate: 'Quorate', etcd: 'etcd', zookeeper: 'ZooKeeper', consul
 export async function writePages(run) {
   const missing = scenarios.filter(({ id }) => !run.figures[id]?.etcd || !run.figures[id]?.quorate);
   if (missing.length > 0) throw new Error(`the run lacks ${missing.map(({ id }) => id).join(', ')}`);
+  const short = headlines.filter(({ id }) =>
+    Object.values(run.quoted[id] ?? {}).some(({ length }) => length < headlineRoundsMin),
+  );
+  if (short.length > 0) throw new Error(`the run lacks rounds of ${short.map(({ id }) => id).join(', ')}`);
   const sections = sectionsOf(run);
   for (const path of documents) {
     const filled = readFileSync(path, 'utf8').replace(
@@ -37,8 +41,10 @@ export async function writePages(run) {
     writeFileSync(path, filled);
   }
   // The build that was measured for comparison is no part of today's product.
-  const figures = Object.entries(run.figures).map(([id, { before: _, ...others }]) => [id, others]);
-  writeFileSync(recordPath, JSON.stringify({ ...run, figures: Object.fromEntries(figures) }));
+  writeFileSync(
+    recordPath,
+    JSON.stringify(run, (name, value) => (name === 'before' ? undefined : value)),
+  );
   const groups = scenarios
     .filter(({ rivals }) => rivals)
     .map((scenario) => ({
@@ -60,9 +66,7 @@ function sectionsOf(run) {
   const compared = ({ id }, ...figures) => figures.map((figure) => comparison(run.figures[id] ?? {}, figure));
   /** @type {(id: string, figure: keyof Figures, unit?: number) => string} */
   const of = (id, figure, unit) => comparison(run.figures[id] ?? {}, figure, unit);
-  /** @type {(id: string, figure: keyof Figures, unit: string) => string[]} */
-  const sideBySide = (id, figure, unit) =>
-    ['quorate', 'etcd'].map((system) => `${shown(run.figures[id]?.[system]?.[figure])} ${unit}`);
+  const headlineRounds = Math.max(rounds, headlineRoundsMin);
   /** @param {number} size */
   const cluster = (size) =>
     table(
@@ -81,7 +85,7 @@ function sectionsOf(run) {
     method: [
       `The machine has ${run.hardware}, which servers and clients share.`,
       `It ran etcd ${etcd}, ZooKeeper ${zookeeper}, Consul ${consul}, and Quorate on Node ${node}.`,
-      `Each figure is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`}, on new servers.`,
+      `Each round starts new servers. The rows that the README quotes are the median of ${headlineRounds} rounds, and the others are ${rounds === 1 ? 'from one' : `the median of ${rounds}`}.`,
       `Unless its name or the list below says otherwise, a row is measured for ${seconds} s after a warm-up of ${warmup} s.`,
     ].join(' '),
     three: cluster(3),
@@ -137,20 +141,25 @@ function sectionsOf(run) {
     ),
     headlines:
       [
-        `Quorate on Node ${node} and etcd ${etcd} each shared two cores with etcd's Go client, and [each figure](docs/reference/performance.md) is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`}.`,
+        `Quorate on Node ${node} and etcd ${etcd} each shared two cores with etcd's Go client, and [each figure](docs/reference/performance.md) is the median of ${headlineRounds} rounds.`,
         'A rate is measured with differing values for 20 s after a warm-up, and is charged for a growing backlog of compression.\n\n',
-      ].join(' ') +
-      table(
-        ['work', 'Quorate', 'etcd'],
-        [
-          ...scenarios
-            .filter(({ id }) => headlines.includes(id))
-            .map((each) => [titleOf(each), ...sideBySide(each.id, 'rate', 'requests/s')]),
-          ['resident memory of an idle member, one of three', ...sideBySide('3-idle', 'memoryMiB', 'MiB')],
-          ['disk for 1.2 GB of values, with their history', ...sideBySide('1-join', 'historyMiB', 'MiB')],
-        ],
-      ),
+      ].join(' ') + headlineTable(run, (values) => shown(median(values))),
+    ranges: headlineTable(run, (values) =>
+      [...new Set([Math.min(...values), Math.max(...values)].map(shown))].join(' to '),
+    ),
   };
+}
+
+/** @type {(run: Run, summaryOf: (rounds: number[]) => string) => string} */
+function headlineTable({ quoted }, summaryOf) {
+  const titles = new Map(scenarios.map((each) => [each.id, titleOf(each)]));
+  return table(
+    ['work', 'Quorate', 'etcd'],
+    headlines.map(({ id, unit, title = titles.get(id) ?? id }) => [
+      title,
+      ...['quorate', 'etcd'].map((system) => `${summaryOf(quoted[id]?.[system] ?? [])} ${unit}`),
+    ]),
+  );
 }
 
 /**

@@ -22,7 +22,7 @@ import { etcdLike } from './etcd.js';
 import { measure } from './measure.js';
 import { writePages } from './page.js';
 import { consul, zooKeeper } from './rivals.js';
-import { reported, scenarios, selections } from './scenarios.js';
+import { headlineRoundsMin, headlines, reported, scenarios, selections } from './scenarios.js';
 
 /** @import { Figures, System } from './measure.js' */
 
@@ -32,6 +32,7 @@ import { reported, scenarios, selections } from './scenarios.js';
  * @property {Record<string, string>} versions
  * @property {{ rounds: number, seconds: number, warmup: number }} timing
  * @property {Record<string, Record<string, Figures>>} figures By scenario and system.
+ * @property {Record<string, Record<string, number[]>>} quoted Each round's value of the README's figures, likewise.
  */
 
 const systemNames = ['etcd', 'quorate', 'before', 'zookeeper', 'consul'];
@@ -49,7 +50,7 @@ ${Object.entries(selections)
   --node MAJOR        download this version of Node, and run Quorate on it
   --out FILE          where the medians go (bench/out/report.json)
   --resume            continue an interrupted run that had the same options
-  --write             put the figures of a complete run into the documents`;
+  --write             put the figures of a complete run into the documents, the README's from at least ${headlineRoundsMin} rounds`;
 
 const options = readOptions();
 if (options.help) {
@@ -198,8 +199,9 @@ async function chosenSystems() {
 async function measureAll(systems) {
   /** @type {Record<string, Record<string, Figures[]>>} */
   const samples = options.resume ? JSON.parse(readFileSync(samplesPath, 'utf8')) : {};
-  for (let round = 0; round < timing.rounds; round++) {
-    for (const scenario of chosen) {
+  const quoted = chosen.filter(({ id }) => options.write && headlines.some((headline) => headline.id === id));
+  for (let round = 0; round < Math.max(timing.rounds, headlineRoundsMin); round++) {
+    for (const scenario of round < timing.rounds ? chosen : quoted) {
       for (const system of round % 2 === 0 ? systems : [...systems].reverse()) {
         if (['zookeeper', 'consul'].includes(system.name) && !scenario.rivals) continue;
         if (scenario.start !== undefined && system.program === undefined) continue;
@@ -228,6 +230,12 @@ async function measureAll(systems) {
     },
     timing,
     figures: mapValues(samples, (bySystem) => mapValues(bySystem, medianOf)),
+    quoted: Object.fromEntries(
+      headlines.map(({ id, figure }) => [
+        id,
+        mapValues(samples[id] ?? {}, (rounds) => rounds.map((figures) => rounded(figures[figure] ?? 0))),
+      ]),
+    ),
   };
 }
 

@@ -3,7 +3,7 @@
  * What the report measures. Every scenario runs on etcd and on Quorate, with Go's client.
  *
  * @typedef {object} Load The flags of `tests/go/load`.
- * @property {'put' | 'get' | 'range' | 'watch' | 'fill' | 'connect' | 'kubernetes' | 'node-leases'} work
+ * @property {'put' | 'get' | 'range' | 'watch' | 'fill' | 'connect' | 'kubernetes' | 'node-leases' | 'list-pods'} work
  * @property {'json' | 'v2'} [system] An HTTP API instead of gRPC. Only etcd 3.4 has v2.
  * @property {number} [pace] Operations a second. Latency then counts from when each was due.
  * @property {string} [interval] Between Kubernetes' lists and compactions.
@@ -174,6 +174,20 @@ export const scenarios = [
     title: 'range of 1,000 keys beside writes',
     load: { work: 'range', clients: 50, connections: 10, ...beside },
   },
+  {
+    id: '1-list',
+    members: 1,
+    title: 'list 100,000 keys of 3 KB in pages, beside writes',
+    load: {
+      work: 'list-pods',
+      clients: 1,
+      connections: 1,
+      keys: 100_000,
+      valueBytes: 3072,
+      total: 3,
+      writesPerSecond: 100,
+    },
+  },
   { id: '1-watch', members: 1, title: '1,000 watchers: put to event', load: watches },
   { id: '1-watch-writes', members: 1, title: '1,000 watchers beside writes', load: { ...watches, ...beside } },
   {
@@ -224,6 +238,21 @@ export const scenarios = [
 ];
 
 export const reported = scenarios.filter(({ onRequest }) => !onRequest);
+
+/**
+ * The figures that the README quotes. A title replaces that of the scenario.
+ *
+ * @type {readonly { id: string, figure: keyof import('./measure.js').Figures, unit: string, title?: string }[]}
+ */
+export const headlines = [
+  { id: '3-put-3k', figure: 'rate', unit: 'requests/s' },
+  { id: '3-get', figure: 'rate', unit: 'requests/s' },
+  { id: '1-list', figure: 'p50Ms', unit: 'ms' },
+  { id: '1-put-100k', figure: 'rate', unit: 'requests/s' },
+  { id: '3-idle', figure: 'memoryMiB', unit: 'MiB', title: 'resident memory of an idle member, one of three' },
+  { id: '1-join', figure: 'historyMiB', unit: 'MiB', title: 'disk for 1.2 GB of values, with their history' },
+];
+export const headlineRoundsMin = 3;
 
 /** Flags that select scenarios. The last one on the command line counts. */
 export const selections = {

@@ -66,6 +66,24 @@ func kubernetesOperation(pool []*clientv3.Client) call {
 	}
 }
 
+// podOperation creates one of `keys` pods, or lists them all at one revision.
+func podOperation(c *clientv3.Client) call {
+	pods := newKind("pods", 100, *keys, *valueSize, *valueSize)
+	return func(int, *rand.Rand, int64) error {
+		if *work == "create-pods" {
+			return pods.write(c, clientv3.NoLease)
+		}
+		now, err := c.Get(context.Background(), "revision")
+		if err != nil {
+			return err
+		}
+		if listed := pods.list(c, now.Header.Revision); listed != *keys {
+			return fmt.Errorf("%d pods", listed)
+		}
+		return nil
+	}
+}
+
 func (k *kind) createAll(c *clientv3.Client) {
 	var created atomic.Int64
 	var wait sync.WaitGroup
@@ -112,12 +130,13 @@ func (k *kind) watch(c *clientv3.Client) {
 	}
 }
 
-func (k *kind) list(c *clientv3.Client, revision int64) {
+func (k *kind) list(c *clientv3.Client, revision int64) (listed int) {
 	for from := k.prefix; ; {
 		page, err := c.Get(context.Background(), from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(k.prefix)), clientv3.WithLimit(pageKeys), clientv3.WithRev(revision))
 		must(err)
+		listed += len(page.Kvs)
 		if !page.More {
-			return
+			return listed
 		}
 		from = string(page.Kvs[len(page.Kvs)-1].Key) + "\x00"
 	}

@@ -23,7 +23,7 @@ import (
 
 var (
 	endpoint  = flag.String("endpoint", "127.0.0.1:2379", "endpoint, or several separated by commas: connections are spread over them")
-	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | connect | kubernetes | node-leases")
+	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | connect | kubernetes | node-leases | create-pods | list-pods")
 	system    = flag.String("system", "etcd", "etcd; or consul, json or v2, which can only put, fill and get")
 	clients   = flag.Int("clients", 100, "concurrent callers")
 	conns     = flag.Int("connections", 10, "connections they share")
@@ -97,6 +97,10 @@ func main() {
 	}
 	if *work == "kubernetes" || *work == "node-leases" {
 		print(drive(kubernetesOperation(pool)))
+		return
+	}
+	if *work == "create-pods" || *work == "list-pods" {
+		print(drive(podOperation(pool[0])))
 		return
 	}
 	if *work == "watch" {

@@ -275,6 +275,7 @@ export const clusterViolations = {
     /^two v2 writes got index/,
     /^v2 (event|state) \d+/,
     /^a v2 listing is from index/,
+    /^index of the first v2 event since/,
     // Such a member also refuses writes to a node that should still exist, or should be gone.
     /^\w+ \S+ at v2 index \d+: found 10[05]\b/,
   ],

@@ -84,7 +84,10 @@ export class Renewer {
     return Math.min(this.#backlogMs, Math.max(this.#promptMs, 1.5 * this.#tookMs));
   }
 
-  /** Renews a lease once, and retries until `waiter` has an answer or has left. If it asks again, both answers count. */
+  /**
+   * Renews a lease once, and retries until `waiter` has an answer or has left. If it asks again, an answer to the earlier
+   * request still counts, but only the later one is retried.
+   */
   renew(id: bigint, waiter: RenewalWaiter, ttlSeconds?: number): void {
     if (this.#pending.size === 0) this.#promptMs = this.#backlogMs = overdueMsMax;
     const sixthMs = ttlSeconds === undefined ? undefined : (ttlSeconds * 1000) / 6;

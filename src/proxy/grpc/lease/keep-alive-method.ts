@@ -14,8 +14,10 @@ import { tokenOf } from '../identity.js';
 /** A client is paused when it has more pending requests than this. */
 const waitingMax = 1_000;
 
-/** One client's stream. */
+/** One client's stream. Each request gets one response: the first answer to a renewal that was sent after it arrived. */
 class KeepAliveClient implements RenewalWaiter {
+  /** When the unanswered requests for each lease arrived. */
+  readonly #askedMs = new Map<bigint, number[]>();
   #waiting = 0;
   #isHalfClosed = false;
   readonly #call: Call;
@@ -33,13 +35,19 @@ class KeepAliveClient implements RenewalWaiter {
 
   renew(id: bigint): void {
     if (++this.#waiting >= waitingMax) this.#call.pause();
+    this.#askedMs.set(id, [...(this.#askedMs.get(id) ?? []), performance.now()]);
     this.#shared.renew(id, this);
   }
 
-  renewed(response: LeaseKeepAliveResponse): void {
-    this.#waiting--;
+  renewed(response: LeaseKeepAliveResponse, sentMs: number): void {
+    const askedMs = this.#askedMs.get(response.ID) ?? [];
     const bytes = encode(LeaseKeepAliveResponse, response);
-    this.#call.send(bytes, 0, bytes.length, true);
+    while (askedMs[0] !== undefined && askedMs[0] <= sentMs) {
+      askedMs.shift();
+      this.#waiting--;
+      this.#call.send(bytes, 0, bytes.length, true);
+    }
+    if (askedMs.length === 0) this.#askedMs.delete(response.ID);
     this.advance();
   }
 

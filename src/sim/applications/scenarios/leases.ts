@@ -1,5 +1,8 @@
 /** Scenarios of renewing and revoking leases. */
+import { Channel } from '../../../client/channel/channel.js';
+import { leaseService } from '../../../gen/api.js';
 import { outcomeOf } from '../applications.js';
+import { faults } from '../faults.js';
 import { sleep } from '../runtime.js';
 import { type ClientScenario, type Way, ways } from './script.js';
 
@@ -224,7 +227,28 @@ const ofClient: ClientScenario[] = [
   },
 ];
 
+const ofProxy: ClientScenario = {
+  holds: 'the proxy answers each renewal once, also those that a Go client repeats during an outage',
+  async play(script) {
+    const { deployment, members } = script;
+    await script.bystander().leases.grant(60, { id: 7n });
+    const proxy = deployment.proxy(members);
+    const [path] = deployment.client([proxy]).paths.values();
+    using channel = new Channel({ endpoints: path?.url });
+    let unanswered = 0;
+    const stream = channel.open(leaseService.leaseKeepAlive, { message: () => unanswered--, ended() {} });
+    for (let round = 0; round < 20; round++, await sleep(500)) {
+      for (const member of round === 2 ? members : [])
+        void faults.paused({ deployment, member, users: [proxy], ms: member === script.follower ? 4000 : 2000 });
+      unanswered++;
+      stream.send({ ID: 7n });
+    }
+    script.atMost('missing or extra', Math.abs(unanswered), 0);
+  },
+};
+
 export const leaseScenarios: readonly ClientScenario[] = [
   ...ways.flatMap((way) => ofBoth(way).map((scenario) => ({ ...scenario, holds: `${scenario.holds}, ${way}` }))),
   ...ofClient,
+  ofProxy,
 ];

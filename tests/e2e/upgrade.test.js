@@ -38,7 +38,7 @@ function documented(beginning, values, ...flags) {
 }
 
 async function rollBack({ dataDir }, release) {
-  if (release === current) return;
+  if (release === current || new RegExp(`${release.commit} .* no command`).test(page)) return;
   const flags = release.dataFormat === oldestFormat ? [] : [`--to-format=${release.dataFormat}`];
   const { code, stdout, stderr } = await documented('quorateutl rollback', { DATA_DIR: dataDir }, ...flags);
   equal(code, 0, stderr);

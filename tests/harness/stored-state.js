@@ -133,7 +133,12 @@ export async function readState(url, { users = false, v2 = false }) {
     const { grantedTTL, keys = [] } = await ask('leaseTimeToLive', { ID: id, keys: true });
     state[`lease ${id}`] = [grantedTTL, keys.sort()];
   }
-  if (v2) state.v2 = await (await fetch(`${url}/v2/keys/?recursive=true&sorted=true`)).text();
+  if (v2) {
+    const headers = { ...(token && { authorization: token }) };
+    const answer = await fetch(`${url}/v2/keys/?recursive=true&sorted=true`, { headers });
+    state.v2 = await answer.text();
+    if (!answer.ok) throw new Error(`v2: ${state.v2}`);
+  }
   if (!users) return state;
   state.stranger = await call(url, 'range', everything).catch(() => 'refused');
   state.users = [await ask('authStatus'), await ask('userList'), await ask('userGet', { name: 'alice' })];

@@ -104,10 +104,10 @@ export const suites = [
   },
   {
     name: 'formats',
-    args: nodeTest('tests/e2e/formats.test.js'),
+    args: [...nodeTest('tests/e2e/formats.test.js'), 'tests/e2e/backup/releases.test.js'],
     needs: ['git'],
     release: true,
-    proves: 'directories of each release open whole, and no build touches a format that it does not know',
+    proves: 'data and backups of each release open whole, and no build touches a format that it does not know',
   },
   {
     name: 'upgrade',

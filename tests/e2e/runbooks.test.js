@@ -97,7 +97,8 @@ test('a member that is forced alone at a new address is told to update it', asyn
 
 test('doctor names a peer certificate that the others reject', async (t) => {
   const certificates = new Certificates(tempDir(t));
-  const [first, , last] = (await startCluster(t, { certificates })).members;
+  const flags = ['--peer-cert-allowed-cn=m1,m2,m3'];
+  const [first, , last] = (await startCluster(t, { certificates, flags })).members;
   certificates.issueToClients();
   const flagsOf = (files) => Object.entries(files).map(([flag, name]) => `--${flag}=${certificates.path(name)}`);
   const doctor = () => ctl(first, 'doctor', ...flagsOf({ cacert: 'authority.crt', cert: 'good.crt', key: 'good.key' }));
@@ -108,7 +109,7 @@ test('doctor names a peer certificate that the others reject', async (t) => {
   const { stdout } = await doctor();
   match(stdout, /The peer certificate of m3 is rejected by m1/);
   doesNotMatch(stdout, /http:\/\/|Start it|member remove/);
-  last.flags = [];
+  last.flags = flags;
   await last.restart();
   await waitFor('the finding to end', async () => !(await doctor()).stdout.includes('certificate'));
 });

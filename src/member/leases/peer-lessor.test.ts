@@ -224,3 +224,34 @@ test('a new leader is asked without waiting for the old one, in the way that it 
   for (const { to, answer } of follower.asked) if (to === third) answer(status(200, renewedBody(lease, 60n)));
   deepEqual(follower.told, Array(6).fill('renewed 60'));
 });
+
+for (const takesBatches of [false, true]) {
+  const renewed = status(200, takesBatches ? encodeLeaseBatch([60n]) : renewedBody(lease, 60n));
+  /** `answerMs` gives the time of the answer to a request that is sent at `sentMs`. */
+  const outcomeOf = (answerMs: (sentMs: number) => number) => {
+    const follower = Object.assign(new Follower(), { takesBatches, clockMs: 0 });
+    const ends: { atMs: number; end: () => void }[] = [];
+    const told: string[] = [];
+    for (follower.lessor.renew(lease, follower.waiter); follower.clockMs < 20_000; follower.pass(50)) {
+      const nowMs = follower.clockMs;
+      follower.lessor.tick();
+      for (const { request, answer } of follower.asked.splice(0)) {
+        const atMs = Math.min(answerMs(nowMs), nowMs + request.timeoutMs);
+        ends.push({ atMs, end: () => answer(atMs === answerMs(nowMs) ? renewed : undefined) });
+      }
+      for (const { atMs, end } of ends) if (atMs === nowMs) end();
+      told.push(...follower.told.splice(0).map((what) => `${what} at ${nowMs}`));
+    }
+    return `${told}, ${ends.length} requests`;
+  };
+
+  test(`an unanswered ${takesBatches ? 'batch' : 'renewal'} is repeated every 2 s, and the first answer counts`, () => {
+    // After a dropout, TCP resends only at the end of its backoff.
+    const dropout = (sentMs: number) => (sentMs < 3500 ? sentMs + 6200 : sentMs);
+    const slowLeader = (sentMs: number) => sentMs + 3000;
+    const silence = () => Infinity;
+    equal(outcomeOf(dropout), 'renewed 60 at 4000, 3 requests');
+    equal(outcomeOf(slowLeader), 'renewed 60 at 3000, 2 requests');
+    equal(outcomeOf(silence), 'timeout at 7050, 4 requests');
+  });
+}

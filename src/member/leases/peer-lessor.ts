@@ -3,8 +3,10 @@
  * answers or the request times out. Renewals do not go through raft, so this is the only way.
  *
  * Renewals go in batches if the leader has announced that it takes them. A batch is whatever has gathered while the
- * previous ones were in flight. Otherwise each question is a request of etcd's `leasehttp`. After any result but an
- * answer or "lease not found", and as soon as the leader changes, the member that leads by then is asked.
+ * previous ones were in flight. Otherwise each question is a request of etcd's `leasehttp`.
+ *
+ * A question is asked again when its latest request fails, when that request is overdue, and when the leader changes.
+ * The first answer from the current leader counts, however late, so a slow leader gets as long as in etcd.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, text } from '../../base/bytes.js';
@@ -17,7 +19,6 @@ import {
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalRequestSchema } from '../../gen/leasepb/lease_pb.js';
 import { type LeaderLessor, noSuchLease, type RenewWaiter, type TimeToLiveWaiter } from '../../lease/lessor.js';
-import type { ErrorName } from '../../wire/errors.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
 import { readInternalTimeToLive } from '../../wire/messages/lease-time-to-live.js';
 import { decodeLeaseBatch, encodeLeaseBatch, leaseBatchMax, leaseBatchPath } from '../../wire/peer/lease-batch.js';
@@ -32,6 +33,8 @@ export const leaseBodyType = 'application/protobuf';
 export const leaseNotFound = 'lease not found';
 
 const pauseMs = 50;
+/** Unlike etcd, we reuse connections, and one that has lost packets stays silent for seconds after the network is back. */
+const overdueMs = 2000;
 /** Limit on the questions in flight, because each is an HTTP request of its own. The others are queued. */
 const askingMax = 256;
 const batchesMax = 4;
@@ -48,61 +51,59 @@ export interface PeerLessorParts {
 }
 
 /** A question for the leader. */
-abstract class LeaderRequest {
+abstract class LeaderRequest<Waiter extends RenewWaiter | TimeToLiveWaiter = RenewWaiter | TimeToLiveWaiter> {
   abstract readonly path: string;
   abstract readonly body: Bytes;
   askAtMs = 0;
+  isSettled = false;
+  readonly #waiter: Waiter;
 
   constructor(
     readonly id: LeaseId,
     readonly untilMs: number,
-  ) {}
+    waiter: Waiter,
+  ) {
+    this.#waiter = waiter;
+  }
+
+  /** Returns the waiter, who must then get its result. */
+  settle(): Waiter {
+    this.isSettled = true;
+    return this.#waiter;
+  }
 
   abstract askHere(lessor: LeaderLessor): void;
   /** Delivers the answer. Returns false if the body does not answer this question. */
   abstract deliver(body: Bytes): boolean;
   abstract noSuchLease(): void;
-  abstract failed(error: ErrorName): void;
 }
 
-class Renewal extends LeaderRequest {
+class Renewal extends LeaderRequest<RenewWaiter> {
   readonly path = leasesPath;
   /** The leader could not answer it in a batch. */
   isAlone = false;
-
-  constructor(
-    id: LeaseId,
-    untilMs: number,
-    readonly waiter: RenewWaiter,
-  ) {
-    super(id, untilMs);
-  }
 
   get body(): Bytes {
     return toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: this.id }));
   }
 
   askHere(lessor: LeaderLessor): void {
-    lessor.renew(this.id, this.waiter);
+    lessor.renew(this.id, this.settle());
   }
 
   deliver(body: Bytes): boolean {
     const decoded = decodeGenerated(LeaseKeepAliveResponseSchema, body, 0, body.length);
     if (!decoded.ok || decoded.message.ID !== this.id) return false;
-    this.waiter.renewed(Number(decoded.message.TTL));
+    this.settle().renewed(Number(decoded.message.TTL));
     return true;
   }
 
   noSuchLease(): void {
-    this.waiter.renewed(0);
-  }
-
-  failed(error: ErrorName): void {
-    this.waiter.failed(error);
+    this.settle().renewed(0);
   }
 }
 
-class TimeToLiveRequest extends LeaderRequest {
+class TimeToLiveRequest extends LeaderRequest<TimeToLiveWaiter> {
   readonly path = leasesInternalPath;
   readonly body: Bytes;
 
@@ -110,37 +111,34 @@ class TimeToLiveRequest extends LeaderRequest {
     id: LeaseId,
     untilMs: number,
     readonly withKeys: boolean,
-    readonly waiter: TimeToLiveWaiter,
+    waiter: TimeToLiveWaiter,
   ) {
-    super(id, untilMs);
+    super(id, untilMs, waiter);
     const LeaseTimeToLiveRequest = create(LeaseTimeToLiveRequestSchema, { ID: id, keys: withKeys });
     this.body = toBinary(LeaseInternalRequestSchema, create(LeaseInternalRequestSchema, { LeaseTimeToLiveRequest }));
   }
 
   askHere(lessor: LeaderLessor): void {
-    lessor.timeToLive(this.id, this.withKeys, this.waiter);
+    lessor.timeToLive(this.id, this.withKeys, this.settle());
   }
 
   deliver(body: Bytes): boolean {
     const answer = readInternalTimeToLive(body);
     if (answer?.id !== this.id) return false;
     const { ttlSeconds, grantedSeconds, keys } = answer;
-    this.waiter.answered({ ttlSeconds, grantedSeconds, keys });
+    this.settle().answered({ ttlSeconds, grantedSeconds, keys });
     return true;
   }
 
   noSuchLease(): void {
-    this.waiter.answered(noSuchLease);
-  }
-
-  failed(error: ErrorName): void {
-    this.waiter.failed(error);
+    this.settle().answered(noSuchLease);
   }
 }
 
 /** One HTTP request. */
 interface Attempt {
   readonly to: MemberId;
+  readonly sentMs: number;
   readonly questions: readonly LeaderRequest[];
 }
 
@@ -150,7 +148,7 @@ export class PeerLessor implements LeaderLessor {
   #own: LeaderLessor | undefined;
   /** Questions that pause before their next attempt. */
   #waiting: LeaderRequest[] = [];
-  /** The requests in flight. */
+  /** The requests in flight that have not been repeated. */
   readonly #asking = new Set<Attempt>();
   readonly #batches = new Set<Attempt>();
   /** Renewals for the next batch. */
@@ -183,11 +181,12 @@ export class PeerLessor implements LeaderLessor {
     this.#ask(new TimeToLiveRequest(id, this.#untilMs(), withKeys, waiter));
   }
 
-  /** Called once per heartbeat interval. A former leader may hang, so its answers are not awaited. */
+  /** Called once per heartbeat interval. */
   tick(): void {
-    const { leader } = this.#parts.member;
-    const obsolete = [...this.#asking, ...this.#batches].filter(({ to }) => to !== leader);
-    if (obsolete.length === 0 || leader === noMember) return;
+    const { member } = this.#parts;
+    const isObsolete = ({ to, sentMs }: Attempt) => to !== member.leader || member.nowMs() - sentMs >= overdueMs;
+    const obsolete = [...this.#asking, ...this.#batches].filter(isObsolete);
+    if (obsolete.length === 0 || member.leader === noMember) return;
     for (const attempt of obsolete) if (!this.#asking.delete(attempt)) this.#batches.delete(attempt);
     this.#askAll([...obsolete.flatMap(({ questions }) => questions), ...this.#gathered.splice(0)]);
     this.#askQueued();
@@ -211,10 +210,11 @@ export class PeerLessor implements LeaderLessor {
   }
 
   #ask(question: LeaderRequest): void {
+    if (question.isSettled) return;
     const { member, peers, leadsHere } = this.#parts;
     const { leader, memberId } = member;
     const leftMs = question.untilMs - member.nowMs();
-    if (leftMs <= 0) return question.failed(leader === noMember ? 'noLeader' : 'timeout');
+    if (leftMs <= 0) return question.settle().failed(leader === noMember ? 'noLeader' : 'timeout');
     if (leader === memberId && this.#own !== undefined && leadsHere()) return question.askHere(this.#own);
     if (leader === noMember || leader === memberId) return this.#askLater(question);
     if (question instanceof Renewal && !question.isAlone && peers.supports(leader, 'lease-batches')) {
@@ -222,10 +222,11 @@ export class PeerLessor implements LeaderLessor {
       return this.#sendBatches();
     }
     if (this.#asking.size === askingMax) return this.#queue(question);
-    this.#post(this.#asking, [question], question, (answer) => {
+    this.#post(this.#asking, [question], question, (answer, isLatest) => {
       this.#askQueued();
+      if (question.isSettled) return;
       if (answer?.status === notFound && text(answer.body).trim() === leaseNotFound) question.noSuchLease();
-      else if (answer?.status !== ok || !question.deliver(answer.body)) this.#askLater(question);
+      else if ((answer?.status !== ok || !question.deliver(answer.body)) && isLatest) this.#askLater(question);
     });
   }
 
@@ -240,22 +241,24 @@ export class PeerLessor implements LeaderLessor {
     while (!this.#isGathering && this.#gathered.length > 0 && this.#batches.size < batchesMax) {
       const renewals = this.#gathered.splice(0, leaseBatchMax);
       const body = encodeLeaseBatch(renewals.map(({ id }) => id));
-      this.#post(this.#batches, renewals, { path: leaseBatchPath, body }, (answer) => {
+      this.#post(this.#batches, renewals, { path: leaseBatchPath, body }, (answer, isLatest) => {
         // Each response lets its client send another renewal.
         this.#isGathering = true;
-        this.#takeBatch(renewals, answer);
+        this.#takeBatch(renewals, answer, isLatest);
         // The leader may have changed since these were gathered.
         this.#askAll(this.#gathered.splice(0));
       });
     }
   }
 
-  #takeBatch(renewals: readonly Renewal[], answer: PeerAnswer | undefined): void {
+  #takeBatch(renewals: readonly Renewal[], answer: PeerAnswer | undefined, isLatest: boolean): void {
     const decoded = answer?.status === ok ? decodeLeaseBatch(answer.body) : undefined;
     const seconds = decoded?.length === renewals.length ? decoded : [];
     for (const [at, renewal] of renewals.entries()) {
       const ttlSeconds = seconds[at];
-      if (ttlSeconds !== undefined && ttlSeconds >= 0n) renewal.waiter.renewed(Number(ttlSeconds));
+      const isAnswered = ttlSeconds !== undefined && ttlSeconds >= 0n;
+      if (renewal.isSettled || !(isAnswered || isLatest)) continue;
+      if (isAnswered) renewal.settle().renewed(Number(ttlSeconds));
       else if (ttlSeconds === undefined && answer?.status !== notFound) this.#askLater(renewal);
       else {
         renewal.isAlone = true;
@@ -264,22 +267,22 @@ export class PeerLessor implements LeaderLessor {
     }
   }
 
-  /** The request counts in `inFlight` until it has ended. */
+  /** The request counts in `inFlight` until it has ended or is repeated. */
   #post(
     inFlight: Set<Attempt>,
     questions: readonly LeaderRequest[],
     { path, body }: Pick<LeaderRequest, 'path' | 'body'>,
-    answered: (answer: PeerAnswer | undefined) => void,
+    answered: (answer: PeerAnswer | undefined, isLatest: boolean) => void,
   ): void {
     const { member, peers } = this.#parts;
     const leftMs = questions.reduce((latest, { untilMs }) => Math.max(latest, untilMs), 0) - member.nowMs();
-    // As in etcd, a slow leader gets the request's whole time. `tick` turns to a new leader without waiting for that.
     const timeoutMs = Math.max(1, leftMs);
-    const attempt = { to: member.leader, questions };
+    const attempt = { to: member.leader, sentMs: member.nowMs(), questions };
     inFlight.add(attempt);
     const headers = { 'Content-Type': leaseBodyType };
     peers.ask(attempt.to, { method: 'POST', path, headers, body, timeoutMs }, (answer) => {
-      if (inFlight.delete(attempt)) answered(answer);
+      const isLatest = inFlight.delete(attempt);
+      if (isLatest || attempt.to === member.leader) answered(answer, isLatest);
     });
   }
 

@@ -24,6 +24,8 @@ const prefix = join(work, 'global');
 const env = {
   npm_config_prefer_offline: 'true',
   npm_config_prefix: prefix,
+  // `npm run --silent` passes this on, which would hide the errors that the tests read.
+  npm_config_loglevel: undefined,
   // Otherwise a `node --test` in a project would report to this test runner.
   NODE_TEST_CONTEXT: undefined,
 };

@@ -64,8 +64,7 @@ test('whoever waits and has its key deleted is told', async () => {
   const first = await one.acquire();
   const second = one.acquire();
   await untilThere(etcd, 'one/', 2);
-  await etcd.delete({ prefix: 'one/' });
-  await rejects(second, { name: 'HoldingEnded' });
+  await Promise.all([rejects(second, { name: 'HoldingEnded' }), etcd.delete({ prefix: 'one/' })]);
   await first.release();
 });
 

@@ -22,8 +22,12 @@ if (process.env.TRIM_LOG_AS_ETCD) {
 }
 // etcd's blackhole blocks only the connections to a member. After five seconds the member posts its acknowledgements
 // instead, so it would fall behind only on a machine that has filled the leader's window by then.
-if (process.env.DROP_POSTED_ACKS)
-  around(Pipeline.prototype, 'send', (proceed, [{ type }]) => type === messageType.appResp || proceed());
+// An acknowledged heartbeat would make the leader send its snapshot into the blackhole, and wait past the suite's end.
+if (process.env.DROP_POSTED_ACKS) {
+  /** @type {number[]} */
+  const acks = [messageType.appResp, messageType.heartbeatResp];
+  around(Pipeline.prototype, 'send', (proceed, [{ type }]) => acks.includes(type) || proceed());
+}
 // The other members do not campaign in the first term, which is that of the founding entries.
 if (process.env.FIRST_LEADER && !process.argv.includes(`--name=${process.env.FIRST_LEADER}`))
   around(RawNode.prototype, 'tick', (proceed, _, self) => {

@@ -1,5 +1,5 @@
 // Proves: the snapshots and continuous backups of each release restore with their keys, history, leases and users.
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ctlCommand, folderPlace, restoreFlagsOf, untilSaved } from '../../harness/backup-places.js';
@@ -22,7 +22,7 @@ async function restoresWhole(t, member, kinds, ...command) {
   await member.stop('SIGKILL');
   Object.assign(member, { program: 'quorate', flags: ['--enable-v2'], dataDir: join(tempDir(t), 'restored') });
   await outputOf(commandOf('quorateutl', ...command, ...restoreFlagsOf(member)));
-  await serves(member);
+  ok(await serves(member), member.process.tail);
   deepEqual(await contentOf(member, kinds), content);
 }
 

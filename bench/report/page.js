@@ -144,10 +144,13 @@ function sectionsOf(run) {
         `Quorate on Node ${node} and etcd ${etcd} each shared two cores with etcd's Go client, and [each figure](docs/reference/performance.md) is the median of ${headlineRounds} rounds.`,
         'A rate is measured with differing values for 20 s after a warm-up, and is charged for a growing backlog of compression.\n\n',
       ].join(' ') + headlineTable(run, (values) => shown(median(values))),
-    ranges: headlineTable(run, (values) =>
-      [...new Set([Math.min(...values), Math.max(...values)].map(shown))].join(' to '),
-    ),
+    ranges: `The README's figures had these ranges over their rounds:\n\n${headlineTable(run, rangeOf)}`,
   };
+}
+
+/** @param {number[]} values */
+function rangeOf(values) {
+  return [...new Set([Math.min(...values), Math.max(...values)].map(shown))].join(' to ');
 }
 
 /** @type {(run: Run, summaryOf: (rounds: number[]) => string) => string} */

@@ -60,12 +60,16 @@ export class DebtUnderLoad {
 
   constructor(private readonly model: NaiveStore) {}
 
+  /** Must be called after every turn, because a leadership can begin and end between two samples. */
+  turned(host: SimHost): void {
+    if (host.assembled.member.isLeader) this.#leaders.add(host);
+  }
+
   /** Must be called every `sampleMs`. */
   look(machine: Machine, nowMs: number): void {
     const { host, world } = machine;
     if (host === undefined) return;
     const { member, store, mode, committer } = host.assembled;
-    if (member.isLeader) this.#leaders.add(host);
     const isCalm = host.ready && mode.current === 'running' && !world.isDamaged;
     const sinceMs = isCalm ? machine.calmSinceMs : Number.POSITIVE_INFINITY;
     const samples = (this.#samples.get(host) ?? []).filter(({ atMs }) => atMs >= sinceMs);

@@ -377,6 +377,7 @@ export class SimCluster {
   }
 
   #looked(host: SimHost): void {
+    this.debt.turned(host);
     for (const wire of this.#wires.get(host) ?? []) wire.flush();
     if (this.#serving.has(host)) {
       this.clients.listen(host);

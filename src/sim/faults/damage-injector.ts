@@ -58,12 +58,15 @@ export class DamageInjector {
    * values have no copy that their member could take.
    */
   get isTooMuch(): boolean {
-    const { machines, store } = this.#cluster;
+    const { machines, network, store } = this.#cluster;
     const isIntact = (id: MemberId) => {
       const machine = this.#cluster.machine(id);
       if (machine === undefined || machine.retired || machine.world.hasLostLog) return false;
       const { host, world } = machine;
-      return host === undefined ? !world.isDamaged || this.#hasCopy(machine) : !host.assembled.member.node.abstains;
+      if (host === undefined) return !world.isDamaged || this.#hasCopy(machine);
+      // A member serves on damaged files while it cannot be repaired. Among etcd members, that takes a quorum without it.
+      const isAmongEtcd = machines.every((each) => each.id === id || each.retired || network.likeEtcd.has(each.id));
+      return !host.assembled.member.node.abstains && !(world.isDamaged && isAmongEtcd);
     };
     const living = machines.filter(({ retired }) => !retired);
     const lists = [store?.list() ?? [], ...living.map(({ world }) => identityOn(world.disk)?.members ?? [])];

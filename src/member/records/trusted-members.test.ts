@@ -53,6 +53,13 @@ test('etcd 3.5 has its members in the snapshot and the log, whatever its databas
   deepEqual(found(values), { members: [member(1n), member(2n), member(3n, true)], voters: [1n, 2n], learners: [3n] });
 });
 
+test('a founder that has never started keeps its name, which only the database has', () => {
+  const members = [member(1n), { ...member(2n), clientUrls: [] }];
+  const values = database(members, [1n, 2n]);
+  trustMembers(values, { image: imageOf(members), entries: [] });
+  deepEqual(found(values).members, members);
+});
+
 /** All of these learners have one URL. */
 function change(index: number, id: bigint, type: ConfChange['type'] = confChangeType.addLearnerNode) {
   const context = encodeContext({

@@ -118,12 +118,15 @@ function recordMember(values: ValueStore, member: Member): void {
 
 /** A store without a version is that of a restore. The backup's version then stays. */
 function replaceMembers(values: ValueStore, store: MembershipStore): void {
+  // A `.snap` file has a founder's name only once that member has started.
+  const names = new Map(recordedMembers(values).map(({ id, name }) => [id, name]));
   for (const bucket of [buckets.members, buckets.membersRemoved]) {
     const keys: Bytes[] = [];
     values.scanRecords(bucket, (key) => keys.push(key.slice()));
     for (const key of keys) values.deleteRecord(bucket, key);
   }
-  for (const member of store.list()) recordMember(values, member);
+  for (const member of store.list())
+    recordMember(values, { ...member, name: member.name || (names.get(member.id) ?? '') });
   for (const id of store.removed) values.setRecord(buckets.membersRemoved, utf8(idToHex(id)), utf8('removed'));
   if (store.version !== undefined) values.setRecord(buckets.cluster, utf8(clusterVersionKey), utf8(store.version));
 }

@@ -15,6 +15,14 @@ export function applyConfChange(raft: Raft, asked: ConfChangeV2): ConfState {
   return adopt(raft, change(raft.tracker.configuration, asked));
 }
 
+/** Returns the result of a committed change without activating it. */
+export function confStateAfter(state: ConfState, asked: ConfChangeV2): ConfState {
+  const before = restore(state);
+  const changed = before.ok ? change(before.configuration, asked) : before;
+  check(changed.ok, changed.ok ? '' : changed.error);
+  return toConfState(changed.configuration);
+}
+
 /** Activates the configuration from storage or from a snapshot. All recorded progress is discarded. */
 export function restoreConfState(raft: Raft, state: ConfState): void {
   raft.tracker.resetVotes();

@@ -21,8 +21,9 @@ import type { MembershipStore } from '../../cluster/store.js';
 import { compareVersions, parseVersion } from '../../cluster/version.js';
 import { appliedKey, buckets, confStateKey, termKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { isV2 } from '../../raft/conf-change.js';
+import { asV2, isV2 } from '../../raft/conf-change.js';
 import { decodeConfChange } from '../../raft/conf-change-codec.js';
+import { confStateAfter } from '../../raft/membership.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { errors } from '../../wire/errors.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
@@ -229,7 +230,9 @@ export class Applier implements CommittedState {
       node.applyConfChange({ ...change, nodeId: noMember });
       return { kind: 'refused', error, revision };
     }
-    this.confState = node.applyConfChange(change);
+    // Raft takes a snapshot's configuration at once, while earlier entries may still wait here. They must not undo it.
+    const isInSnapshot = entry.index < node.raft.log.firstIndex();
+    this.confState = isInSnapshot ? confStateAfter(this.confState, asV2(change)) : node.applyConfChange(change);
     const before = this.#members.member(change.nodeId);
     recordMembership(this.#values, this.#members.apply(change));
     this.#events.changed(change, before);

@@ -13,12 +13,14 @@ import {
   AlarmRequestSchema,
   AlarmType,
   CompactionRequestSchema,
+  DeleteRangeRequestSchema,
   LeaseGrantRequestSchema,
   PutRequestSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { hashAll, hashKv } from '../../mvcc/store-hashes.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
-import { confChangeType, messageType } from '../../wire/raftpb/types.js';
+import { type ConfChangeType, confChangeType, messageType } from '../../wire/raftpb/types.js';
+import { decodeConfState } from '../records/conf-state-record.js';
 
 const options = { snapshotCount: 20, catchUpEntries: 5 };
 const buckets = ['lease', 'alarm', 'members', 'members_removed', 'cluster'];
@@ -204,6 +206,50 @@ test('a member publishes itself again at once if its first announcement was part
   few.until(() => joined.parts.background.publication.done, 'a member that serves');
   ok(few.nowMs - beganMs < 200, `it served after ${few.nowMs - beganMs} ms`);
 });
+
+for (const [what, [first, second], before, after] of [
+  ['demotes no voter', [confChangeType.addLearnerNode, confChangeType.addNode], '1,2,3 4', '1,2,3,4 '],
+  ['brings no removed voter back', [confChangeType.addNode, confChangeType.removeNode], '1,2,3,4 ', '1,2,3 '],
+] as const)
+  test(`a membership change that is applied after a later snapshot has arrived ${what}`, (t) => {
+    const few = new MemoryCluster(3, { ...options, sliceCost: 40 });
+    few.until(() => few.leader !== undefined && few.leader.id !== 3n, 'a leader that is not the third');
+    const [leader, slow] = [few.leader as TestMember, few.member(3)];
+    const shown = ({ voters, learners }: Record<'voters' | 'learners', readonly bigint[]>) => `${voters} ${learners}`;
+    const change = (type: ConfChangeType, fields: object) => {
+      const context = utf8(JSON.stringify({ id: 4, peerURLs: ['http://4'], ...fields }));
+      leader.replica.proposeConfChange({ type, nodeId: 4n as never, context }, { applied() {}, failed() {} });
+      few.pass(1000);
+    };
+    for (let i = 0; i < 30; i++) leader.put(`k${i}`);
+    few.settle();
+    const stall = t.mock.method(slow.replica, 'applyMore', () => {});
+    const deletion = create(DeleteRangeRequestSchema, { key: utf8('k'), rangeEnd: utf8('l') });
+    leader.propose(requestField.deleteRange, toBinary(DeleteRangeRequestSchema, deletion));
+    few.join(4n as never);
+    change(first, { isLearner: first === confChangeType.addLearnerNode });
+    const { committed } = slow.replica;
+    few.isolate(3);
+    change(second, { isPromote: true });
+    for (let i = 0; i < 400; i++) {
+      leader.put('k');
+      few.pass(100);
+    }
+    few.heal();
+    const { raft } = slow.replica.loop.node;
+    few.until(() => raft.log.firstIndex() > committed, 'the snapshot');
+    ok(slow.replica.applied < committed);
+    const recorded: string[] = [];
+    const began = () => {
+      slow.parts.committer.record();
+      recorded.push(shown(decodeConfState(slow.values.getRecord('meta', utf8('confState')) ?? utf8('{}'))));
+    };
+    slow.parts.restoring.follow({ began, ended() {} });
+    stall.mock.restore();
+    few.until(() => slow.replica.applied === leader.replica.applied, 'the state of the snapshot');
+    equal(shown(raft.tracker.configuration), after);
+    deepEqual(recorded, [before]);
+  });
 
 test('a lost snapshot is sent again', () => {
   const { few, leader, away } = withOneAway();

@@ -278,7 +278,9 @@ export class ClusterChecker extends Checker {
   /** Checks that all members have the same configuration after the same change. */
   #configured({ id, assembled }: SimHost): void {
     const { member } = assembled;
-    const changed = this.#changes.findLast((index) => index <= member.applied);
+    // Raft has a snapshot's configuration before the member has installed its state.
+    const position = Math.max(member.applied, member.node.raft.log.firstIndex() - 1);
+    const changed = this.#changes.findLast((index) => index <= position);
     if (changed === undefined) return;
     const text = describeConfiguration(member.node.raft.tracker.configuration);
     const before = this.#configurations.get(changed);

@@ -29,7 +29,7 @@ export async function writePages(run) {
   const missing = scenarios.filter(({ id }) => !run.figures[id]?.etcd || !run.figures[id]?.quorate);
   if (missing.length > 0) throw new Error(`the run lacks ${missing.map(({ id }) => id).join(', ')}`);
   const short = headlines.filter(({ id }) =>
-    Object.values(run.quoted[id] ?? {}).some(({ length }) => length < headlineRoundsMin),
+    ['quorate', 'etcd'].some((system) => (run.quoted[id]?.[system]?.length ?? 0) < headlineRoundsMin),
   );
   if (short.length > 0) throw new Error(`the run lacks rounds of ${short.map(({ id }) => id).join(', ')}`);
   const sections = sectionsOf(run);
@@ -85,7 +85,7 @@ function sectionsOf(run) {
     method: [
       `The machine has ${run.hardware}, which servers and clients share.`,
       `It ran etcd ${etcd}, ZooKeeper ${zookeeper}, Consul ${consul}, and Quorate on Node ${node}.`,
-      `Each round starts new servers. The rows that the README quotes are the median of ${headlineRounds} rounds, and the others are ${rounds === 1 ? 'from one' : `the median of ${rounds}`}.`,
+      `Each round starts new servers. In the rows that the README quotes, the figures of Quorate and etcd are the median of ${headlineRounds} rounds. All others are ${rounds === 1 ? 'from one' : `the median of ${rounds}`}.`,
       `Unless its name or the list below says otherwise, a row is measured for ${seconds} s after a warm-up of ${warmup} s.`,
     ].join(' '),
     three: cluster(3),

@@ -203,7 +203,7 @@ async function measureAll(systems) {
   for (let round = 0; round < Math.max(timing.rounds, headlineRoundsMin); round++) {
     for (const scenario of round < timing.rounds ? chosen : quoted) {
       for (const system of round % 2 === 0 ? systems : [...systems].reverse()) {
-        if (['zookeeper', 'consul'].includes(system.name) && !scenario.rivals) continue;
+        if (['zookeeper', 'consul'].includes(system.name) && !(scenario.rivals && round < timing.rounds)) continue;
         if (scenario.start !== undefined && system.program === undefined) continue;
         if ((samples[scenario.id]?.[system.name]?.length ?? 0) > round) continue;
         const label = `${scenario.id.padEnd(15)} ${system.name.padEnd(10)}`;

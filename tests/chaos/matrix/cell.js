@@ -32,22 +32,31 @@ void test(cell.name, async (t) => {
   const starts = Object.entries(clustersOf(cell.role)).map(([kind, programs]) => async () => {
     return { kind, trial: await Trial.start(t, cell, { programs, disks, logs: join(folder, kind) }) };
   });
-  const recordings = [];
-  for (const together of cell.fault.needsMachine ? starts.map((start) => [start]) : [starts])
-    recordings.push(...(await record(await allEnded(together.map((start) => start())))));
-  writeFileSync(join(folder, recordingsFile), JSON.stringify(Object.fromEntries(recordings)));
+  /** @type {Record<string, import('./recording.js').Recording>} */
+  const recordings = {};
+  for (const together of cell.fault.needsMachine ? starts.map((start) => [start]) : [starts]) {
+    // Quorate has the first turn, and its fault lasts until `doctor` has answered. The others must suffer as long.
+    const faultMsMin = recordings.quorate ? recordings.quorate.endedMs - recordings.quorate.beganMs : 0;
+    Object.assign(recordings, await record(await allEnded(together.map((start) => start())), faultMsMin));
+  }
+  writeFileSync(join(folder, recordingsFile), JSON.stringify(recordings));
 });
 
-/** @param {{ kind: string, trial: Trial }[]} trials */
-async function record(trials) {
+/**
+ * @param {{ kind: string, trial: Trial }[]} trials
+ * @param {number} faultMsMin
+ */
+async function record(trials, faultMsMin) {
   const delays = monitorEventLoopDelay({ resolution: 50 });
   delays.enable();
-  const suffering = await allEnded(trials.map(async ({ kind, trial }) => ({ kind, end: await trial.suffer() })));
+  const suffering = await allEnded(
+    trials.map(async ({ kind, trial }) => ({ kind, end: await trial.suffer(faultMsMin) })),
+  );
   const recordings = await allEnded(suffering.map(async ({ kind, end }) => [kind, await end()]));
   delays.disable();
   const stallMs = Math.round(delays.max / 1e6);
   ok(stallMs < stallMsMax, `the machine is too busy for a verdict: this process stalled for ${stallMs} ms`);
-  return recordings;
+  return Object.fromEntries(recordings);
 }
 
 /**

@@ -76,7 +76,7 @@ const faults = {
     prepare: stopped('SIGTERM'),
   },
   killed: { title: 'killed', prepare: stopped('SIGKILL') },
-  paused: { title: 'paused', isSilent: true, prepare: paused },
+  paused: { title: 'paused', needsMachine: true, isSilent: true, prepare: paused },
   starved: { title: 'starved of CPU', needsMachine: true, isBenchmark: true, prepare: starved },
   'no-memory': { title: 'out of memory', needsMachine: true, prepare: outOfMemory },
   'no-descriptors': { title: 'out of descriptors', prepare: outOfDescriptors },

@@ -47,7 +47,7 @@ export function clustersOf(role) {
     'quorate-leads-etcd': ['quorate', 'etcd', 'etcd'],
     'etcd-leads-quorate': ['etcd', 'quorate', 'quorate'],
   };
-  return { etcd: Array(3).fill('etcd'), quorate: Array(3).fill('quorate'), ...(role === 'leader' && mixed) };
+  return { quorate: Array(3).fill('quorate'), etcd: Array(3).fill('etcd'), ...(role === 'leader' && mixed) };
 }
 
 /**

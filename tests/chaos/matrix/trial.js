@@ -77,9 +77,10 @@ export class Trial {
   /**
    * Begins the fault, and lets it last. The returned function ends it.
    *
+   * @param {number} faultMsMin
    * @returns {Promise<() => Promise<Recording>>}
    */
-  async suffer() {
+  async suffer(faultMsMin) {
     ok((await this.#cluster.leader()) === this.#firstLeader, 'the leader changed before the fault');
     const changesBefore = await this.#leaderChanges();
     this.#watchMembers();
@@ -96,6 +97,7 @@ export class Trial {
     this.#users?.signal('SIGUSR1');
     await lasting;
     const [doctorDuring] = await Promise.all([this.#doctor(), sleep(settledMs)]);
+    await sleep(Math.max(0, beganMs + faultMsMin - Date.now()));
     return async () => ({ beganMs, holdersDiedMs, doctorDuring, ...(await this.#recover(ends, changesBefore)) });
   }
 

@@ -66,8 +66,11 @@ export function install(folder = root) {
 
 const packagesOf = (lock) => JSON.parse(readFileSync(lock, 'utf8')).packages;
 
+/** Compiles `src/`. The programs work after this, but start slowly and have no dashboard. */
+export const compile = () => tool('tsc', ['-b']);
+
 export function build() {
-  tool('tsc', ['-b']);
+  compile();
   node(join(root, 'tools', 'page.js'));
   node(join(root, 'tools', 'bundle.js'));
   node(join(root, 'tools', 'pack', 'build.js'));

@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * `npm test [-- FILTER...]`: installs the dependencies, builds the project and runs the unit tests. This needs nothing
- * but Node.
+ * `npm test [-- FILTER...]`: installs the dependencies, builds what the chosen unit tests need, and runs them. This needs
+ * nothing but Node.
  *
  * Two kinds of files are left out. `--simulations` runs only the slowest simulations, which belong to the gate. `--long`
  * runs only the files named `*.long.test.ts`, one at a time. `--all` runs every kind, and so does a filter, which selects
@@ -10,11 +10,11 @@
  * `TEST_CORE_NODE` names another Node for the short tests of the core and the simulator.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { build, install, root } from './run.js';
+import { build, compile, install, root } from './run.js';
 
 /** A file whose test has failed may keep its process alive. On a busy machine, the slowest file takes minutes. */
 const fileMsMax = 20 * 60_000;
@@ -44,7 +44,8 @@ if (unmatched.length > 0) {
 }
 
 install();
-build();
+if (sources.some(startsPrograms)) build();
+else compile();
 await bundleDashboardTests(sources.filter((path) => path.startsWith('ui/')));
 const coreNode = process.env.TEST_CORE_NODE;
 const isCore = (/** @type {string} */ path) =>
@@ -90,6 +91,15 @@ function builtPath(source) {
 function kindOf(source) {
   if (source.includes('.long.test.')) return 'long';
   return simulations.test(source) ? 'simulations' : 'short';
+}
+
+/**
+ * Only other processes load the bundles, the dashboard and `dist/package/`, which take most of a build's time.
+ *
+ * @param {string} source
+ */
+function startsPrograms(source) {
+  return /node:child_process|fixtures\/launched-program/.test(readFileSync(join(root, source), 'utf8'));
 }
 
 /** @param {string} source */

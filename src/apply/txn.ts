@@ -11,6 +11,7 @@
 
 import { type Bytes, compareBytes } from '../base/bytes.js';
 import { type Budget, cost, valueCost, type Work } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import { KeyState } from '../mvcc/key-index.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
@@ -35,13 +36,6 @@ import { changesKeysOf, deferred, type KeyedOp, type ResponseLimits } from './de
 import { Deletion } from './deletion.js';
 import type { Outcome } from './outcome.js';
 import { putIn } from './put.js';
-
-/** A range whose response is no longer than this is answered at once. */
-const smallBytesMax = 4096;
-/** A read-only transaction holds this much of its response. Further ranges are read as the response is sent. */
-export const heldBytesMax = 256 * 1024;
-/** Number of operations that are checked before the budget is looked at again. */
-const checkedOps = 1000;
 
 /** The chosen operations, and for each transaction, in the order in which they begin, whether its compares hold. */
 interface Chosen {
@@ -95,7 +89,7 @@ export class TxnApplier {
   *write(request: TxnRequest, wanted: boolean, room: boolean): Work<Outcome> {
     const chosen = this.#begin(wanted);
     yield* this.#compare(request, chosen);
-    for (let from = 0; from < chosen.ops.length; from += checkedOps) {
+    for (let from = 0; from < chosen.ops.length; from += workSizes.checkedOps) {
       const error = this.#check(chosen.ops, from);
       if (error !== undefined) return { kind: 'refused', error, revision: this.#revision };
       if (this.#budget.left <= 0) yield;
@@ -115,7 +109,7 @@ export class TxnApplier {
     this.#isReadOnly = true;
     yield* this.#compare(request, chosen);
     // Checking a range costs next to nothing, so the budget is not looked at.
-    for (let from = 0; from < chosen.ops.length; from += checkedOps) {
+    for (let from = 0; from < chosen.ops.length; from += workSizes.checkedOps) {
       const error = this.#check(chosen.ops, from);
       if (error !== undefined) return { kind: 'refused', error, revision: this.#revision };
     }
@@ -184,7 +178,7 @@ export class TxnApplier {
 
   /** Checks the next operations, beginning at `from`. */
   #check(ops: Chosen['ops'], from: number): ErrorName | undefined {
-    const end = Math.min(ops.length, from + checkedOps);
+    const end = Math.min(ops.length, from + workSizes.checkedOps);
     for (let at = from; at < end; at++) {
       const op = ops[at] as RequestOp | 'end';
       const error = op === 'end' ? undefined : this.#checkOp(op);
@@ -268,7 +262,8 @@ export class TxnApplier {
     const [cursor, { tail }] = [this.#cursor, this.#body];
     // The revision was checked before, and nothing that it needs can be compacted in the meantime.
     cursor.openAt(request, revision);
-    if (!cursor.planSome() || cursor.bodyBytes > smallBytesMax || this.#holdsTooMuch(cursor.bodyBytes)) return false;
+    if (!cursor.planSome() || cursor.bodyBytes > workSizes.smallTxnRangeBytes || this.#holdsTooMuch(cursor.bodyBytes))
+      return false;
     if (!this.#answers(cursor.bodyBytes)) return true;
     writeOpRangeHead(tail, revision, cursor.bodyBytes);
     cursor.write(tail);
@@ -276,7 +271,7 @@ export class TxnApplier {
   }
 
   #holdsTooMuch(moreBytes: number): boolean {
-    return this.#body.bytes + moreBytes > (this.#isReadOnly ? heldBytesMax : this.#limits.heldResponseBytes);
+    return this.#body.bytes + moreBytes > (this.#isReadOnly ? workSizes.heldTxnBytes : this.#limits.heldResponseBytes);
   }
 
   /** The revision at which the `bytes` that `op` returns are read later. Undefined if they are read now. */

@@ -9,8 +9,10 @@
  *
  * Every other slice is reserved for the member's own tasks. The rest rotate by client, and within a client by task.
  */
+
 import type { Usage } from './usage.js';
-import { type Budget, sliceCost, type Work, withBudget } from './work.js';
+import { type Budget, type Work, withBudget } from './work.js';
+import { workSizes } from './work-sizes.js';
 
 /**
  * The slices of a long task. It may yield how many milliseconds it rests, and receives the time when it continues. A
@@ -111,7 +113,7 @@ export class TaskQueue {
   /** Runs work that a caller waits for. Short work completes at once, longer work runs in one slice per turn. */
   compute<T>(begin: (budget: Budget) => Work<T>, done: (result: T) => void, usage?: Usage): void {
     function* slices(): Slices {
-      done(yield* withBudget(sliceCost, begin));
+      done(yield* withBudget(workSizes.readCost, begin));
     }
     this.start(slices(), usage);
   }

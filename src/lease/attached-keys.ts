@@ -5,16 +5,16 @@
  * are linked, so that all its keys are found when it ends. The space of detached keys is reclaimed when the arena is
  * full.
  */
+
 import { type Bytes, compareBytes, grown } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { hashBytes } from '../base/hash.js';
 import { sortedIndexes } from '../base/merge-sort.js';
 import { SlotTable } from '../base/slot-table.js';
 import { type Budget, cost, type Work } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 
 const none = -1;
-/** Up to this many keys are visited in one turn. */
-const chainMax = 1000;
 
 export class AttachedKeys {
   readonly #table = new SlotTable();
@@ -93,10 +93,10 @@ export class AttachedKeys {
 
   /**
    * Passes all keys of a lease to `each`, over as many turns as the budget requires. Other keys may be attached and
-   * detached meanwhile, and each key that stays is passed once. Only up to `chainMax` keys are passed in byte order.
+   * detached meanwhile, and each key that stays is passed once. Only up to `leaseChainKeys` keys are passed in byte order.
    */
   *eachOf(lease: number, each: (key: Bytes) => void, budget: Budget): Work<void> {
-    if (this.countOf(lease) <= chainMax) {
+    if (this.countOf(lease) <= workSizes.leaseChainKeys) {
       for (const key of this.keysOf(lease)) each(key);
       return;
     }
@@ -134,7 +134,7 @@ export class AttachedKeys {
    */
   *findAfter(lease: number, after: number, wanted: (key: Bytes) => boolean, budget: Budget): Work<number> {
     let entry = this.newestOf(lease);
-    for (let left = chainMax; left > 0; left--, entry = this.#next[entry] as number) {
+    for (let left = workSizes.leaseChainKeys; left > 0; left--, entry = this.#next[entry] as number) {
       if (entry === none || (this.#serial[entry] as number) <= after) return none;
       budget.left -= cost.key;
       if (wanted(this.keyAt(entry))) return entry;

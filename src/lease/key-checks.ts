@@ -5,8 +5,10 @@
  *
  * What is remembered never changes a result, so it is not replicated state.
  */
+
 import type { Bytes } from '../base/bytes.js';
 import type { Budget, Work } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import type { AttachedKeys } from './attached-keys.js';
 
 export interface KeyCheck<Refusal> {
@@ -23,8 +25,6 @@ interface Progress {
   refused: number;
 }
 
-/** Checking this few keys again is cheaper than remembering them. */
-const fewKeys = 16;
 const rememberedMax = 100_000;
 
 export class KeyChecks {
@@ -43,7 +43,7 @@ export class KeyChecks {
     const keys = this.#keys;
     const count = keys.countOf(lease);
     if (count === 0) return undefined;
-    const progress = count > fewKeys ? this.#progressOf(lease, check) : { passed: 0, refused: -1 };
+    const progress = count > workSizes.recheckedLeaseKeys ? this.#progressOf(lease, check) : { passed: 0, refused: -1 };
     // One key is always checked, because this check may be one that refuses every key.
     const first = keys.leaseAt(progress.refused) === lease ? progress.refused : keys.newestOf(lease);
     let refusal = check.refusal(keys.keyAt(first));

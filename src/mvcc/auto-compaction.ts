@@ -12,7 +12,9 @@
  *
  * A follower may call `tick` with `leads` false, so that it already has samples when it becomes the leader.
  */
+
 import { check } from '../base/check.js';
+import { workSizes } from '../base/work-sizes.js';
 
 export interface AutoCompactor {
   /** The revision to compact to, if a compaction is due. */
@@ -125,8 +127,6 @@ export class PeriodicCompactor implements AutoCompactor {
   }
 }
 
-const lookMs = 300_000;
-
 export class RevisionCompactor implements AutoCompactor {
   readonly #retention: number;
   #nextAtMs = -1;
@@ -144,7 +144,7 @@ export class RevisionCompactor implements AutoCompactor {
     const rests = this.#nextAtMs < 0 || this.#proposal !== undefined;
     this.#proposal = undefined;
     if (!rests && nowMs < this.#nextAtMs) return undefined;
-    this.#nextAtMs = nowMs + lookMs;
+    this.#nextAtMs = nowMs + workSizes.revisionCompactionMs;
     const target = revision - this.#retention;
     if (rests || !leads || target <= 0 || target === this.#lastRevision) return undefined;
     this.#proposal = { revision: target, state: 'underWay' };

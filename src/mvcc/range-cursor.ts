@@ -12,9 +12,11 @@
  * For a sorted or filtered range, keys are selected first (`range-selection.ts`). They are kept as numeric columns, 28
  * bytes a key, without their values.
  */
+
 import { type Bytes, compareBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { Budget, cost, finish, sliceCost, valueCost, type Work } from '../base/work.js';
+import { Budget, cost, finish, valueCost, type Work } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import type { ErrorName } from '../wire/errors.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import type { RangeRequest } from '../wire/messages/kv-requests.js';
@@ -26,11 +28,9 @@ import type { PageCounts } from './page-counts.js';
 import type { Detachment, Pinned } from './pins.js';
 import { RangeEntries } from './range-entries.js';
 import { RangeQuery, valueSource } from './range-query.js';
-import { RangeSelection, spareEntries } from './range-selection.js';
+import { RangeSelection } from './range-selection.js';
 import type { Store } from './store.js';
 
-/** Number of keys that are remembered at a time, unless the range needs all of them. */
-const windowKeys = 1024;
 /** A window that holds the keys themselves also ends at this size. */
 const windowBytes = 256 << 10;
 /** The memory of a key in the window. */
@@ -137,7 +137,7 @@ export class RangeCursor implements Pinned {
 
   detach(): Detachment {
     if (!this.planned) {
-      this.plan(sliceCost);
+      this.plan(workSizes.readCost);
       return 'working';
     }
     if (this.#beyond === undefined || this.lost) return 'done';
@@ -256,7 +256,7 @@ export class RangeCursor implements Pinned {
   }
 
   #select(): boolean {
-    this.#selecting ??= this.#walk(spareEntries) ? this.#selection.end() : this.#selectMany();
+    this.#selecting ??= this.#walk(workSizes.spareEntries) ? this.#selection.end() : this.#selectMany();
     return this.#selecting.next().done === true;
   }
 
@@ -264,7 +264,7 @@ export class RangeCursor implements Pinned {
     do {
       yield* this.#selection.settle();
       if (this.#budget.left <= 0) yield;
-    } while (!this.#walk(spareEntries));
+    } while (!this.#walk(workSizes.spareEntries));
     yield* this.#selection.end();
   }
 
@@ -303,7 +303,7 @@ export class RangeCursor implements Pinned {
 
   /** Adds a key to the window. Returns false when the window is full; the key then begins the next one. */
   #remember(key: Bytes, state: KeyState): boolean {
-    if (!this.#isDetaching && (this.#window.count === windowKeys || this.#ready.at > windowBytes)) {
+    if (!this.#isDetaching && (this.#window.count === workSizes.windowKeys || this.#ready.at > windowBytes)) {
       this.#beyond = key.slice();
       return false;
     }
@@ -371,7 +371,7 @@ export class RangeCursor implements Pinned {
     if (this.revision >= store.keptRevision) return store.stored(main, sub);
     let value = store.values.get(main, sub);
     if (value !== undefined) return value;
-    this.#spent += sliceCost / 32;
+    this.#spent += workSizes.readCost / 32;
     store.pins.viewOf(this.owner)?.scan(main, sub, main + 1, (_main, _sub, _tombstone, found) => {
       value = found;
       return false;
@@ -391,7 +391,7 @@ export class RangeCursor implements Pinned {
     out.at = at;
     this.#spent = 0;
     this.progress++;
-    while (!this.done && !this.lost && this.#spent < sliceCost) {
+    while (!this.done && !this.lost && this.#spent < workSizes.readCost) {
       if (!this.#writeReady(end) || !this.#writeValue(end)) break;
       this.done = !this.#prepare();
     }
@@ -469,8 +469,8 @@ export class RangeCursor implements Pinned {
     this.progress++;
     this.#beyond = undefined;
     const { index } = this.#store;
-    const next = index.scan(from, this.#end, this.#at, this.#refill, sliceCost / 2);
-    this.#spent += next === undefined ? this.#window.count : sliceCost / 2;
+    const next = index.scan(from, this.#end, this.#at, this.#refill, workSizes.readCost / 2);
+    this.#spent += next === undefined ? this.#window.count : workSizes.readCost / 2;
     this.#beyond ??= next;
   }
 

@@ -1,17 +1,19 @@
 // Proves: a sorted range returns what a stable sort returns, in either order, by number or by value, however the work
 // is sliced. Each value that is sorted by is read once, and entries beyond the limit take no memory.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, compareBytes, utf8 } from '../base/bytes.js';
 import { noLease } from '../base/ids.js';
 import { Random } from '../base/random.js';
 import { Budget } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import { RangeRequest, sortOrder, sortTarget } from '../wire/messages/kv-requests.js';
 import { PagedKeyIndex } from './index/paged-key-index.js';
 import type { KeyState, KeyVisitor } from './key-index.js';
 import { MemoryValues } from './memory-values.js';
 import { RangeQuery } from './range-query.js';
-import { RangeSelection, spareEntries } from './range-selection.js';
+import { RangeSelection } from './range-selection.js';
 import { Store } from './store.js';
 import { headBytesMax } from './value-heads.js';
 
@@ -63,7 +65,7 @@ function select(store: Store, wanted: RangeQuery, budget: Budget) {
     return true;
   };
   for (let next: Bytes | undefined = utf8('k'); next !== undefined; ) {
-    next = store.index.scan(next, undefined, 0, visit, spareEntries);
+    next = store.index.scan(next, undefined, 0, visit, workSizes.spareEntries);
     run(selection.settle());
   }
   run(selection.end());
@@ -93,7 +95,7 @@ for (const [name, prefix] of [
         ok(found.slices > 10);
         // Long values are read again, because they are equal in the part that is kept.
         if (prefix !== longPrefix) equal(reads, keyCount);
-        if (limit > 0) ok(found.entriesMost <= 2 * limit + 2 * spareEntries, `${found.entriesMost} entries`);
+        if (limit > 0) ok(found.entriesMost <= 2 * limit + 2 * workSizes.spareEntries, `${found.entriesMost} entries`);
       }
   });
 

@@ -8,9 +8,11 @@
  * Equal keys stay in key order, whether the sort is ascending or descending. etcd guarantees no order here, but sorts
  * small ranges this way.
  */
+
 import { compareBytes } from '../base/bytes.js';
 import { sortedIndexes } from '../base/merge-sort.js';
 import { type Budget, cost, valueCost, type Work } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import type { KeyState } from './key-index.js';
@@ -18,9 +20,6 @@ import { RangeEntries } from './range-entries.js';
 import type { RangeQuery } from './range-query.js';
 import type { Store } from './store.js';
 import { headBytesMax, ValueHeads } from './value-heads.js';
-
-/** Number of extra entries that may accumulate before the selection is sorted and cut. */
-export const spareEntries = 1024;
 
 /** Columns larger than this are not kept for the next range. */
 const keptEntries = 4096;
@@ -69,10 +68,10 @@ export class RangeSelection {
   bytesFor(key: Uint8Array, end: Uint8Array | undefined): number {
     const { limit, byValue } = this.#query;
     const { index, values } = this.#store;
-    if (limit > 0 && limit <= spareEntries) return 0;
+    if (limit > 0 && limit <= workSizes.spareEntries) return 0;
     const keys = Math.min(index.count(key, end, 0), 3 * limit || Number.POSITIVE_INFINITY);
     const headBytes = byValue ? Math.min(headBytesMax, values.sizeBytes() / (1 + index.liveKeys)) : 0;
-    return keys <= spareEntries ? 0 : keys * (entryBytes + headBytes);
+    return keys <= workSizes.spareEntries ? 0 : keys * (entryBytes + headBytes);
   }
 
   /** Frees the selection if it takes much memory. */
@@ -96,7 +95,7 @@ export class RangeSelection {
   /** Reads values and drops surplus entries. Call it regularly while adding keys. */
   *settle(): Work<void> {
     if (this.#heads !== undefined) yield* this.#readValues(this.#heads);
-    if (this.#query.sorted && this.entries.count >= 2 * this.#keptMax + spareEntries) yield* this.#keepBest();
+    if (this.#query.sorted && this.entries.count >= 2 * this.#keptMax + workSizes.spareEntries) yield* this.#keepBest();
   }
 
   *end(): Work<void> {
@@ -106,8 +105,8 @@ export class RangeSelection {
     const { returned } = this;
     for (let place = 0; place < returned; place++) {
       this.kvsBytes += rangeKvSize(this.entries.lengths[this.entryAt(place)] as number);
-      if ((place + 1) % spareEntries !== 0) continue;
-      this.#budget.left -= spareEntries * cost.comparison;
+      if ((place + 1) % workSizes.spareEntries !== 0) continue;
+      this.#budget.left -= workSizes.spareEntries * cost.comparison;
       if (this.#budget.left <= 0) yield;
     }
   }
@@ -157,7 +156,7 @@ export class RangeSelection {
     const [entries, heads] = [this.entries, this.#heads];
     const order = yield* this.#sort();
     const kept = new RangeEntries();
-    kept.reserve(2 * this.#keptMax + 2 * spareEntries);
+    kept.reserve(2 * this.#keptMax + 2 * workSizes.spareEntries);
     const keptHeads = heads && new ValueHeads();
     for (let place = 0; place < this.#keptMax; place++) {
       const entry = order[place] as number;

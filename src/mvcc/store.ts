@@ -10,11 +10,13 @@
  *
  * Invariant: every revision in the index is in the value store, with the length that the index states.
  */
+
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { MvccCounters } from '../base/counters.js';
 import { type Logger, silentLogger } from '../base/logger.js';
 import { type Budget, cost } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { ChangeListener, History, SizeListener } from './changes.js';
 import { Compactor } from './compaction.js';
@@ -41,9 +43,6 @@ export interface StoreOptions {
   /** The memory for all sorted and filtered ranges. By default, there is no limit. */
   readonly selectionBytes?: number;
 }
-
-/** Number of keys that one call looks at, including dead ones. */
-const scannedMax = 1024;
 
 export const storeDefaults: StoreOptions = { compactionBatchLimit: 1000, compactionSleepMs: 10 };
 
@@ -156,8 +155,8 @@ export class Store implements History {
       budget.left -= cost.key;
       return visit(name, state);
     };
-    const next = this.index.scan(key, end, this.at(revision), bounded, scannedMax);
-    if (next !== undefined) budget.left -= (scannedMax - visited) * cost.key;
+    const next = this.index.scan(key, end, this.at(revision), bounded, workSizes.scannedKeys);
+    if (next !== undefined) budget.left -= (workSizes.scannedKeys - visited) * cost.key;
     return cut ?? next;
   }
 

@@ -5,13 +5,13 @@ import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { KvApplier } from '../apply/kv-applier.js';
-import { heldBytesMax } from '../apply/txn.js';
 import { concatBytes, equalBytes, noBytes, utf8 } from '../base/bytes.js';
 import { ServerCounters } from '../base/counters.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { finish } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import { type RequestOpSchema, TxnRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
@@ -41,7 +41,7 @@ function start() {
     ...limits,
   };
   const method = new Map(kvMethods(parts)).get('/etcdserverpb.KV/Txn') as Method;
-  for (let i = 0; i < 10; i++) member.put(utf8(`k${i}`), new Uint8Array(heldBytesMax / 8).fill(i));
+  for (let i = 0; i < 10; i++) member.put(utf8(`k${i}`), new Uint8Array(workSizes.heldTxnBytes / 8).fill(i));
   const run = () => {
     while (taskQueue.run(0) === 0);
   };

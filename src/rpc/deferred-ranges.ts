@@ -7,7 +7,7 @@ import type { DeferredRange, Piece } from '../apply/answer-body.js';
 import { isDeferred } from '../apply/answer-body.js';
 import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { sliceCost } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import type { Detachment, Pinned } from '../mvcc/pins.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
@@ -80,7 +80,7 @@ export class DeferredRanges implements Pinned {
       this.#left.delete(range);
       return undefined;
     }
-    if (!cursor.plan(sliceCost / 2)) return noBytes;
+    if (!cursor.plan(workSizes.readCost / 2)) return noBytes;
     check(cursor.bodyBytes === range.length, 'a range has the same length whenever it is read at one revision');
     const part = new Uint8Array(Math.min(partBytes, this.#leftBytes));
     const length = cursor.fill(part, 0, part.length);

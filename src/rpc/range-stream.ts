@@ -9,7 +9,8 @@ import { rangeStreamAttributes } from '../apply/kind-attributes.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import { endOfKey } from '../base/range-ends.js';
 import type { TaskQueue } from '../base/task-queue.js';
-import { sliceCost, type Work } from '../base/work.js';
+import type { Work } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -25,7 +26,6 @@ import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable 
 import { PendingRead } from './pending-read.js';
 import { validateRangeStream } from './validate.js';
 
-const firstChunkKeys = 10;
 /** etcd sends all keys in one chunk if the limit is negative. Here, such a chunk has at most this many keys. */
 const wholeChunkKeys = 10_000;
 /** Maximum length of a chunk that has more than one key. */
@@ -86,7 +86,7 @@ class RangeStream {
     this.#parts = parts;
     this.#cursor = new RangeCursor(parts.store);
     this.#limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
-    this.#chunkKeys = request.limit < 0 ? wholeChunkKeys : Math.min(firstChunkKeys, this.#limit);
+    this.#chunkKeys = request.limit < 0 ? wholeChunkKeys : Math.min(workSizes.firstChunkKeys, this.#limit);
     this.#key = request.key;
   }
 
@@ -148,7 +148,7 @@ class RangeStream {
     for (;;) {
       const error = cursor.open(this.#ask(this.#chunkKeys, request.countOnly));
       if (error !== undefined) return error;
-      while (!cursor.plan(sliceCost)) {
+      while (!cursor.plan(workSizes.readCost)) {
         if (cursor.lost) return 'compacted';
         yield;
       }
@@ -184,7 +184,7 @@ class RangeStream {
     const cursor = this.#cursor;
     const error = cursor.open(this.#ask(0, true));
     if (error !== undefined) return error;
-    while (!cursor.plan(sliceCost) && !cursor.lost) yield;
+    while (!cursor.plan(workSizes.readCost) && !cursor.lost) yield;
     cursor.close();
     return cursor.lost ? 'compacted' : cursor.count;
   }

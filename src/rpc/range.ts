@@ -10,6 +10,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import type { TaskQueue } from '../base/task-queue.js';
+import { workSizes } from '../base/work-sizes.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
@@ -24,11 +25,6 @@ import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable 
 import { PendingRead } from './pending-read.js';
 import { validateRange } from './validate.js';
 
-/** A range is answered within its turn if it exceeds neither of these limits. */
-const wholeKeysMax = 4000;
-const wholeBytesMax = 1 << 17;
-
-const planKeys = 8000;
 /** Parts of 64 KiB that one slice may send: half a millisecond of copying out of the value store. */
 const partsPerSlice = 2;
 
@@ -117,7 +113,7 @@ export class RangeMethod extends LargeResponseMethod implements Method {
     const error = cursor.open(request);
     if (error !== undefined) return error;
     const revision = this.#store.revision;
-    if (!cursor.plan(wholeKeysMax) || cursor.bodyBytes > wholeBytesMax) {
+    if (!cursor.plan(workSizes.wholeRangeKeys) || cursor.bodyBytes > workSizes.wholeRangeBytes) {
       // The range is too large for one turn, so the call takes the cursor over, and the next request gets a new one.
       this.#cursor = new RangeCursor(this.#store);
       const [key, rangeEnd] = [request.key.slice(), request.rangeEnd.slice()];
@@ -180,7 +176,7 @@ function* sendLargeRange(call: Call, cursor: RangeCursor, answers: Answers, revi
     do {
       yield;
       if (cursor.lost) return 'compacted';
-    } while (!cursor.planned && !cursor.plan(planKeys));
+    } while (!cursor.planned && !cursor.plan(workSizes.readCost));
     const writer = answers.begin(revision);
     answers.header.write(writer);
     const length = writer.at + cursor.bodyBytes;

@@ -7,7 +7,7 @@ import type { KvApplier } from '../apply/kv-applier.js';
 import type { Outcome } from '../apply/outcome.js';
 import type { TxnApplier } from '../apply/txn.js';
 import type { TaskQueue } from '../base/task-queue.js';
-import { sliceCost } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import { Pin } from '../mvcc/pins.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
@@ -21,12 +21,6 @@ export interface ReadTxnParts {
   readonly taskQueue: TaskQueue;
   readonly answers: Answers;
 }
-
-/**
- * A transaction that costs no more than this always runs within its call. All more expensive ones share one slice per
- * turn.
- */
-const smallCost = 200;
 
 export class ReadTxns {
   readonly #parts: ReadTxnParts;
@@ -48,13 +42,13 @@ export class ReadTxns {
     const { kv, answers } = this.#parts;
     const { budget } = kv;
     const { turns } = answers.member;
-    if (turns !== this.#turns) this.#left = sliceCost;
+    if (turns !== this.#turns) this.#left = workSizes.readCost;
     this.#turns = turns;
-    const mayCost = Math.max(smallCost, this.#left);
+    const mayCost = Math.max(workSizes.smallTxnCost, this.#left);
     budget.left = mayCost;
     const step = this.#applier.read(request).next();
     const spent = mayCost - budget.left;
-    if (spent > smallCost) this.#left -= spent;
+    if (spent > workSizes.smallTxnCost) this.#left -= spent;
     if (step.done === true) return step.value;
     this.#applier.close();
     return undefined;

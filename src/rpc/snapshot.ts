@@ -11,6 +11,7 @@ import { sha256 } from '../base/digest.js';
 import { printBytes, printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import type { TaskQueue } from '../base/task-queue.js';
+import { workSizes } from '../base/work-sizes.js';
 import type { DatabaseDump } from '../member/ports/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
@@ -21,8 +22,6 @@ import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable 
 const blobBytes = 32 * 1024;
 /** The database is generated in pieces of 8 blobs: about 1 ms of work. */
 const pieceBytes = 8 * blobBytes;
-/** Bytes that one slice of planning reads. */
-const planBytes = 2 << 20;
 /** Interval for retries while a snapshot from the leader replaces the state. */
 const retryMs = 20;
 
@@ -94,7 +93,7 @@ function* sendSnapshot(call: Call, parts: SnapshotParts): ResponseSlices {
   });
   let beganMs: number;
   try {
-    while (!dump.plan(planBytes)) yield;
+    while (!dump.plan(workSizes.plannedDumpBytes)) yield;
     totalBytes = remaining = dump.sizeBytes;
     beganMs = nowMs();
     log.info('sending database snapshot to client', fields());

@@ -4,8 +4,9 @@
 
 import type { Slices, TaskQueue } from '../base/task-queue.js';
 import { withBudget } from '../base/work.js';
+import { workSizes } from '../base/work-sizes.js';
 import type { Assembled } from '../member/assembly.js';
-import { hashSliceBytes, kvHashing } from '../member/hashes/kv-hashing.js';
+import { kvHashing } from '../member/hashes/kv-hashing.js';
 import { hashAll } from '../mvcc/store-hashes.js';
 import type { StoreMaintenance } from '../rpc/maintenance.js';
 
@@ -20,7 +21,7 @@ export function storeMaintenance(
   function* hash(done: (sum: number) => void): Slices {
     const beganMs = member.nowMs();
     yield;
-    const sum = yield* withBudget(hashSliceBytes, (budget) => hashAll(store, budget));
+    const sum = yield* withBudget(workSizes.hashedBytes, (budget) => hashAll(store, budget));
     mvcc.hashSeconds.observe(secondsSince(beganMs));
     done(sum);
   }

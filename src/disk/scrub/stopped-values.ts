@@ -4,13 +4,13 @@ import { basename, join } from 'node:path';
 import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
+import { workSizes } from '../../base/work-sizes.js';
 import type { Damage } from '../../member/damage/status.js';
 import type { DamagedBlock, ExaminedValues } from '../../member/repair/examination.js';
 import {
   compareRevisions,
   endOfRevisions,
   type Position,
-  pageBytes,
   type RevisionRange,
   type Revisions,
   type Row,
@@ -99,7 +99,7 @@ export class StoppedValues implements ExaminedValues {
     let bytes = 0;
     for (const place of this.#places(from)) {
       if (compareRevisions(place.range.from, to) >= 0) return answer(true);
-      const found = bytes < pageBytes ? this.#rowsAt(place) : undefined;
+      const found = bytes < workSizes.repairPageBytes ? this.#rowsAt(place) : undefined;
       if (found === undefined) break;
       for (const row of found) {
         if (compareRevisions(row, to) >= 0) return answer(true);
@@ -115,7 +115,7 @@ export class StoppedValues implements ExaminedValues {
     let bytes = 0;
     for (const row of this.#files === undefined ? this.#unlistedRows() : this.#listedRows()) {
       const last = page.at(-1);
-      if (last !== undefined && (bytes >= pageBytes / 2 || compareRevisions(last, row) >= 0)) {
+      if (last !== undefined && (bytes >= workSizes.repairPageBytes / 2 || compareRevisions(last, row) >= 0)) {
         yield page;
         [page, bytes] = [[], 0];
       }

@@ -9,6 +9,7 @@ import { jsonText } from '../../base/json.js';
 import { Slab } from '../../base/slab.js';
 import type { Task } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
+import { workSizes } from '../../base/work-sizes.js';
 import { type Answer, isFault } from '../../v2/store.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import { clientOf } from '../audited-routes.js';
@@ -16,7 +17,7 @@ import { type Exchange, WholeBody } from '../exchange.js';
 import type { HttpResponse } from '../message.js';
 import { type KeyRequest, requestFault } from './key-request.js';
 import type { Keys } from './keys.js';
-import { nodesPerSlice, sendLargeListing } from './large-listing.js';
+import { sendLargeListing } from './large-listing.js';
 import { faultResponse } from './responses.js';
 import { failure, type Write } from './writes.js';
 
@@ -96,7 +97,7 @@ export class KeyCall extends WholeBody implements Write {
     if (asked.recursive) v2.stats.recursiveReads++;
     const listing = v2.stats.counted('gets', v2.read(asked.path, asked, wallMs()));
     if (isFault(listing)) return this.#answer(faultResponse(listing));
-    const body = listing.take(nodesPerSlice);
+    const body = listing.take(workSizes.listedNodes);
     if (listing.isWhole) return this.#reply(200, body);
     const { exchange } = this;
     if (exchange.ended) return this.#ended(200);

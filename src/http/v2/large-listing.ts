@@ -2,12 +2,11 @@
 
 import type { Slices, Task, TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
+import { workSizes } from '../../base/work-sizes.js';
 import type { Listing } from '../../v2/listing.js';
 import { keptBytesHigh, type Listings, type OpenListing } from '../../v2/listings.js';
 import type { Exchange } from '../exchange.js';
 
-/** Writing this many nodes takes about 2 ms. */
-export const nodesPerSlice = 1000;
 /** A client that takes nothing for this long has stopped reading. */
 const stalledMs = 1000;
 
@@ -59,7 +58,7 @@ function* writePieces(exchange: Exchange, listing: Listing, { listings, isAllowe
     const nowMs = yield waitingSinceMs === undefined ? 0 : stalledMs;
     if (exchange.ended || !isAllowed()) return;
     waitingSinceMs = exchange.writable ? undefined : (waitingSinceMs ?? nowMs);
-    if (waitingSinceMs === undefined) exchange.write(listing.take(nodesPerSlice).slice());
+    if (waitingSinceMs === undefined) exchange.write(listing.take(workSizes.listedNodes).slice());
     else if (nowMs - waitingSinceMs >= stalledMs && listings.keptBytes > keptBytesHigh) return;
   }
 }

@@ -4,12 +4,10 @@
 
 import type { Slices, TaskQueue } from '../../base/task-queue.js';
 import { withBudget } from '../../base/work.js';
+import { workSizes } from '../../base/work-sizes.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { RevisionRefusal, Store } from '../../mvcc/store.js';
 import { hashKv } from '../../mvcc/store-hashes.js';
-
-/** Bytes to read in one slice, which takes about 2 ms. */
-export const hashSliceBytes = 1 << 20;
 
 export type HashKvAnswer =
   | {
@@ -37,7 +35,7 @@ export function kvHashing(store: Store, taskQueue: TaskQueue, nowMs: () => numbe
     let result: KvHash | RevisionRefusal | undefined;
     while (result === undefined) {
       yield;
-      result = yield* withBudget(hashSliceBytes, (budget) => hashKv(store, revision, budget));
+      result = yield* withBudget(workSizes.hashedBytes, (budget) => hashKv(store, revision, budget));
     }
     store.counters.hashRevSeconds.observe((nowMs() - beganMs) / 1000);
     done(typeof result === 'string' ? { ok: false, error: result } : { ok: true, ...result, current: store.revision });

@@ -8,7 +8,9 @@
  * in the background. `onLoaded` then makes it ask again. If that read fails, all entries on disk count as compacted, and
  * the follower gets a snapshot.
  */
+
 import type { Logger } from '../../base/logger.js';
+import { workSizes } from '../../base/work-sizes.js';
 import { countWithin } from '../../raft/entry-size.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 import { noEntries } from '../../raft/message.js';
@@ -16,8 +18,6 @@ import type { Storage, Unreadable } from '../../raft/storage.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import { EntryReader, type LogFiles } from '../../wire/wal/entry-reader.js';
 
-/** The size of one read. It takes two turns, and a follower catches up only if it brings more than a busy leader appends in them. */
-const chunkBytes = 1 << 20;
 /** Each lagging follower reads at its own position. Beyond this many, the least recently used cursor is dropped. */
 const cursorsMax = 8;
 
@@ -117,7 +117,7 @@ export class RetainedLog implements Storage {
       while (last < index && memory.term(last + 1) === term) last++;
       memory.compact(last);
       const before = this.#runs.at(-1);
-      const merged = before?.term === term && before.bytes < chunkBytes ? this.#runs.pop() : undefined;
+      const merged = before?.term === term && before.bytes < workSizes.logChunkBytes ? this.#runs.pop() : undefined;
       this.#runs.push({ last, term, bytes: (merged?.bytes ?? 0) + dataBytes - memory.dataBytes });
     }
   }
@@ -145,7 +145,7 @@ export class RetainedLog implements Storage {
     const cursor = this.#cursors.find(
       ({ reader, entries }) => index <= reader.next && index >= reader.next - entries.length,
     ) ?? {
-      reader: new EntryReader(index, { files, chunkBytes, isCommitted }),
+      reader: new EntryReader(index, { files, chunkBytes: workSizes.logChunkBytes, isCommitted }),
       entries: noEntries,
       isReading: false,
     };

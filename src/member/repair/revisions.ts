@@ -5,17 +5,17 @@
  *     answer   checksum 8 | revision 8 | compacted 8 | is complete 8 | rows
  *     row      main 8 | sub 8 | 1 for a tombstone, plus 2 if dropped 8 | length 8 | value
  */
+
 import { type Bytes, concatBytes, uint64Bytes, uint64Of, utf8 } from '../../base/bytes.js';
 import { crc32c } from '../../base/crc32c.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import { fieldOf, jsonText } from '../../base/json.js';
+import { workSizes } from '../../base/work-sizes.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { countOf } from '../damage/status.js';
 import type { Peers } from '../ports/peers.js';
 
 export const revisionsPath = '/quorate/revisions';
-/** An answer ends with the row that passes this size. */
-export const pageBytes = 512 << 10;
 const headBytes = 32;
 const timeoutMs = 5000;
 
@@ -60,9 +60,9 @@ export function readRevisions(
     if (compareRevisions({ main, sub }, to) >= 0) return false;
     rows.push({ main, sub, isTombstone, isDropped: false, value: value.slice() });
     bytes += headBytes + value.length + skippedBytes;
-    return bytes < pageBytes;
+    return bytes < workSizes.repairPageBytes;
   });
-  return { rows, isComplete: bytes < pageBytes, revision, compacted: Math.max(0, compactedRevision) };
+  return { rows, isComplete: bytes < workSizes.repairPageBytes, revision, compacted: Math.max(0, compactedRevision) };
 }
 
 export function encodeRevisions({ rows, isComplete, revision, compacted }: Revisions): Bytes {

@@ -14,6 +14,7 @@ import { check } from '../../base/check.js';
 import type { ServerCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import { type Work, withBudget } from '../../base/work.js';
+import { workSizes } from '../../base/work-sizes.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { LeaseStore } from '../../lease/store.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
@@ -30,9 +31,6 @@ import type { World } from '../ports/world.js';
 import { loadMembers } from '../records/recorded-members.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
 import type { StateCommitter } from '../state/state-committer.js';
-
-/** Loading this many revisions or leases takes a few milliseconds. */
-const sliceRevisions = 4000;
 
 /** A component that must not use the store while it is being replaced. */
 export interface RestoringFollower {
@@ -128,13 +126,13 @@ export class Restoring {
   *#load(snapshot: Snapshot, indexed: number | undefined): Work<void> {
     const { store, leases, loadV2, log } = this.#parts;
     // Leases come first: keys are attached to them when the store is loaded, and one may say that there is a v2 store.
-    while (!leases.load(sliceRevisions)) yield;
+    while (!leases.load(workSizes.loadedRevisions)) yield;
     log.info('restored lease store');
     log.info('restoring mvcc store');
     do yield;
-    while (!loadV2(sliceRevisions));
+    while (!loadV2(workSizes.loadedRevisions));
     yield;
-    yield* withBudget(sliceRevisions, (budget) => loadStore(store, budget, indexed));
+    yield* withBudget(workSizes.loadedRevisions, (budget) => loadStore(store, budget, indexed));
     this.#loading = undefined;
     log.info('kvstore restored', { 'current-rev': store.revision });
     log.info('restored mvcc store', { 'consistent-index': snapshot.metadata.index });

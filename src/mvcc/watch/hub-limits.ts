@@ -29,6 +29,7 @@ export type HubLimits = ScanLimits & {
   readonly responseBytes: number;
 };
 
+/** The simulator lowers these, as it does `workSizes`. */
 export const usualLimits: HubLimits = {
   watchersMax: 2048,
   spreadMax: 10_000,

@@ -1,0 +1,54 @@
+/**
+ * The sizes at which the core cuts its work into slices, or takes the path for large inputs. No result and no file
+ * format depends on them. A slice takes about 2 ms at most.
+ *
+ * Shipped code only reads this table. The simulator lowers its values for the length of a run, so that a few keys take
+ * the paths of a million. Read a value where it is used, because a copy made at import time would miss that.
+ */
+import { sliceCost } from './work.js';
+
+export const workSizes = {
+  /** The cost of one slice of a read. See `work.ts`. */
+  readCost: sliceCost,
+  /** Keys that one scan of the index looks at, including dead ones. */
+  scannedKeys: 1024,
+  /** A range is answered within its turn if it exceeds neither of these limits. */
+  wholeRangeKeys: 4000,
+  wholeRangeBytes: 1 << 17,
+  /** Keys that a range remembers at a time, unless it needs all of them. */
+  windowKeys: 1024,
+  /** Extra entries that may accumulate before the selection of a sorted range is sorted and cut. */
+  spareEntries: 1024,
+  /** Keys in the first chunk of a `RangeStream`. */
+  firstChunkKeys: 10,
+
+  /** A read-only transaction that costs no more than this runs within its call. The others share one slice per turn. */
+  smallTxnCost: 200,
+  /** A range in a transaction is answered at once if its response is no longer than this. */
+  smallTxnRangeBytes: 4096,
+  /** A read-only transaction holds this much of its response. Further ranges are read as the response is sent. */
+  heldTxnBytes: 256 * 1024,
+  /** Operations of a transaction that are checked before the budget is looked at again. */
+  checkedOps: 1000,
+
+  /** Keys of a lease that are visited in one turn. */
+  leaseChainKeys: 1000,
+  /** Checking the permissions for this few keys of a lease again is cheaper than remembering them. */
+  recheckedLeaseKeys: 16,
+  /** Nodes of a v2 listing that one slice writes. */
+  listedNodes: 1000,
+
+  /** Bytes that one slice of hashing reads. */
+  hashedBytes: 1 << 20,
+  /** Bytes that one slice of planning a client's snapshot reads. */
+  plannedDumpBytes: 2 << 20,
+  /** Revisions or leases that one slice loads from a leader's snapshot. */
+  loadedRevisions: 4000,
+  /** Interval of automatic compactions in revision mode. */
+  revisionCompactionMs: 300_000,
+
+  /** One read of the log's files. It takes two turns, and must bring more than a busy leader appends in them. */
+  logChunkBytes: 1 << 20,
+  /** An answer to a member that repairs itself ends with the row that passes this size. */
+  repairPageBytes: 512 << 10,
+};

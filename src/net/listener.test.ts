@@ -17,6 +17,7 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { frameType, preface } from '../wire/http2/protocol.js';
 import { Http1Server, http1Limits } from './http1/server.js';
 import { Listener, type ListenerOptions, type Serving } from './listener.js';
+import { Turn } from './turn.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-listener-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -172,8 +173,9 @@ test('callbacks for the end of a turn run before its replies leave', async () =>
       late.push(call);
     },
   };
-  const listener = serving({ grpc: createGrpcServer(new Map([['/test.Echo/Unary', method]])) });
-  listener.onTurnEnd(() => {
+  const turn = new Turn();
+  const listener = serving({ grpc: createGrpcServer(new Map([['/test.Echo/Unary', method]])) }, { turn });
+  turn.onEnd(() => {
     if (late.length > 0) order.push('turn ends');
     for (const call of late.splice(0)) call.reply(utf8('batched'));
   });

@@ -5,7 +5,6 @@
  *     const listener = new Listener();
  *     await listener.listen({ url: 'http://127.0.0.1:2379' });       // clients can connect from here on
  *     await listener.listen({ url: 'https://10.0.0.1:2379', tls });
- *     listener.onTurnEnd(() => member.flush());                       // runs before the replies of a turn are written
  *     listener.serve({ grpc: createGrpcServer(services), http1: new Http1Server(serve, limits, turn) });
  *     ...
  *     await listener.close(5_000);
@@ -150,11 +149,6 @@ export class Listener {
 
   /** The clock that `Call.deadlineMs` refers to. */
   nowMs = (): number => performance.now();
-
-  /** `callback` runs at the end of every turn, before replies are written. */
-  onTurnEnd(callback: () => void): void {
-    this.#turn.onEnd(callback);
-  }
 
   /** Number of open connections in any state. */
   get connections(): number {

@@ -1,11 +1,10 @@
 /**
  * The responses of the key-value service. Stored `KeyValue` bytes are copied in as they are, and never encoded again.
  *
- * A range response is written in parts: header, key-values, end. `rangeResponseSize` gives its length before the first
- * value is read. The `values` of a range are whole encoded `KeyValue`s.
+ * A range response is written in parts: header, key-values, end. The `values` of a range are whole encoded `KeyValue`s.
  */
 import type { Bytes } from '../../base/bytes.js';
-import { bytesFieldSize, varintSize, type Writer } from '../proto/writer.js';
+import { bytesFieldSize, type Writer } from '../proto/writer.js';
 import type { ResponseHeader } from './response-header.js';
 
 export function writePutResponse(to: Writer, header: ResponseHeader, prevKv: Bytes | undefined): void {
@@ -15,15 +14,6 @@ export function writePutResponse(to: Writer, header: ResponseHeader, prevKv: Byt
 
 /** Number of bytes that a `KeyValue` of `length` bytes adds to a range response. */
 export const rangeKvSize = bytesFieldSize;
-
-/** `kvsBytes` is the sum of `rangeKvSize` over the returned key-values. */
-export function rangeResponseSize(header: ResponseHeader, kvsBytes: number, more: boolean, count: number): number {
-  return header.sizeBytes() + kvsBytes + rangeEndSize(more, count);
-}
-
-function rangeEndSize(more: boolean, count: number): number {
-  return (more ? 2 : 0) + (count === 0 ? 0 : 1 + varintSize(count));
-}
 
 /** Writes one `KeyValue`, given as `bytes[start, end)`. */
 export function writeRangeKv(to: Writer, bytes: Bytes, start: number, end: number): void {

@@ -14,14 +14,7 @@ import { int64Of } from '../proto/int64.js';
 import { Writer } from '../proto/writer.js';
 import { decodeGenerated } from './generated.js';
 import { KeyValue, keyOfKeyValue } from './key-value.js';
-import {
-  rangeKvSize,
-  rangeResponseSize,
-  writePutResponse,
-  writeRangeEnd,
-  writeRangeKv,
-  writeRangeKvPrefix,
-} from './kv-responses.js';
+import { rangeKvSize, writePutResponse, writeRangeEnd, writeRangeKv, writeRangeKvPrefix } from './kv-responses.js';
 import { writeLeaseKeepAliveResponse } from './lease-keep-alive.js';
 import { ResponseHeader } from './response-header.js';
 import {
@@ -130,7 +123,8 @@ test('a range written in parts has the length that was computed before the first
       }
       writeRangeEnd(to, more, count);
     });
-    equal(range.length, rangeResponseSize(header, size, more, count));
+    const end = written(() => writeRangeEnd(to, more, count));
+    equal(range.length, header.sizeBytes() + size + end.length);
     const meant = { header: plain, kvs: values.map(kv), more, count: BigInt(count) };
     deepEqual(fromBinary(rpc.RangeResponseSchema, range), create(rpc.RangeResponseSchema, meant));
   });

@@ -1,6 +1,6 @@
 /**
- * The framing that honest clients use for their calls, observed from the real clients (`tests/e2e/clients/crowd`) or, for
- * .NET, taken from the source.
+ * The framing that honest clients use for their calls, observed from the real clients or, for .NET,
+ * taken from the source.
  *
  *     settings    the client's settings by name, and `window`: what it adds to the connection's window
  *     begins      the frames that a call sends at once

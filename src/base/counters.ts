@@ -202,6 +202,8 @@ export class PeerCount {
   seen = false;
   /** Whose certificate was rejected when this member last dialed the peer. */
   rejectedCertificate: 'peer' | 'own' | undefined = undefined;
+  /** The least by which the peer's clock is ahead, or behind if negative. Undefined unless it answered the last probe. */
+  clockOffsetMs: number | undefined = undefined;
   disconnected = 0;
   sentBytes = 0;
   receivedBytes = 0;

@@ -235,6 +235,11 @@ export const advice = {
     text: 'The backup may stop or change when another member takes over.',
     steps: [{ text: 'Give all members the same --backup-* flags and the same encryption key.' }],
   },
+  clockDiffers: {
+    title: 'The clock on {name} differs from the other members by more than a second.',
+    text: 'Tokens and certificates may be rejected as expired or not yet valid.',
+    steps: [{ text: 'Synchronize the clocks, for example with NTP.' }],
+  },
   backupClockDiffers: {
     title: 'The clock on {name} differs from the other members by more than a second.',
     text: 'Unless most clocks agree, new writes can be restored only by revision, not by time.',

@@ -7,6 +7,7 @@
 import { accessFindings } from './access.js';
 import { backupFindings } from './backups.js';
 import { certificateFindings } from './certificates.js';
+import { clockFindings } from './clocks.js';
 import { dataFindings, integrityFindings } from './data.js';
 import type { Finding } from './finding.js';
 import { clustersOf, majorityOf } from './groups.js';
@@ -52,6 +53,7 @@ export function diagnose(cluster: ClusterState): readonly Finding[] {
     ...quotaFindings(own.members),
     ...speedFindings(own),
     ...backupFindings(own),
+    ...clockFindings(own.members),
     ...accessFindings(own.members),
     ...votingReplicaFindings(own.members),
     ...learnerLimitFindings(own.members),

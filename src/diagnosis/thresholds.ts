@@ -44,6 +44,8 @@ export const thresholds = {
   descriptorShare: 0.7,
   /** Less than the 30 days at which certificates of 90 days are commonly renewed. */
   certificateSeconds: 28 * day,
+  /** As for etcd's warning about clock drift. */
+  clockSeconds: 1,
   backupSeconds: 600,
   /** As a multiple of `--backup-verify-interval`, so that one verification may fail. */
   verifyIntervals: 2,

@@ -67,6 +67,7 @@ export const tenantShareMetric = 'quorate_tenant_usage_ratio';
 export const peerMetrics = {
   unlistedUrls: 'quorate_peer_urls_unlisted',
   rejectedCertificate: 'quorate_peer_certificate_rejected',
+  clockOffset: 'quorate_peer_clock_offset_seconds',
 } as const;
 
 /** The uses of a member's certificates, and the flag that names the file of each. */
@@ -89,6 +90,8 @@ export type Vitals = { readonly [Name in keyof typeof vitalMetrics]?: number } &
   readonly unlistedPeerUrls?: string;
   /** By the peer's ID: whose certificate was rejected, `peer` or `own`. */
   readonly rejectedCertificates?: Readonly<Record<string, string>>;
+  /** By the peer's ID: how many seconds its clock is ahead. */
+  readonly clockOffsets?: Readonly<Record<string, number>>;
 };
 
 export function vitalsOf(samplesOf: SamplesOf): Vitals {
@@ -101,6 +104,7 @@ export function vitalsOf(samplesOf: SamplesOf): Vitals {
   );
   const unlistedPeerUrls = samplesOf(peerMetrics.unlistedUrls)[0]?.[0].urls;
   const rejected = samplesOf(peerMetrics.rejectedCertificate).map(([{ peer, certificate }]) => [peer, certificate]);
+  const offsets = samplesOf(peerMetrics.clockOffset).map(([{ peer }, seconds]) => [peer, seconds]);
   const shares = samplesOf(tenantShareMetric).flatMap(([, share]) => (Number.isFinite(share) ? share : []));
   return {
     ...Object.fromEntries<number>(values),
@@ -108,6 +112,7 @@ export function vitalsOf(samplesOf: SamplesOf): Vitals {
     certificates: Object.fromEntries(certificates),
     ...(unlistedPeerUrls !== undefined && { unlistedPeerUrls }),
     ...(rejected.length > 0 && { rejectedCertificates: Object.fromEntries(rejected) }),
+    ...(offsets.length > 0 && { clockOffsets: Object.fromEntries(offsets) }),
   };
 }
 

@@ -36,6 +36,7 @@ function usedCounters() {
   peers.failedReceive('address');
   const peer = peers.of('2');
   peer.rejectedCertificate = 'peer';
+  peer.clockOffsetMs = 1;
   for (const [field, value] of Object.entries(peer)) {
     if (value instanceof Histogram) value.observe(1);
     else if (value === 0) Object.assign(peer, { [field]: 1 });

@@ -699,6 +699,7 @@ export const chinese = {
   'The clock on {name} differs from the other members by more than a second.': '{name} 的时钟与其他成员相差超过一秒。',
   'Unless most clocks agree, new writes can be restored only by revision, not by time.':
     '如果多数时钟不一致，新的写入只能按修订版本恢复，不能按时间恢复。',
+  'Tokens and certificates may be rejected as expired or not yet valid.': '令牌和证书可能因已过期或尚未生效而被拒绝。',
   'Synchronize the clocks, for example with NTP.': '请同步时钟，例如使用 NTP。',
   'backup settings differ': '备份设置不一致',
   'Give all members the same backup settings': '统一所有成员的备份设置',

@@ -28,7 +28,7 @@ export function diagnosisFamilies(certificates: Expirations, hasAutoCompaction: 
   ];
 }
 
-/** These have samples only while something is wrong. */
+/** Except for the clocks, these have samples only while something is wrong. */
 export function peeringFamilies(
   own: Member | undefined,
   advertised: readonly string[],
@@ -48,6 +48,15 @@ export function peeringFamilies(
       *samples() {
         for (const [peer, { rejectedCertificate: certificate }] of peers)
           if (certificate) yield [{ peer, certificate }, 1];
+      },
+    },
+    {
+      name: peerMetrics.clockOffset,
+      help: "The least by which a peer's clock is ahead of this member's, or behind it if negative, at the last probe.",
+      type: 'gauge',
+      *samples() {
+        for (const [peer, { clockOffsetMs }] of peers)
+          if (clockOffsetMs !== undefined) yield [{ peer }, Math.round(clockOffsetMs) / 1000];
       },
     },
   ];

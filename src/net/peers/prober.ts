@@ -66,6 +66,7 @@ export class Prober {
     this.#probes.stop();
     clearTimeout(this.#reportTimer);
     this.#giveUp();
+    this.#count.clockOffsetMs = undefined;
   }
 
   #probe(): void {
@@ -88,6 +89,7 @@ export class Prober {
     this.#healthy = serverMs !== undefined;
     if (serverMs === undefined) {
       this.#count.probes.failures++;
+      this.#count.clockOffsetMs = undefined;
       this.#error = answer.ok ? `unexpected probe response: ${answer.status}` : answer.why;
       return;
     }
@@ -96,6 +98,8 @@ export class Prober {
     this.#recentMs = [...this.#recentMs.slice(-3), tookMs];
     this.#roundTripMs = this.#roundTripMs * (1 - newestShare) + tookMs * newestShare;
     this.#driftMs = Date.now() - serverMs - tookMs / 2;
+    // The peer read its clock at some time during the round trip, so a slow answer must not look like a wrong clock.
+    this.#count.clockOffsetMs = Math.max(0, -this.#driftMs - tookMs / 2) - Math.max(0, this.#driftMs - tookMs / 2);
   }
 
   #report(): void {

@@ -1,5 +1,5 @@
-// Proves: `doctor` finds expiring and expired certificates and a missing compaction, of Quorate and of Go's etcd. It and
-// the dashboard tell of a repair.
+// Proves: `doctor` finds expiring and expired certificates, a wrong clock and a missing compaction, of Quorate and of
+// Go's etcd. It and the dashboard tell of a repair.
 import { doesNotMatch, equal, match } from 'node:assert/strict';
 import { closeSync, openSync, readdirSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { Certificates } from '../../harness/certificates.js';
 import { startCluster } from '../../harness/cluster.js';
 import { startMember } from '../../harness/member.js';
-import { run } from '../../harness/processes.js';
+import { outputOf, run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
@@ -91,4 +91,20 @@ test('a member that waits to be repaired', async (t) => {
   match(other.stdout, /m3 is repairing its data\. It is waiting for/);
   doesNotMatch(other.stdout, /No response from m3|m3 is running/);
   match(own.stderr, /is repairing its data \(waiting: /);
+});
+
+test('a clock that is off, without backups and beside a member of etcd', async (t) => {
+  const cluster = await startCluster(t, { programs: ['quorate', 'quorate', 'etcd'] });
+  const [first, second] = cluster.members;
+  const doctor = async () => (await run(commandOf('quoratectl', 'doctor', `--endpoints=${first.url}`))).stdout;
+  const offsets = () => first.series('quorate_peer_clock_offset_seconds');
+  await waitFor('both clocks', async () => (await offsets()).length === 2);
+  doesNotMatch(await doctor(), /clock/);
+
+  await second.stop();
+  const library = await outputOf(['faketime', '-m', '-f', '+0', 'printenv', 'LD_PRELOAD']);
+  const faked = { FAKETIME: '+5', FAKETIME_DONT_FAKE_MONOTONIC: '1', FAKETIME_FORCE_MONOTONIC_FIX: '0' };
+  Object.assign(second.env, { LD_PRELOAD: library.trim(), ...faked });
+  await cluster.start(second).ready();
+  await waitFor('the finding', async () => (await doctor()).includes('The clock on m2 differs from the other members'));
 });

@@ -1,0 +1,29 @@
+/** The rule about clocks. Each Quorate member measures those of its peers, including members of etcd. */
+import { type Finding, risky } from './finding.js';
+import { type MemberState, type Members, namesOf } from './state.js';
+import { thresholds } from './thresholds.js';
+
+export function clockFindings(members: Members): Finding[] {
+  const disagreements = disagreementsOf(members);
+  const most = Math.max(0, ...disagreements.values());
+  // A wrong clock disagrees with more clocks than a right one does. The rules about backups name their members themselves.
+  const wrong = members.filter(
+    (member) => most > 0 && disagreements.get(member) === most && member.vitals?.backupClockDiffers !== 1,
+  );
+  return wrong.length === 0 ? [] : [risky('clockDiffers', { name: namesOf(wrong) })];
+}
+
+/** Counts for each member the clocks that differ from its own, as seen by the member that has measured the most. */
+function disagreementsOf(members: Members): Map<MemberState, number> {
+  const [offsets = []] = members.map((judge) => offsetsFrom(judge, members)).sort((a, b) => b.length - a.length);
+  const differingFrom = (seconds: number) =>
+    offsets.filter(([, other]) => Math.abs(other - seconds) > thresholds.clockSeconds).length;
+  return new Map(offsets.map(([member, seconds]) => [member, differingFrom(seconds)]));
+}
+
+function offsetsFrom(judge: MemberState, members: Members): (readonly [MemberState, seconds: number])[] {
+  return members.flatMap((member) => {
+    const seconds = member === judge ? 0 : judge.vitals?.clockOffsets?.[member.id];
+    return seconds === undefined ? [] : [[member, seconds] as const];
+  });
+}

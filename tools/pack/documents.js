@@ -4,26 +4,32 @@
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { edited } from '../edits.js';
 import { root } from '../run.js';
 import { renamedIn } from './packages.js';
 
 /** Call it last: what is in `folder` by then can be linked to. */
 export function writeDocuments(wanted, folder) {
-  const { readme, readmeEdits, pages } = wanted;
+  const { readme, pages } = wanted;
   /** From places in the repository to places in the package. */
   const places = new Map([...pages.map((page) => [page, page]), [readme, 'README.md']]);
   const placeOf = (path) => places.get(path) ?? (existsSync(join(folder, path)) ? path : undefined);
   for (const [source, place] of places) {
-    const text = renamedIn(wanted, readFileSync(join(root, source), 'utf8'));
-    const edits = source === readme ? readmeEdits : [];
-    const edited = edits.reduce((before, [pattern, replacement]) => before.replace(pattern, replacement), text);
+    const original = readFileSync(join(root, source), 'utf8');
+    const text = renamedIn(wanted, source === readme ? editedReadme(wanted, original) : original);
     const file = join(folder, place);
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(
       file,
-      withLinks(edited, (target) => moved(target, source, place, placeOf)),
+      withLinks(text, (target) => moved(target, source, place, placeOf)),
     );
   }
+}
+
+/** For a release, `tools/publish/pages.js` has already replaced what the page says about building from a clone. */
+function editedReadme({ readme, readmeEdits, unpublishedEdits }, text) {
+  const isPublished = /^npm install .*@\d/m.test(text);
+  return edited(readme, text, [...readmeEdits, ...(isPublished ? [] : unpublishedEdits)]);
 }
 
 /** The target of a link after its page has moved, or undefined if the package does not have it. */

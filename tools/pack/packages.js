@@ -38,7 +38,8 @@ export const quorate = {
   requiredByPath: ['backup/aws-libraries.cjs'],
   folders: { 'dist/bundle': 'bundle', 'dist/ui': 'ui' },
   readme: 'README.md',
-  readmeEdits: [['Quorate is not on npm yet. ', '']],
+  readmeEdits: [],
+  unpublishedEdits: [['Quorate is not on npm yet. ', '']],
   renamed: {},
 };
 
@@ -53,9 +54,9 @@ export const client = {
   readme: 'docs/how-to/client.md',
   readmeEdits: [
     [/^# .*/, '# quorate-client'],
-    [/ It is not on npm yet, .*/, ''],
-    [/ The examples in this guide import from .*/, ''],
+    [/\*\*In the examples, replace .* That takes/, 'The full package takes'],
   ],
+  unpublishedEdits: [['It is not on npm yet, so run', 'Run']],
   pages: [
     'how-to/from-etcd3',
     'how-to/recipes',

@@ -5,6 +5,7 @@
  * workflow runs this on its own checkout, so that the packages and the site show the published addresses instead.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { edited } from '../edits.js';
 import { chartName, imageName, repositoryUrl } from '../release/addresses.js';
 import { installCommands, installInstructions } from './instructions.js';
 import { serverPackage } from './npm-names.js';
@@ -34,4 +35,4 @@ if (repositoryUrl === undefined || imageName === undefined) {
   process.exit(1);
 }
 for (const [path, passage, replacement] of edits)
-  writeFileSync(path, readFileSync(path, 'utf8').replace(passage, replacement));
+  writeFileSync(path, edited(path, readFileSync(path, 'utf8'), [[passage, replacement]]));

@@ -4,6 +4,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { edited } from '../edits.js';
 import { root } from '../run.js';
 import { command } from './commands.js';
 import {
@@ -60,7 +61,9 @@ function writeContent(installed, folder) {
   for (const name of runtimeNames) copy(join(installed, name), join(folder, systemFolder, name));
   // In /usr/bin, etcd's names belong to the packages etcd-server and etcd-client.
   for (const name of programNames) writeLink(join(folder, 'usr/bin', name), `../lib/quorate/${name}`);
-  const unit = deployed('quorate.service').replace(/^ExecStart=quorate\b/m, 'ExecStart=/usr/bin/quorate');
+  const unit = edited('deploy/quorate.service', deployed('quorate.service'), [
+    [/^ExecStart=quorate\b/m, 'ExecStart=/usr/bin/quorate'],
+  ]);
   writeFile(join(folder, 'usr/lib/systemd/system/quorate.service'), unit);
   writeFile(join(folder, settingsTemplate), deployed('quorate.default'));
   writeFile(join(folder, 'usr/share/lintian/overrides/quorate'), deployed('debian/lintian-overrides'));

@@ -1,7 +1,7 @@
 // Proves: the commands of the tour, in English and in Chinese, and of the first cluster print what the page shows. Those of
 // the tutorial on TLS and users set up a cluster that enforces its permissions. They are pasted into bash
 // and zsh, and only the ports are changed.
-import { equal, match, ok } from 'node:assert/strict';
+import { doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { symlinkSync } from 'node:fs';
@@ -126,4 +126,9 @@ for (const shell of shells)
     );
     match(child.stdout, /OK\nshop\/apples\n12\nb: 200\nshop: 000\nroot: 000\n/);
     match(child.stderr, /permission denied/);
+    const untracked = await run(pasted(shell, 'git init --quiet && git status --porcelain --untracked-files=all'), {
+      cwd,
+    });
+    match(untracked.stdout, /a\.log/);
+    doesNotMatch(untracked.stdout, /certs/);
   });

@@ -12,6 +12,7 @@ import { writeImage } from './release/image.js';
 import { writeImageRoot } from './release/image-root.js';
 import { writeInstallation } from './release/installation.js';
 import { stageNpmPackages, writeNpmPackages } from './release/npm-packages.js';
+import { writeRpm } from './release/rpm.js';
 import { sbomOf } from './release/sbom.js';
 import { cacheFolder, hostTarget, targets, version } from './release/targets.js';
 import { root } from './run.js';
@@ -31,7 +32,7 @@ const work = join(cacheFolder, `work-${process.pid}`);
 process.on('exit', () => rmSync(work, { recursive: true, force: true }));
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130));
 try {
-  requirePrograms();
+  requirePrograms(options.rootfs === undefined ? ['rpm'] : []);
   if (options.rootfs === undefined) await release(resolve(options.output ?? join(root, 'dist', 'release')));
   else await rootOnly(resolve(options.rootfs));
 } catch (error) {
@@ -93,6 +94,7 @@ async function release(output) {
     const installation = await writeInstallation(join(folder, name), { target, debian, staged });
     writeTarball(join(unfinished, `${name}.tar.gz`), installation.folder, options);
     await writeDeb(installation, { output: unfinished, work: join(folder, 'deb'), quick: options.quick });
+    writeRpm(join(folder, 'deb'), { target, version, output: unfinished, quick: options.quick });
     writeImage(installation, { file: join(unfinished, `${name}.oci.tar`), work: join(folder, 'image'), ...options });
     writeFile(join(unfinished, `${name}.cdx.json`), sbomOf(name, installation.components));
     writeFile(join(unfinished, `${name}.oci.cdx.json`), sbomOf(`${name}.oci`, installation.imageComponents));

@@ -63,7 +63,7 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update && apt-get install --yes patchelf
+      - run: apt-get update && apt-get install --yes patchelf rpm
       - run: npm run release
       - uses: actions/upload-artifact@v4
         with:

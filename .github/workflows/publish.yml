@@ -38,7 +38,7 @@ jobs:
       - id: pages
         uses: actions/configure-pages@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update && apt-get install --yes patchelf qemu-user-static
+      - run: apt-get update && apt-get install --yes patchelf rpm qemu-user-static
       - run: node tools/publish/pages.js
       - run: npm run release
         env:

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { cached } from '../../tools/release/files.js';
+import { rpmName } from '../../tools/release/rpm.js';
 import { cacheFolder, hostTarget, version } from '../../tools/release/targets.js';
 import { root } from './programs.js';
 import { tempDir } from './scope.js';
@@ -19,6 +20,7 @@ const { arch } = hostTarget();
 export const artifact = (ending, forArch = arch) =>
   join(releaseFolder, `quorate-${version}-linux-${forArch}.${ending}`);
 export const debFile = join(releaseFolder, `quorate_${version}_${arch}.deb`);
+export const rpmFile = join(releaseFolder, rpmName(version, hostTarget()));
 
 /** The folder of the unpacked archive. */
 export const archiveFolder = join(unpackedFolder, `quorate-${version}-linux-${arch}`);

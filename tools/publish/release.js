@@ -6,6 +6,7 @@ import { chartName, imageName, npmRepository } from '../release/addresses.js';
 import { command, ReleaseError } from '../release/commands.js';
 import { sha256Of } from '../release/files.js';
 import { npmNames } from '../release/npm-packages.js';
+import { rpmName } from '../release/rpm.js';
 import { targets, version } from '../release/targets.js';
 import { installCommands } from './instructions.js';
 
@@ -31,6 +32,7 @@ const variables = [
 const fileNames = [
   chartFile,
   ...npmNames.map((name) => `${name}-${version}.tgz`),
+  ...targets.map((target) => rpmName(version, target)),
   ...targets.flatMap(({ arch }) => [
     `quorate_${version}_${arch}.deb`,
     ...['tar.gz', 'cdx.json', 'oci.tar', 'oci.cdx.json'].map((ending) => `quorate-${version}-linux-${arch}.${ending}`),

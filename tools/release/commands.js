@@ -45,9 +45,10 @@ export function lookUp(program, args, notFound) {
 /** @param {string} program */
 export const isInstalled = (program) => spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined;
 
-export function requirePrograms() {
+/** @param {readonly string[]} others Programs that only some runs need. Each has the name of its Debian package. */
+export function requirePrograms(others) {
   if (process.platform !== 'linux' || !isInstalled('apt-get'))
     throw new ReleaseError('a release is built on Debian or Ubuntu, or in a container of either');
-  const missing = ['tar', 'gzip', 'patchelf'].filter((program) => !isInstalled(program));
+  const missing = ['tar', 'gzip', 'patchelf', ...others].filter((program) => !isInstalled(program));
   if (missing.length > 0) throw new ReleaseError(`programs are missing: run "apt-get install ${missing.join(' ')}"`);
 }

@@ -8,6 +8,7 @@ import { ReleaseError } from './commands.js';
 /**
  * @typedef {object} Target
  * @property {string} arch The name in Debian and in images.
+ * @property {string} rpmArch The name in RPM packages.
  * @property {string} cpu The name in Node and npm.
  * @property {string} triplet The folder of its libraries.
  * @property {string} emulator
@@ -21,6 +22,7 @@ export const nodeVersion = '26.15.1';
 export const targets = [
   {
     arch: 'amd64',
+    rpmArch: 'x86_64',
     cpu: 'x64',
     triplet: 'x86_64-linux-gnu',
     emulator: 'qemu-x86_64-static',
@@ -28,6 +30,7 @@ export const targets = [
   },
   {
     arch: 'arm64',
+    rpmArch: 'aarch64',
     cpu: 'arm64',
     triplet: 'aarch64-linux-gnu',
     emulator: 'qemu-aarch64-static',

@@ -15,7 +15,6 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect } from 'node:tls';
 import { gunzipSync } from 'node:zlib';
@@ -25,44 +24,15 @@ import { debFile, debianEtcdPackages, freshDebian } from '../../harness/release-
 import { tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
 import { checkMember } from './checks.js';
-import { Container } from './container.js';
+import { InstalledSystem, PATH, unit } from './installed-system.js';
 import { sandboxed } from './sandbox.js';
 
-const root = freshDebian({ after });
-const path = (name) => join(root, name);
-const read = (name) => readFileSync(path(name), 'utf8');
-const PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
+const system = new InstalledSystem(freshDebian({ after }));
+const { root, path, read, idsOf } = system;
 const debs = [debFile, ...debianEtcdPackages()].map((from, i) => ({ from, to: `/mnt/${i}.deb` }));
 const asRoot = (...args) => outputOf(sandboxed({ root, env: { PATH }, mounts: debs }, args));
+const systemctlCalls = (...args) => system.systemctlCalls(() => asRoot('dpkg', ...args));
 const settings = '/etc/default/quorate';
-const unit = '/usr/lib/systemd/system/quorate.service';
-
-const entriesOf = (text) =>
-  Object.fromEntries([...text.matchAll(/^(\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]));
-const idsOf = (user) => new RegExp(`^${user}:x:(\\d+):(\\d+):`, 'm').exec(read('/etc/passwd')).slice(1).map(Number);
-
-function startService(t) {
-  const { ExecStart, EnvironmentFile, User, WorkingDirectory } = entriesOf(read(unit));
-  const env = { PATH, ...entriesOf(read(EnvironmentFile)) };
-  const args = ExecStart.split(' ').flatMap((word) =>
-    word.startsWith('$') ? (env[word.slice(1)]?.split(' ') ?? []) : word,
-  );
-  return new Container(t, { root, env, user: idsOf(User).join(':'), cwd: WorkingDirectory }, args).ready();
-}
-
-/** The commands that a run of dpkg gives to systemd, on a machine where the service runs. */
-async function systemctlCalls(...args) {
-  mkdirSync(path('/run/systemd/system'), { recursive: true });
-  const script =
-    '#!/bin/sh\ncase "$*" in *is-enabled*) echo enabled ;; *is-active* | show*) ;; *) echo "$*" >>/calls ;; esac\n';
-  writeFileSync(path('/usr/bin/systemctl'), script, { mode: 0o755 });
-  writeFileSync(path('/calls'), '');
-  await asRoot('dpkg', ...args);
-  return read('/calls')
-    .replace(/--\S+ /g, '')
-    .trim()
-    .split('\n');
-}
 
 test("it installs next to Debian's etcd, and starts nothing", async () => {
   deepEqual(await systemctlCalls('--install', debs[0].to), ['daemon-reload']);
@@ -103,7 +73,7 @@ test('systemd accepts the unit', async () => {
 });
 
 test('the service runs a member', async (t) => {
-  const member = await startService(t);
+  const member = await system.startService(t);
   await checkMember(member, { etcdctl: '/usr/lib/quorate/etcdctl', url: 'http://localhost:2379' });
   equal(await member.stop(), 0);
   ok(existsSync(path('/var/lib/quorate/member/wal')));
@@ -134,7 +104,7 @@ test('the service takes a renewed certificate without a restart', async (t) => {
   const urls =
     'DAEMON_ARGS=--listen-client-urls=https://127.0.0.1:2379 --advertise-client-urls=https://127.0.0.1:2379\n';
   writeFileSync(path(settings), before.replace(/^#(ETCD_(CERT|KEY)_FILE)/gm, '$1') + urls);
-  const member = await startService(t);
+  const member = await system.startService(t);
   const first = await served();
   renew();
   await waitFor('the new certificate', async () => (await served()) !== first);
@@ -153,6 +123,6 @@ test('removing and purging keep the data', async (t) => {
   await asRoot('dpkg', '--purge', 'quorate');
   ok(!existsSync(path(settings)));
   await asRoot('dpkg', '--install', debs[0].to);
-  const member = await startService(t);
+  const member = await system.startService(t);
   notEqual(await member.exec('quoratectl', 'get', 'greeting'), '');
 });

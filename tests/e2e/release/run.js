@@ -16,6 +16,7 @@ const files = {
   archive: [debianRoot],
   copies: [debianRoot],
   package: [debianRoot, debianEtcdPackages],
+  rpm: [debianRoot],
   image: [],
   kubeadm: [kubernetesPrograms, () => goProgram('etcd-3.5')],
   files: [],

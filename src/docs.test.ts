@@ -16,6 +16,7 @@ function filesIn(folder: string, kind: RegExp): string[] {
 
 const pages = [
   ...readdirSync(root).filter((name) => name.endsWith('.md')),
+  'tests/README.md',
   ...['docs', 'examples', 'deploy'].flatMap((folder) => filesIn(folder, /\.md$/)),
 ];
 

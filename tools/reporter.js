@@ -17,16 +17,20 @@ export default async function* report(events) {
     if (type === 'test:stderr' || type === 'test:stdout') output += data.message;
     // Node's own totals are diagnostics too, but belong to no file.
     if (type === 'test:diagnostic' && data.file !== undefined) yield `         ${data.message}\n`;
-    const isTest = (type === 'test:pass' || type === 'test:fail') && data.details?.type !== 'suite';
-    if (!isTest) continue;
+    if (type !== 'test:pass' && type !== 'test:fail') continue;
+    // A file that shares its process is a suite named after the file.
+    const isShared = data.file?.endsWith('run-file.js');
     // Events arrive file by file. A file that fails to load is reported as a test named after the file.
-    const path = nameOf(data.file ?? data.name);
+    const path = nameOf(isShared ? data.name : (data.file ?? data.name));
     if (file?.path !== path) {
       if (file !== undefined) yield lineOf(file);
       file = { path, passed: 0, failed: 0, skipped: 0, ms: 0 };
       files.push(file);
     }
     if (data.nesting === 0) file.ms += data.details.duration_ms;
+    // A suite counts only if it fails by itself, as when a hook throws.
+    const isSuite = data.details.type === 'suite';
+    if (isSuite && (type === 'test:pass' || data.details.error.failureType === 'subtestsFailed')) continue;
     if (data.skip !== undefined && data.skip !== false) {
       file.skipped++;
       yield `skipped ${path}: ${data.name}${data.skip === true ? '' : ` (${data.skip})`}\n`;

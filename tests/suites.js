@@ -20,7 +20,7 @@ const nodeTest = (file) => ['--test', '--test-reporter=spec', file];
 const oneByOne = (...files) => ['--test', '--test-concurrency=1', '--test-reporter=spec', ...files];
 
 const clusterTools = ['go', 'micromamba', 'unshare', 'nsenter', 'ip', 'mount', 'curl', 'pgrep'];
-const releaseTools = ['npm', 'patchelf', 'umoci'];
+const releaseTools = ['npm', 'patchelf', 'rpm', 'umoci'];
 const artifactTools = [
   ...clusterTools,
   ...releaseTools,
@@ -32,7 +32,7 @@ const artifactTools = [
 ];
 const helmTools = ['go', 'git', 'micromamba', 'unshare', 'nsenter', 'chroot', 'ip', 'mount'];
 // dmsetup brings a library that the engine needs.
-const dockerTools = ['npm', 'patchelf', 'micromamba', 'unshare', 'ip', 'mount', 'iptables', 'dmsetup'];
+const dockerTools = ['npm', 'patchelf', 'rpm', 'micromamba', 'unshare', 'ip', 'mount', 'iptables', 'dmsetup'];
 const vmTools = [...releaseTools, 'go', 'unshare', 'ip', 'debootstrap', 'mkfs.ext4', 'qemu-system-x86_64', 'qemu-img'];
 
 const matrixTools = [
@@ -112,9 +112,17 @@ export const suites = [
   {
     name: 'upgrade',
     args: nodeTest('tests/e2e/upgrade.test.js'),
+    env: { UPGRADE_FROM: 'last' },
     needs: ['git', 'npm'],
     release: true,
-    proves: 'a cluster upgrades from every release and rolls back as documented, under writes, and loses nothing',
+    proves: 'a cluster upgrades from the last release of each format and rolls back, under writes, and loses nothing',
+  },
+  {
+    name: 'upgrade-rest',
+    args: nodeTest('tests/e2e/upgrade.test.js'),
+    env: { UPGRADE_FROM: 'rest' },
+    needs: ['git', 'npm'],
+    proves: 'a cluster upgrades from every other release and rolls back, under writes, and loses nothing',
   },
   {
     name: 'platform',
@@ -485,11 +493,11 @@ export const suites = [
   },
   {
     name: 'release',
-    args: ['tests/e2e/release/run.js', 'copies', 'package', 'image', 'kubeadm', 'files'],
+    args: ['tests/e2e/release/run.js', 'copies', 'package', 'rpm', 'image', 'kubeadm', 'files'],
     needs: artifactTools,
     alone: 'files',
     proves:
-      'the Debian package and the image run a member without Node, also for kubeadm, and the release builds reproducibly',
+      'the Debian package, the RPM and the image run a member without Node, also for kubeadm, and build reproducibly',
   },
   {
     name: 'docker',
@@ -695,8 +703,9 @@ export const suites = [
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: ['git'],
+    release: true,
     alone: 'time',
-    proves: 'the unit tests that take too long for `npm test` pass',
+    proves: 'the unit tests that take too long for the gate pass',
   },
   {
     name: 'node24',
@@ -954,10 +963,10 @@ export const suites = [
   },
   {
     name: 'documents',
-    args: [...nodeTest('tests/e2e/documents/tutorials.test.js'), 'tests/e2e/documents/new-ca.test.js'],
-    needs: ['openssl', 'curl', 'zsh'],
+    args: oneByOne(...['readme', 'tutorials', 'new-ca'].map((name) => `tests/e2e/documents/${name}.test.js`)),
+    needs: ['git', 'npm', 'openssl', 'curl', 'zsh'],
     alone: 'ports',
-    proves: 'the tutorials work when pasted into bash and zsh, and so does the change of a CA',
+    proves: "the READMEs' uses, the tutorials and the change of a CA work when they are pasted into a shell",
   },
   {
     name: 'logs',
@@ -974,7 +983,7 @@ export const suites = [
       'tests/e2e/diagnosis/no-quorum.test.js',
       'tests/e2e/diagnosis/secured-dashboard.test.js',
     ],
-    needs: ['go', 'chromium', 'openssl', 'certutil', 'pk12util', 'jq'],
+    needs: ['go', 'chromium', 'openssl', 'certutil', 'pk12util', 'jq', 'faketime'],
     proves:
       'doctor finds expiring certificates, and the dashboard works without a quorum and with a client certificate',
   },

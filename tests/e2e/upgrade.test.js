@@ -1,6 +1,7 @@
 // Proves: a cluster goes from each release to this version, member by member and under writes, with the commands of
 // docs/how-to/upgrades.md. It then goes back and forward again, unless the release is older than any rollback reaches.
-// Nothing is lost. `UPGRADE_ROUNDS` sets how often it goes there and back.
+// Nothing is lost. `UPGRADE_ROUNDS` sets how often it goes there and back. `UPGRADE_FROM=last` takes only the last
+// release of each data format, and `UPGRADE_FROM=rest` only the others.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,11 +14,15 @@ import { serves } from '../harness/kill-points.js';
 import { Member } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf, root } from '../harness/programs.js';
-import { readReleases } from '../harness/releases.js';
+import { lastOfEachFormat, readReleases } from '../harness/releases.js';
 import { call, fillState, logIn, readState } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
-const releases = readReleases().map((release) => ({ ...release, program: `quorate-${release.commit}` }));
+const all = readReleases();
+const last = lastOfEachFormat(all);
+const chosen = { all, last, rest: all.filter((release) => !last.includes(release)) }[process.env.UPGRADE_FROM ?? 'all'];
+ok(chosen, 'UPGRADE_FROM must be all, last or rest');
+const releases = chosen.map((release) => ({ ...release, program: `quorate-${release.commit}` }));
 const current = { program: 'quorate', dataFormat };
 /** The default of `quorateutl rollback`, and the oldest format that it writes. */
 const oldestFormat = 2;

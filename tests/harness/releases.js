@@ -17,6 +17,10 @@ const columns = ['release', 'date', 'commit', 'data format', 'backup format'];
 export const readReleases = () =>
   parseReleases(readFileSync(new URL('../../docs/how-to/upgrades.md', import.meta.url), 'utf8'));
 
+/** @type {(releases: Release[]) => Release[]} Takes them oldest first, so the last release is among the results. */
+export const lastOfEachFormat = (releases) =>
+  releases.filter((release) => release === releases.findLast(({ dataFormat }) => dataFormat === release.dataFormat));
+
 /**
  * Throws unless it understands every row, because a release that is left out would silently go untested.
  *

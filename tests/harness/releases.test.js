@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { releaseWithFormat } from '../../dist/cli/utl/rollback-command.js';
 import { dataFormat } from '../../dist/disk/data-format.js';
-import { parseReleases, readReleases } from './releases.js';
+import { lastOfEachFormat, parseReleases, readReleases } from './releases.js';
 
 const releases = readReleases();
 const head = '| release | date | commit | data format | backup format | more |\n| - | - | - | - | - | - |\n';
@@ -41,4 +41,12 @@ test('rollback names the newest release of each older format, with its commit if
     const isAmbiguous = releases.some((each) => each !== release && each.version === release.version);
     equal(releaseWithFormat[format], `${release.version}${isAmbiguous ? ` at commit ${release.commit}` : ''}`);
   }
+});
+
+test('the release check upgrades from the last release, and from the last one of each older format', () => {
+  const releases = [1, 2, 2, 3, 4, 4, 4].map((format, i) => ({ version: `0.${i}.0`, dataFormat: format }));
+  deepEqual(
+    lastOfEachFormat(releases).map(({ version }) => version),
+    ['0.0.0', '0.2.0', '0.3.0', '0.6.0'],
+  );
 });

@@ -46,31 +46,31 @@ export const rules = [
     'consensus',
     'src/raft/',
     `raft* transcripts codec simulator* peers bad-peers members mixed failures robustness* matrix* soak stalled-disk preferred-leader
-     catch-up repair replacement replicas* departures upgrade etcd-e2e etcd-common`,
+     catch-up repair replacement replicas* departures upgrade* etcd-e2e etcd-common`,
   ),
   rule(
     'the key-value store',
     'src/mvcc/',
     `twin corners history turns watch-framing robustness* etcd-e2e etcd-common mixed crash failures snapshot utl formats
-     upgrade memory scrub catch-up applications kubernetes client-faults backup-restore`,
+     upgrade* memory scrub catch-up applications kubernetes client-faults backup-restore`,
   ),
   rule(
     'leases',
     'src/lease/',
-    'leases renewals twin robustness* etcd-e2e etcd-common matrix* overload neighbors stalled-disk recipes client-faults upgrade',
+    'leases renewals twin robustness* etcd-e2e etcd-common matrix* overload neighbors stalled-disk recipes client-faults upgrade*',
   ),
   rule(
     'users and permissions',
     'src/auth/',
-    'auth guards twin etcd-e2e etcd-common ctl gateway v2 tls grpc-proxy recipes* client-restore documents formats upgrade',
+    'auth guards twin etcd-e2e etcd-common ctl gateway v2 tls grpc-proxy recipes* client-restore documents formats upgrade*',
   ),
   rule(
     'membership',
     'src/cluster/ src/cli/discovery/',
-    `members discovery replacement replicas* mixed moving* migrate-check in-place snapshot runbooks repair upgrade etcd-e2e
+    `members discovery replacement replicas* mixed moving* migrate-check in-place snapshot runbooks repair upgrade* etcd-e2e
      etcd-common helm*`,
   ),
-  rule('the v2 API', 'src/v2/ src/cli/ctl-v2/', 'v2 ctl-v2 proxy discovery formats upgrade in-place backup-restore'),
+  rule('the v2 API', 'src/v2/ src/cli/ctl-v2/', 'v2 ctl-v2 proxy discovery formats upgrade* in-place backup-restore'),
   rule(
     'the gRPC services',
     'src/rpc/',
@@ -86,7 +86,7 @@ export const rules = [
   rule(
     'storage',
     'src/disk/',
-    `wal crash damage* repair scrub soak failpoints robustness* matrix* failover formats upgrade directories *-disk in-place moving*
+    `wal crash damage* repair scrub soak failpoints robustness* matrix* failover formats upgrade* directories *-disk in-place moving*
      migrate-check snapshot utl runbooks replacement catch-up memory overload limits departures platform wine vm-power-*
      backup-repair backup-restore etcd-e2e`,
   ),
@@ -122,12 +122,12 @@ export const rules = [
     'quoratectl',
     'src/cli/ctl/',
     `ctl* prompts unattended screens operators usage quotas diagnosis etcd-e2e etcd-common documents runbooks replacement replicas moving* migrate-check
-     snapshot guards certificates-in-programs upgrade backup-* kubernetes-objects platform wine ${deployed}`,
+     snapshot guards certificates-in-programs upgrade* backup-* kubernetes-objects platform wine ${deployed}`,
   ),
   rule(
     'quorateutl',
     'src/cli/utl/',
-    `utl snapshot formats upgrade auth damage* directories runbooks in-place moving* client-restore etcd-e2e backup-*
+    `utl snapshot formats upgrade* auth damage* directories runbooks in-place moving* client-restore etcd-e2e backup-*
      platform wine ${deployed}`,
   ),
   rule("the release's executable", 'src/cli/launcher/', deployed),
@@ -142,16 +142,16 @@ export const rules = [
     'deploy/ tools/manifests.js tools/alerts.js tests/harness/kubernetes/etcd-chart/',
     `alerts workflow ${deployed}`,
   ),
-  rule('the release', 'tools/release.js tools/release/ LICENSE', deployed),
+  rule('the release', 'tools/release.js tools/release/ tools/edits.js LICENSE', deployed),
   rule(
     'the npm packages',
-    'tools/pack.js tools/pack/ tools/prepare.js tools/start.js examples/',
+    'tools/pack.js tools/pack/ tools/edits.js tools/prepare.js tools/start.js examples/',
     `${packed} installs deploy archive release publish`,
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
   rule('examples in other languages', 'docs/how-to/languages.md', 'languages'),
   rule('the site', 'site/ tools/site/ docs/ README*.md', 'site'),
-  rule('the runner of unit tests', 'tools/test.js tools/reporter.js', 'long node* wine'),
+  rule('the runner of unit tests', 'tools/test.js tools/test/ tools/reporter.js', 'long node* wine'),
   rule('publishing', 'tools/publish.js tools/publish/', 'publish npm-names'),
   rule('the workflow', '.github/workflows/', 'workflow'),
   { subject: 'the Go programs', paths: ['tests/go/'], suites: ({ needs }) => needs.includes('go') },
@@ -163,7 +163,7 @@ export const rules = [
     'the gate is enough',
     `api/ bench/ tests/selection/ tests/full.js tests/suites.js tests/durations.json tools/api* tools/api/ tools/check.js tools/gen* tools/gen/ tools/complete-lock.js
      tools/kubernetes-messages.js tools/put-path.js */tsconfig.json biome.json buf*.yaml .ci/run .github/ISSUE_TEMPLATE/
-     CHANGELOG.md CONTRIBUTING.md SECURITY.md`,
+     CHANGELOG.md CONTRIBUTING.md SECURITY.md tests/README.md`,
     '',
   ),
 ];

@@ -55,6 +55,8 @@ import { logExists } from './wal.js';
 export interface DiskStorageOptions extends V2Options {
   /** Default: the operating system. */
   readonly io?: Io;
+  /** See `StorageFaults`. */
+  readonly isLost?: () => boolean;
   readonly dir: string;
   /** Empty if the log is inside the data directory. */
   readonly walDir: string;
@@ -103,6 +105,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const snaps = new SnapDirectory(new ReservedDisk(space.data, { io }), folders.snap, checksum, log);
   const from = snaps.newest()?.metadata;
   const faults = new StorageFaults(dir, log, io);
+  faults.isLost = options.isLost ?? faults.isLost;
   // Defer the report, because the log may be in the middle of an append.
   const missing = (cause: Error) =>
     io.soon(() => faults.failed({ message: 'the disk failed; stopping', path: directory, cause }));
@@ -357,6 +360,11 @@ class DiskStorage implements Storage {
 
   onDamage(handler: DamageHandler): void {
     this.#parts.faults.handler = handler;
+  }
+
+  missing(damage: DamagedFile): void {
+    const { path } = damage;
+    if (!this.#isClosed) this.#parts.faults.failed({ message: 'the disk failed; stopping', path, cause: damage });
   }
 
   scrub(settings: ScrubSettings): void {

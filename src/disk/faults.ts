@@ -40,6 +40,8 @@ export interface Fault {
 
 export class StorageFaults {
   handler: DamageHandler | undefined;
+  /** Returns true if the directory is no longer the member's own. The member is then being stopped for that. */
+  isLost: () => boolean = () => false;
   readonly #dataDir: string;
   readonly #log: Logger;
   readonly #io: Io;
@@ -53,12 +55,12 @@ export class StorageFaults {
   /** Handles an error in optional work. Returns true if the cause is damage, and a repair has begun. */
   repairs(path: string, cause: unknown): boolean {
     const damage = this.#damageOf(path, cause);
-    return damage !== undefined && !this.#isDeleted && this.handler?.repairs(damage) === true;
+    return damage !== undefined && !this.isLost() && !this.#isDeleted && this.handler?.repairs(damage) === true;
   }
 
   /** Closing the storage ends the writes that wait for space. After a halt, the next start applies the log again. */
   isAbandoned(cause: unknown): boolean {
-    return isDiskFull(cause) && this.handler?.abandonsWrites() === true;
+    return this.isLost() || (isDiskFull(cause) && this.handler?.abandonsWrites() === true);
   }
 
   /** Handles an error in essential work. Begins a repair, or ends the process. */

@@ -8,6 +8,9 @@ export const valuesFolderOf = (dataDir: string): string => join(snapFolderOf(dat
 export const logFolderOf = ({ dataDir, walDir }: { readonly dataDir: string; readonly walDir: string }): string =>
   walDir || join(dataDir, 'member', 'wal');
 
+/** The folder in `member` with the files over which a restore was copied. */
+export const beforeRestoreName = 'before-restore';
+
 /** The file in `member` that names the last request of `quorateutl backup restore-once`. */
 export const restoreMarkerName = 'restored';
 export const restoreMarkerIn = (dataDir: string): string => join(dataDir, 'member', restoreMarkerName);

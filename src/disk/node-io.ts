@@ -8,6 +8,8 @@ import type { Bytes } from '../base/bytes.js';
 import { usableVolumeOf } from './free-space.js';
 import type { Io, OpenFile, OpenMode, RecodeWorker } from './io.js';
 import {
+  canMoveOpenFiles,
+  codeOf,
   keepBlocksPrivate,
   rename,
   renameNow,
@@ -188,6 +190,48 @@ class NodeFile implements OpenFile {
     return called((done) => fs.close(this.#descriptor, done));
   }
 }
+
+/** `unknown`: the path cannot be examined, which any call that uses it will report. */
+export type PathState = 'same' | 'missing' | 'other' | 'unknown';
+
+/** A file or folder, which is kept open so that the system cannot give its inode number to a new one. */
+export class HeldInode {
+  readonly #descriptor: number;
+  #identity: string;
+
+  private constructor(descriptor: number) {
+    this.#descriptor = descriptor;
+    this.#identity = identityOf(fs.fstatSync(descriptor, { bigint: true }));
+  }
+
+  /** Undefined if it cannot be opened, and on Windows, which itself refuses to move a running member's folders. */
+  static at(path: string): HeldInode | undefined {
+    if (!canMoveOpenFiles()) return undefined;
+    try {
+      return new HeldInode(fs.openSync(path, 'r'));
+    } catch {
+      return undefined;
+    }
+  }
+
+  stateAt(path: string): PathState {
+    try {
+      const found = identityOf(fs.statSync(path, { bigint: true }));
+      // Some network and overlay file systems renumber an inode that has not moved.
+      if (found !== this.#identity) this.#identity = identityOf(fs.fstatSync(this.#descriptor, { bigint: true }));
+      return found === this.#identity ? 'same' : 'other';
+    } catch (cause) {
+      if (codeOf(cause) === 'ESTALE') return 'other';
+      return codeOf(cause) === 'ENOENT' || codeOf(cause) === 'ENOTDIR' ? 'missing' : 'unknown';
+    }
+  }
+
+  close(): void {
+    fs.closeSync(this.#descriptor);
+  }
+}
+
+const identityOf = ({ dev, ino }: { readonly dev: bigint; readonly ino: bigint }): string => `${dev}-${ino}`;
 
 function startWorker(isUrgent: boolean): RecodeWorker {
   const resourceLimits = { maxYoungGenerationSizeMb: 2 };

@@ -8,7 +8,7 @@
 import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDurableFolders } from './make-folders.js';
-import { logFolderOf, restoreMarkerName, snapFolderOf } from './member-folders.js';
+import { beforeRestoreName, logFolderOf, restoreMarkerName, snapFolderOf } from './member-folders.js';
 import { codeOf, renameNow, syncFolderNow } from './platform.js';
 
 export interface MemberFolders {
@@ -27,6 +27,7 @@ const staying = new Set([
   'format',
   'reserve',
   restoreMarkerName,
+  beforeRestoreName,
   'wal',
   'snap',
   'damaged',
@@ -41,9 +42,13 @@ export function quarantineMember(folders: MemberFolders): string {
   const [unfinished, finished] = [join(member, 'replacing'), join(member, 'replaced')];
   makeDurableFolders(unfinished);
   // Move the log first, oldest segment first, so that a server refuses to start on any intermediate state.
-  move(logFolderOf(folders), join(unfinished, 'wal'), (name) => name.endsWith('.wal'));
-  move(snapFolderOf(folders.dataDir), join(unfinished, 'snap'), (name) => name !== 'lost+found' && name !== 'damaged');
-  move(member, unfinished, (name) => !staying.has(name));
+  moveEntries(logFolderOf(folders), join(unfinished, 'wal'), (name) => name.endsWith('.wal'));
+  moveEntries(
+    snapFolderOf(folders.dataDir),
+    join(unfinished, 'snap'),
+    (name) => name !== 'lost+found' && name !== 'damaged',
+  );
+  moveEntries(member, unfinished, (name) => !staying.has(name));
   rmSync(finished, { recursive: true, force: true });
   renameNow(unfinished, finished);
   syncFolderNow(member);
@@ -56,7 +61,8 @@ export function finishQuarantine(folders: MemberFolders): void {
   if (existsSync(join(folders.dataDir, 'member', 'replacing'))) quarantineMember(folders);
 }
 
-function move(from: string, to: string, isMoved: (name: string) => boolean): void {
+/** Moves some entries of a folder into another, which it creates. They are copied if that is on another file system. */
+export function moveEntries(from: string, to: string, isMoved: (name: string) => boolean): void {
   if (!existsSync(from)) return;
   makeDurableFolders(to);
   for (const name of readdirSync(from).filter(isMoved).sort()) {

@@ -5,31 +5,77 @@
  *     new member         entries with the first members, then requests
  *     restored member    entries with the first members, then a snapshot at the last of them, then requests
  */
-import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { decodeEntry } from '../wire/raftpb/codec.js';
+import { clusterIdOf } from '../cluster/ids.js';
+import { decodeEntry, decodeHardState } from '../wire/raftpb/codec.js';
 import { entryType } from '../wire/raftpb/types.js';
-import { parseSegmentName, recordType } from '../wire/wal/format.js';
-import { decodePosition } from '../wire/wal/records.js';
+import { listSegments } from '../wire/wal/directory.js';
+import { recordType, segmentName } from '../wire/wal/format.js';
+import { decodeMetadata, decodePosition, type SnapshotPosition } from '../wire/wal/records.js';
 import { SegmentReader } from '../wire/wal/segment-reader.js';
+import { SegmentWindow } from '../wire/wal/segment-window.js';
 import { checksum } from './checksum.js';
+import type { RestoredSegment } from './offline/copied-restore-plan.js';
 import { ReadOnlyDisk } from './offline/read-only-disk.js';
+
+const disk = new ReadOnlyDisk();
+/** Most starts need only the first few records. */
+const windowBytes = 64 << 10;
 
 /** `directory` must contain the first log segment. */
 export function isRestoredLog(directory: string): boolean {
-  const first = readdirSync(directory)
-    .filter((name) => parseSegmentName(name) !== undefined)
-    .sort()[0];
-  if (first === undefined) return false;
-  const { bytes, length } = new ReadOnlyDisk().read(join(directory, first));
+  const [first] = listSegments(disk.list(directory) ?? []).segments;
+  return first !== undefined && readSegment(join(directory, first.name), false).restored !== undefined;
+}
+
+/**
+ * Describes the first segment of a restored log. Returns undefined for any other log, and if the segment is damaged. It
+ * does so too if a member has used the log, unless `evenIfUsed`, which reads the whole segment.
+ */
+export function restoredSegmentIn(directory: string, { evenIfUsed = false } = {}): RestoredSegment | undefined {
+  const [first, second] = listSegments(disk.list(directory) ?? []).segments;
+  if (first?.name !== segmentName(0, 0)) return undefined;
+  const { restored, clusterId, lastIndex, isUnused, isWhole } = readSegment(join(directory, first.name), evenIfUsed);
+  if (restored === undefined || !isWhole) return undefined;
+  const continues = second?.sequence === 1 && second.firstIndex === lastIndex + 1;
+  return {
+    restoredIndex: restored.index,
+    lastIndex,
+    isUnused,
+    // Our restore also puts the snapshot's digest into the ID.
+    isByEtcd: clusterId === clusterIdOf(restored.confState?.voters ?? []),
+    later: second === undefined ? 'none' : continues ? 'continuing' : 'foreign',
+  };
+}
+
+function readSegment(path: string, evenIfUsed: boolean) {
+  const found = {
+    restored: undefined as SnapshotPosition | undefined,
+    clusterId: undefined as bigint | undefined,
+    lastIndex: 0,
+    isUnused: true,
+    isWhole: false,
+  };
   const reader = new SegmentReader(checksum);
-  reader.open(bytes, length, true);
-  while (reader.next()) {
+  for (const _ of new SegmentWindow(disk, windowBytes).records(path, reader, true)) {
     const data = [reader.bytes, reader.dataStart, reader.dataEnd] as const;
-    if (reader.type === recordType.snapshot && (decodePosition(...data)?.index ?? 0) > 0) return true;
-    if (reader.type !== recordType.entry) continue;
-    const entry = decodeEntry(...data);
-    if (typeof entry === 'number' || (entry.type === entryType.normal && entry.data.length > 0)) return false;
+    if (reader.type === recordType.metadata)
+      found.clusterId = decodeMetadata(reader.bytes.slice(reader.dataStart, reader.dataEnd))?.clusterId;
+    else if (reader.type === recordType.snapshot) {
+      const position = decodePosition(...data);
+      if (position !== undefined && position.index > 0) found.restored ??= position;
+      found.lastIndex = Math.max(found.lastIndex, position?.index ?? 0);
+    } else if (reader.type === recordType.state) {
+      const state = decodeHardState(...data);
+      if (typeof state === 'number' || state.term > 1) found.isUnused = false;
+    } else if (reader.type === recordType.entry) {
+      const entry = decodeEntry(...data);
+      if (typeof entry === 'number') return found;
+      if (found.restored !== undefined) found.isUnused = false;
+      else if (entry.type === entryType.normal && entry.data.length > 0) return found;
+      found.lastIndex = entry.index;
+    }
+    if (found.restored !== undefined && !found.isUnused && !evenIfUsed) return found;
   }
-  return false;
+  return { ...found, isWhole: reader.end?.kind === 'clean' };
 }

@@ -6,7 +6,7 @@
 import { Unservable } from '../base/unservable.js';
 import { isFromBackup } from '../member/log/recovered-log.js';
 import { withoutPayloads } from '../wire/wal/replay.js';
-import { isGoDataDir } from './go-data-dir.js';
+import { hasGoDatabase } from './go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { recoveredOf } from './member-log.js';
 import { appliedInDatabase } from './offline/conversion.js';
@@ -24,7 +24,7 @@ export function refuseStaleLog(dataDir: string, walDir: string): void {
   if (!logExists(inside) || !logExists(walDir)) return;
   const restoredAt = restoredIndexOf(inside);
   if (restoredAt === undefined || restoredIndexOf(walDir) !== undefined) return;
-  const applied = isGoDataDir(dataDir)
+  const applied = hasGoDatabase(dataDir)
     ? appliedInDatabase(dataDir)
     : checkCatalog(folderInUse(valuesFolderOf(dataDir)));
   if (applied > restoredAt) return;

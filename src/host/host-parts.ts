@@ -3,6 +3,8 @@ import { performance } from 'node:perf_hooks';
 import type { CreateBackups } from '../backup/member/service.js';
 import type { Counters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
+import type { Io } from '../disk/io.js';
+import { nodeIo } from '../disk/node-io.js';
 import type { Identity, Storage } from '../disk/storage.js';
 import { memoryPlanOf } from '../member/config/memory-plan.js';
 import { shareDescriptors } from '../net/connections.js';
@@ -13,6 +15,7 @@ import { SecureDialing } from '../net/tls/secure-dialing.js';
 import { Turn } from '../net/turn.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import type { Replacement } from './bootstrap/replacement/replacement.js';
+import type { DirectoryWatch } from './directory-watch.js';
 import type { HostOptions } from './host-options.js';
 import { Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process/process-stats.js';
@@ -31,6 +34,8 @@ export class HostParts {
   readonly watch: ProcessWatch;
   /** The storage that is open now. Its files count against the limit of descriptors. */
   storage: Storage | undefined;
+  /** Set once the data directory is locked. It outlasts `close`, because the storage is closed after that. */
+  directoryWatch: DirectoryWatch | undefined;
   readonly #options: HostOptions;
   #closing: Promise<void> | undefined;
 
@@ -57,6 +62,11 @@ export class HostParts {
       clientConnections: () => shares.clients.count,
       waitingPasswords: () => this.passwords.waiting,
     });
+  }
+
+  /** The way to the files of the data directory. */
+  get io(): Io {
+    return this.directoryWatch?.own.io ?? nodeIo;
   }
 
   connect({ memberId, clusterId }: Identity, events: PeerEvents): PeerTransport {

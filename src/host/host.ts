@@ -15,6 +15,7 @@ import type { Logger } from '../base/logger.js';
 import { timerDelayMs } from '../base/timer-limit.js';
 import { missingData } from '../disk/data-dir.js';
 import { diskStorage } from '../disk/disk-storage.js';
+import { settleCopiedRestore } from '../disk/offline/copied-restore.js';
 import { finishQuarantine, hasQuarantine, quarantineMember } from '../disk/quarantine-member.js';
 import { repairDirectory } from '../disk/repair-directory.js';
 import { type Identity, memoryStorage, type Storage } from '../disk/storage.js';
@@ -27,6 +28,7 @@ import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
 import { warnIfCopied } from './bootstrap/copied-directory.js';
 import { answerWhileComparing } from './bootstrap/peer-states.js';
 import { isEmpty, type StartState, startStateOf } from './bootstrap/start-state.js';
+import { DirectoryWatch } from './directory-watch.js';
 import type { HostOptions } from './host-options.js';
 import { HostParts } from './host-parts.js';
 import { RunningServer } from './running-server.js';
@@ -41,27 +43,36 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   const replacement = await loadReplacement(options, log, counters);
   const parts = new HostParts(options, { log, counters, createBackups, replacement });
   const folders = { dataDir: urls.dataDir, walDir: disk?.walDir ?? '' };
-  const openDirectory = () =>
-    disk && repairDirectory({ ...disk, dir: urls.dataDir, isEnabled: member.autoRepair && !forceNewCluster, log });
+  const isEnabled = member.autoRepair && !forceNewCluster;
+  const openDirectory = () => disk && repairDirectory({ ...disk, io: parts.io, dir: urls.dataDir, isEnabled, log });
   try {
     // 1. Bind the ports, so that a busy one stops the start before any data is written. Connections wait until
     //    their port is served, but a restarted member of a cluster sends clients away while another voter serves.
     await parts.ports.bind(urls, options.tls);
 
-    // 2. Read what the last process has left unfinished in the data directory: a quarantine, a repair or a conflict.
-    if (disk !== undefined) await options.lockDataDir?.();
+    // 2. Look for a restore that was copied over the data directory, and read what the last process has left
+    //    unfinished there: a quarantine, a repair or a conflict.
+    if (disk !== undefined) {
+      await options.lockDataDir?.();
+      settleCopiedRestore(folders, log);
+      parts.directoryWatch = new DirectoryWatch(folders, { log, isEmbedded: options.isEmbedded === true });
+    }
     if (replacement !== undefined) finishQuarantine(folders);
     const directory = openDirectory();
 
     // 3. The lifecycle decides what comes next (`member/lifecycle/lifecycle.ts`). Without damage, that is `open`.
     const host = new SupervisedHost(options, parts, directory, {
       open: (link) => openServer(options, parts, link),
-      quarantine: () => ({ path: quarantineMember(folders), directory: openDirectory() }),
+      quarantine() {
+        parts.directoryWatch?.own.require();
+        return { path: quarantineMember(folders), directory: openDirectory() };
+      },
     });
     await host.begun;
     return host;
   } catch (cause) {
     await parts.close();
+    parts.directoryWatch?.close();
     throw cause;
   }
 }
@@ -134,14 +145,16 @@ async function loadReplacement({ replacement }: HostOptions, log: Logger, { serv
   });
 }
 
-async function openStorage(options: HostOptions, { log, counters }: HostParts, identity: () => Promise<Identity>) {
+async function openStorage(options: HostOptions, parts: HostParts, identity: () => Promise<Identity>) {
+  const { log, counters, io, directoryWatch } = parts;
   const { disk, urls, forceNewCluster = false } = options;
   if (disk === undefined) return memoryStorage(await identity());
   options.beforeOpen?.();
   const { servesV2, quotaBytes, memoryLimitBytes } = options.member;
   const limits = { quotaBytes, memoryLimitBytes };
   const own = { dir: urls.dataDir, servesV2, forceNewCluster, log, counters: counters.disk };
-  return diskStorage({ ...disk, ...limits, ...own }, identity);
+  const isLost = () => directoryWatch?.own.check().state === 'lost';
+  return diskStorage({ ...disk, ...limits, ...own, io, isLost }, identity);
 }
 
 /** Determines this member's identity and its peers, at most once, and only if the log does not contain them. */

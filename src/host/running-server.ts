@@ -77,7 +77,7 @@ export class RunningServer {
     this.#lifecycle.restored(storage.identity, store.revision, members.version);
     ports.servePeers((exchange) => this.#peers.serve(exchange) ?? server.http.peer(exchange));
     this.#lifecycle.servingPeers(ports.peerAddresses);
-    watchStorage(storage, server, link, { isEmbedded: this.#options.isEmbedded === true });
+    watchStorage(storage, server, link, { io: this.#parts.io, isEmbedded: this.#options.isEmbedded === true });
   }
 
   serveClients(): void {
@@ -195,7 +195,7 @@ export class RunningServer {
       received: (message) => this.server.received(message),
       unreachable: (id) => this.server.assembled.member.loop.unreachable(id),
       removedByPeer: (peer) => this.server.assembled.departure.removedByPeer(peer),
-      ...snapshotStoreOf(storage, () => this.server, directory),
+      ...snapshotStoreOf(storage, () => this.server, directory, this.#parts.io),
       exportFiles: () => storage.exportFiles?.((cause) => this.server.assembled.boundary.caught(cause)),
       isRemoved: (id) => this.server.assembled.members.isRemoved(id),
     };

@@ -5,7 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { check } from '../base/check.js';
-import { nodeIo } from '../disk/node-io.js';
+import type { DamagedFile } from '../disk/damage.js';
 import { damageIn } from '../disk/repair-directory.js';
 import { stoppedFiles } from '../disk/scrub/stopped-files.js';
 import { bodiless, type Serve } from '../http/exchange.js';
@@ -90,7 +90,18 @@ export class SupervisedHost implements Host, SupervisedMachine {
     this.#ticker = new Ticker(heartbeatMs, () => this.#attempt(() => this.#supervisor.tick()));
     if (options.isBackground === true) this.#ticker.unref();
     if (directory?.knowsPeers === true && options.forceNewCluster !== true) this.#holdOrSendAway(directory, electionMs);
+    const missing = (damage: DamagedFile) => this.#missing(damage, options.isEmbedded === true);
+    if (parts.directoryWatch !== undefined) parts.directoryWatch.member = { failed: this.#fail, missing };
     this.#supervisor.start(options.forceNewCluster === true);
+  }
+
+  /** Without a running server, the files are being opened, repaired or closed. */
+  #missing(damage: DamagedFile, isEmbedded: boolean): void {
+    const { member } = this;
+    if (member === undefined || member.mode.current === 'halted' || this.#stopping.signal.aborted) return;
+    // The storage ends the process if no repair is possible.
+    if (isEmbedded) member.boundary.caught(damage);
+    else this.#parts.storage?.missing?.(damage);
   }
 
   #holdOrSendAway({ identity }: RepairDirectory, electionMs: number): void {
@@ -107,7 +118,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
   }
 
   #storedIn(directory: RepairDirectory | undefined): Stored | undefined {
-    return directory && { directory, files: stoppedFiles(nodeIo, directory.options, this.#fail) };
+    return directory && { directory, files: stoppedFiles(this.#parts.io, directory.options, this.#fail) };
   }
 
   stop(): Promise<void> {
@@ -205,7 +216,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
         warnOfReportedRemoval(this.#parts.log, peer);
         this.#supervisor.report({ kind: 'end', ending: { why: 'removed' } });
       },
-      ...haltedSnapshotStore({ io: nodeIo, directory, counters }),
+      ...haltedSnapshotStore({ io: this.#parts.io, directory, counters }),
       isRemoved: () => false,
     });
     this.#peers = transport;
@@ -248,6 +259,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
     Promise.resolve()
       .then(() => this.#peers?.stop())
       .then(() => this.#run?.stop(ending.why === 'asked') ?? this.#parts.close())
+      .finally(() => this.#parts.directoryWatch?.close())
       .finally(settle)
       .then(this.#stopped.resolve, this.#stopped.reject);
   }

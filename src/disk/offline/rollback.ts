@@ -13,7 +13,7 @@ import { printBytes } from '../../base/go-text.js';
 import { buckets, savedIndexKey } from '../../mvcc/buckets.js';
 import { checkFormat, formatFileOf, oldLockOf, writeFormat } from '../data-format.js';
 import { hasGoDatabase, refuseFilledPlaceholder, restoreOldPlaceholder } from '../go-data-dir.js';
-import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
+import { beforeRestoreName, snapFolderOf, valuesFolderOf } from '../member-folders.js';
 import { nativeFault } from '../native-packages.js';
 import { nodeIo } from '../node-io.js';
 import { syncFolderNow } from '../platform.js';
@@ -36,6 +36,7 @@ export type OlderFormat = 2 | 3;
  */
 const harmlessNames = [
   'backup-verify',
+  beforeRestoreName,
   'damaged',
   'etcd-original',
   'format',

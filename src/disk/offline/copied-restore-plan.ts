@@ -1,0 +1,61 @@
+/**
+ * Decides how a member starts if a restored folder was copied over its data directory. The copy overwrites the first log
+ * segment and adds the restored state, but leaves the rest of the old files.
+ *
+ *     restored by      its state                 what it leaves of an old member
+ *     etcdutl          `member/snap/db`          the values, `.snap` files, later segments
+ *     quorateutl       `member/snap/values`      etcd's database, some value files, `.snap` files, later segments
+ *
+ * The log says which state is the member's. Like etcd, a member serves the restore if that has replaced the whole log.
+ */
+
+/** The first log segment, if a restore has created it. */
+export interface RestoredSegment {
+  /** The index of the snapshot that the restore has written. Its state has that applied index. */
+  readonly restoredIndex: number;
+  readonly lastIndex: number;
+  /** No member has added an entry or begun a term. */
+  readonly isUnused: boolean;
+  readonly isByEtcd: boolean;
+  /** Whether there are more segments, and whether they continue this one. */
+  readonly later: 'none' | 'continuing' | 'foreign';
+}
+
+export interface CopiedRestoreFacts {
+  readonly segment: RestoredSegment;
+  /** The applied indexes of etcd's database and of the values. Undefined if they are missing or cannot be read. */
+  readonly database: number | undefined;
+  readonly values: number | undefined;
+  /** The database is a snapshot file, which no restore leaves there. */
+  readonly isSnapshotFile: boolean;
+  /** A conversion has got as far as saving etcd's files. */
+  readonly hasEtcdOriginal: boolean;
+}
+
+export type CopiedRestorePlan =
+  /** Nothing shows a copy. The usual checks of a start apply. */
+  | { readonly do: 'nothing' }
+  /** Sets aside whatever does not belong to this state. */
+  | { readonly do: 'keep'; readonly state: 'database' | 'values' }
+  | { readonly do: 'refuse'; readonly why: 'mixedLog' | 'oldState' };
+
+export function planCopiedRestore(facts: CopiedRestoreFacts): CopiedRestorePlan {
+  const { segment, database, values } = facts;
+  const { restoredIndex, lastIndex, isUnused, later } = segment;
+  if (later === 'foreign') return { do: 'refuse', why: 'mixedLog' };
+  if (later === 'continuing' || facts.isSnapshotFile) return { do: 'nothing' };
+  const isAhead = (applied = 0) => applied > lastIndex;
+  if (!isUnused) {
+    // etcd has run on the restored folder before it was copied.
+    const isOfLog = database !== undefined && database > restoredIndex && !isAhead(database);
+    return isOfLog && isAhead(values) ? { do: 'keep', state: 'database' } : { do: 'nothing' };
+  }
+  if (database === restoredIndex && values === restoredIndex) {
+    // The values are the result of an interrupted conversion, which begins again.
+    if (facts.hasEtcdOriginal) return { do: 'nothing' };
+    return { do: 'keep', state: segment.isByEtcd ? 'database' : 'values' };
+  }
+  if (database === restoredIndex) return { do: 'keep', state: 'database' };
+  if (values === restoredIndex) return { do: 'keep', state: 'values' };
+  return isAhead(database) || isAhead(values) ? { do: 'refuse', why: 'oldState' } : { do: 'nothing' };
+}

@@ -1,0 +1,116 @@
+/**
+ * Carries out `planCopiedRestore` at a start, before anything else reads the directory. The old files go to
+ * `member/before-restore/N`, which has the layout of a data directory. Only a person deletes them.
+ *
+ * Rule: the restored files and the log are not touched, so a start after a crash comes to the same decision.
+ */
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import { isBug } from '../../base/check.js';
+import type { Logger } from '../../base/logger.js';
+import { Unservable } from '../../base/unservable.js';
+import { readMarker } from '../../member/damage/marker.js';
+import { snapName } from '../../wire/wal/snap-file.js';
+import { NodeDisk } from '../disk.js';
+import { databaseIn, hasGoDatabase } from '../go-data-dir.js';
+import { beforeRestoreName, logFolderOf, snapFolderOf, valuesFolderOf } from '../member-folders.js';
+import { type MemberFolders, moveEntries } from '../quarantine-member.js';
+import { restoredSegmentIn } from '../restored-log.js';
+import { catalogIn } from '../values/catalog-entries.js';
+import { checkCatalog, readCatalog } from '../values/stopped-catalog.js';
+import { valueFileName } from '../values/value-file.js';
+import { appliedInDatabase, etcdOriginalDir } from './conversion.js';
+import { type CopiedRestoreFacts, planCopiedRestore } from './copied-restore-plan.js';
+
+/** What a member records about its place in a cluster. A repair or a conflict of the old data must not go on. */
+const recordNames = ['identity', 'repair', 'conflict'];
+
+/** The directory must be locked. Throws `Unservable`, and changes nothing, if the restore cannot be served. */
+export function settleCopiedRestore(folders: MemberFolders, log: Logger): void {
+  const facts = factsOf(folders);
+  if (facts === undefined) return;
+  const plan = planCopiedRestore(facts);
+  if (plan.do === 'refuse') throw refusal(folders, plan.why);
+  const path = plan.do === 'keep' ? setOldFilesAside(folders.dataDir, plan.state, facts) : undefined;
+  if (path !== undefined)
+    log.warn('found a restore that was copied over older data; serving the restore', { 'older-data': path });
+}
+
+function factsOf(folders: MemberFolders): CopiedRestoreFacts | undefined {
+  const { dataDir } = folders;
+  const [hasDatabase, hasValues] = [hasGoDatabase(dataDir), existsSync(catalogIn(valuesFolderOf(dataDir)))];
+  const segment = ifReadable(() => restoredSegmentIn(logFolderOf(folders), { evenIfUsed: hasDatabase && hasValues }));
+  if (segment === undefined || (segment.later === 'foreign' && isReplacingLog(dataDir))) return undefined;
+  return {
+    segment,
+    database: hasDatabase ? ifReadable(() => appliedInDatabase(dataDir)) : undefined,
+    values: hasValues ? ifReadable(() => checkCatalog(valuesFolderOf(dataDir))) : undefined,
+    isSnapshotFile: hasDatabase && statSync(databaseIn(dataDir)).size % 512 === 32,
+    hasEtcdOriginal: existsSync(etcdOriginalDir(dataDir)),
+  };
+}
+
+/** The start goes on to read the same files, and reports or repairs their damage. */
+function ifReadable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (cause) {
+    if (isBug(cause)) throw cause;
+    return undefined;
+  }
+}
+
+/** An interrupted repair leaves the old segments beside the new log. */
+function isReplacingLog(dataDir: string): boolean {
+  const marker = readMarker(new NodeDisk(), join(dataDir, 'member'));
+  return typeof marker === 'object' && marker.aside === 'begun';
+}
+
+/** Returns where the files are now, or undefined if there were none. */
+function setOldFilesAside(dataDir: string, kept: 'database' | 'values', facts: CopiedRestoreFacts): string | undefined {
+  const [member, snap, values] = [join(dataDir, 'member'), snapFolderOf(dataDir), valuesFolderOf(dataDir)];
+  const { restoredIndex, lastIndex } = facts.segment;
+  const states = kept === 'database' ? ['values'] : hasGoDatabase(dataDir) ? ['db'] : [];
+  const isOld = (name: string) =>
+    name.endsWith('.snap')
+      ? name !== snapName(1, restoredIndex) && (facts.segment.isUnused || indexOfSnap(name) > lastIndex)
+      : [...states, 'values.old', 'values.next'].includes(name) || name.endsWith('.snap.db');
+  const oldInSnap = readdirSync(snap).filter(isOld);
+  const oldValueFiles = kept === 'values' ? unlistedFilesIn(values) : [];
+  if (oldInSnap.length + oldValueFiles.length === 0 && !existsSync(join(member, 'conflict'))) return undefined;
+  const aside = vacantFolderIn(join(member, beforeRestoreName));
+  // A conversion would delete the files of an earlier one.
+  const records = kept === 'database' ? [...recordNames, basename(etcdOriginalDir(dataDir))] : recordNames;
+  moveEntries(member, join(aside, 'member'), (name) => records.includes(name));
+  if (oldValueFiles.length > 0) moveEntries(values, valuesFolderOf(aside), (name) => oldValueFiles.includes(name));
+  moveEntries(snap, snapFolderOf(aside), isOld);
+  return resolve(aside);
+}
+
+const indexOfSnap = (name: string): number => Number.parseInt(name.split('-')[1] ?? '', 16);
+
+/** The value files that the copied catalog does not list. Opening the store would delete them. */
+function unlistedFilesIn(folder: string): string[] {
+  const listed = readCatalog(folder).map(({ number }) => valueFileName(number));
+  const hasData = (name: string) => statSync(join(folder, name)).size > 0;
+  return readdirSync(folder).filter((name) => name.endsWith('.values') && !listed.includes(name) && hasData(name));
+}
+
+function vacantFolderIn(parent: string): string {
+  let number = 1;
+  while (existsSync(join(parent, String(number)))) number++;
+  return join(parent, String(number));
+}
+
+function refusal(folders: MemberFolders, why: 'mixedLog' | 'oldState'): Unservable {
+  const [member, logFolder] = [join(folders.dataDir, 'member'), logFolderOf(folders)];
+  const found =
+    why === 'mixedLog'
+      ? `the log in ${logFolder} mixes two histories: its first file is from a restore, and the others are from before it`
+      : `the log in ${logFolder} is from a restore, but the data in ${snapFolderOf(folders.dataDir)} is from before it`;
+  const old = folders.walDir === '' ? member : `${member} and the files in ${logFolder}`;
+  return new Unservable(
+    `${found}; nothing was changed`,
+    `move ${old} out of the way, and restore or copy the restored folder again; see docs/how-to/restore.md`,
+  );
+}

@@ -1,0 +1,163 @@
+/**
+ * Keeps a running member from changing a data directory that is no longer its own.
+ *
+ * A member creates and deletes files by path. If someone moves its folders away and puts others in their place, as in a
+ * hasty restore, those paths lead to the new ones. So the member remembers which inode each of its main paths had, and
+ * compares them before every call that changes something by path. Writes to open files need no such check.
+ *
+ * Rule: once a path leads to someone else's files, or `member` is gone, every further change is refused.
+ */
+import { dirname, resolve, sep } from 'node:path';
+import { Unservable } from '../base/unservable.js';
+import type { Io, OpenMode } from './io.js';
+import { logFolderOf, snapFolderOf, valuesFolderOf } from './member-folders.js';
+import { HeldInode, nodeIo, type PathState } from './node-io.js';
+import type { MemberFolders } from './quarantine-member.js';
+
+export type Ownership =
+  | { readonly state: 'intact' }
+  /** Part of the data is gone, and nothing has taken its place. That is damage, which peers can repair. */
+  | { readonly state: 'incomplete'; readonly path: string }
+  | { readonly state: 'lost'; readonly path: string };
+
+/** `paths` lists folders before their contents. Without `member`, the lock and the recorded vote are gone too. */
+export function ownershipOf(member: string, paths: readonly (readonly [path: string, state: PathState])[]): Ownership {
+  const [lost] = paths.find(([path, state]) => state === 'other' || (state === 'missing' && path === member)) ?? [];
+  if (lost !== undefined) return { state: 'lost', path: lost };
+  const [missing] = paths.find(([, state]) => state === 'missing') ?? [];
+  return missing === undefined ? { state: 'intact' } : { state: 'incomplete', path: missing };
+}
+
+export class DirectoryLost extends Unservable {
+  constructor(readonly path: string) {
+    super(
+      `${path} was moved, replaced or deleted while the member was running; what is there now was not changed`,
+      'put the files that the member should use in place, and start it again; if its data is lost, see docs/how-to/recovery.md',
+    );
+  }
+}
+
+export class OwnDirectory {
+  /** The member must make all its changes through this. */
+  readonly io: Io;
+  readonly #member: string;
+  readonly #log: string;
+  readonly #folders: readonly string[];
+  readonly #inodes = new Map<string, HeldInode>();
+  readonly #onLost: (cause: DirectoryLost) => void;
+  /** The log segment that is being written. Its folder may be a mount point, which can only be emptied. */
+  #segment = '';
+  #lost: DirectoryLost | undefined;
+  #isClosed = false;
+
+  /** The directory must be locked. `onLost` is called once, before the first change is refused. */
+  constructor(folders: MemberFolders, onLost: (cause: DirectoryLost) => void, io = nodeIo) {
+    const { dataDir } = folders;
+    this.#member = resolve(dataDir, 'member');
+    this.#log = resolve(logFolderOf(folders));
+    this.#folders = [this.#member, this.#log, resolve(snapFolderOf(dataDir)), resolve(valuesFolderOf(dataDir))];
+    this.#onLost = onLost;
+    this.io = this.#guarded(io);
+    // The values are remembered at their first change, because a conversion from etcd may still replace them.
+    for (const folder of this.#folders.slice(0, -1)) this.#remember(folder);
+  }
+
+  check(): Ownership {
+    if (this.#lost !== undefined) return { state: 'lost', path: this.#lost.path };
+    const paths = [...this.#folders, this.#segment];
+    const found = ownershipOf(
+      this.#member,
+      paths.map((path) => [path, this.#inodes.get(path)?.stateAt(path) ?? 'unknown']),
+    );
+    if (found.state !== 'lost') return found;
+    this.#lost = new DirectoryLost(found.path);
+    this.#onLost(this.#lost);
+    return found;
+  }
+
+  /** Throws if the member must not change anything any more. */
+  require(): void {
+    this.check();
+    if (this.#lost !== undefined) throw this.#lost;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const path of this.#inodes.keys()) this.#forget(path);
+  }
+
+  #guarded(io: Io): Io {
+    const opening = (path: string, mode: OpenMode) => {
+      if (mode !== 'read' && mode !== 'direct') this.#changing(path);
+    };
+    return {
+      ...io,
+      openNow: (path, mode) => {
+        opening(path, mode);
+        const file = io.openNow(path, mode);
+        if (mode === 'writeThrough' || mode === 'create') this.#written(path);
+        return file;
+      },
+      open: async (path, mode) => {
+        opening(path, mode);
+        return io.open(path, mode);
+      },
+      trySymlink: (target, path) => io.trySymlink(target, this.#changing(path)),
+      makeFolderNow: (path) => {
+        io.makeFolderNow(this.#changing(path));
+        this.#forget(resolve(path));
+      },
+      removeNow: (path) => io.removeNow(this.#replacing(path)),
+      remove: async (path) => io.remove(this.#replacing(path)),
+      renameNow: (from, to) => {
+        io.renameNow(this.#replacing(from), this.#replacing(to));
+        this.#written(to);
+      },
+      rename: async (from, to) => {
+        await io.rename(this.#replacing(from), this.#replacing(to));
+        this.#written(to);
+      },
+      link: async (from, to) => io.link(from, this.#changing(to)),
+      copy: async (from, to) => io.copy(from, this.#changing(to)),
+      // These two never fail.
+      keepBlocksPrivate: (path) => (this.check().state === 'lost' ? undefined : io.keepBlocksPrivate(path)),
+      touch: async (path) => (this.check().state === 'lost' ? undefined : io.touch(path)),
+    };
+  }
+
+  /** Called before a change at `path`, which it returns. */
+  #changing(path: string): string {
+    this.require();
+    const changed = resolve(path);
+    for (const folder of this.#folders)
+      if (!this.#inodes.has(folder) && changed.startsWith(folder + sep)) this.#remember(folder);
+    return path;
+  }
+
+  /** Called before the member itself removes or replaces what is at `path`, which it returns. */
+  #replacing(path: string): string {
+    this.#forget(resolve(this.#changing(path)));
+    return path;
+  }
+
+  #written(path: string): void {
+    if (!path.endsWith('.wal') || dirname(resolve(path)) !== this.#log) return;
+    this.#forget(this.#segment);
+    this.#segment = resolve(path);
+    this.#remember(this.#segment);
+  }
+
+  #remember(path: string): void {
+    const inode = this.#isClosed ? undefined : HeldInode.at(path);
+    if (inode !== undefined) this.#inodes.set(path, inode);
+  }
+
+  /** Forgets a path and everything below it. */
+  #forget(path: string): void {
+    for (const [known, inode] of this.#inodes) {
+      if (known !== path && (path === '' || !known.startsWith(path + sep))) continue;
+      inode.close();
+      this.#inodes.delete(known);
+    }
+  }
+}

@@ -1,0 +1,44 @@
+/**
+ * Stops a member whose data directory was moved, replaced or deleted. It checks on a timer, because a member that only
+ * writes to open files would not notice, and would go on acknowledging those writes.
+ */
+import type { Logger } from '../base/logger.js';
+import { DamagedFile } from '../disk/damage.js';
+import { every } from '../disk/io.js';
+import { type DirectoryLost, OwnDirectory } from '../disk/own-directory.js';
+import type { MemberFolders } from '../disk/quarantine-member.js';
+
+const checkEveryMs = 100;
+const lostExitCode = 1;
+
+export interface WatchedMember {
+  /** Halts the member, and stops it with this error. */
+  failed(cause: DirectoryLost): void;
+  /** Called at each check while a part of the data is missing. */
+  missing(damage: DamagedFile): void;
+}
+
+export class DirectoryWatch {
+  readonly own: OwnDirectory;
+  member: WatchedMember | undefined;
+  readonly #stopChecking: () => void;
+
+  constructor(folders: MemberFolders, { log, isEmbedded }: { readonly log: Logger; readonly isEmbedded: boolean }) {
+    this.own = new OwnDirectory(folders, (cause) => {
+      const fields = { path: cause.path, error: cause.message, 'what-to-do': cause.whatToDo };
+      log.error('the data directory was moved, replaced or deleted; stopping', fields);
+      // An orderly stop would have to write.
+      if (isEmbedded) this.member?.failed(cause);
+      else this.own.io.exit(lostExitCode);
+    });
+    this.#stopChecking = every(this.own.io, checkEveryMs, () => {
+      const found = this.own.check();
+      if (found.state === 'incomplete') this.member?.missing(new DamagedFile(found.path, 'it is missing'));
+    });
+  }
+
+  close(): void {
+    this.#stopChecking();
+    this.own.close();
+  }
+}

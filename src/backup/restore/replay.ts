@@ -4,14 +4,14 @@
  *     snapshot -> plain file -> value store -> entries of the change files applied, up to the target
  *
  * The result depends only on the files and the target. Each member of a new cluster restores independently, and the
- * members work together only if their results are equal.
+ * members work together only if their results are equal. So the log's compactions are always complete at the end.
  */
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { onFatal, rejectOnWriteFailure, requireRoom } from '../../disk/offline/tool-failure.js';
 import { importDatabase } from '../../disk/restore-values.js';
-import { committed, openStoredValues, type StoredValues } from '../../disk/values/stored-values.js';
+import { committed, defaultFileBytes, openStoredValues, type StoredValues } from '../../disk/values/stored-values.js';
 import { Damage, onlyDamage } from '../errors.js';
 import type { Changes } from '../format/change-file.js';
 import { databaseBytesOf, type StoredChanges, type StoredFile } from '../format/names.js';
@@ -31,6 +31,11 @@ export interface ReplayOptions {
 
 const commitBytes = 16 << 20;
 const cacheBytes = 8 << 20;
+/** Compacted data may stay on disk up to this size, or up to half of the data in use if that is more. */
+const slackBytesMin = 8 << 20;
+/** Space is freed by whole files, so a small database gets small ones. */
+const filesPerDatabase = 8;
+const slicesPerTurn = 32;
 /** How many files to prefetch. Change files are small, so round trips dominate a restore from S3. */
 const filesAhead = 8;
 
@@ -43,19 +48,24 @@ export async function withRestored<T>(
 ): Promise<T> {
   requireReadable(repository, point);
   return withFileSets(repository, point, options.avoided, (files) =>
-    inScratch(options.scratch, async (values) => {
+    inScratch(options.scratch, databaseBytesOf(files.snapshot), async (values) => {
       const state = await new Replay(repository, values, point.target, options).run(files).catch(onlyDamage);
       return state instanceof Damage ? state : { result: await use(state) };
     }),
   );
 }
 
-async function inScratch<T>(scratch: string, use: (values: StoredValues) => Promise<T>): Promise<T> {
+async function inScratch<T>(
+  scratch: string,
+  databaseBytes: number,
+  use: (values: StoredValues) => Promise<T>,
+): Promise<T> {
   rmSync(scratch, { recursive: true, force: true });
   mkdirSync(scratch, { mode: 0o700 });
   let values: StoredValues | undefined;
   try {
-    const opened = openStoredValues(join(scratch, 'values'), { onFatal, cacheBytes });
+    const fileBytes = Math.min(defaultFileBytes, Math.max(slackBytesMin, Math.floor(databaseBytes / filesPerDatabase)));
+    const opened = openStoredValues(join(scratch, 'values'), { onFatal, cacheBytes, fileBytes });
     values = opened;
     return await rejectOnWriteFailure(() => use(opened));
   } finally {
@@ -72,6 +82,8 @@ class Replay {
   #doneBytes = 0;
   #totalBytes = 0;
   #uncommittedBytes = 0;
+  /** The size of the data in use after the last compaction. */
+  #compactedBytes = 0;
   #committing: Promise<void> = Promise.resolve();
 
   constructor(repository: Repository, values: StoredValues, target: LogTarget, options: ReplayOptions) {
@@ -86,6 +98,7 @@ class Replay {
     this.#totalBytes = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 2 * databaseBytesOf(snapshot));
     requireRoom(this.#options.scratch, 2 * databaseBytesOf(snapshot));
     await this.#import(snapshot);
+    this.#compactedBytes = this.#values.sizeInUseBytes();
     let state: RestoredState | undefined;
     for await (const [file, changes] of readAhead(this.#repository, files)) {
       state ??= this.#load(snapshot, changes);
@@ -93,15 +106,18 @@ class Replay {
       for (const { data } of changes.entries) this.#uncommittedBytes += data.length + 100;
       this.#advance(file.sizeBytes);
       if (isReached) break;
+      await this.#reclaimIfDue(state);
       await this.#commitIfDue(state);
     }
     await this.#committing;
     state ??= this.#load(snapshot, undefined);
-    if (distanceTo(this.#target, state) === 0) return state;
-    throw new Damage(
-      (files.at(-1) ?? snapshot).path,
-      `ends at revision ${state.revision} instead of the restore point`,
-    );
+    if (distanceTo(this.#target, state) !== 0)
+      throw new Damage(
+        (files.at(-1) ?? snapshot).path,
+        `ends at revision ${state.revision} instead of the restore point`,
+      );
+    await this.#compact(state);
+    return state;
   }
 
   async #import(snapshot: StoredFile): Promise<void> {
@@ -126,10 +142,39 @@ class Replay {
     throw new Damage(snapshot.path, `is the wrong file: it has revision ${state.revision} at entry ${state.index}`);
   }
 
+  /**
+   * Keeps the scratch files near the size that the database had. A compaction reads the whole database, so frequent ones
+   * are merged until the data has grown enough to pay for that.
+   */
+  async #reclaimIfDue(state: RestoredState): Promise<void> {
+    const values = this.#values;
+    const slackBytes = () => Math.max(slackBytesMin, this.#compactedBytes / 2);
+    if (!state.hasCompactionDue || values.sizeInUseBytes() < this.#compactedBytes + slackBytes()) return;
+    await this.#compact(state);
+    this.#compactedBytes = values.sizeInUseBytes();
+    // The commit deletes the files that have no live rows left.
+    await this.#beginCommit(state);
+    await this.#committing;
+    // The others are copied in the background, which a replay can outrun. If a copy fails, only more space is used.
+    if (values.sparseBytes > 2 * slackBytes()) await new Promise((resolve) => values.defragment(resolve));
+  }
+
+  async #compact(state: RestoredState): Promise<void> {
+    let slices = 0;
+    for (const _ of state.compact()) {
+      if (++slices % slicesPerTurn !== 0) continue;
+      this.#advance(0);
+      await nextTurn();
+    }
+  }
+
   /** Commits in the background, while the next entries are applied. */
   async #commitIfDue(state: RestoredState): Promise<void> {
     await nextTurn();
-    if (this.#uncommittedBytes < commitBytes) return;
+    if (this.#uncommittedBytes >= commitBytes) await this.#beginCommit(state);
+  }
+
+  async #beginCommit(state: RestoredState): Promise<void> {
     await this.#committing;
     this.#uncommittedBytes = 0;
     state.parts.machine.record();

@@ -71,7 +71,7 @@ export class RestoredState {
     return this.parts.store.revision;
   }
 
-  /** Only record the compaction. It runs when a member starts on the restored data. */
+  /** A compaction is only scheduled. `compact` carries it out. */
   apply(entry: Entry): void {
     check(entry.index === this.index + 1, 'entries are applied in order, exactly once');
     if (entry.type !== entryType.normal) this.#changeMembers(entry);
@@ -84,6 +84,15 @@ export class RestoredState {
     }
     this.index = entry.index;
     this.#term = entry.term;
+  }
+
+  get hasCompactionDue(): boolean {
+    return !this.parts.store.compactor.idle;
+  }
+
+  /** Carries out the scheduled compactions, and yields after each slice. What remains depends only on the last one. */
+  *compact(): Generator<undefined, undefined> {
+    for (const { compactor } = this.parts.store; !compactor.idle; yield) compactor.step(0);
   }
 
   /**

@@ -365,6 +365,12 @@ export class StoredValues implements ValueStore {
     return deadBytes + plainBytes;
   }
 
+  /** The size of the dropped rows in files that also have live ones. Only a copy can free that space. */
+  get sparseBytes(): number {
+    const sparse = this.#content.valueFiles.all.filter((file) => file.droppedRows < file.rows);
+    return sparse.reduce((bytes, file) => bytes + file.droppedBytes, 0);
+  }
+
   /** The size of finished blocks that are not written yet. */
   get unwrittenBytes(): number {
     return this.#content.changes.bytes;

@@ -7,6 +7,7 @@
 # quorate-1.quorate-members and quorate-2.quorate-members. Give users their own certificates, without those names.
 #
 # All members share that certificate, so one of its names identifies them. A cluster that runs ../tls needs no new one.
+# Do not combine this with ETCD_PEER_CERT_ALLOWED_CN: a member refuses to start with both.
 resources: [../tls]
 patches:
   - target: { kind: StatefulSet, name: quorate }

@@ -1,5 +1,5 @@
-// Proves: the TLS examples keep users' certificates off the peer port. Settings that let users bypass their permissions
-// keep working, and the log and `doctor` report them. The suite `helm-pods` tries the chart and the manifests.
+// Proves: the TLS examples work with the tutorial's users, and keep their certificates off the peer port. Settings that let
+// users bypass their permissions keep working, and the log and `doctor` report them. The suite `helm-pods` tries the chart and the manifests.
 import { doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,6 +23,10 @@ const doctor = async ({ url }, flags = [], cwd = undefined) => {
   return stdout;
 };
 const asUser = ['--cacert=authority.crt', '--cert=good.crt', '--key=good.key'];
+/** Each is a user, and the words of its command. */
+const tutorialSteps = [...read('docs/tutorials/secure-cluster.md').matchAll(/^as (\w+ .*)/gm)].map(([, line]) =>
+  line.split(' '),
+);
 
 /** Each returns the arguments of a member that has the example's TLS settings, with the files in `dir`, and `flags`. */
 const examples = {
@@ -37,6 +41,13 @@ const examples = {
     writeFileSync(join(dir, 'quorate.yaml'), stringify({ ...own, ...parse(comment.replace(/^#/gm, '')) }));
     return [`--config-file=${join(dir, 'quorate.yaml')}`];
   },
+  'kubernetes/tls-closed'(member, dir, flags) {
+    const manifests =
+      read('deploy/kubernetes/tls/quorate.yaml') + read('deploy/kubernetes/tls-closed/kustomization.yaml');
+    const variables = manifests.matchAll(/name: (ETCD_\w*(?:CERT|KEY|CA)_\w+), value: "?([^" ]+)/g);
+    member.env = Object.fromEntries([...variables].map(([, name, value]) => [name, value.replace('/tls/', `${dir}/`)]));
+    return flags;
+  },
   'tls.md'(_, dir, flags) {
     const [sections] = /^## TLS for clients.*^## Enable/ms.exec(read('docs/how-to/tls.md'));
     const words = sections.match(/^ {2}--(?!listen).*\w/gm).flatMap((line) => line.trim().split(' '));
@@ -48,6 +59,7 @@ for (const [name, argumentsOf] of Object.entries(examples))
   test(`the example in ${name}`, async (t) => {
     const certificates = new Certificates(tempDir(t));
     const member = await Member.create(t, { name: 'quorate-member', certificates });
+    certificates.issue('quorate-member', { hosts: ['127.0.0.1', 'quorate-0.quorate-members'] });
     const files = { 'tls.crt': 'quorate-member.crt', 'tls.key': 'quorate-member.key', 'ca.crt': 'authority.crt' };
     for (const [to, from] of Object.entries(files)) copyFileSync(certificates.path(from), certificates.path(to));
     member.wrap = (command) => {
@@ -58,6 +70,19 @@ for (const [name, argumentsOf] of Object.entries(examples))
     equal(await peerPortAccepts(member.peerUrl, certificates.client('quorate-member')), true);
     equal(await peerPortAccepts(member.peerUrl, certificates.client('good')), false);
     doesNotMatch((await doctor(member, asUser, certificates.dir)) + member.process.stderr, warning);
+
+    for (const user of ['root', 'shop']) certificates.issue(user);
+    const as = (user, ...words) => {
+      const files = ['--cacert=ca.crt', `--cert=${user}.crt`, `--key=${user}.key`];
+      const command = commandOf('quoratectl', `--endpoints=${member.url}`, '--command-timeout=60s', ...files, ...words);
+      return run(command, { cwd: certificates.dir });
+    };
+    ok(tutorialSteps.length > 5);
+    for (const words of [...tutorialSteps, ['root', 'user', 'list']]) {
+      const { code, stderr } = await as(...words);
+      equal(code, 0, `${words.join(' ')}: ${stderr}`);
+    }
+    match((await as('shop', 'get', 'other')).stderr, /permission denied/);
   });
 
 test('a cluster of 0.5.0 with one CA is upgraded, warned and closed, and keeps its quorum', async (t) => {

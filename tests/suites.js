@@ -237,6 +237,12 @@ export const suites = [
     proves: 'a copied database, a lone or repeated restore, a moved member and a rejected certificate are reported',
   },
   {
+    name: 'procedures',
+    args: oneByOne(...['recovery', 'restore', 'members'].map((page) => `tests/e2e/procedures/${page}.test.js`)),
+    needs: ['go'],
+    proves: 'the procedures for recovery, restores and membership work as the manual prints them',
+  },
+  {
     name: 'operators',
     args: oneByOne('tests/e2e/operators.test.js', 'tests/e2e/reconcile.test.js'),
     needs: ['go'],

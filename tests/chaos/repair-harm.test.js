@@ -11,6 +11,7 @@ import { startCluster } from '../harness/cluster.js';
 import { freePort } from '../harness/member.js';
 import { run } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
+import { Reader, stepsOf } from '../harness/reader.js';
 import { defer, tempDir } from '../harness/scope.js';
 import { call, hashesOf } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
@@ -192,13 +193,17 @@ test('a survivor beside members that have bootstrapped again keeps its data, unt
     deepEqual(hashesOf(join(survivor.dataDir, 'member', 'wal')), files);
     await etcd.maintenance.disarm(alarm);
   }
-  const saved = await run(
-    commandOf('quorateutl', 'snapshot', 'save', join(tempDir(t), 'db'), `--data-dir=${survivor.dataDir}`),
-  );
-  equal(saved.code, 0, saved.stderr);
+  const reader = new Reader(t);
+  const [saveBoth, disarm] = stepsOf('recovery.md', 'Conflicting histories', 2);
+  await reader.paste(saveBoth, { at: survivor, via: others[0] });
+  for (const [file, keys] of Object.entries({ 'halted.db': 10, 'others.db': 50 }))
+    equal(JSON.parse(await reader.paste(`quorateutl snapshot status ${file} -w json`)).totalKey, keys);
   await all(others, (member) => member.stop());
-  survivor.flags = ['--force-new-cluster'];
-  await cluster.start(survivor).ready();
+  survivor.flags = [];
+  await reader.paste(stepsOf('recovery.md', 'Quorum lost', 2)[1], { at: survivor });
+  await survivor.ready();
+  await reader.paste(disarm, { via: survivor });
+  await survivor.connect().put('written', '');
   equal((await survivor.connect().list({ prefix: 'old/' })).pairs.length, 10);
 });
 

@@ -15,6 +15,7 @@ import { Member } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf, root } from '../harness/programs.js';
 import { lastOfEachFormat, readReleases } from '../harness/releases.js';
+import { tempDir } from '../harness/scope.js';
 import { call, fillState, logIn, readState } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
@@ -49,6 +50,14 @@ async function rollBack({ dataDir }, release) {
   equal(code, 0, stderr);
   const isLowered = release.dataFormat < dataFormat;
   ok(stdout.includes(isLowered ? `now has data format ${release.dataFormat}. Start Quorate ` : 'can start'), stdout);
+}
+
+async function prepare(t, cluster) {
+  const values = { URL_OF_A_MEMBER: cluster.urls[0], 'before-upgrade.db': join(tempDir(t), 'backup.db') };
+  await documented('quoratectl snapshot save', values);
+  await outputOf(commandOf('quorateutl', 'snapshot', 'status', values['before-upgrade.db']));
+  const { stdout } = await documented('quoratectl endpoint status', values);
+  match(stdout, new RegExp(`${(await cluster.leader()).endpoint} .* true `));
 }
 
 async function handOver(cluster, leader) {
@@ -90,6 +99,7 @@ function testUpgrade(from, how, flags) {
   test(`a cluster of ${from.program} ${does} under writes, and members catch up from ${how}`, async (t) => {
     const cluster = await startCluster(t, { programs: Array(3).fill(from.program), flags });
     const workload = new Workload(t, cluster, { rates });
+    await prepare(t, cluster);
     const passes = [current, ...Array.from({ length: canReturnTo(from) ? rounds : 0 }, () => [from, current]).flat()];
     for (const [pass, target] of passes.entries()) {
       // Once in each direction, because each snapshot costs 30 s.

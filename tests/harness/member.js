@@ -102,10 +102,15 @@ export class Member {
     this.initialCluster = `${name}=${this.peerUrl}`;
   }
 
+  /** The flags of the next start. */
+  get allFlags() {
+    return [...this.#ownFlags(), ...this.flags];
+  }
+
   /** Starts the process. A member of a cluster is not `ready` before enough others have started. */
   start() {
     if (this.process?.isRunning) throw new Error(`${this.name} is running already`);
-    const command = commandOf(this.program, ...this.#ownFlags(), ...this.flags);
+    const command = commandOf(this.program, ...this.allFlags);
     this.process = new TestProcess(this.wrap(command), { logFile: this.logFile, env: this.env });
     this.shouldRun = true;
     return this;

@@ -67,7 +67,7 @@ export const rules = [
   rule(
     'membership',
     'src/cluster/ src/cli/discovery/',
-    `members discovery replacement replicas* mixed moving* migrate-check in-place snapshot runbooks repair upgrade* etcd-e2e
+    `members discovery replacement replicas* mixed moving* migrate-check in-place snapshot runbooks procedures repair upgrade* etcd-e2e
      etcd-common helm*`,
   ),
   rule('the v2 API', 'src/v2/ src/cli/ctl-v2/', 'v2 ctl-v2 proxy discovery formats upgrade* in-place backup-restore'),
@@ -87,7 +87,7 @@ export const rules = [
     'storage',
     'src/disk/',
     `wal crash damage* repair scrub soak failpoints robustness* matrix* failover formats upgrade* directories *-disk in-place moving*
-     migrate-check snapshot utl runbooks replacement catch-up memory overload limits departures platform wine vm-power-*
+     migrate-check snapshot utl runbooks procedures replacement catch-up memory overload limits departures platform wine vm-power-*
      backup-repair backup-restore etcd-e2e`,
   ),
   rule(
@@ -109,7 +109,7 @@ export const rules = [
   ),
   rule('quotas', 'src/quotas/', 'quotas* alerts simulator*'),
   rule('the cost of a request', 'bench/cost/ src/raft/ src/mvcc/ src/lease/ src/rpc/ src/disk/ src/net/', 'cost'),
-  rule('backups', 'src/backup/', 'backup-* helm* vm-chart archive release'),
+  rule('backups', 'src/backup/', 'backup-* procedures helm* vm-chart archive release'),
   rule(
     'the rules of doctor',
     'src/diagnosis/',
@@ -121,13 +121,13 @@ export const rules = [
   rule(
     'quoratectl',
     'src/cli/ctl/',
-    `ctl* prompts unattended screens operators usage quotas diagnosis etcd-e2e etcd-common documents runbooks replacement replicas moving* migrate-check
+    `ctl* prompts unattended screens operators usage quotas diagnosis etcd-e2e etcd-common documents runbooks procedures replacement replicas moving* migrate-check
      snapshot guards certificates-in-programs upgrade* backup-* kubernetes-objects platform wine ${deployed}`,
   ),
   rule(
     'quorateutl',
     'src/cli/utl/',
-    `utl snapshot formats upgrade* auth damage* directories runbooks in-place moving* client-restore etcd-e2e backup-*
+    `utl snapshot formats upgrade* auth damage* directories runbooks procedures in-place moving* client-restore etcd-e2e backup-*
      platform wine ${deployed}`,
   ),
   rule("the release's executable", 'src/cli/launcher/', deployed),

@@ -76,7 +76,10 @@ test('no ready pod stops while another is broken', async (t) => {
     await helm('upgrade', 'quorate', chart, '--reuse-values', '--set=extraArgs={--no-such-flag}');
     await waitFor('the pod to fail', () => node.takeFaults().includes('no-such-flag'));
     const broken = node.member('quorate-2');
-    const [rollBack = '', deletePod = ''] = shellBlocksOf('helm.md').get('Upgrade')?.[0]?.split('\n') ?? [];
+    const [rollBack = '', deletePod = ''] =
+      shellBlocksOf('helm.md')
+        .get('Upgrade')?.[0]
+        ?.split(/ &&\s+|\n/) ?? [];
     await helm(...rollBack.split(' ').slice(1));
     await sleep(3000);
     equal(broken.isDeleted, false);

@@ -1,34 +1,23 @@
 // Proves: the commands of docs/how-to/moving.md work as they are written, on a real etcd 3.5 or 3.6, and lose no write. Only the
 // place of the data directory is changed. A command that the page adds and no test runs is a failure.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { shellWord } from '../../../dist/base/shell-word.js';
+import { shellBlocksOf } from '../../harness/manual.js';
 import { Member } from '../../harness/member.js';
-import { run, TestProcess } from '../../harness/processes.js';
-import { commandOf, root } from '../../harness/programs.js';
-import { tempDir } from '../../harness/scope.js';
+import { addedBy, Reader } from '../../harness/reader.js';
 import { waitFor } from '../../harness/wait.js';
 
-/** The commands below each heading. */
-const page = new Map(
-  readFileSync(join(root, 'docs', 'how-to', 'moving.md'), 'utf8')
-    .split(/^#+ /m)
-    .map((section) => [
-      section.split('\n')[0],
-      [...section.matchAll(/^```sh\n(.*?)\n```$/gms)].flatMap(([, block]) => block.split('\n')),
-    ]),
-);
+const page = shellBlocksOf('moving.md');
 
 /** The page tells the reader to wait for these, or to try them again. */
-const isRepeated = (line) => / (endpoint health|member (add|promote|remove)) /.test(line);
+const isRepeated = (block) => /^quoratectl (endpoint health|member (add|promote|remove)) /.test(block);
 
 /** An operator's shell, in which `etcd` and `etcdutl` are those of one version. */
 class Operator {
   #t;
-  #programs;
+  #reader;
   #written = [];
   /** The member that the next commands are about. */
   member;
@@ -36,12 +25,7 @@ class Operator {
 
   constructor(t, version) {
     this.#t = t;
-    this.#programs = tempDir(t);
-    this.dir = tempDir(t);
-    for (const name of ['etcd', 'etcdutl', 'quorate', 'quoratectl', 'quorateutl']) {
-      const command = commandOf(name.startsWith('etcd') ? `${name}-${version}` : name).map(shellWord);
-      writeFileSync(join(this.#programs, name), `#!/bin/sh\nexec ${command.join(' ')} "$@"\n`, { mode: 0o755 });
-    }
+    this.#reader = new Reader(t, version);
   }
 
   static async withEtcd(t, version) {
@@ -53,48 +37,27 @@ class Operator {
   }
 
   create(name) {
-    return Member.create(this.#t, { name, dir: this.dir });
+    return Member.create(this.#t, { name, dir: this.#reader.dir });
   }
 
-  flagsOf({ name, dataDir, url, peerUrl, metricsPort }) {
-    const urls = `--listen-client-urls=${url} --advertise-client-urls=${url} --listen-peer-urls=${peerUrl}`;
-    const own = `--data-dir=${dataDir} ${urls} --listen-metrics-urls=http://127.0.0.1:${metricsPort}`;
-    return {
-      own,
-      all: `${own} --name=${name} --initial-advertise-peer-urls=${peerUrl} --initial-cluster=${name}=${peerUrl}`,
-    };
-  }
-
-  /** Runs a line, and returns its output. A server keeps running, as the process of `server`. */
-  async type(line, server = this.member) {
-    const { name, url, peerUrl, initialCluster, dataDir } = this.member;
-    const env = {
-      PATH: `${this.#programs}:${process.env.PATH}`,
-      ETCDCTL_ENDPOINTS: url,
-      ETCDCTL_COMMAND_TIMEOUT: '60s',
-      FLAGS: this.flagsOf(this.member).all,
-      NAME: name,
-      PEER_URL: peerUrl,
-      CLUSTER: initialCluster,
-      ...this.env,
-    };
-    const arrays = 'FLAGS=($FLAGS) NEW_FLAGS=($NEW_FLAGS)';
-    const command = ['bash', '--norc', '-c', `${arrays}; exec ${line.replaceAll('/var/lib/etcd', dataDir)}`];
-    if (/^(etcd|quorate) /.test(line)) {
-      server.process = new TestProcess(command, { env, cwd: this.dir });
-      return server.ready();
-    }
-    return waitFor(line, async () => {
-      const { code, stdout, stderr } = await run(command, { env, cwd: this.dir });
-      if (code !== 0 && isRepeated(line)) return sleep(1000, false);
-      equal(code, 0, `${line}\n${stdout}${stderr}`);
-      return stdout;
+  /** Pastes a block, and returns its output. A server keeps running, as the process of `at`. */
+  async type(block, at = this.member) {
+    const words = { '/var/lib/etcd': at.dataDir };
+    const before = at.process;
+    const output = await this.#reader.paste(block, {
+      at,
+      via: this.member,
+      words,
+      env: this.env,
+      retries: isRepeated(block),
     });
+    if (at.process !== before && at === this.member) await at.ready();
+    return output;
   }
 
-  async follow(lines) {
+  async follow(blocks) {
     let output = '';
-    for (const line of lines) output += (await this.type(line)) ?? '';
+    for (const block of blocks) output += await this.type(block);
     return output;
   }
 
@@ -122,12 +85,13 @@ class Operator {
   async replaceLive([add, start, promote, remove], program, name) {
     const [old, next] = [this.member, await this.create(name)];
     const [{ id }] = await old.connect().cluster.members();
-    this.env = { PEER_URL: next.peerUrl, NEW_FLAGS: this.flagsOf(next).own, OLD_ID: id.toString(16) };
-    const printed = await this.type(add.replace(' d ', ` ${name} `));
-    for (const [, variable, value] of printed.matchAll(/^(ETCD_\w+)="(.*)"$/gm)) this.env[variable] = value;
-    this.env.NEW_ID = /^Member +(\w+) added/.exec(printed)[1];
-    // A learner is not healthy before it is promoted.
-    await Promise.all([this.type(start.replace('quorate', program), next), this.type(promote)]);
+    this.env = { PEER_URL: next.peerUrl };
+    const added = addedBy(await this.type(add.replace(' d ', ` ${name} `)));
+    this.env = { ...added.variables, NEW_ID: added.id, OLD_ID: id.toString(16) };
+    const own = next.allFlags.filter((flag) => /^--(data-dir|listen|advertise)/.test(flag));
+    await this.type(`NEW_FLAGS=(${own.join(' ')})\n${start.replace('quorate', program)}`, next);
+    await this.type(promote);
+    await next.ready();
     this.member = next;
     await this.type(remove);
     await old.stop();
@@ -145,6 +109,14 @@ const walks = {
     async (t, check, forth, back) => {
       const operator = await Operator.withEtcd(t, '3.5');
       match(await operator.follow(check), /^1 member, cluster version 3.5.\n\nReady to migrate/);
+      await operator.changeInPlace(forth, 'quorate');
+      await operator.changeInPlace(back, 'etcd');
+    },
+  ],
+  'in place, and back on a mount point': [
+    ['In place', 'Back on a mount point'],
+    async (t, forth, back) => {
+      const operator = await Operator.withEtcd(t, '3.5');
       await operator.changeInPlace(forth, 'quorate');
       await operator.changeInPlace(back, 'etcd');
     },

@@ -1,0 +1,145 @@
+// Proves: the procedures of docs/how-to/restore.md work as they are printed, and so do the ways in which people restore
+// without it: copying a restored folder over the old one, or swapping folders under a running member.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { existsSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { filesIn } from '../../../dist/disk/fixtures/power-failures.js';
+import { sessionOf, textOf } from '../../../tools/docs/code-blocks.js';
+import { activeOf, folderPlace, restoreFlagsOf, untilSaved } from '../../harness/backup-places.js';
+import { outputOf } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
+import { stepsOf } from '../../harness/reader.js';
+import { asRoot, checkRecovered, clusterInUse, restoreCluster, rootOf } from './steps.js';
+
+const steps = (heading, count) => stepsOf('restore.md', heading, count);
+
+/** A cluster that has saved `backup.db`, and has been written to since. */
+async function withSnapshot(t, options) {
+  const used = await clusterInUse(t, options);
+  const [via] = used.members;
+  await used.reader.paste('quoratectl snapshot save backup.db', { via, env: asRoot });
+  const { revision } = await rootOf(via).put('/app/later', '');
+  return { ...used, revision };
+}
+
+/** A cluster with a continuous backup, in which `/app/` was deleted after several compactions. */
+async function afterDeletion(t, size) {
+  const place = folderPlace(t);
+  const used = await clusterInUse(t, { size, flags: [...place.flags, '--backup-interval=100ms'] });
+  const active = await activeOf(used.members);
+  await untilSaved(active);
+  const etcd = rootOf(active);
+  for (let i = 0; i < 12; i++) await etcd.compact((await etcd.put('churn', randomBytes(1e6))).revision);
+  await etcd.put('/app/config', '{"port":80}');
+  const { revision } = await etcd.delete({ prefix: '/app/' });
+  await untilSaved(active);
+  return { ...used, revision, words: { LOCATION: place.name, 4711: String(revision - 1) } };
+}
+const beforeDeletion = { keys: ['/app/config', '/app/kept'] };
+
+async function checkRevisions(members, oldRevision) {
+  const hashes = await Promise.all(members.map((member) => rootOf(member).maintenance.hash()));
+  ok(hashes[0].revision > oldRevision + 1e8, 'no revision is used twice');
+  const { revision } = hashes.reduce((a, b) => (a.revision < b.revision ? a : b));
+  const atOne = await Promise.all(members.map((member) => rootOf(member).maintenance.hash({ revision })));
+  equal(new Set(atOne.map(({ hash }) => hash)).size, 1);
+}
+
+describe('the page', { concurrency: 2 }, () => {
+  test('Restore a cluster from a snapshot file', async (t) => {
+    const { cluster, members, reader, revision } = await withSnapshot(t);
+    await cluster.stop();
+    await restoreCluster(reader, members);
+    await checkRecovered(members);
+    await checkRevisions(members, revision);
+  });
+
+  test('Restore a cluster to a point in time', async (t) => {
+    const { cluster, members, reader, revision, words } = await afterDeletion(t, 3);
+    await cluster.stop();
+    for (const at of members) await reader.paste(steps('Restore a cluster to a point in time', 1)[0], { at, words });
+    await Promise.all(members.map((member) => member.start().ready()));
+    await checkRecovered(members, beforeDeletion);
+    await checkRevisions(members, revision);
+  });
+
+  test('If a member runs etcd', async (t) => {
+    const { cluster, members, reader, revision, words } = await afterDeletion(t, 2);
+    await cluster.stop();
+    await reader.paste(steps('If a member runs etcd', 1)[0], { words });
+    Object.assign(members[1], { program: 'etcd', flags: [] });
+    await restoreCluster(reader, members, { quorateutl: 'etcdutl' });
+    await checkRecovered(members, beforeDeletion);
+    await checkRevisions(members, revision);
+  });
+
+  test('Choose a restore point, and restore deleted keys', async (t) => {
+    const { members, reader, revision, words } = await afterDeletion(t, 1);
+    const pasting = { via: members[0], words, env: asRoot };
+    const [, session] = /^```\n(\$ quoratectl history.*?)^```/ms.exec(textOf('docs/how-to/restore.md'));
+    const [history, diff] = sessionOf(session).map(({ command }) => command);
+    match(await reader.paste(history, pasting), new RegExp(`revision ${revision} +/app/config +\\(deleted\\)`));
+    match(await reader.paste(diff, pasting), /\/app\/config/);
+    const [preview, restore] = steps('Restore deleted keys', 2);
+    await reader.paste(preview, pasting);
+    await checkRecovered(members, { keys: [] });
+    await reader.paste(restore, pasting);
+    await checkRecovered(members, beforeDeletion);
+  });
+});
+
+/** Restores `backup.db` for a member, beside its data directory. */
+async function restoreBeside(tool, reader, member) {
+  const dataDir = `${member.dataDir}.restored`;
+  const flags = restoreFlagsOf({ ...member, dataDir });
+  await outputOf(commandOf(tool, 'snapshot', 'restore', join(reader.dir, 'backup.db'), ...flags));
+  return dataDir;
+}
+
+describe('restores beside the page', { concurrency: 2 }, () => {
+  for (const tool of ['etcdutl', 'quorateutl']) {
+    test(`what ${tool} has restored is copied over each member of a cluster`, async (t) => {
+      const { cluster, members, reader } = await withSnapshot(t, { flags: ['--snapshot-count=3'] });
+      await cluster.stop();
+      for (const member of members)
+        await outputOf(['cp', '-a', `${await restoreBeside(tool, reader, member)}/.`, member.dataDir]);
+      await Promise.all(members.map((member) => member.start().ready()));
+      await checkRecovered(members);
+      for (const { dataDir } of members) ok(existsSync(join(dataDir, 'member', 'before-restore')));
+    });
+  }
+
+  test('a member with peers refuses a mixed log instead of repairing the restore away', async (t) => {
+    const { members, reader } = await withSnapshot(t);
+    const [at] = members;
+    for (let i = 0; i < 50; i++) await rootOf(at).put('churn', randomBytes(1_400_000));
+    await at.stop();
+    await outputOf(['cp', '-a', `${await restoreBeside('etcdutl', reader, at)}/.`, at.dataDir]);
+    const dataFiles = () => filesIn(at.dataDir).filter((line) => !line.startsWith('member/pid'));
+    const files = dataFiles();
+    equal(await at.start().process.ended(), 1);
+    match(at.process.tail, /mixes two histories.*move .*member out of the way/);
+    deepEqual(dataFiles(), files);
+  });
+
+  for (const size of [1, 3]) {
+    test(`a member of ${size} stops when a restored folder takes the place of its own`, async (t) => {
+      const { members, reader } = await withSnapshot(t, { size });
+      const [at] = members;
+      const [own, aside] = [join(at.dataDir, 'member'), `${at.dataDir}.aside`];
+      const restored = join(await restoreBeside('quorateutl', reader, at), 'member');
+      const files = filesIn(restored);
+      renameSync(own, aside);
+      renameSync(restored, own);
+      equal(await at.process.ended(), 1);
+      match(at.process.tail, /the data directory was moved, replaced or deleted; stopping/);
+      deepEqual(filesIn(own), files);
+      rmSync(own, { recursive: true });
+      renameSync(aside, own);
+      await at.start().ready();
+      await checkRecovered(members, { keys: ['/app/kept', '/app/later'] });
+    });
+  }
+});

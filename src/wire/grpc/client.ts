@@ -19,6 +19,7 @@ import { errorCode } from '../http2/protocol.js';
 import type { StreamEvents } from '../http2/stream-events.js';
 import { CallDeadlines } from './call-deadlines.js';
 import { CallHead, ClientCall, type ClientEvents } from './client-call.js';
+import { InboxPool } from './inbox.js';
 import { MessageReceiver, type MessageSink, type ReceiverLimits } from './message-receiver.js';
 import { sendMessage } from './messages.js';
 import { ResponseHead, statusOfReset } from './response-head.js';
@@ -46,6 +47,9 @@ export interface ClientHost {
   readonly ready?: () => void;
 }
 
+/** Shared by all connections, which bounds the spare buffers of a process. */
+const inboxes = new InboxPool();
+
 export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<ClientCall> {
   readonly http2: Connection<ClientCall>;
   readonly #host: ClientHost;
@@ -61,7 +65,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     this.#host = host;
     this.#limits = { ...clientDefaults, ...options };
     this.http2 = new Connection('client', this.#limits, this, host);
-    this.#intake = new MessageReceiver(this.http2, this.#limits, this);
+    this.#intake = new MessageReceiver(this.http2, this.#limits, this, inboxes);
   }
 
   receive(chunk: Bytes, nowMs: number): void {

@@ -1,11 +1,10 @@
 /** `quoratectl snapshot save`: a copy of all data, which `quorateutl snapshot restore` turns into new members. */
-import { createHash } from 'node:crypto';
 import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { faultText } from '../../../base/fault.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { requireRoom, writeFailure } from '../../../disk/offline/tool-failure.js';
-import { rename, syncFile, syncFolder } from '../../../disk/platform.js';
+import { rename, syncFolder } from '../../../disk/platform.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on, text } from '../../flags.js';
@@ -13,11 +12,8 @@ import { endpointsOf } from '../connect.js';
 import { errorText, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
+import { ReceivedSnapshot } from './received-snapshot.js';
 import { snapshotSource } from './snapshot-source.js';
-
-/** The database is followed by its SHA-256. Its own size is a multiple of 512 bytes. */
-const digestBytes = 32;
-const sectorBytes = 512;
 
 const example = `  # Save a snapshot of the local member
   quoratectl snapshot save backup.db
@@ -61,7 +57,6 @@ async function save(session: Session, path: string, endpoint: string | undefined
   });
   try {
     const version = await receive(session, file, dirname(path), endpoint);
-    await syncFile(file.fd);
     await file.close();
     await rename(part, path);
     await syncFolder(dirname(path));
@@ -81,28 +76,17 @@ async function receive(
 ): Promise<string> {
   // There is no default timeout, because downloading a large database can take a long time.
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : 0;
-  const digest = createHash('sha256');
-  let [bytes, version, tail] = [0, '', Buffer.alloc(0) as Buffer];
-  for await (const response of session.responses(
-    maintenanceService.snapshot,
-    {},
-    { timeoutMs, ...(endpoint && { endpoint }) },
-  )) {
-    const { blob } = response;
+  const snapshot = new ReceivedSnapshot(file);
+  let version: string | undefined;
+  const options = { timeoutMs, ...(endpoint && { endpoint }) };
+  for await (const response of session.responses(maintenanceService.snapshot, {}, options)) {
     // A member may share the disk, and a download that cannot succeed would fill it.
-    if (bytes === 0) requireRoom(folder, blob.length + Number(response.remainingBytes));
-    // Unlike `write`, `writeFile` does not stop after a partial write.
-    await file.writeFile(blob);
-    bytes += blob.length;
+    if (version === undefined) requireRoom(folder, response.blob.length + Number(response.remainingBytes));
     version ||= response.version;
-    // Hash everything except the trailing bytes, which are the digest itself.
-    const known = Buffer.concat([tail, blob]);
-    digest.update(known.subarray(0, Math.max(0, known.length - digestBytes)));
-    tail = known.subarray(Math.max(0, known.length - digestBytes));
+    await snapshot.add(response.blob);
   }
-  if (bytes % sectorBytes !== digestBytes) throw new Error(`sha256 checksum not found [bytes: ${bytes}]`);
-  if (!digest.digest().equals(tail)) throw new Error('the snapshot was corrupted in transit: checksum mismatch');
-  return version;
+  await snapshot.finish();
+  return version ?? '';
 }
 
 /** A stub for a subcommand that etcdctl dropped after 3.5. It fails, whereas etcdctl prints its help and exits with 0. */

@@ -1,5 +1,5 @@
 // Proves: the oldest key holds a lock or an election, the next one takes over when that key is deleted, a client that
-// gives up leaves no key behind, and refusals use etcd's texts.
+// gives up waiting leaves no key behind, and refusals use etcd's texts.
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
@@ -298,25 +298,20 @@ test('a leader is found among very many keys in slices, and followed from then o
   deepEqual(observer.sent.slice(1).map(led), [`e/030000=again@${contestants + 2}`]);
 });
 
-test('a client that leaves while its key is being created leaves no key behind', () => {
-  const server = new Server();
-  const lease = server.lease(0xa1n);
-  const lock = toBinary(LockRequestSchema, create(LockRequestSchema, { name: utf8('l'), lease }));
-  const campaign = toBinary(CampaignRequestSchema, create(CampaignRequestSchema, { name: utf8('e'), lease }));
-  const leave = (path: string, request: Uint8Array) => {
+for (const [method, path, schema] of [
+  ['lock', '/v3lockpb.Lock/Lock', LockRequestSchema],
+  ['campaign', '/v3electionpb.Election/Campaign', CampaignRequestSchema],
+] as const)
+  test(`a ${method} that ends while its key is being created leaves that key to its retry`, () => {
+    const server = new Server();
+    const request = toBinary(schema, create(schema, { name: utf8('e'), lease: server.lease(1n) }));
     server.begin(path, request).cancel();
-    server.member.settle();
-  };
-  leave('/v3lockpb.Lock/Lock', lock);
-  leave('/v3electionpb.Election/Campaign', campaign);
-  deepEqual(server.keys(), []);
-  // A key that another call has created stays.
-  server.lock(lease);
-  server.campaign(lease, '');
-  leave('/v3lockpb.Lock/Lock', lock);
-  leave('/v3electionpb.Election/Campaign', campaign);
-  deepEqual(server.keys(), ['e/a1', 'l/a1']);
-});
+    const retry = server.send(path, request);
+    const rival = server[method](server.lease(2n), 'e');
+    equal(retry.status?.code, grpcCode.ok);
+    equal(rival.ended, false);
+    deepEqual(server.keys(), ['e/1', 'e/2']);
+  });
 
 test('a server that stops leaves the keys of its callers, whether they wait already or are being created', () => {
   const server = new Server();

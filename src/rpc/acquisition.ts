@@ -9,8 +9,8 @@
  *     name/694d7a31   created at 8   waits for the key above
  *     name/694d7a2c   created at 9   waits for the key above
  *
- * Rule: a waiting caller's key is deleted only if the caller gives up. If this member ends the call, the caller may ask
- * another one with the same lease, and so with the same key. A late deletion would then let a second caller hold the name.
+ * Rule: as in etcd, a key is deleted only if its caller gives up while it waits for older keys. In any other case, a
+ * retry with the same lease may already hold that key, and a late deletion would let a second caller hold the name.
  */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';

@@ -153,7 +153,6 @@ class Campaign extends BlockingCall {
   #entered = 0;
   /** Set while the caller's key waits for older keys to be deleted. */
   #wait: DeletionsWait | undefined = undefined;
-  #hasGivenUp = false;
 
   constructor(acquisition: Acquisition, call: Call, wanted: { name: Bytes; value: Bytes; lease: LeaseId }) {
     super();
@@ -169,9 +168,8 @@ class Campaign extends BlockingCall {
 
   cancel(byServer: boolean): void {
     this.#acquisition.uncount();
-    this.#hasGivenUp = !byServer;
     this.#wait?.cancel();
-    if (this.#wait !== undefined && this.#hasGivenUp) this.#resign();
+    if (this.#wait !== undefined && !byServer) this.#resign();
   }
 
   #enter(lease: LeaseId): void {
@@ -189,14 +187,10 @@ class Campaign extends BlockingCall {
   }
 
   #hasEntered(key: Bytes, lease: LeaseId, { response, revision }: Txn): void {
+    if (this.#call.ended) return;
     this.#entered = revision;
     const before = response.succeeded ? undefined : foundBy(response, 0);
     this.#elected = { key, lease, revision: before?.create ?? revision };
-    if (this.#call.ended) {
-      // The client left before it had a place in the queue. A key that existed before is another call's.
-      if (response.succeeded && this.#hasGivenUp) this.#resign();
-      return;
-    }
     if (before === undefined || equalBytes(before.value, this.#value)) {
       this.#awaitTurn();
       return;

@@ -66,7 +66,6 @@ class Lock extends BlockingCall {
   #key: Bytes = noBytes;
   /** Set while the caller's key waits for older keys to be deleted. */
   #wait: DeletionsWait | undefined = undefined;
-  #hasGivenUp = false;
 
   constructor(acquisition: Acquisition, call: Call, name: Bytes, lease: LeaseId) {
     super();
@@ -78,9 +77,8 @@ class Lock extends BlockingCall {
 
   cancel(byServer: boolean): void {
     this.#acquisition.uncount();
-    this.#hasGivenUp = !byServer;
     this.#wait?.cancel();
-    if (this.#wait !== undefined && this.#hasGivenUp) this.#release();
+    if (this.#wait !== undefined && !byServer) this.#release();
   }
 
   #acquire(lease: LeaseId): void {
@@ -107,11 +105,7 @@ class Lock extends BlockingCall {
   }
 
   #acquired({ response, revision }: Txn): void {
-    if (this.#call.ended) {
-      // The client left before it had a place in the queue. A key that existed before is another call's.
-      if (response.succeeded && this.#hasGivenUp) this.#release();
-      return;
-    }
+    if (this.#call.ended) return;
     const created = response.succeeded ? revision : (foundBy(response, 0)?.create ?? 0);
     if (foundBy(response, 1)?.create === created) {
       this.#answer(revision);

@@ -46,6 +46,7 @@ import type { Call } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
 import { type UserLimits, WatchCount } from './clients/user-limits.js';
 import { wholeBody } from './deferred-ranges.js';
+import { waitingClient } from './generated-method.js';
 
 /**
  * TTL of a lease that the server grants itself: the default of `concurrency.NewSession`. Nothing renews such a lease.
@@ -108,6 +109,7 @@ export class Acquisition {
   readonly #caller: Caller;
   readonly #call: Call;
   readonly #count = new WatchCount();
+  #outlivesCall = false;
 
   constructor(parts: AcquisitionParts, caller: Caller, call: Call) {
     this.parts = parts;
@@ -135,6 +137,12 @@ export class Acquisition {
 
   uncount(): void {
     this.#count.moveTo(undefined);
+  }
+
+  /** Later steps are taken even if the call ends. They delete the key of a waiter that has given up. */
+  outliveCall(): this {
+    this.#outlivesCall = true;
+    return this;
   }
 
   /** Identifies the caller; undefined if the call was refused. */
@@ -272,7 +280,7 @@ export class Acquisition {
     const waiter: ProposalWaiter = {
       caller,
       span: this.#call.span,
-      mayRepeat: () => !this.#call.ended,
+      ...(!this.#outlivesCall && waitingClient(this.#call)),
       applied: (outcome) => (outcome.kind === 'refused' ? step.failed(outcome.error) : step.done(outcome)),
       failed: (error) => step.failed(error),
     };

@@ -10,22 +10,17 @@ import {
   MoveLeaderResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import type { TransferWaiter } from '../member/leadership/leader-transfer.js';
-import type { Ended } from '../member/ports/own-requests.js';
+import type { Downgrades } from '../member/membership/downgrades.js';
 import { errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
-import { generatedHeader, generatedMethod } from './generated-method.js';
+import { generatedHeader, generatedMethod, waitingClient } from './generated-method.js';
 
 export interface ClusterMaintenanceParts {
   readonly answers: Answers;
   readonly log: Logger;
   readonly transfer: { move(to: MemberId, untilMs: number, waiter: TransferWaiter): void };
-  readonly downgrades: {
-    validate(version: string, ended: Ended): void;
-    enable(version: string, ended: Ended): void;
-    cancel(ended: Ended): void;
-    finalize(ended: Ended): void;
-  };
+  readonly downgrades: Pick<Downgrades, 'validate' | 'enable' | 'cancel' | 'finalize'>;
   clusterVersion(): string | undefined;
 }
 
@@ -55,23 +50,28 @@ function downgrade({ answers, log, downgrades, clusterVersion }: ClusterMaintena
     const before = clusterVersion();
     const answer = (cluster = clusterVersion()) =>
       reply.answer({ header: generatedHeader(answers), version: shortVersion(cluster ?? '') });
+    const client = waitingClient(reply.call);
     if (action === finalizeAction)
-      return downgrades.finalize((error) => (error === undefined ? answer() : reply.refuse(error)));
+      return downgrades.finalize((error) => (error === undefined ? answer() : reply.refuse(error)), client);
     switch (action) {
       case DowngradeAction.VALIDATE:
         return downgrades.validate(version, (error) => (error === undefined ? answer(before) : reply.refuse(error)));
       case DowngradeAction.ENABLE:
-        return downgrades.enable(version, (error) => {
-          if (error === undefined) return answer();
-          log.warn('reject downgrade request', { error: errors[error].text });
-          reply.refuse(error);
-        });
+        return downgrades.enable(
+          version,
+          (error) => {
+            if (error === undefined) return answer();
+            log.warn('reject downgrade request', { error: errors[error].text });
+            reply.refuse(error);
+          },
+          client,
+        );
       case DowngradeAction.CANCEL:
         // As in etcd, the response is OK even if the cancellation failed.
         return downgrades.cancel((error) => {
           if (error !== undefined) log.warn('failed to cancel downgrade', { error: errors[error].text });
           answer();
-        });
+        }, client);
       default:
         reply.refuse('unknownMethod');
     }

@@ -17,7 +17,14 @@ import {
 import type { ChangeWaiter } from '../member/membership/reconfiguration.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
-import { generatedHeader, generatedMethod, type Reply, unguardedMethod, whenConfirmed } from './generated-method.js';
+import {
+  generatedHeader,
+  generatedMethod,
+  type Reply,
+  unguardedMethod,
+  waitingClient,
+  whenConfirmed,
+} from './generated-method.js';
 
 export interface ClusterParts {
   readonly answers: Answers;
@@ -89,7 +96,7 @@ function whenChanged(
   reply: Pick<Reply<never>, 'refuse' | 'call'>,
   answer: (members: readonly Member[]) => void,
 ): ChangeWaiter {
-  return { changed: answer, failed: (error) => reply.refuse(error), gone: () => reply.call.ended };
+  return { changed: answer, failed: (error) => reply.refuse(error), ...waitingClient(reply.call) };
 }
 
 const tokenOf = (call: Call) => call.metadata('token') ?? call.metadata('authorization');

@@ -225,6 +225,7 @@ class Campaign extends BlockingCall {
   }
 
   #resign(): void {
-    resign(this.#acquisition, this.#elected.key, this.#elected.revision, { done: () => {}, failed: () => {} });
+    const { key, revision } = this.#elected;
+    resign(this.#acquisition.outliveCall(), key, revision, { done: () => {}, failed: () => {} });
   }
 }

@@ -8,7 +8,7 @@ import { create, type DescMessage, type MessageInitShape, type MessageShape, toB
 import type { Outcome } from '../apply/outcome.js';
 import type { Caller } from '../auth/caller.js';
 import type { Demand } from '../auth/demands.js';
-import type { ProposalWaiter, ReadWaiter } from '../member/ports/member-api.js';
+import type { ProposalWaiter, ReadWaiter, WaitingClient } from '../member/ports/member-api.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
@@ -83,6 +83,8 @@ export function generatedHeader({ member }: Answers, revision = member.revision)
   };
 }
 
+export const waitingClient = (call: Call): WaitingClient => ({ gone: () => call.ended, deadlineMs: call.deadlineMs });
+
 /** A waiter that passes the outcome to `answer`, or refuses the call if there is none. */
 export function whenApplied<Response extends DescMessage>(
   reply: Reply<Response>,
@@ -91,7 +93,7 @@ export function whenApplied<Response extends DescMessage>(
   return {
     caller: reply.caller,
     span: reply.call.span,
-    mayRepeat: () => !reply.call.ended,
+    ...waitingClient(reply.call),
     applied: (outcome) => (outcome.kind === 'refused' ? reply.refuse(outcome.error) : answer(outcome)),
     failed: (error) => reply.refuse(error),
   };

@@ -139,7 +139,7 @@ class Lock extends BlockingCall {
   }
 
   #release(): void {
-    this.#acquisition.deleteKey(this.#key, { done: () => {}, failed: () => {} });
+    this.#acquisition.outliveCall().deleteKey(this.#key, { done: () => {}, failed: () => {} });
   }
 
   #answer(revision: number): void {

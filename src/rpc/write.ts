@@ -89,8 +89,8 @@ export class WriteReply implements ProposalWaiter {
     refuse(this.call, error);
   }
 
-  mayRepeat(): boolean {
-    return !this.gone();
+  get deadlineMs(): number {
+    return this.call.deadlineMs;
   }
 
   gone(): boolean {

@@ -75,10 +75,6 @@ class ProposedWrite implements ProposalWaiter {
     this.caller = write.caller;
   }
 
-  mayRepeat(): boolean {
-    return !this.gone();
-  }
-
   gone(): boolean {
     return this.write.gone();
   }

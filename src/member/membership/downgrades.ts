@@ -26,7 +26,7 @@ import {
 } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { MemberApi } from '../ports/member-api.js';
+import type { MemberApi, WaitingClient } from '../ports/member-api.js';
 import { type Ended, proposeOwn } from '../ports/own-requests.js';
 import { askVersions, type VersionParts } from './server-versions.js';
 
@@ -55,21 +55,21 @@ export class Downgrades {
     this.#validate(target, ended);
   }
 
-  enable(version: string, ended: Ended): void {
+  enable(version: string, ended: Ended, client?: WaitingClient): void {
     const target = targetOf(version);
     if (target === undefined) return ended('downgradeVersionFormat');
     this.#validate(target, (error) => {
       if (error !== undefined) return ended(error);
-      this.#set({ enabled: true, ver: versionText(target) }, ended);
+      this.#set({ enabled: true, ver: versionText(target) }, ended, client);
     });
   }
 
-  cancel(ended: Ended): void {
+  cancel(ended: Ended, client?: WaitingClient): void {
     this.#confirmed(ended, () => {
       const { enabled, targetVersion } = this.#members.downgrade;
       if (!enabled) return ended('noDowngrade');
       this.#seenTarget = targetVersion;
-      this.#set({ enabled: false }, ended);
+      this.#set({ enabled: false }, ended, client);
     });
   }
 
@@ -110,11 +110,11 @@ export class Downgrades {
   }
 
   /** Raises the cluster's version to that of its oldest server. It stays if a server is silent. */
-  finalize(ended: Ended): void {
-    this.#setVersion((known) => decideClusterVersion({ ...known, isFinal: true }), ended);
+  finalize(ended: Ended, client?: WaitingClient): void {
+    this.#setVersion((known) => decideClusterVersion({ ...known, isFinal: true }), ended, client);
   }
 
-  #setVersion(decide: (known: Known) => Decision, ended: Ended): void {
+  #setVersion(decide: (known: Known) => Decision, ended: Ended, client?: WaitingClient): void {
     const members = this.#members;
     this.#confirmed(ended, () =>
       askVersions(this.#parts, (servers) => {
@@ -127,6 +127,7 @@ export class Downgrades {
           requestField.clusterVersionSet,
           toBinary(ClusterVersionSetRequestSchema, request),
           ended,
+          client,
         );
       }),
     );
@@ -149,9 +150,9 @@ export class Downgrades {
     this.#member.readIndex({ confirmed: act, failed: (error: ErrorName) => ended(error) });
   }
 
-  #set(request: { readonly enabled: boolean; readonly ver?: string }, ended: Ended): void {
+  #set(request: { readonly enabled: boolean; readonly ver?: string }, ended: Ended, client?: WaitingClient): void {
     const bytes = toBinary(DowngradeInfoSetRequestSchema, create(DowngradeInfoSetRequestSchema, request));
-    proposeOwn(this.#member, requestField.downgradeInfoSet, bytes, ended);
+    proposeOwn(this.#member, requestField.downgradeInfoSet, bytes, ended, client);
   }
 }
 

@@ -20,6 +20,7 @@ import type { MembershipStore } from '../../cluster/store.js';
 import { membershipTexts } from '../../cluster/texts.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
+import type { WaitingClient } from '../ports/member-api.js';
 import type { PeerAnswer } from '../ports/peers.js';
 import type { World } from '../ports/world.js';
 import type { Survey } from '../repair/survey.js';
@@ -27,12 +28,10 @@ import type { Replica } from '../replica/replica.js';
 import { askLearnerIndex } from './learner-progress.js';
 import { unfitForChange } from './quorum-check.js';
 
-export interface ChangeWaiter {
+export interface ChangeWaiter extends WaitingClient {
   /** The members after the change. */
   changed(members: readonly ClusterMember[]): void;
   failed(error: ErrorName): void;
-  /** See `ProposalWaiter`. */
-  gone?(): boolean;
 }
 
 /** A member must have been connected for this long to count as healthy. Source: etcd `HealthInterval`. */
@@ -136,6 +135,7 @@ export class Reconfiguration {
   #counted(waiter: ChangeWaiter): ChangeWaiter {
     const { counters } = this.#parts;
     return {
+      ...waiter,
       changed(members) {
         counters.learnerPromoteSuccesses++;
         waiter.changed(members);
@@ -146,7 +146,6 @@ export class Reconfiguration {
         failures.set(reason, (failures.get(reason) ?? 0) + 1);
         waiter.failed(error);
       },
-      gone: () => waiter.gone?.() === true,
     };
   }
 
@@ -156,7 +155,9 @@ export class Reconfiguration {
     const { leader } = this.#parts.member;
     for (const forwarded of this.#forwarded) {
       if (forwarded.asking) continue;
-      if (nowMs >= forwarded.untilMs) this.#end(forwarded, leader === noMember ? 'noLeader' : 'timeout');
+      const { gone, deadlineMs = Number.POSITIVE_INFINITY } = forwarded.waiter;
+      if (gone?.() === true || nowMs >= deadlineMs) this.#end(forwarded, 'contextDeadlineExceeded');
+      else if (nowMs >= forwarded.untilMs) this.#end(forwarded, leader === noMember ? 'noLeader' : 'timeout');
       else if (leader !== noMember) this.#ask(forwarded, nowMs);
     }
   }
@@ -274,7 +275,8 @@ export class Reconfiguration {
         else waiter.changed(members.list());
       },
       failed: (error) => waiter.failed(error),
-      gone: () => waiter.gone?.() === true,
+      gone: waiter.gone,
+      deadlineMs: waiter.deadlineMs,
     });
   }
 

@@ -12,7 +12,19 @@ import type { Span } from '../../wire/traces/span.js';
 
 export { type RequestField, requestField } from '../../apply/request-field.js';
 
-export interface ProposalWaiter {
+/** The client that waits for a request, if it has one. */
+export interface WaitingClient {
+  /**
+   * Whether the client has gone. Once true, it must stay true. The request is then dropped unless raft has taken it,
+   * because it could undo the client's later ones. Until then, it is proposed again if it was lost with a leader. A
+   * request without a client is neither dropped nor repeated.
+   */
+  readonly gone?: (() => boolean) | undefined;
+  /** When the client stops waiting, by `nowMs`. Its transport may notice that only later. */
+  readonly deadlineMs?: number | undefined;
+}
+
+export interface ProposalWaiter extends WaitingClient {
   /** The caller that the entry is applied for. Without one, it is this member itself, which has no user. */
   readonly caller?: Caller | undefined;
   /** The span of the call that waits, if it is traced. */
@@ -21,16 +33,6 @@ export interface ProposalWaiter {
   applied(outcome: Outcome): void;
   /** The request was refused, or its outcome is unknown because it timed out or the member stopped. */
   failed(error: ErrorName): void;
-  /**
-   * Whether the client has gone. Its response then need not be built. Only a membership change is also dropped for this
-   * reason.
-   */
-  gone?(): boolean;
-  /**
-   * Whether to propose the request again if it was lost with a leader. Only while its client waits: afterwards, the
-   * request could undo a later one. Once false, it must stay false.
-   */
-  mayRepeat?(): boolean;
 }
 
 export interface ReadWaiter {

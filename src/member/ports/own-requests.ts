@@ -8,13 +8,20 @@ import type { MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
-import type { MemberApi } from './member-api.js';
+import type { MemberApi, WaitingClient } from './member-api.js';
 
 /** Called with the error if the request was refused or failed, and otherwise with undefined. */
 export type Ended = (error: ErrorName | undefined) => void;
 
-export function proposeOwn(member: Pick<MemberApi, 'propose'>, field: RequestField, bytes: Bytes, ended: Ended): void {
+export function proposeOwn(
+  member: Pick<MemberApi, 'propose'>,
+  field: RequestField,
+  bytes: Bytes,
+  ended: Ended,
+  client?: WaitingClient,
+): void {
   member.propose(field, bytes, 0, bytes.length, {
+    ...client,
     applied: (outcome: Outcome) => ended(outcome.kind === 'refused' ? outcome.error : undefined),
     failed: ended,
   });

@@ -16,6 +16,8 @@ import type { RequestIds } from './request-ids.js';
  */
 export const memberBytesMax = 64 * 1024;
 
+const suffixOf = ({ id }: ConfChange): number => Number(BigInt.asUintN(48, id));
+
 export class ConfChangeProposals {
   readonly #ids: RequestIds;
   readonly #waiting = new Proposals(Number.POSITIVE_INFINITY);
@@ -38,9 +40,11 @@ export class ConfChangeProposals {
   }
 
   /** Gives the changes to raft. Those that raft refuses stay here. */
-  offer(node: RawNode): void {
+  offer(node: RawNode, nowMs: number): void {
     if (this.#gathered.length === 0) return;
-    this.#gathered = this.#gathered.filter((change) => node.proposeConfChange(change) !== undefined);
+    this.#gathered = this.#gathered.filter(
+      (change) => !this.#waiting.isAbandoned(suffixOf(change), nowMs) && node.proposeConfChange(change) !== undefined,
+    );
   }
 
   applied(id: number, outcome: Outcome): void {
@@ -48,8 +52,9 @@ export class ConfChangeProposals {
   }
 
   dropGone(): void {
-    if (this.#waiting.count === 0 || this.#waiting.dropGone() === 0) return;
-    this.#gathered = this.#gathered.filter(({ id }) => this.#waiting.has(Number(BigInt.asUintN(48, id))));
+    if (this.#waiting.count === 0) return;
+    this.#waiting.dropGone();
+    this.#gathered = this.#gathered.filter((change) => this.#waiting.has(suffixOf(change)));
   }
 
   failAll(error: ErrorName): void {

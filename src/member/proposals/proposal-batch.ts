@@ -2,7 +2,7 @@
  * The requests that were proposed since raft last took proposals. Each is encoded only once, as a log entry, into
  * memory that many entries share.
  *
- * As in etcd, they wait here while there is no leader, until one is elected or they time out.
+ * As in etcd, they wait here while there is no leader, until one is elected or their clients give up.
  */
 import type { RequestField } from '../../apply/request-field.js';
 import { type Caller, thisMember } from '../../auth/caller.js';
@@ -138,12 +138,18 @@ export class ProposalBatch {
     return end;
   }
 
-  /** Drops the requests whose callers have already been told of a failure, so that no later leader applies them. */
-  keep(isAwaited: (id: number) => boolean): void {
-    if (this.#entries.length === 0) return;
-    const ids = this.#entryIds;
-    this.#entries = this.#entries.filter((_, at) => isAwaited(ids[at] as number));
-    this.#entryIds = ids.filter(isAwaited);
+  /** Drops the requests that nobody waits for, so that no leader applies them. `isAbandoned` may add requests. */
+  drop(isAbandoned: (id: number) => boolean): void {
+    const [entries, ids] = [this.#entries, this.#entryIds];
+    let kept = 0;
+    for (let at = 0; at < ids.length; at++) {
+      const id = ids[at] as number;
+      if (isAbandoned(id)) continue;
+      entries[kept] = entries[at] as Bytes;
+      ids[kept++] = id;
+    }
+    if (kept === ids.length) return;
+    entries.length = ids.length = kept;
     if (this.#entries.length === 0) this.#forLeader.clear();
   }
 }

@@ -114,7 +114,8 @@ test('no write is applied twice, whichever messages are late or lost while leade
 test('a proposal whose client has gone is not repeated', () => {
   const { few, leader, followers } = started();
   leader.crash();
-  followers[0].put('k', '1', false);
+  const goneMs = few.nowMs + 100;
+  followers[0].put('k', '1', () => few.nowMs > goneMs);
   few.pass(4000);
   equal(few.leader?.replica.revision, 1);
 });

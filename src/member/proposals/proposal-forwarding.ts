@@ -60,11 +60,13 @@ export class ProposalForwarding {
     return this.#parts.applier.appliedTerm > this.#term;
   }
 
-  /** Passes the batch to the leader. Returns how many entries were taken. */
+  /** Passes the batch to the leader, without the requests whose clients have given up. Returns how many entries were taken. */
   offer(): number {
-    const { node, batch, world } = this.#parts;
+    const { node, batch, proposals, world } = this.#parts;
     const { lead, role, term } = node.raft;
     if (lead === noMember || (term !== this.#term && !this.#enterTerm(term)) || batch.isEmpty) return 0;
+    const nowMs = world.nowMs();
+    batch.drop((id) => proposals.isAbandoned(id, nowMs));
     if (role === 'leader') return this.#offerAsLeader();
     if (world.peers.supports(lead, 'bound-proposals')) return batch.offer(this, false);
     const taken = batch.offer(node, false);

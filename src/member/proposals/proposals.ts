@@ -58,7 +58,7 @@ export class Proposals {
   *repeatable(afterId: number, beforeId: number): Generator<{ readonly id: number; readonly entry: Bytes }> {
     for (const { id, entry, waiter } of this.#pending.values()) {
       if (id >= beforeId) return;
-      if (id > afterId && entry !== undefined && waiter.mayRepeat?.() === true) yield { id, entry };
+      if (id > afterId && entry !== undefined && waiter.gone?.() === false) yield { id, entry };
     }
   }
 
@@ -103,11 +103,18 @@ export class Proposals {
     return expired;
   }
 
-  /** Drops the proposals whose clients have gone. Returns how many there were. */
-  dropGone(): number {
-    const before = this.#pending.size;
+  /** Whether nobody waits for `id` any more. If its client has given up, this ends the proposal. */
+  isAbandoned(id: number, nowMs: number): boolean {
+    const waiter = this.#pending.get(id)?.waiter;
+    if (waiter === undefined) return true;
+    if (waiter.gone?.() !== true && nowMs < (waiter.deadlineMs ?? Number.POSITIVE_INFINITY)) return false;
+    this.failed(id, 'contextDeadlineExceeded');
+    return true;
+  }
+
+  /** Drops the proposals whose clients have gone. */
+  dropGone(): void {
     for (const { id, waiter } of this.#pending.values()) if (waiter.gone?.() === true) this.#take(id);
-    return before - this.#pending.size;
   }
 
   failAll(error: ErrorName): void {

@@ -67,7 +67,7 @@ export class Proposer {
     const { batch, proposals } = this.#parts;
     if (!batch.needsLeader) return;
     for (const id of batch.takeForLeader()) proposals.failed(id, 'notLeader');
-    batch.keep((id) => proposals.has(id));
+    this.#dropAbandoned();
   }
 
   /** Go's client repeats a write after `contextDeadlineExceeded`, so only one that raft has never taken may get that error. */
@@ -75,7 +75,13 @@ export class Proposer {
     const { batch, proposals } = this.#parts;
     const errorOf = (startedMs: number, id: number) =>
       !hasLeader && id > batch.highestTakenId ? 'contextDeadlineExceeded' : causeOf(startedMs);
-    if (proposals.expire(nowMs, errorOf) > 0) batch.keep((id) => proposals.has(id));
+    if (proposals.expire(nowMs, errorOf) > 0) this.#dropAbandoned();
+  }
+
+  #dropAbandoned(): void {
+    const { batch, proposals, member } = this.#parts;
+    const nowMs = member.nowMs();
+    batch.drop((id) => proposals.isAbandoned(id, nowMs));
   }
 
   stop(): void {

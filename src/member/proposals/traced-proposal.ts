@@ -20,12 +20,12 @@ export class TracedProposal implements ProposalWaiter {
     return this.waiter.caller;
   }
 
-  gone(): boolean {
-    return this.waiter.gone?.() === true;
+  get gone(): (() => boolean) | undefined {
+    return this.waiter.gone?.bind(this.waiter);
   }
 
-  mayRepeat(): boolean {
-    return this.waiter.mayRepeat?.() === true;
+  get deadlineMs(): number | undefined {
+    return this.waiter.deadlineMs;
   }
 
   /** The request was not refused. */

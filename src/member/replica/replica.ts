@@ -378,7 +378,7 @@ export class Replica implements MemberApi {
       const taken = this.#writes.holdsBack(this.#parts.committer.durable) ? 0 : this.#forwarding.offer();
       if (taken > 0) this.#parts.counters.batchProposals.observe(taken);
       this.#countIfOutrun(taken);
-      this.#confChanges.offer(this.node);
+      this.#confChanges.offer(this.node, this.#world.nowMs());
       this.#reads.begin();
     }
     this.loop.drive();

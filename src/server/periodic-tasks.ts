@@ -4,6 +4,8 @@
  * The comment of each row gives the interval or the deadline at which it does act, with the default flags. The election
  * timeout is 1 s then, and the request timeout 7 s. A row that names no time acts at the next heartbeat after its cause.
  *
+ * While a snapshot replaces the state, only Raft's clock, deadlines, probes and the checks of resources go on.
+ *
  * So in one second, an idle member sends or answers ten heartbeats, checks its memory and disk space ten times, and
  * records one row for the dashboard. It writes nothing to its disk. The leader asks the others for their versions every
  * 4 s. Members compare hashes at most once a minute, and about once an hour while nothing changes. A member without
@@ -45,45 +47,45 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
   const { reconfiguration, transfer, departure, leaseTasks, fullDiskExit } = parts;
   return [
     // Raft sends a heartbeat, or campaigns after 1 to 2 election timeouts. Proposals and reads fail after the request timeout.
-    { run: () => member.tick() },
+    { duringInstall: true, run: () => member.tick() },
     // A read replica drops a leader that has been silent for an election timeout.
-    { run: () => background.readReplica.tick() },
+    { duringInstall: true, run: () => background.readReplica.tick() },
     // Commits the applied state every 0.1 to 1 s while it changes, and takes a snapshot every --snapshot-count entries.
     { run: (nowMs) => committer.tick(nowMs) },
 
     // Asks a new or reconnected leader whether it has this member's history, for up to 30 s.
-    { run: () => member.historyGuard?.tick() },
+    { duringInstall: true, run: () => member.historyGuard?.tick() },
     // Keeps the list of peers in the data directory current, for a repair that has nothing else to go by.
-    { needs: ['store'], run: () => repair.recordMembers() },
+    { run: () => repair.recordMembers() },
     // Notices after three heartbeats that the leader counts on entries that this member's log has lost.
     { run: () => repair.tick() },
 
     // Checks memory and disk space. It tells the peers of a change at once, and of a shortage again every second.
-    { run: () => resources.tick() },
+    { duringInstall: true, run: () => resources.tick() },
     // Raises NOSPACE, or ends it once a quorum with room has been connected for 2 s.
-    { needs: ['store'], run: () => resources.checkAlarm() },
+    { run: () => resources.checkAlarm() },
     // Proposes an empty entry if a tight disk needs a snapshot.
-    { needs: ['leader'], run: () => disk.tick() },
+    { needs: 'leader', run: () => disk.tick() },
     // Ends this member if it has waited for disk space for three election timeouts, and the others can do without it.
-    { run: (nowMs) => fullDiskExit.tick(nowMs) },
+    { duringInstall: true, run: (nowMs) => fullDiskExit.tick(nowMs) },
 
     // Sends unanswered lease renewals to the new leader after a change.
-    { run: () => services.peerLessor.tick() },
+    { duringInstall: true, run: () => services.peerLessor.tick() },
     // Ages the counts of requests by client and by prefix, every 5 s.
-    { run: (nowMs) => services.meter.tick(nowMs) },
+    { duringInstall: true, run: (nowMs) => services.meter.tick(nowMs) },
     // Refuses requests that have waited for their client's share for a whole request timeout.
-    { run: (nowMs) => services.shares.tick(nowMs) },
+    { duringInstall: true, run: (nowMs) => services.shares.tick(nowMs) },
     // With --quotas-file, adopts changed rules, and ends the waits for a rate, which last up to 500 ms.
-    { needs: ['store'], run: (nowMs) => services.quotaGate?.tick(nowMs) },
+    { run: (nowMs) => services.quotaGate?.tick(nowMs) },
     // Compares this member's hash with those of the others, every --hash-check-interval (1 min) at most.
-    { needs: ['store'], run: (nowMs) => services.hashCheck.tick(nowMs) },
+    { run: (nowMs) => services.hashCheck.tick(nowMs) },
     // Ends the streams that require a leader, after three checks in a row without one, an election timeout apart.
-    { everyMs: options.electionMs, run: () => services.leaders.check() },
+    { everyMs: options.electionMs, duringInstall: true, run: () => services.leaders.check() },
 
     // Records a row of metrics for the dashboard in each new second, and notes changes of leader, members and alarms.
-    { run: (nowMs) => http.recorder.tick(nowMs) },
+    { duringInstall: true, run: (nowMs) => http.recorder.tick(nowMs) },
     // Answers the health checks that wait for a commit, and fails those that have waited for the request timeout.
-    { run: (nowMs) => http.probe.tick(nowMs) },
+    { duringInstall: true, run: (nowMs) => http.probe.tick(nowMs) },
     // Proposes the v2 writes that wait for every member to keep the v2 store, or fails them after the request timeout.
     { run: (nowMs) => http.v2Writes?.tick(nowMs) },
 
@@ -92,43 +94,43 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     // A leader hands over when its log has stalled for two election timeouts, or its value store for five.
     { run: (nowMs) => background.stalledLeader.tick(nowMs) },
     // A leader checks the voters of higher --leader-priority, and hands over to one that has been healthy for 30 s or more.
-    { everyMs: options.electionMs, needs: ['leadership'], run: () => background.preferredLeader.check() },
+    { everyMs: options.electionMs, needs: 'leadership', run: () => background.preferredLeader.check() },
     // Asks the leader again for the promotions that it has not answered, until the request timeout.
-    { run: (nowMs) => reconfiguration.tick(nowMs) },
+    { duringInstall: true, run: (nowMs) => reconfiguration.tick(nowMs) },
     // Ends the transfers of leadership that have succeeded, or have reached the deadline that their caller gave.
-    { run: (nowMs) => transfer.tick(nowMs) },
+    { duringInstall: true, run: (nowMs) => transfer.tick(nowMs) },
     // Stops this member a second after it has applied its own removal.
-    { run: (nowMs) => departure.tick(nowMs) },
+    { duringInstall: true, run: (nowMs) => departure.tick(nowMs) },
     // Every 500 ms, the leader revokes expired leases, and writes checkpoints of the others if that feature is on.
     { run: (nowMs) => leaseTasks.tick(nowMs) },
     // Says whether this member keeps the v2 store. The leader expires its keys every 500 ms.
-    { needs: ['store'], run: (nowMs) => background.v2.tick(nowMs) },
+    { run: (nowMs) => background.v2.tick(nowMs) },
     // Announces this member's name and client URLs, again in each term or after the request timeout, until that has succeeded.
-    { needs: ['leader'], run: () => background.publication.tick() },
+    { needs: 'leader', run: () => background.publication.tick() },
     // The leader decides the cluster's version every 4 s, and checks for the end of a downgrade every --downgrade-check-time (5 s).
-    { needs: ['leadership'], run: (nowMs) => background.versions.tick(nowMs) },
+    { needs: 'leadership', run: (nowMs) => background.versions.tick(nowMs) },
     // After a canceled downgrade, tries every 4 s to restore the cluster's version.
-    { needs: ['leader', 'store'], run: (nowMs) => parts.downgrades.tick(nowMs) },
+    { needs: 'leader', run: (nowMs) => parts.downgrades.tick(nowMs) },
     // Disarms the alarms of removed members.
-    { needs: ['leader', 'store'], run: () => background.removedAlarms.check() },
+    { needs: 'leader', run: () => background.removedAlarms.check() },
     // With --auto-compaction-retention, every member notes revisions, and the leader compacts: once per period
     // or hour, whichever is shorter, or every 5 min in revision mode.
-    { needs: ['leader', 'store'], run: (nowMs) => background.autoCompaction?.tick(nowMs) },
+    { needs: 'leader', run: (nowMs) => background.autoCompaction?.tick(nowMs) },
     // etcd's two checks for corruption, which are off by default. The leader compares the hashes of all members,
     // every --corrupt-check-time and every --compact-hash-check-time.
-    { everyMs: options.corruptCheckMs, needs: ['leadership', 'store'], run: () => services.corruptionChecks.current() },
+    { everyMs: options.corruptCheckMs, needs: 'leadership', run: () => services.corruptionChecks.current() },
     {
       everyMs: options.compactHashCheckMs,
-      needs: ['leadership', 'store'],
+      needs: 'leadership',
       run: () => services.corruptionChecks.compacted(),
     },
 
     // Forgets the simple tokens that were not used for --auth-token-ttl (5 min).
     { run: (nowMs) => tokens.tick(nowMs) },
     // Starts the thread for passwords, once the cluster has had a user or a role.
-    { needs: ['store'], run: () => parts.auth.revision > 1 && services.passwords.prepare?.() },
+    { run: () => parts.auth.revision > 1 && services.passwords.prepare?.() },
     // Ends the calls through the JSON gateway whose deadline has passed.
-    { run: (nowMs) => http.gateway.tick(nowMs) },
+    { duringInstall: true, run: (nowMs) => http.gateway.tick(nowMs) },
     // Sends progress notifications to the quiet watchers that asked for them, every --watch-progress-notify-interval (10 min).
     { run: (nowMs) => services.watch.tick(nowMs) },
     // Closes the views of compacted history whose readers have moved on, or have stalled for 30 s.

@@ -36,14 +36,21 @@ test('tasks run in their order, each at its own interval', () => {
   deepEqual([tick(), tick(), tick(), tick()], ['each', 'slow each', 'each', 'slow each']);
 });
 
-test('a task is held while it lacks any of its needs', () => {
-  const { member, mode, tick } = stage({ a: { needs: ['leader', 'store'] }, b: { needs: ['leadership'] } });
+test('a task is held while it lacks what it needs', () => {
+  const { member, tick } = stage({ a: { needs: 'leader' }, b: { needs: 'leadership' } });
   equal(tick(), '');
   member.leader = 1n as MemberId;
   equal(tick(), 'a');
   member.isLeader = true;
+  equal(tick(), 'a b');
+});
+
+test('only a task that asks for it runs while a snapshot replaces the state', () => {
+  const { mode, tick } = stage({ plain: {}, clock: { duringInstall: true } });
   mode.enter('restoring');
-  equal(tick(), 'b');
+  equal(tick(), 'clock');
+  mode.enter('running');
+  equal(tick(), 'plain clock');
 });
 
 test('a task that halts the member is the last one to run', () => {

@@ -5,7 +5,7 @@
  *     long tasks        `work` runs a slice each of a few of them, in turns by client (`base/task-queue.ts`)
  *
  * Every task runs inside the boundary, so none runs after a halt. While a snapshot replaces the state, all long tasks
- * are held, and so are the periodic ones that need the store. A task does not have to check either of these.
+ * are held, and so is every periodic one that does not ask to go on. A task does not have to check either of these.
  */
 
 import { noMember } from '../base/ids.js';
@@ -15,13 +15,13 @@ import type { MemberApi } from '../member/ports/member-api.js';
 import type { Mode } from '../member/ports/mode.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 
-/** A task is held while no leader is known, while this member does not lead, or while the store is being replaced. */
-type Need = 'leader' | 'leadership' | 'store';
-
 export interface PeriodicTask {
   /** The time before its first run and between two runs. By default it runs at each heartbeat, and with 0 or less never. */
   readonly everyMs?: number;
-  readonly needs?: readonly Need[];
+  /** The task is held while no leader is known, or while this member does not lead. */
+  readonly needs?: 'leader' | 'leadership';
+  /** The task goes on while a snapshot replaces the state. It must then read no key, lease or revision. */
+  readonly duringInstall?: true;
   run(nowMs: number): void;
 }
 
@@ -57,21 +57,15 @@ export class Scheduler {
       if (nowMs < entry.dueMs) continue;
       const { task } = entry;
       entry.dueMs = nowMs + (task.everyMs ?? 0);
-      if (task.needs?.every(this.#isMet) !== false) boundary.run(() => task.run(nowMs));
+      if (this.#mayRun(task)) boundary.run(() => task.run(nowMs));
     }
   }
 
-  readonly #isMet = (need: Need): boolean => {
+  #mayRun({ needs, duringInstall }: PeriodicTask): boolean {
     const { member, mode } = this.#parts;
-    switch (need) {
-      case 'leader':
-        return member.leader !== noMember;
-      case 'leadership':
-        return member.isLeader;
-      case 'store':
-        return mode.current === 'running';
-    }
-  };
+    if (mode.current === 'restoring' && duringInstall !== true) return false;
+    return needs === undefined || (needs === 'leader' ? member.leader !== noMember : member.isLeader);
+  }
 
   /** Runs no more periodic tasks. */
   stop(): void {

@@ -46,7 +46,6 @@ export class V2Tasks {
     this.#serves = serves;
   }
 
-  /** Must not be called while a snapshot replaces the state. */
   tick(nowMs: number): void {
     const { member } = this.#parts;
     this.#checkAuth();

@@ -148,7 +148,7 @@ export class ResourceMonitor {
     this.#logChanges();
   }
 
-  /** Raises or ends NOSPACE by what the last `tick` has measured. It needs the store. */
+  /** Raises or ends NOSPACE by what the last `tick` has measured. */
   checkAlarm(): void {
     const { store } = this.#parts;
     const before = this.#atLastTick;

@@ -134,6 +134,8 @@ class Workload {
     public term: number,
     public last: number,
     public commit: number,
+    /** The term of each index in the log. */
+    readonly terms: Map<number, number>,
     readonly zeroes = true,
   ) {}
 
@@ -149,6 +151,7 @@ class Workload {
     if (kind === 2 && random.oneIn(3)) {
       this.last += 1 + random.below(5);
       this.commit = this.last;
+      this.terms.set(this.last, this.term);
       const snapshot = this.#snapshot(this.last);
       return { entries: random.oneIn(2) ? this.#entries() : [], hardState: this.#state(), snapshot, mustSync: true };
     }
@@ -169,6 +172,7 @@ class Workload {
       // A run of zeroes looks like a lost sector.
       if (this.zeroes && random.oneIn(10)) data.fill(0);
       entries.push({ type: 0, term: this.term, index: ++this.last, data });
+      this.terms.set(this.last, this.term);
     }
     return entries;
   }
@@ -178,7 +182,7 @@ class Workload {
   }
 
   #snapshot(index: number): Snapshot {
-    return { data: new Uint8Array(0), metadata: { confState, index, term: this.term } };
+    return { data: new Uint8Array(0), metadata: { confState, index, term: this.terms.get(index) ?? this.term } };
   }
 }
 
@@ -201,7 +205,8 @@ function live(disk: SimDisk, oracle: Oracle, random: Random, batches: number, ze
   const { hardState, entries, snapshot } = wal;
   const last = entries.at(-1)?.index ?? snapshot.index;
   ok(hardState.commit <= last, 'what is committed is there');
-  const workload = new Workload(random, hardState.term + 1, last, hardState.commit, zeroes);
+  const terms = new Map([snapshot, ...entries].map(({ index, term }) => [index, term]));
+  const workload = new Workload(random, hardState.term + 1, last, hardState.commit, terms, zeroes);
   const persisted = (count: number) => oracle.persisted(count);
   const failed = (failure: Error) => {
     throw failure;
@@ -286,7 +291,7 @@ test('a disk failure is reported once, and nothing is reported after it', () => 
   forSeeds(seeds * 5, (random) => {
     const disk = newDisk(random.fork());
     const wal = open(disk);
-    const workload = new Workload(random.fork(), 1, 0, 0);
+    const workload = new Workload(random.fork(), 1, 0, 0, new Map());
     const oracle = new Oracle();
     const failures: string[] = [];
     const persisted = (count: number) => {
@@ -352,7 +357,7 @@ test('a commit index alone is reported without a write', () => {
   const persisted = (count: number) => reported.push(count);
   const failed = ({ message }: DiskFailure) => ok(false, message);
   const writer = new WalWriter(wal.tail, { disk, checksum: crc32c, persisted, failed, segmentBytes });
-  const workload = new Workload(new Random(2), 1, 0, 0);
+  const workload = new Workload(new Random(2), 1, 0, 0, new Map());
   const commit = (index: number): WalBatch => {
     const hardState = { term: 1, vote: 7n as MemberId, commit: index };
     return { entries: [], hardState, snapshot: undefined, mustSync: false };

@@ -3,8 +3,9 @@
  * after that snapshot.
  *
  * An entry replaces an earlier one with the same index and all entries after that one, because a new leader has
- * overwritten them. A member starts at the newest committed snapshot, so entries up to it are dropped while the log is
- * read: even a log of many segments needs memory for its last entries only.
+ * overwritten them. So does a committed snapshot from the leader, if the entry at its index has another term. A member
+ * starts at the newest committed snapshot, so entries up to it are dropped while the log is read: even a log of many
+ * segments needs memory for its last entries only.
  */
 
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
@@ -69,6 +70,10 @@ export class WalReplay {
   #anchored: boolean;
   /** Whether an entry has been read. */
   #begun = false;
+  /** The term of the last entry that was read with the index of `from`. */
+  #startTerm: number | undefined;
+  /** The index of a leader's snapshot that has replaced all entries, unless an entry was written after it. */
+  #replacedAt: number | undefined;
   #room: Bytes = noBytes;
   #roomUsed = 0;
   /** Earlier entries, kept until the leader's snapshot that replaced them is known to be committed. */
@@ -125,6 +130,7 @@ export class WalReplay {
     const start = this.from ?? this.newestSnapshot();
     const found = start !== undefined && this.snapshots.some((position) => position.index === start.index);
     if (!found) return 'wal: snapshot not found';
+    if (this.#replacedAt === start.index) this.entries = [];
     if (this.#base === start.index) return undefined;
     if (this.#aside !== undefined && this.#base > start.index) this.#takeBack();
     if (this.#base !== start.index && this.entries.length > 0) return this.#gap(start, this.entries[0] as Entry, 0);
@@ -170,6 +176,8 @@ export class WalReplay {
 
   #takeEntry(entry: Entry): string | undefined {
     this.lastIndex = entry.index;
+    this.#replacedAt = undefined;
+    if (entry.index === this.from?.index) this.#startTerm = entry.term;
     if (this.#aside !== undefined && entry.index <= this.#base) this.#takeBack();
     const at = entry.index - this.#base - 1;
     const first = !this.#begun;
@@ -182,16 +190,18 @@ export class WalReplay {
       this.entries = [entry];
       return undefined;
     }
-    if (at < 0) return undefined;
     if (at > this.entries.length) return this.#takeAfterGap(entry);
-    this.entries.length = at;
-    this.entries.push(entry);
+    this.entries.length = Math.max(0, at);
+    if (at >= 0) this.entries.push(entry);
     return undefined;
   }
 
   #takeSnapshot(position: SnapshotPosition): string | undefined {
     if (this.from !== undefined && position.index === this.from.index && position.term !== this.from.term)
       return 'wal: snapshot mismatch';
+    const { index } = position;
+    const term = index === this.from?.index ? this.#startTerm : this.entries[index - this.#base - 1]?.term;
+    if (index > this.hardState.commit && term !== undefined && term !== position.term) this.#replacedAt = index;
     this.snapshots.push(position);
     this.lastIndex = Math.max(this.lastIndex, position.index);
     this.#forgetCommitted();

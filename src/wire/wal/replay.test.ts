@@ -1,0 +1,63 @@
+// Proves: the log that is read back is the one that raft had. Entries that a leader has replaced never return, whether
+// reading starts at a chosen snapshot or not.
+import { deepEqual, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { crc32c } from '../../base/crc32c.js';
+import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
+import { Random } from '../../base/random.js';
+import { SimDisk } from '../../sim/machine/disk.js';
+import type { WalBatch } from './batch.js';
+import { createWal, openWal } from './open.js';
+import { metadataBytes } from './records.js';
+import type { StartPosition } from './replay.js';
+import { WalWriter } from './writer.js';
+
+const confState = { voters: [1n as MemberId], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+const nothing: WalBatch = { entries: [], hardState: undefined, snapshot: undefined, mustSync: true };
+
+function entries(term: number, first: number, last: number): WalBatch {
+  const entryAt = (_: unknown, i: number) => ({ type: 0 as const, term, index: first + i, data: new Uint8Array() });
+  return { ...nothing, entries: Array.from({ length: last - first + 1 }, entryAt) };
+}
+const snapshot = (term: number, index: number): WalBatch => ({
+  ...nothing,
+  snapshot: { data: new Uint8Array(), metadata: { term, index, confState } },
+});
+const commit = (index: number): WalBatch => ({ ...nothing, hardState: { term: 5, vote: noMember, commit: index } });
+
+/** Returns the entries as `term.index`. */
+function readBack(batches: readonly WalBatch[], from: StartPosition | undefined): string[] {
+  const disk = new SimDisk(new Random(1));
+  const options = { disk, directory: '/wal', checksum: crc32c, segmentBytes: 1 << 16 };
+  const { tail } = createWal(options, metadataBytes({ memberId: 1n as MemberId, clusterId: 1n as ClusterId }));
+  const writer = new WalWriter(tail, { ...options, persisted() {}, failed: (failure) => ok(false, failure) });
+  for (const batch of batches) writer.append(batch);
+  writer.close(() => {});
+  while (disk.turn());
+  const opening = openWal({ ...options, ...(from && { from }) });
+  ok(opening.ok);
+  return opening.wal.entries.map(({ term, index }) => `${term}.${index}`);
+}
+
+const old = [entries(1, 1, 2), commit(2), entries(4, 3, 6)];
+const logs: Record<string, [batches: WalBatch[], start: StartPosition, left: string[]]> = {
+  'an entry before its own snapshot': [[entries(5, 3, 4), commit(4), snapshot(5, 4)], { term: 5, index: 4 }, []],
+  "a leader's snapshot": [[snapshot(5, 4), commit(4)], { term: 5, index: 4 }, []],
+  "a leader's snapshot of an older term": [[snapshot(3, 4), commit(4)], { term: 3, index: 4 }, []],
+  "a leader's snapshot and its entries": [
+    [snapshot(5, 4), entries(5, 5, 5), commit(4)],
+    { term: 5, index: 4 },
+    ['5.5'],
+  ],
+  'its own snapshot': [[snapshot(4, 4), commit(4)], { term: 4, index: 4 }, ['4.5', '4.6']],
+  'a snapshot that was never committed': [
+    [snapshot(5, 4)],
+    { term: 0, index: 0 },
+    '1.1 1.2 4.3 4.4 4.5 4.6'.split(' '),
+  ],
+};
+
+for (const [name, [batches, start, left]] of Object.entries(logs))
+  test(`a log with an uncommitted tail is read back after ${name}`, () => {
+    for (const from of [start, undefined]) deepEqual(readBack([...old, ...batches], from), left);
+  });

@@ -7,7 +7,7 @@ import { requestField } from '../apply/request-field.js';
 import type { Passwords } from '../auth/passwords.js';
 import { utf8 } from '../base/bytes.js';
 import { Permission_Type as Type } from '../gen/authpb/auth_pb.js';
-import { Auth, KV, Lease, Maintenance, Watch } from '../gen/etcdserverpb/rpc_pb.js';
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalResponseSchema } from '../gen/leasepb/lease_pb.js';
 import { Election } from '../gen/v3electionpb/v3election_pb.js';
 import { MemoryServers, type TypedCall } from '../server/fixtures/memory-servers.js';
@@ -90,27 +90,63 @@ test('a log with a password in plain text, as etcd before 3.5 wrote it, is not s
   equal(member.refusal.includes('hunter2'), false);
 });
 
-test('a change is checked again when it is applied', () => {
+/** A cluster in which `chief` has the role root, and new passwords are hashed only when the test says so. */
+function withSlowHashes() {
   const hashing: (() => void)[] = [];
   const slow: Passwords = {
     check: plainPasswords.check,
-    hash: (...hash) => (isSlow ? hashing.push(() => plainPasswords.hash(...hash)) : plainPasswords.hash(...hash)),
+    hash: (...hash) =>
+      hash[1] === 'slow' ? hashing.push(() => plainPasswords.hash(...hash)) : plainPasswords.hash(...hash),
   };
-  let isSlow = false;
   const servers = new MemoryServers(3, {}, slow);
   servers.enableAuth('chief');
   const root = servers.login(1, 'root');
   servers.request(1, userGrantRole, { user: 'chief', role: 'root' }, root);
-  const chief = servers.login(2, 'chief');
-  isSlow = true;
-  const adding = servers.call(2, userAdd, { name: 'accomplice', password: 'x' }, chief);
-  servers.until(() => hashing.length > 0, 'a password to hash');
-  servers.request(1, userRevokeRole, { name: 'chief', role: 'root' }, root);
-  servers.settle();
-  for (const hash of hashing) hash();
+  return { servers, hashing, root, chief: servers.login(2, 'chief') };
+}
+
+for (const [loss, refusal] of [
+  ['role', denied],
+  ['token', 'etcdserver: invalid auth token'],
+])
+  test(`a caller that loses its ${loss} while a password waits for its hash changes nothing`, () => {
+    const { servers, hashing, root, chief } = withSlowHashes();
+    const calls = [
+      servers.call(2, userAdd, { name: 'accomplice', password: 'slow' }, chief),
+      servers.call(2, userChangePassword, { name: 'root', password: 'slow' }, chief),
+    ];
+    servers.until(() => hashing.length === 2, 'passwords to hash');
+    if (loss === 'role') servers.request(1, userRevokeRole, { name: 'chief', role: 'root' }, root);
+    else servers.request(1, userChangePassword, { name: 'chief', password: 'new' }, root);
+    for (const hash of hashing) hash();
+    servers.until(() => calls.every(({ ended }) => ended), 'refusals');
+    deepEqual(
+      calls.map((call) => call.refusal),
+      [refusal, refusal],
+    );
+    deepEqual(servers.request(1, userList, {}, root).answers[0]?.users, ['chief', 'root']);
+  });
+
+test('a change is checked again when it is applied', () => {
+  const { servers, root, chief } = withSlowHashes();
+  const number = Number(servers.leader?.id);
+  const revoking = servers.call(number, userRevokeRole, { name: 'chief', role: 'root' }, root);
+  const adding = servers.call(number, roleAdd, { name: 'late' }, chief);
+  servers.until(() => adding.ended, 'a refusal');
+  deepEqual([revoking.refusal, adding.refusal], ['', denied]);
+});
+
+test('a membership change is checked again after it has waited', () => {
+  const { servers, root, chief } = withSlowHashes();
+  const number = servers.leader?.id === 1n ? 2 : 1;
+  for (const { id } of servers.members) servers.member(number).activeSince.set(id, 0);
+  servers.pass(6000);
+  servers.isolate(number);
+  const adding = servers.call(number, Cluster.method.memberAdd, { peerURLs: ['http://4:1'], isLearner: true }, chief);
+  servers.request(3, userRevokeRole, { name: 'chief', role: 'root' }, root);
+  servers.heal();
   servers.until(() => adding.ended, 'a refusal');
   equal(adding.refusal, denied);
-  deepEqual(servers.request(1, userList, {}, root).answers[0]?.users, ['chief', 'root']);
 });
 
 /** Puts enough data under `a/` that no call can send it in one turn. */

@@ -211,8 +211,11 @@ class AuthService {
     then: (hash: string) => void,
   ): void {
     if (utf8(password).length > passwordBytesMax) return reply.refuse('passwordTooLong');
+    // The call may wait for seconds, and applying it checks only the role, not the token.
     const hashed = (hash: string | undefined) =>
-      hash === undefined ? reply.refuse('tooManyRequests') : then(base64Encode(utf8(hash)));
+      hash === undefined
+        ? reply.refuse('tooManyRequests')
+        : this.#whenRoot(reply, () => then(base64Encode(utf8(hash))));
     const present = () => text(this.#store.user(name)?.password ?? noBytes);
     this.#whenRoot(reply, () => this.#passwords.hash(reply.call, password, hashed, present()));
   }

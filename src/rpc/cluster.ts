@@ -54,13 +54,13 @@ export function clusterMethods({ answers, members, changes }: ClusterParts): [st
     const member = listed(added);
     changes.add(
       added,
-      whenChanged(reply, (now) => reply.answer({ header: header(), member, members: now.map(listed) })),
+      whenChanged(answers, reply, (now) => reply.answer({ header: header(), member, members: now.map(listed) })),
     );
   });
   const remove = generatedMethod(answers, MemberRemoveRequestSchema, MemberRemoveResponseSchema, (request, reply) => {
     changes.remove(
       request.ID as MemberId,
-      whenChanged(reply, (now) => reply.answer({ header: header(), members: now.map(listed) })),
+      whenChanged(answers, reply, (now) => reply.answer({ header: header(), members: now.map(listed) })),
     );
   });
   // As in etcd, an update accepts any text as a URL.
@@ -68,7 +68,7 @@ export function clusterMethods({ answers, members, changes }: ClusterParts): [st
     changes.update(
       request.ID as MemberId,
       request.peerURLs,
-      whenChanged(reply, (now) => reply.answer({ header: header(), members: now.map(listed) })),
+      whenChanged(answers, reply, (now) => reply.answer({ header: header(), members: now.map(listed) })),
     );
   });
   const promote = generatedMethod(
@@ -79,7 +79,7 @@ export function clusterMethods({ answers, members, changes }: ClusterParts): [st
       changes.promote(
         request.ID as MemberId,
         tokenOf(reply.call),
-        whenChanged(reply, (now) => reply.answer({ header: header(), members: now.map(listed) })),
+        whenChanged(answers, reply, (now) => reply.answer({ header: header(), members: now.map(listed) })),
       );
     },
   );
@@ -93,10 +93,15 @@ export function clusterMethods({ answers, members, changes }: ClusterParts): [st
 }
 
 function whenChanged(
+  { guard }: Answers,
   reply: Pick<Reply<never>, 'refuse' | 'call'>,
   answer: (members: readonly Member[]) => void,
 ): ChangeWaiter {
-  return { changed: answer, failed: (error) => reply.refuse(error), ...waitingClient(reply.call) };
+  const refusal = () => {
+    const caller = guard.identify(reply.call);
+    return typeof caller === 'string' ? caller : guard.root(caller);
+  };
+  return { changed: answer, failed: (error) => reply.refuse(error), refusal, ...waitingClient(reply.call) };
 }
 
 const tokenOf = (call: Call) => call.metadata('token') ?? call.metadata('authorization');

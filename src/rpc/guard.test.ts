@@ -33,6 +33,8 @@ const nobodyIsAsked = { message: noBytes, questions: [] };
 const rootIsAsked = { message: noBytes, questions: ['root'] };
 /** A change of users or roles is checked before it is proposed, and again when it is applied. */
 const rootIsAskedTwice = ['root', 'root'];
+/** A request that waits before it is proposed is checked again after that. */
+const rootIsAskedThrice = [...rootIsAskedTwice, 'root'];
 
 /** One request for each method, and the questions that the guard gets about it for a user without the role root. */
 const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly questions: readonly string[] }>> = {
@@ -83,10 +85,8 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
   ]),
   'etcdserverpb.Lease/LeaseLeases': asked(pb.LeaseLeasesRequestSchema, {}, ['user', 'root', 'read held']),
   'etcdserverpb.Cluster/MemberList': asked(pb.MemberListRequestSchema, {}, ['user']),
-  'etcdserverpb.Cluster/MemberAdd': asked(pb.MemberAddRequestSchema, { peerURLs: ['http://1:1'], isLearner: true }, [
-    'root',
-  ]),
-  'etcdserverpb.Cluster/MemberRemove': asked(pb.MemberRemoveRequestSchema, { ID: 99n }, ['root']),
+  'etcdserverpb.Cluster/MemberAdd': asked(pb.MemberAddRequestSchema, { peerURLs: ['http://1:1'], isLearner: true }, rootIsAskedThrice),
+  'etcdserverpb.Cluster/MemberRemove': asked(pb.MemberRemoveRequestSchema, { ID: 99n }, rootIsAskedThrice),
   'etcdserverpb.Cluster/MemberUpdate': asked(pb.MemberUpdateRequestSchema, { ID: 99n }, ['root']),
   'etcdserverpb.Cluster/MemberPromote': asked(pb.MemberPromoteRequestSchema, { ID: 99n }, ['root']),
   'etcdserverpb.Maintenance/Status': { message: noBytes, questions: ['user'] },
@@ -102,14 +102,14 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
   'etcdserverpb.Auth/AuthStatus': asked(pb.AuthStatusRequestSchema, {}, []),
   'quorate.Auth/AuthenticateLocally': asked(pb.AuthenticateRequestSchema, { name: 'ada', password: 'p' }, []),
   'etcdserverpb.Auth/Authenticate': asked(pb.AuthenticateRequestSchema, { name: 'ada', password: 'p' }, []),
-  'etcdserverpb.Auth/UserAdd': asked(pb.AuthUserAddRequestSchema, { name: 'ada', password: 'p' }, rootIsAskedTwice),
+  'etcdserverpb.Auth/UserAdd': asked(pb.AuthUserAddRequestSchema, { name: 'ada', password: 'p' }, rootIsAskedThrice),
   'etcdserverpb.Auth/UserGet': asked(pb.AuthUserGetRequestSchema, { name: 'ada' }, ['root']),
   'etcdserverpb.Auth/UserList': rootIsAsked,
   'etcdserverpb.Auth/UserDelete': asked(pb.AuthUserDeleteRequestSchema, { name: 'bob' }, rootIsAskedTwice),
   'etcdserverpb.Auth/UserChangePassword': asked(
     pb.AuthUserChangePasswordRequestSchema,
     { name: 'bob', password: 'q' },
-    rootIsAskedTwice,
+    rootIsAskedThrice,
   ),
   'etcdserverpb.Auth/UserGrantRole': asked(
     pb.AuthUserGrantRoleRequestSchema,

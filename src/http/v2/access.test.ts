@@ -1,25 +1,28 @@
-// Proves: a v2 watch gets no event that its user may no longer read, whichever kind of users has changed.
+// Proves: a v2 watch gets no event that its user may no longer read, whichever kind of users has changed. A request
+// that has waited is checked again.
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Auth } from '../../gen/etcdserverpb/rpc_pb.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
-import { askV2, serveV2 } from '../../server/fixtures/v2-member.js';
+import { plainPasswords } from '../../server/fixtures/plain-passwords.js';
+import { askV2 } from '../../server/fixtures/v2-member.js';
 
 const basic = (name: string) => `Basic ${btoa(`${name}:${name}`)}`;
 
 class Stage {
-  readonly servers = new MemoryServers(1, { servesV2: true });
   /** The header `Authorization` of root. */
   root = '';
 
-  #ask(method: string, target: string, authorization: string, json?: object) {
+  constructor(readonly servers = new MemoryServers(1, { servesV2: true })) {}
+
+  ask(method: string, target: string, authorization: string, json?: object) {
     const headers = { ...(authorization !== '' && { authorization }), 'content-type': 'application/json' };
     const body = json === undefined ? '' : JSON.stringify(json);
-    return askV2(serveV2(this.servers.member(1)), method, target, { headers, body });
+    return askV2(this.servers.member(1).server.http.client, method, target, { headers, body });
   }
 
   change(method: string, target: string, json?: object): void {
-    const answer = this.#ask(method, target, this.root, json);
+    const answer = this.ask(method, target, this.root, json);
     this.servers.until(() => answer.status > 0, target);
     ok(answer.status < 300, answer.body);
   }
@@ -27,7 +30,7 @@ class Stage {
   /** Opens a watch for each `Authorization`, makes a change, and tells which of the watches get the next event. */
   survivors(watching: readonly string[], change: () => void): boolean[] {
     this.change('PUT', '/keys/app/a?value=old');
-    const watches = watching.map((who) => this.#ask('GET', '/keys/app/a?wait=true', who));
+    const watches = watching.map((who) => this.ask('GET', '/keys/app/a?wait=true', who));
     this.servers.settle();
     deepEqual(this.servers.member(1).parts.v2.watchers.size, watching.length);
     change();
@@ -77,3 +80,27 @@ for (const [name, lose] of Object.entries(losses)) {
     );
   });
 }
+
+test('a v2 password that has waited for its hash restores no role, and needs a caller who is still root', () => {
+  const hashing: (() => void)[] = [];
+  const hash: typeof plainPasswords.hash = (...args) =>
+    args[1] === 'slow' ? hashing.push(() => plainPasswords.hash(...args)) : plainPasswords.hash(...args);
+  const stage = new Stage(new MemoryServers(1, { servesV2: true }, { ...plainPasswords, hash }));
+  const { servers } = stage;
+  for (const user of ['root', 'ada'])
+    stage.change('PUT', `/auth/users/${user}`, { user, password: user, roles: ['root'] });
+  stage.change('PUT', '/auth/enable');
+  stage.root = basic('root');
+  const answers = ['ada', 'root'].map((by) =>
+    stage.ask('PUT', '/auth/users/ada', basic(by), { user: 'ada', password: 'slow' }),
+  );
+  servers.until(() => hashing.length === 2, 'passwords to hash');
+  stage.change('PUT', '/auth/users/ada', { user: 'ada', revoke: ['root'] });
+  for (const finish of hashing) finish();
+  servers.settle();
+  deepEqual(
+    answers.map(({ status }) => status),
+    [401, 200],
+  );
+  deepEqual(JSON.parse(stage.ask('GET', '/auth/users/ada', stage.root).body), { user: 'ada' });
+});

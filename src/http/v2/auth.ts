@@ -36,7 +36,7 @@ export function authRoutes(
   store: UserStore,
   access: Access,
 ): readonly (readonly [path: string, serve: Serve])[] {
-  const auth = new Auth(parts, store);
+  const auth = new Auth(parts, store, access);
   const served = (
     serve: (request: HttpRequest, exchange: Exchange, respond: Respond) => void,
     isOpen = false,
@@ -69,8 +69,10 @@ export function authRoutes(
 class Auth {
   readonly #parts: V2Parts;
   readonly #store: UserStore;
+  readonly #access: Access;
 
-  constructor(parts: V2Parts, store: UserStore) {
+  constructor(parts: V2Parts, store: UserStore, access: Access) {
+    this.#access = access;
     this.#parts = parts;
     this.#store = store;
   }
@@ -148,7 +150,10 @@ class Auth {
 
   #changeUser(old: User, change: UserChange, exchange: Exchange, respond: Respond): void {
     const put = (hash?: string) => {
-      const changed = changedUser(old, change, hash);
+      // Its roles may have changed while the password was hashed.
+      const present = this.#store.user(old.user);
+      if (present === undefined) return refuse(respond, 404, `auth: User ${old.user} does not exist.`);
+      const changed = changedUser(present, change, hash);
       if (isUserFault(changed)) return refuse(respond, changed.status, changed.why);
       const { user, roles } = changed;
       this.#store.putUser(
@@ -161,9 +166,12 @@ class Auth {
     else this.#hash(exchange, change.password, put, old.password);
   }
 
+  /** The request may wait for seconds, so its caller is checked again. */
   #hash(exchange: Exchange, password: string, then: (hash: string) => void, present?: string): void {
     const hashed = (hash: string | undefined) =>
-      hash === undefined ? exchange.answer(faultResponse(failure('tooManyRequests'))) : then(hash);
+      hash === undefined
+        ? exchange.answer(faultResponse(failure('tooManyRequests')))
+        : this.#access.whenPermitted(exchange, false, () => then(hash));
     this.#parts.passwords.hash(passwordCall(exchange), password, hashed, present);
   }
 

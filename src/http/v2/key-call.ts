@@ -25,6 +25,7 @@ const nsPerMs = 1_000_000n;
 const nsPerSecond = 1_000_000_000n;
 const shortActions: ReadonlySet<string> = new Set(['set', 'compareAndSwap', 'create', 'update']);
 const slab = new Slab();
+const notAdmitted = (): boolean => false;
 
 export class KeyCall extends WholeBody implements Write {
   readonly #keys: Keys;
@@ -32,6 +33,7 @@ export class KeyCall extends WholeBody implements Write {
   #beganMs = 0;
   #usage: Usage | undefined;
   #rest: Task | undefined;
+  isAllowed = notAdmitted;
   caller: Caller = thisMember;
   request: V2Request = plainV2Request;
 
@@ -62,13 +64,15 @@ export class KeyCall extends WholeBody implements Write {
   #begin(asked: KeyRequest, caller: Caller, isAllowed: () => boolean): void {
     const { member, requests, wallMs } = this.#keys.parts;
     const { method } = this.exchange.head;
+    this.isAllowed = isAllowed;
     this.#beganMs = member.nowMs();
     requests.received(this.#name);
     this.#count(asked);
-    if (method === 'HEAD' || (method === 'GET' && !asked.quorum)) return this.#list(asked, isAllowed);
+    if (method === 'HEAD' || (method === 'GET' && !asked.quorum)) return this.#list(asked);
     if (method === 'GET') {
       const failed = (error: Parameters<typeof failure>[0]) => this.#answer(faultResponse(failure(error)));
-      return member.readIndex({ confirmed: () => this.#list(asked, isAllowed), failed });
+      const confirmed = () => (isAllowed() ? this.#list(asked) : failed('permissionDenied'));
+      return member.readIndex({ confirmed, failed });
     }
     this.caller = new Caller(caller.from, caller.username, caller.authRevision);
     this.caller.usage = this.#usage;
@@ -92,7 +96,7 @@ export class KeyCall extends WholeBody implements Write {
     return method === 'GET' && this.#asked?.quorum === true ? 'QGET' : method;
   }
 
-  #list(asked: KeyRequest, isAllowed: () => boolean): void {
+  #list(asked: KeyRequest): void {
     const { v2, wallMs, taskQueue } = this.#keys.parts;
     if (asked.recursive) v2.stats.recursiveReads++;
     const listing = v2.stats.counted('gets', v2.read(asked.path, asked, wallMs()));
@@ -107,7 +111,7 @@ export class KeyCall extends WholeBody implements Write {
       listings: v2.listings,
       taskQueue,
       usage: this.#usage,
-      isAllowed,
+      isAllowed: this.isAllowed,
       ended: () => this.#ended(200),
     });
   }

@@ -24,6 +24,8 @@ export interface Write {
   answered(answer: Answer): void;
   /** The client has left. */
   gone(): boolean;
+  /** Asked again if the write has had to wait. */
+  isAllowed?(): boolean;
 }
 
 export class Writes {
@@ -49,7 +51,8 @@ export class Writes {
     for (const each of waiting) {
       const { write, untilMs } = each;
       if (write.gone()) continue;
-      if (refusal === undefined) this.#propose(write);
+      if (write.isAllowed?.() === false) write.answered(insufficient);
+      else if (refusal === undefined) this.#propose(write);
       else if (nowMs < untilMs) this.#waiting.push(each);
       else write.answered(internalFault(refusal));
     }

@@ -32,6 +32,8 @@ export interface ChangeWaiter extends WaitingClient {
   /** The members after the change. */
   changed(members: readonly ClusterMember[]): void;
   failed(error: ErrorName): void;
+  /** Why the caller may no longer change the members. Applying a change checks no permission. */
+  refusal?(): ErrorName | undefined;
 }
 
 /** A member must have been connected for this long to count as healthy. Source: etcd `HealthInterval`. */
@@ -225,7 +227,7 @@ export class Reconfiguration {
     const changesVoters = () =>
       change.type === confChangeType.addNode || members.member(change.nodeId)?.isLearner === false;
     const passes = (survey?: Survey): boolean => {
-      const error = refusal() ?? (survey && this.#refusalOfUnfit(change, survey));
+      const error = waiter.refusal?.() ?? refusal() ?? (survey && this.#refusalOfUnfit(change, survey));
       if (error !== undefined) waiter.failed(error);
       return error === undefined;
     };

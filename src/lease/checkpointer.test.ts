@@ -42,3 +42,25 @@ test('long leases are recorded once per interval, while leading', () => {
   run(2_000_000);
   deepEqual(proposed.length, 2);
 });
+
+test('a lease that a leader inherits with little time left is recorded again after a renewal', () => {
+  let nowMs = 0;
+  const store = new LeaseStore(new MemoryValues(), 2);
+  const deadlines = new Deadlines(store, () => nowMs);
+  const id = 1n as LeaseId;
+  store.grant(id, 1000);
+  store.checkpoint(id, 100, true);
+  const remaining: number[] = [];
+  const checkpointer = new Checkpointer({
+    store,
+    deadlines,
+    intervalMs: 300_000,
+    propose: (batch) => remaining.push(...batch.map(({ remainingSeconds }) => remainingSeconds)),
+  });
+  deadlines.promote(0);
+  checkpointer.tick(nowMs);
+  store.checkpoint(id, 0, true);
+  deadlines.renew(store.slotOf(id));
+  for (; nowMs < 400_000; nowMs += 500) checkpointer.tick(nowMs);
+  deepEqual(remaining, [700]);
+});

@@ -53,14 +53,14 @@ export class Checkpointer implements LeaseFollower {
     if (batch.length > 0) propose(batch);
   }
 
-  /** Only leases with more time left than one interval are recorded. */
+  /** Only leases with more time left than one interval are recorded. A renewal can give that to a lease again. */
   #isDue(slot: LeaseSlot, nowMs: number): boolean {
     const dueMs = this.#dueMs[slot] as number;
     if (dueMs > nowMs) return false;
     const { store, intervalMs } = this.#parts;
-    const isLong = store.idOf(slot) !== 0n && store.freshSecondsOf(slot) * 1000 > intervalMs;
+    const isLong = store.idOf(slot) !== 0n && store.ttlSecondsOf(slot) * 1000 > intervalMs;
     this.#dueMs[slot] = isLong ? nowMs + intervalMs : Number.POSITIVE_INFINITY;
-    return isLong && !Number.isNaN(dueMs);
+    return isLong && !Number.isNaN(dueMs) && store.freshSecondsOf(slot) * 1000 > intervalMs;
   }
 
   granted(slot: LeaseSlot): void {

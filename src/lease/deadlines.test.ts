@@ -96,31 +96,31 @@ test('a new leader spreads the leases that have piled up, so that no second exce
   ok(Math.max(...perSecond) <= 1501, perSecond.join(' '));
 });
 
-test('at most sixteen revocations are in flight, and a lost one is repeated', () => {
+test('slow commits do not lower the rate of revocations, stalled ones bound it, and a lost one is repeated', () => {
   let nowMs = 0;
   const store = new LeaseStore(new MemoryValues(), 1);
   const deadlines = new Deadlines(store, () => nowMs);
   deadlines.promote(0);
-  for (let i = 1; i <= 20; i++) store.grant(BigInt(i) as LeaseId, 1);
+  for (let i = 1; i <= 1200; i++) store.grant(BigInt(i) as LeaseId, 1);
   const asked: LeaseId[] = [];
   const expiry = new Expiry(deadlines, { revoke: (id) => asked.push(id) });
-  nowMs = 999;
-  expiry.tick(nowMs);
-  equal(asked.length, 0);
-  nowMs = 1600;
-  expiry.tick(nowMs);
-  equal(asked.length, 16);
-  for (const id of asked.slice(0, 15)) {
-    store.revoke(id);
-    expiry.ended();
-  }
-  expiry.ended(); // The sixteenth failed.
-  equal(asked.length, 20);
-  for (const id of asked.slice(16)) {
-    store.revoke(id);
-    expiry.ended();
-  }
-  nowMs = 4700;
-  expiry.tick(nowMs);
-  deepEqual(asked.slice(20), [asked[15]]);
+  const scanAt = (ms: number) => {
+    nowMs = ms;
+    expiry.tick(nowMs);
+    return asked.length;
+  };
+  const commit = (first: number) => {
+    for (const id of asked.slice(first)) {
+      if (id !== asked[15]) store.revoke(id);
+      expiry.ended();
+    }
+  };
+  deepEqual([scanAt(999), scanAt(1500)], [0, 500]);
+  commit(0);
+  deepEqual([scanAt(2000), scanAt(2500)], [1000, 1000]);
+  commit(500);
+  equal(asked.length, 1200);
+  commit(1000);
+  scanAt(4500);
+  deepEqual(asked.slice(1200), [asked[15]]);
 });

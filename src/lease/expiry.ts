@@ -1,5 +1,5 @@
 /**
- * Revokes expired leases on the leader. It scans twice a second, and proposes a few revocations at a time.
+ * Revokes expired leases on the leader. It scans twice a second, and proposes a limited number of revocations each time.
  *
  * Nothing is removed from the store here. A lease ends when its revocation is applied, on all members alike.
  */
@@ -9,7 +9,8 @@ import type { Deadlines } from './deadlines.js';
 
 const scanEveryMs = 500;
 const duePerScanMax = 500;
-const inFlightMax = 16;
+/** The scans keep their rate while a commit takes no longer than one of them. etcd's scans overlap instead. */
+const inFlightMax = duePerScanMax;
 
 export interface Revoker {
   /** Proposes to revoke the lease, as root. `Expiry.ended` must be called once, when that was applied or has failed. */

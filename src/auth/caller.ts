@@ -10,6 +10,8 @@ export interface Identity {
   readonly username: string;
   /** The revision of users, roles and permissions for which the user's token was issued. */
   readonly authRevision: number;
+  /** The name is that of a certificate, and was read while auth was disabled. A log entry does not keep this. */
+  readonly isPresumed?: boolean;
 }
 
 /** What identifies a caller: the metadata of a gRPC call or an HTTP request. */
@@ -31,6 +33,7 @@ export class Caller implements Identity {
     readonly from: string,
     readonly username = '',
     readonly authRevision = 0,
+    readonly isPresumed = false,
   ) {}
 }
 
@@ -40,10 +43,11 @@ export class Caller implements Identity {
 export const thisMember = new Caller('this member');
 
 /** The caller of a connection. The same one is returned until the user or its permissions change. */
-export function callerOf(credentials: Credentials, username: string, authRevision: number): Caller {
+export function callerOf(credentials: Credentials, username: string, authRevision: number, isPresumed = false): Caller {
   const { client } = credentials;
-  if (client instanceof Caller && client.username === username && client.authRevision === authRevision) return client;
-  const caller = new Caller(credentials.peer, username, authRevision);
+  const isSame = client instanceof Caller && client.username === username && client.authRevision === authRevision;
+  if (isSame && client.isPresumed === isPresumed) return client;
+  const caller = new Caller(credentials.peer, username, authRevision, isPresumed);
   credentials.client = caller;
   return caller;
 }

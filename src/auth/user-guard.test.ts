@@ -75,7 +75,8 @@ test('while auth is disabled, everybody may do everything and no token is read',
   const ada = login('ada');
   store.disable();
   equal(guard.isOpen, true);
-  equal(whoIs({ token: 'wrong' }, 'ada'), nobody());
+  equal(whoIs({ token: 'wrong' }), nobody());
+  equal(whoIs({ token: 'wrong' }, 'ada'), 'ada@0');
   equal(guard.loginEntry(credentials({ token: 'abc.77' })), 0);
   const caller = new Caller('x');
   for (const refusal of [

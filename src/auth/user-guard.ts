@@ -1,4 +1,9 @@
-/** The guard of a member: decides by the store of users and roles. While auth is disabled, it lets everybody in. */
+/**
+ * The guard of a member: decides by the store of users and roles.
+ *
+ * While auth is disabled, it lets everybody in. As in etcd, a certificate names its user even then, so that the user's
+ * calls in progress go on when auth is enabled.
+ */
 import type { Bytes } from '../base/bytes.js';
 import type { ErrorName } from '../wire/errors.js';
 import { Caller, type Credentials, callerOf, type Identity, thisMember, tokenOf } from './caller.js';
@@ -32,8 +37,7 @@ export class UserGuard implements Guard {
   }
 
   identify(credentials: Credentials): Caller | ErrorName {
-    if (this.isOpen) return callerOf(credentials, '', 0);
-    const token = tokenOf(credentials);
+    const token = this.isOpen ? undefined : tokenOf(credentials);
     if (token === undefined) return this.#withoutToken(credentials);
     const { store, tokens } = this.#parts;
     const identity = tokens.identify(token, this.revision);
@@ -46,12 +50,12 @@ export class UserGuard implements Guard {
 
   #withoutToken(credentials: Credentials): Caller {
     const { commonName } = credentials;
+    if (!this.#parts.usersByCertificate || commonName === undefined) return callerOf(credentials, '', 0);
     // A JSON gateway outside of this server sends this header. Its certificate says nothing about the user.
-    const isGateway = credentials.metadata('grpcgateway-accept') !== undefined;
-    if (!this.#parts.usersByCertificate || commonName === undefined || isGateway) return callerOf(credentials, '', 0);
+    if (credentials.metadata('grpcgateway-accept') !== undefined) return callerOf(credentials, '', 0);
     // A browser presents its certificate whichever page asks, and any page can send gRPC. `http/access.ts` covers the rest.
     if (credentials.metadata('sec-fetch-site')?.endsWith('-site')) return callerOf(credentials, '', 0);
-    return callerOf(credentials, commonName, this.revision);
+    return callerOf(credentials, commonName, this.revision, this.isOpen);
   }
 
   loginEntry(credentials: Credentials): number {
@@ -63,7 +67,7 @@ export class UserGuard implements Guard {
     const { from, username, authRevision } = caller;
     if (this.isOpen || isNobody(caller) || authRevision >= this.revision) return caller;
     if (!this.#parts.store.keepsCalls(username, authRevision)) return 'invalidAuthToken';
-    return Object.assign(new Caller(from, username, this.revision), { usage: caller.usage });
+    return Object.assign(new Caller(from, username, this.revision, caller.isPresumed), { usage: caller.usage });
   }
 
   /** A Go member refuses to apply the revocation of an expired lease, unless the entry names root as its user. */
@@ -77,12 +81,12 @@ export class UserGuard implements Guard {
     return !this.isOpen && isNobody(caller) ? 'userEmpty' : undefined;
   }
 
-  root({ username }: Identity): Refusal {
-    return this.#parts.store.permitsRoot(username);
+  root(caller: Identity): Refusal {
+    return orLogin(caller, this.#parts.store.permitsRoot(caller.username));
   }
 
-  read({ username, authRevision }: Identity, key: Bytes, rangeEnd: Bytes): Refusal {
-    return this.#parts.store.permits(username, authRevision, 'read', key, rangeEnd);
+  read(caller: Identity, key: Bytes, rangeEnd: Bytes): Refusal {
+    return orLogin(caller, this.#parts.store.permits(caller.username, caller.authRevision, 'read', key, rangeEnd));
   }
 
   write({ username, authRevision }: Identity, key: Bytes, rangeEnd: Bytes): Refusal {
@@ -95,3 +99,7 @@ export class UserGuard implements Guard {
 }
 
 const isNobody = ({ username, authRevision }: Identity): boolean => username === '' && authRevision === 0;
+
+/** The client may have a password for another user. It resumes a stream after this error, but not after a denial. */
+const orLogin = ({ isPresumed }: Identity, refusal: Refusal): Refusal =>
+  refusal !== undefined && isPresumed === true ? 'userEmpty' : refusal;

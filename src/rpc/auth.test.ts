@@ -10,9 +10,10 @@ import { Permission_Type as Type } from '../gen/authpb/auth_pb.js';
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalResponseSchema } from '../gen/leasepb/lease_pb.js';
 import { Election } from '../gen/v3electionpb/v3election_pb.js';
-import { MemoryServers, type TypedCall } from '../server/fixtures/memory-servers.js';
+import { Lock } from '../gen/v3lockpb/v3lock_pb.js';
+import { MemoryServers, TypedCall } from '../server/fixtures/memory-servers.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
-import { grpcCode } from '../wire/grpc/service.js';
+import { type Call, grpcCode } from '../wire/grpc/service.js';
 
 const {
   roleAdd,
@@ -274,4 +275,35 @@ test('the keys of a lease are not told if permissions change while the leader is
   for (const answer of held) answer();
   servers.until(() => asked.ended, 'a refusal');
   equal(asked.refusal, 'etcdserver: revision of auth store is old');
+});
+
+test('the calls of a user with a certificate go on when auth is enabled, and others are asked to log in', () => {
+  const servers = new MemoryServers(1, { usersByCertificate: true });
+  const callAs = <Method extends DescMethod>(commonName: string, method: Method) =>
+    Object.assign(new TypedCall(servers.methods(1), method, undefined), { commonName });
+  for (const name of ['root', 'app']) {
+    servers.request(1, userAdd, { name, password: name });
+    servers.request(1, userGrantRole, { user: name, role: 'root' });
+  }
+  for (const ID of [1n, 2n]) servers.request(1, Lease.method.leaseGrant, { ID, TTL: 100n });
+  const [held] = servers.request(1, Lock.method.lock, { name: range.key, lease: 1n }).answers;
+  const waiter = callAs('app', Lock.method.lock).say({ name: range.key, lease: 2n });
+  const watches = ['app', 'stranger'].map((name) =>
+    callAs(name, Watch.method.watch).say({ requestUnion: { case: 'createRequest', value: { key: range.key } } }),
+  );
+  servers.settle();
+  servers.call(1, Auth.method.authEnable, {});
+  const put = callAs('app', KV.method.put).say({ key: range.key });
+  servers.settle();
+  const unlock = callAs('app', Lock.method.unlock).say({ key: held?.key ?? range.key });
+  servers.settle();
+  deepEqual([put.refusal, waiter.refusal], ['', '']);
+  deepEqual(
+    watches.map(({ status }) => status?.code),
+    [undefined, grpcCode.unavailable],
+  );
+  deepEqual(
+    [put, unlock].map((call) => (call as Call).usage?.name),
+    ['cert:app', 'user:app'],
+  );
 });

@@ -43,8 +43,8 @@ export class Meter {
     return caller.usage;
   }
 
-  #lookUp({ username, from }: Caller, commonName: string | undefined): Usage {
-    if (username !== '') return this.ofUser(username);
+  #lookUp({ username, from, isPresumed }: Caller, commonName: string | undefined): Usage {
+    if (username !== '' && !isPresumed) return this.ofUser(username);
     return this.clients.of(commonName ? `cert:${commonName.slice(0, nameLengthMax)}` : `ip:${hostOfPeer(from)}`);
   }
 

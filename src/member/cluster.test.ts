@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
 import { type MemberId, noMember } from '../base/ids.js';
 import { newMessage } from '../raft/message.js';
-import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
+import { MemoryCluster, recoveredFrom } from '../server/fixtures/memory-cluster.js';
 import { confChangeType, entryType, type Message, messageType } from '../wire/raftpb/types.js';
 
 const { prop, readIndex, heartbeatResp, heartbeat } = messageType;
@@ -374,4 +374,18 @@ test("only a write that never left its member gets the error that Go's client re
   few.heal();
   few.pass(5000);
   equal(leader.parts.store.index.liveKeys, 0);
+});
+
+test('members store the commit index within two heartbeats of the last write, and then write nothing', () => {
+  const few = new MemoryCluster(3);
+  const leader = few.untilLed();
+  few.settle();
+  const put = leader.put('k');
+  few.until(() => put.length > 0, 'the put');
+  few.pass(220);
+  const written = () => few.members.map(({ batches }) => batches.length);
+  const before = written();
+  for (const { batches } of few.members) equal(recoveredFrom(batches).hardState?.commit, leader.replica.applied);
+  few.pass(3000);
+  deepEqual(written(), before);
 });

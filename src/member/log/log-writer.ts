@@ -5,7 +5,7 @@
  *
  * A response goes to raft itself or to another member. It is delivered when everything written before it is durable. A
  * new commit index alone causes no write, because a restarted member can learn it again. It is written with the next
- * batch.
+ * batch, or by itself once the log is quiet, because `--force-new-cluster` drops the entries after it.
  *
  * Until raft knows that its log is stored, it asks for a confirmation in every message, even without new entries. Only
  * the first of several equal confirmations is delivered.
@@ -58,9 +58,14 @@ export class LogWriter {
   #receivedIndex = 0;
   /** The last confirmation to raft that its log is stored. */
   #lastConfirmation: Message | undefined;
+  /** No batch was begun since the last tick. */
+  #isQuiet = false;
+  /** The commit index that a restart would find. */
+  storedCommit: number;
 
   constructor(parts: LogWriterParts) {
     this.#parts = parts;
+    this.storedCommit = parts.storage.initialState().hardState?.commit ?? 0;
   }
 
   /** Since when the oldest batch has waited for the disk, or `Infinity`. A large batch gets its time. */
@@ -96,8 +101,23 @@ export class LogWriter {
     this.#persist({ batch, responses: [], received: undefined, durable });
   }
 
+  /** Writes the commit index now, unless a batch already has it. */
+  storeCommit(): void {
+    const hardState = this.takeUnwrittenHardState();
+    if (hardState === undefined) return;
+    const batch = { entries: [], hardState, snapshot: undefined, mustSync: true, hasPeers: this.#parts.hasPeers() };
+    this.#persist({ batch, responses: [], received: undefined, durable: undefined });
+  }
+
+  /** Called once per heartbeat interval. All entries of a sole voter count as committed, so it has nothing to write. */
+  tick(): void {
+    if (this.#isQuiet && this.#writing.length === 0 && this.#parts.hasPeers()) this.storeCommit();
+    this.#isQuiet = true;
+  }
+
   #persist({ batch, responses, received, durable }: Omit<Written, 'sinceMs'>): void {
     const { world } = this.#parts;
+    this.#isQuiet = false;
     this.#writing.push({ batch, sinceMs: world.nowMs(), responses, received, durable });
     world.persist(batch);
   }
@@ -106,7 +126,11 @@ export class LogWriter {
   persisted(): void {
     const written = this.#writing.shift();
     check(written !== undefined, 'the log confirms only batches that it was given');
-    if (written.batch.hardState !== undefined) this.#parts.stored(written.batch.hardState);
+    const { hardState } = written.batch;
+    if (hardState !== undefined) {
+      this.storedCommit = hardState.commit;
+      this.#parts.stored(hardState);
+    }
     if (written.received === undefined) this.#complete(written);
     else this.#install(written, written.received);
   }

@@ -7,7 +7,7 @@ import { utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
 import { type Member, memberJson } from '../../cluster/member.js';
-import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
+import { MemoryCluster, recoveredFrom, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { PeerAnswer } from '../ports/peers.js';
 import { repairPath } from '../repair/survey.js';
@@ -306,3 +306,17 @@ test('a member that has missed a change checks the next one against the present 
   few.settle();
   deepEqual([told, leader.parts.members.list().length], [['unhealthy'], 4]);
 });
+
+for (const role of ['leader', 'follower'])
+  test(`a ${role} that has confirmed the removal of the other voter has stored its commit`, () => {
+    const few = new MemoryCluster(2);
+    const leader = few.untilLed();
+    few.settle();
+    connect(few);
+    const [stays, leaves] = few.members.toSorted((a) => ((a === leader) === (role === 'leader') ? -1 : 1));
+    ok(stays !== undefined && leaves !== undefined);
+    const told = remove(stays, Number(leaves.id));
+    few.until(() => told.length > 0, 'the removal');
+    deepEqual(told, [[Number(stays.id)]]);
+    ok((recoveredFrom(stays.batches).hardState?.commit ?? 0) >= stays.replica.applied);
+  });

@@ -13,7 +13,7 @@ import type { MemoryStorage } from '../../raft/memory-storage.js';
 import { localAppendThread, localApplyThread } from '../../raft/message.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { ReadState } from '../../raft/read-only.js';
-import type { Message, Snapshot } from '../../wire/raftpb/types.js';
+import { entryType, type Message, type Snapshot } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
 import { afterOwnVote, LogWriter } from '../log/log-writer.js';
 import { PeerMessages, type PeerMessagesParts } from '../peers/peer-messages.js';
@@ -56,6 +56,8 @@ export class RaftLoop {
   isStopped = false;
   readonly #parts: RaftLoopParts;
   readonly #absentReplicas = new Map<MemberId, { readonly match: number; readonly sinceMs: number }>();
+  /** Committed entries that wait until the log has stored `commit`, oldest first. */
+  readonly #waitingForCommit: { readonly message: Message; readonly commit: number }[] = [];
   #isDriving = false;
   #hasCampaigned = false;
 
@@ -95,6 +97,7 @@ export class RaftLoop {
   drive(): void {
     if (this.#isDriving) return;
     this.#isDriving = true;
+    if (this.#waitingForCommit.length > 0) this.#applyStored();
     while (this.node.hasReady()) {
       const ready = this.node.ready();
       if (ready.hardState !== undefined) {
@@ -132,11 +135,27 @@ export class RaftLoop {
     else if (!this.isStopped) this.#apply(message);
   }
 
-  /** A value store that is ahead of the log could not be opened after a crash. */
+  /**
+   * A value store that is ahead of the log could not be opened after a crash. A membership change also waits until its
+   * commit is stored: after a crash, the members that could tell of it again may be gone.
+   */
   #apply(message: Message): void {
     const newest = message.entries.at(-1)?.index ?? 0;
     check(newest <= this.#parts.storage.lastIndex(), 'only entries that this member has stored are applied');
-    this.listener?.committed(message);
+    const commit = message.entries.findLast(({ type }) => type !== entryType.normal)?.index ?? 0;
+    if (commit === 0 && this.#waitingForCommit.length === 0) return this.listener?.committed(message);
+    this.#waitingForCommit.push({ message, commit });
+    if (commit > this.logWriter.storedCommit) this.logWriter.storeCommit();
+    this.#applyStored();
+  }
+
+  #applyStored(): void {
+    for (let [next] = this.#waitingForCommit; next !== undefined; [next] = this.#waitingForCommit) {
+      if (next.commit > this.logWriter.storedCommit || this.isStopped) return;
+      this.#waitingForCommit.shift();
+      this.listener?.committed(next.message);
+    }
+    this.#campaignAlone();
   }
 
   #follow(leader: MemberId): void {

@@ -388,6 +388,7 @@ export class Replica implements MemberApi {
   tick(): void {
     if (this.loop.isStopped) return;
     this.node.tick();
+    this.loop.logWriter.tick();
     const now = this.#world.nowMs();
     this.#expire(now);
     this.#writes.tick(now);

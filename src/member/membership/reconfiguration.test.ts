@@ -320,3 +320,28 @@ for (const role of ['leader', 'follower'])
     deepEqual(told, [[Number(stays.id)]]);
     ok((recoveredFrom(stays.batches).hardState?.commit ?? 0) >= stays.replica.applied);
   });
+
+test('a change that follows a confirmed one is applied, although the leader has not applied the first yet', () => {
+  const few = new MemoryCluster(3);
+  const leader = few.untilLed();
+  few.settle();
+  connect(few);
+  leader.diskMs = 200;
+  const follower = few.members.find((member) => member !== leader) as TestMember;
+  const added = add(follower, { id: id(4), isLearner: true });
+  few.until(() => added.length > 0, 'the addition');
+  equal(leader.parts.members.member(id(4)), undefined);
+  const removed = remove(follower, 4);
+  few.until(() => removed.length > 0, 'the removal');
+  deepEqual(removed, [[1, 2, 3]]);
+});
+
+test('of two changes at once, the one that raft drops times out', () => {
+  const few = new MemoryCluster(3, { learnersMax: 2 });
+  const leader = few.untilLed();
+  few.settle();
+  connect(few);
+  const told = [4, 5].map((n) => add(leader, { id: id(n), peerUrls: [url(n)], isLearner: true }));
+  few.pass(leader.replica.requestTimeoutMs + 200);
+  deepEqual(told, [[[1, 2, 3, 4]], ['timeout']]);
+});

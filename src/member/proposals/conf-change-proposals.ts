@@ -1,6 +1,8 @@
 /**
- * Pending membership changes. Unlike other proposals, they have no timeout and wait as long as the client does. Once
- * the client has gone, a change is not proposed to a later leader, because the client may have changed its mind.
+ * Pending membership changes. Unlike other proposals, they wait for a leader as long as their client does. Once the
+ * client has gone, a change is not proposed to a later leader, because the client may have changed its mind.
+ *
+ * Raft silently drops a change while an earlier one is pending, so one that it has taken times out.
  */
 import type { Outcome } from '../../apply/outcome.js';
 import type { RawNode } from '../../raft/raw-node.js';
@@ -16,6 +18,14 @@ import type { RequestIds } from './request-ids.js';
  */
 export const memberBytesMax = 64 * 1024;
 
+/**
+ * Whether this leader would drop a change only because it has yet to apply one that is committed. Followers may have
+ * applied that one already, and told their clients. The next change must then wait for a moment.
+ */
+export function isApplyingChange({ raft: { role, pendingConfIndex, log } }: RawNode): boolean {
+  return role === 'leader' && log.applied < pendingConfIndex && pendingConfIndex <= log.committed;
+}
+
 const suffixOf = ({ id }: ConfChange): number => Number(BigInt.asUintN(48, id));
 
 export class ConfChangeProposals {
@@ -23,6 +33,8 @@ export class ConfChangeProposals {
   readonly #waiting = new Proposals(Number.POSITIVE_INFINITY);
   /** Changes that raft has not taken yet. */
   #gathered: ConfChange[] = [];
+  /** When raft took the others, by id. */
+  readonly #takenMs = new Map<number, number>();
 
   constructor(ids: RequestIds) {
     this.#ids = ids;
@@ -41,10 +53,21 @@ export class ConfChangeProposals {
 
   /** Gives the changes to raft. Those that raft refuses stay here. */
   offer(node: RawNode, nowMs: number): void {
-    if (this.#gathered.length === 0) return;
-    this.#gathered = this.#gathered.filter(
-      (change) => !this.#waiting.isAbandoned(suffixOf(change), nowMs) && node.proposeConfChange(change) !== undefined,
-    );
+    if (this.#gathered.length === 0 || isApplyingChange(node)) return;
+    for (const change of this.#gathered.splice(0)) {
+      if (this.#waiting.isAbandoned(suffixOf(change), nowMs)) continue;
+      if (node.proposeConfChange(change) === undefined) this.#takenMs.set(suffixOf(change), nowMs);
+      else this.#gathered.push(change);
+    }
+  }
+
+  /** Fails the changes that raft took before `beforeMs`. Their outcome is unknown. */
+  expire(beforeMs: number): void {
+    for (const [id, takenMs] of this.#takenMs) {
+      if (takenMs > beforeMs) return;
+      this.#takenMs.delete(id);
+      this.#waiting.failed(id, 'timeout');
+    }
   }
 
   applied(id: number, outcome: Outcome): void {

@@ -10,7 +10,8 @@
  * There is no such proof if a snapshot has replaced some of these entries, or if the leader has not announced that it
  * takes bound proposals. They then time out, as in etcd.
  *
- * Raft drops the proposals of other members during a leadership transfer. They are held here until it has ended.
+ * Raft drops the proposals of other members during a leadership transfer. They are held here until it has ended. So is a
+ * membership change, until the leader has applied the one before it.
  */
 
 import type { Bytes } from '../../base/bytes.js';
@@ -21,11 +22,13 @@ import type { RawNode } from '../../raft/raw-node.js';
 import { entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 import type { World } from '../ports/world.js';
 import type { Verdicts } from './admission.js';
+import { isApplyingChange } from './conf-change-proposals.js';
 import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
 
 /** The memory of a held entry, apart from its data. */
 const entryBytes = 256;
+const heldBytesOf = ({ entries }: Message): number => payloadSizeOf(entries) + entryBytes * (1 + entries.length);
 
 export interface ProposalForwardingParts {
   readonly node: RawNode;
@@ -114,13 +117,13 @@ export class ProposalForwarding {
   received(message: Message): void {
     const { world, heldBytesMax } = this.#parts;
     this.releaseHeld();
-    if (!this.#isBetweenLeaders) return this.#step(message);
+    if (!this.#mustWait(message)) return this.#step(message);
     if (this.#heldBytes > heldBytesMax) return;
     if (this.#held.push(message) === 1) this.#heldSinceMs = world.nowMs();
-    this.#heldBytes += payloadSizeOf(message.entries) + entryBytes * (1 + message.entries.length);
+    this.#heldBytes += heldBytesOf(message);
   }
 
-  /** Passes the held proposals on if there is a leader again. Drops them if their clients may have given up. */
+  /** Passes on the held proposals that need wait no longer. Drops them if their clients may have given up. */
   releaseHeld(): void {
     const held = this.#held;
     if (held.length === 0) return;
@@ -128,7 +131,18 @@ export class ProposalForwarding {
     if (this.#isBetweenLeaders && !isStale) return;
     this.#held = [];
     this.#heldBytes = 0;
-    if (!isStale) for (const message of held) this.#step(message);
+    for (const message of isStale ? [] : held) {
+      if (!this.#mustWait(message)) this.#step(message);
+      else {
+        this.#held.push(message);
+        this.#heldBytes += heldBytesOf(message);
+      }
+    }
+  }
+
+  #mustWait({ entries }: Message): boolean {
+    if (this.#isBetweenLeaders) return true;
+    return isApplyingChange(this.#parts.node) && entries.some(({ type }) => type !== entryType.normal);
   }
 
   get #isBetweenLeaders(): boolean {

@@ -410,6 +410,9 @@ export class Replica implements MemberApi {
     };
     this.#proposer.expire(nowMs, this.leader !== noMember, (startedMs) => timeoutCause(startedMs, facts));
     this.#confChanges.dropGone();
+    // A new leader may still commit a change that an earlier one took.
+    const beforeMs = nowMs - this.#requestTimeoutMs;
+    if (this.leader !== noMember && this.leaderSinceMs <= beforeMs) this.#confChanges.expire(beforeMs);
   }
 
   /** Passes a peer's message to raft. Raft's reaction is carried out at the end of the turn. */

@@ -73,3 +73,19 @@ export function* unlessLost<T>(isLost: () => boolean, work: Work<T>): Work<T | u
   } while (!isLost());
   return undefined;
 }
+
+/** Runs work, and begins it again if `isSpoiled` holds after a pause. */
+export function* restarting<T>(begin: () => Work<T>, isSpoiled: () => boolean): Work<T> {
+  for (;;) {
+    const work: Iterator<undefined, T> = begin();
+    try {
+      do {
+        const step = work.next();
+        if (step.done === true) return step.value;
+        yield;
+      } while (!isSpoiled());
+    } finally {
+      work.return?.();
+    }
+  }
+}

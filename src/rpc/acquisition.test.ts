@@ -4,6 +4,8 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import { requestField } from '../apply/request-field.js';
+import { DeleteRangeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
 import { TaskQueue } from '../base/task-queue.js';
@@ -339,4 +341,48 @@ test('the largest revision in a leader key is only a wrong one', () => {
     'election: not leader',
   );
   equal(server.call('/v3electionpb.Election/Resign', ResignRequestSchema, { leader }).status?.code, grpcCode.ok);
+});
+
+const everyCandidate = toBinary(DeleteRangeRequestSchema, create(DeleteRangeRequestSchema, { key: utf8('e/'), rangeEnd: utf8('e0') }));
+
+/** Begins a search that takes many slices, among candidates that have left or leave meanwhile. */
+function searchAmongMany(name: string, leave: 'before' | 'meanwhile') {
+  const server = new Server();
+  const { member, taskQueue } = server;
+  const txn = member.store.begin();
+  for (let i = 0; i < 30_000; i++) txn.put(utf8(`e/m${i}`), noBytes, 0n as LeaseId);
+  txn.end();
+  const deleteAll = () => {
+    member.propose(requestField.deleteRange, everyCandidate, 0, everyCandidate.length, { applied() {}, failed() {} });
+    member.settle();
+  };
+  if (leave === 'before') deleteAll();
+  const call = server.call(`/v3electionpb.Election/${name}`, LeaderRequestSchema, { name: utf8('e') });
+  ok(taskQueue.busy);
+  if (leave === 'meanwhile') deleteAll();
+  return { member, taskQueue, call };
+}
+
+test('a search never names the second of two candidates that enter during it', () => {
+  const [leader, observer] = ['Leader', 'Observe'].map((name) => {
+    const { member, taskQueue, call } = searchAmongMany(name, 'before');
+    // The first enters behind the search, and the second ahead of it.
+    for (const key of ['e/a', 'e/z']) member.put(utf8(key), utf8('new'));
+    while (taskQueue.busy) taskQueue.run(0);
+    member.settle();
+    return call;
+  });
+  equal(leader?.status?.text, 'election: no leader');
+  deepEqual(observer?.sent.map(led), ['e/a=new@4']);
+});
+
+test('a compaction waits for a search', () => {
+  const { member, taskQueue, call } = searchAmongMany('Leader', 'meanwhile');
+  const { compactor } = member.store;
+  compactor.schedule(member.revision);
+  for (let nowMs = 0; taskQueue.busy; nowMs += 10) {
+    for (let i = 0; i < 100; i++) compactor.step(nowMs);
+    taskQueue.run(nowMs);
+  }
+  deepEqual(call.sent.map(led), ['e/m0=@2']);
 });

@@ -38,6 +38,7 @@ import {
 import type { ProposalWaiter } from '../member/ports/member-api.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
 import { KeyState, type KeyVisitor } from '../mvcc/key-index.js';
+import { atOneRevision } from '../mvcc/one-revision.js';
 import type { Store } from '../mvcc/store.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
 import { variantBit, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
@@ -70,8 +71,11 @@ export interface Step<T> {
 }
 
 export type Txn = { readonly response: TxnResponse; readonly revision: number };
-/** A living key, its encoded `KeyValue`, and the main revision of that value. */
-export type Found = { readonly key: Bytes; readonly kv: Bytes; readonly main: number };
+/** The key that a search has found, with its encoded `KeyValue`, and the revision that it has read. */
+export type Search = { readonly revision: number; readonly found: { readonly key: Bytes; readonly kv: Bytes } | undefined };
+type KeyRange = { readonly key: Bytes; readonly end: Bytes };
+/** Ranks a key by the revision of its creation. The lowest wins, and `Infinity` never does. */
+type Rank = (created: number) => number;
 type TxnInit = MessageInitShape<typeof TxnRequestSchema>;
 
 export function prefixOf(name: Bytes): Bytes {
@@ -204,7 +208,7 @@ export class Acquisition {
    * Waits until the store is at least as new as every response sent before, and checks that the caller may read these
    * keys. Gives the store's revision.
    */
-  read({ key, end }: { readonly key: Bytes; readonly end: Bytes }, step: Step<number>): void {
+  read({ key, end }: KeyRange, step: Step<number>): void {
     const { answers, store } = this.parts;
     const confirmed = () => {
       const { refusal } = this.permission(key, end);
@@ -212,10 +216,6 @@ export class Acquisition {
       else step.failed(refusal);
     };
     answers.member.readIndex({ confirmed, failed: (error) => step.failed(error) });
-  }
-
-  readUnder(prefix: Bytes, step: Step<number>): void {
-    this.read({ key: prefix, end: rangeEndOfPrefix(prefix) }, step);
   }
 
   /** Whether a key still has its place in the queue. Its lease may have ended, or another call may have deleted it. */
@@ -226,51 +226,43 @@ export class Acquisition {
   }
 
   /** Finds the living key under `prefix` that was created first. */
-  firstCreated(prefix: Bytes, done: (found: Found | undefined) => void): void {
-    let first = Number.POSITIVE_INFINITY;
-    const isBetter = (created: number) => {
-      if (created >= first) return false;
-      first = created;
-      return true;
-    };
-    this.parts.taskQueue.compute((budget) => this.#pick(prefix, isBetter, budget), done);
+  firstCreated(prefix: Bytes, step: Step<Search>): void {
+    this.#search(prefix, (created) => created, step);
   }
 
   /** Finds the living key under `prefix` that was created last, but not after `createMax`. */
-  lastCreated(prefix: Bytes, createMax: number, done: (found: Found | undefined) => void): void {
-    let last = 0;
-    const isBetter = (created: number) => {
-      if (created > createMax || created <= last) return false;
-      last = created;
-      return true;
-    };
-    this.parts.taskQueue.compute((budget) => this.#pick(prefix, isBetter, budget), done);
+  lastCreated(prefix: Bytes, createMax: number, step: Step<Search>): void {
+    this.#search(prefix, (created) => (created > createMax ? Number.POSITIVE_INFINITY : -created), step);
   }
 
-  /**
-   * Finds the last key under `prefix` for which `isBetter` returns true. There may be a million keys, so the search
-   * runs in slices, and keys may be deleted during it. That does no harm, because the caller then watches the key that
-   * was found, from a revision before the search.
-   */
-  *#pick(prefix: Bytes, isBetter: (created: number) => boolean, budget: Budget): Work<Found | undefined> {
+  /** A linearizable search. There may be a million keys, deleted ones included, so it runs in slices. */
+  #search(prefix: Bytes, rankOf: Rank, step: Step<Search>): void {
+    const { store, taskQueue } = this.parts;
+    const range = { key: prefix, end: rangeEndOfPrefix(prefix) };
+    const search = (budget: Budget) => atOneRevision(store, (revision) => this.#lowest(range, rankOf, revision, budget));
+    const searched = (result: Search) => {
+      const { refusal } = this.permission(range.key, range.end);
+      if (refusal === undefined) step.done(result);
+      else step.failed(refusal);
+    };
+    this.read(range, { done: () => this.#call.ended || taskQueue.compute(search, searched), failed: (error) => step.failed(error) });
+  }
+
+  *#lowest({ key: prefix, end }: KeyRange, rankOf: Rank, revision: number, budget: Budget): Work<Search> {
     const { store } = this.parts;
-    const end = rangeEndOfPrefix(prefix);
-    let found: Found | undefined;
+    let lowest = Number.POSITIVE_INFINITY;
+    let best: { readonly key: Bytes; readonly main: number; readonly sub: number } | undefined;
+    const visit: KeyVisitor = (key, { create, main, sub }) => {
+      if (rankOf(create) >= lowest) return true;
+      lowest = rankOf(create);
+      best = { key: key.slice(), main, sub };
+      return true;
+    };
     for (let next: Bytes | undefined = prefix; next !== undefined; ) {
-      let best: { readonly key: Bytes; readonly main: number; readonly sub: number } | undefined;
-      const visit: KeyVisitor = (key, { create, main, sub }) => {
-        if (isBetter(create)) best = { key: key.slice(), main, sub };
-        return true;
-      };
-      next = store.visitSome(next, end, store.revision, visit, budget);
-      // The value may be gone in the next turn.
-      if (best !== undefined) {
-        const { key, main, sub } = best;
-        found = { key, main, kv: store.stored(main, sub).slice() };
-      }
+      next = store.visitSome(next, end, revision, visit, budget);
       if (next !== undefined && budget.left <= 0) yield;
     }
-    return found;
+    return { revision, found: best && { key: best.key, kv: store.stored(best.main, best.sub).slice() } };
   }
 
   #propose(field: RequestField, bytes: Bytes, step: Step<Outcome>, newLease?: LeaseId): void {
@@ -317,15 +309,12 @@ export class DeletionsWait implements WatchSink {
   }
 
   #look(): void {
-    this.#acquisition.readUnder(this.#prefix, {
-      done: (revision) => {
+    this.#acquisition.lastCreated(this.#prefix, this.#createMax, {
+      done: ({ found, revision }) => {
         if (this.#isOver) return;
-        this.#acquisition.lastCreated(this.#prefix, this.#createMax, (last) => {
-          if (this.#isOver) return;
-          if (last !== undefined) return this.#watch(last.key, revision);
-          this.cancel();
-          this.#step.done();
-        });
+        if (found !== undefined) return this.#watch(found.key, revision + 1);
+        this.cancel();
+        this.#step.done();
       },
       failed: (error) => this.#fail(error),
     });

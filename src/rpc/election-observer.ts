@@ -62,18 +62,11 @@ export class Observer extends BlockingCall implements WatchSink {
   }
 
   #look(): void {
-    this.#acquisition.readUnder(this.#prefix, {
-      done: (revision) => {
+    this.#acquisition.firstCreated(this.#prefix, {
+      done: ({ found, revision }) => {
         if (this.#call.ended) return;
-        this.#acquisition.firstCreated(this.#prefix, (leader) => {
-          if (this.#call.ended) return;
-          // The search may have taken several turns.
-          const { refusal } = this.#permission;
-          if (refusal !== undefined) return this.#end(refusal);
-          if (leader === undefined) this.#watch('anyPut', this.#prefix, revision);
-          // The leader's value may have been written during the search, after `revision`.
-          else this.#sendLeader(leader.kv, Math.max(revision, leader.main));
-        });
+        if (found === undefined) this.#watch('anyPut', this.#prefix, revision + 1);
+        else this.#sendLeader(found.kv, revision);
       },
       failed: (error) => this.#end(error),
     });

@@ -130,12 +130,10 @@ function leaderMethod(parts: AcquisitionParts): Method {
   return unguardedMethod(answers, LeaderRequestSchema, LeaderResponseSchema, ({ name }, { call }) => {
     const prefix = prefixOf(name);
     const acquisition = Acquisition.of(parts, call);
-    acquisition?.readUnder(prefix, {
-      done: (revision) => {
-        acquisition.firstCreated(prefix, (leader) => {
-          if (leader === undefined) refuseBare(call, 'electionNoLeader');
-          else call.reply(leaderResponse(answers, revision, leader.kv));
-        });
+    acquisition?.firstCreated(prefix, {
+      done: ({ found, revision }) => {
+        if (found === undefined) refuseBare(call, 'electionNoLeader');
+        else call.reply(leaderResponse(answers, revision, found.kv));
       },
       failed: (error) => refuseBare(call, error),
     });

@@ -8,7 +8,8 @@ import type { Outcome } from '../apply/outcome.js';
 import type { TxnApplier } from '../apply/txn.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import { workSizes } from '../base/work-sizes.js';
-import { Pin } from '../mvcc/pins.js';
+import { atOneRevision } from '../mvcc/one-revision.js';
+import type { Work } from '../base/work.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { TxnRequest } from '../wire/messages/txn-request.js';
@@ -61,37 +62,40 @@ export class ReadTxns {
   }
 
   *#readInSlices(call: Call, request: TxnRequest, done: (outcome: Outcome) => void): ResponseSlices {
-    const { kv, store } = this.#parts;
-    const applier = kv.txnApplier();
-    const work = applier.read(request);
-    const pin = new Pin(oldestRead(request, store.revision));
-    store.pins.add(pin);
     // The request's bytes return to the call at the end, because the message about slow calls is made from them.
     const kept = call.state;
-    let step: IteratorResult<undefined, Outcome>;
+    let outcome: Outcome;
     try {
-      do {
-        yield;
-        if (pin.isLost) return 'compacted';
-        pin.progress++;
+      yield;
+      outcome = yield* atOneRevision(this.#parts.store, () => this.#read(request), oldestRead(request));
+    } finally {
+      call.state = kept;
+    }
+    return void done(outcome);
+  }
+
+  *#read(request: TxnRequest): Work<Outcome> {
+    const { kv } = this.#parts;
+    const applier = kv.txnApplier();
+    const work = applier.read(request);
+    try {
+      for (; ; yield) {
         kv.budget.renew();
-        step = work.next();
-      } while (step.done !== true);
+        const step = work.next();
+        if (step.done === true) return step.value;
+      }
     } finally {
       applier.close();
-      call.state = kept;
-      store.pins.remove(pin);
     }
-    return void done(step.value);
   }
 }
 
-/** The oldest revision that the transaction may read, in either branch. */
-function oldestRead({ success, failure }: TxnRequest, newest: number): number {
-  let oldest = newest;
+/** The oldest revision that the transaction names, in either branch, or `Infinity`. */
+function oldestRead({ success, failure }: TxnRequest): number {
+  let oldest = Number.POSITIVE_INFINITY;
   for (const op of [...success, ...failure]) {
     if (op.kind === 'range' && op.revision > 0) oldest = Math.min(oldest, op.revision);
-    else if (op.kind === 'txn') oldest = Math.min(oldest, oldestRead(op, newest));
+    else if (op.kind === 'txn') oldest = Math.min(oldest, oldestRead(op));
   }
   return oldest;
 }

@@ -21,15 +21,15 @@ const patternLettersMax = 1000;
 
 export function folderView(parts: KeyViewParts, asked: Query, answer: (found: KeyAnswer) => void): void {
   const { store, readable, taskQueue } = parts;
-  const { limit, revision } = asked;
+  const { limit } = asked;
+  const revision = asked.revision === 0 ? store.revision : asked.revision;
   const prefix = asked.get('under') ?? noBytes;
   const folder = { prefix, from: asked.get('from') ?? noBytes, limit, revision };
   const fault = () => revisionFault(store, revision);
   const found = ({ entries, next }: TreePage, keys: number | undefined) => {
     const lost = fault();
-    if (lost !== undefined) return answer({ fault: lost });
-    const page = { revision: revision || store.revision, keys, entries: entries.map(entryJson) };
-    answer({ json: { ...page, next: next && base64Encode(next) } });
+    if (lost !== undefined) return asked.revision === 0 ? folderView(parts, asked, answer) : answer({ fault: lost });
+    answer({ json: { revision, keys, entries: entries.map(entryJson), next: next && base64Encode(next) } });
   };
   const compiled = patternIn(asked);
   const refused = fault() ?? (compiled?.ok === false ? `invalid pattern: ${compiled.fault}` : undefined);
@@ -42,9 +42,11 @@ export function folderView(parts: KeyViewParts, asked: Query, answer: (found: Ke
     );
   else {
     const whole = { start: prefix, end: endOfPrefix(prefix) };
+    // While a transaction is partly applied, the index's counts include its changes.
+    const at = asked.revision || store.at(revision);
     found(
-      listFolder(store.index, readable, folder),
-      revision === 0 ? countWithin(store.index, readable, whole) : undefined,
+      listFolder(store.index, readable, { ...folder, revision: at }),
+      at === 0 ? countWithin(store.index, readable, whole) : undefined,
     );
   }
 }

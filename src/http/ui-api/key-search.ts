@@ -77,7 +77,7 @@ export class KeySearch {
       const cut = store.index.scan(
         start,
         end,
-        revision,
+        store.at(revision),
         (key, state) => {
           const isIn = this.#pattern.isIn(key, effort);
           this.#looks = isIn === undefined ? this.#looks + 1 : 0;

@@ -1,8 +1,9 @@
-/** `/quorate/size`: adds up the keys of a folder, however large. It works in slices, and keys may change between them. */
+/** `/quorate/size`: adds up the keys of a folder, however large. It works in slices, at one revision. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { endOfPrefix } from '../../base/range-ends.js';
 import type { Work } from '../../base/work.js';
 import type { KeyState } from '../../mvcc/key-index.js';
+import { atOneRevision } from '../../mvcc/one-revision.js';
 import { within } from './key-tree.js';
 import type { KeyView, KeyViewParts } from './key-view.js';
 
@@ -11,12 +12,12 @@ const keysPerSlice = 2000;
 
 export const sizeView: KeyView = (parts, query, answer) =>
   parts.taskQueue.compute(
-    () => sizeOf(parts, query.get('under') ?? noBytes),
+    () => atOneRevision(parts.store, (revision) => sizeOf(parts, query.get('under') ?? noBytes, revision)),
     (json) => answer({ json }),
     parts.usage,
   );
 
-function* sizeOf({ store, readable }: KeyViewParts, prefix: Bytes): Work<{ keys: number; storedBytes: number }> {
+function* sizeOf({ store, readable }: KeyViewParts, prefix: Bytes, revision: number): Work<{ keys: number; storedBytes: number }> {
   const sum = { keys: 0, storedBytes: 0 };
   const add = (_: Bytes, { storedBytes }: KeyState) => {
     sum.keys++;
@@ -25,7 +26,7 @@ function* sizeOf({ store, readable }: KeyViewParts, prefix: Bytes): Work<{ keys:
   };
   for (const { start, end } of within(readable, { start: prefix, end: endOfPrefix(prefix) })) {
     for (let at: Bytes | undefined = start; at !== undefined; ) {
-      at = store.index.scan(at, end, 0, add, keysPerSlice)?.slice();
+      at = store.index.scan(at, end, store.at(revision), add, keysPerSlice)?.slice();
       yield;
     }
   }

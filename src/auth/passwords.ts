@@ -34,6 +34,15 @@ export interface Passwords {
   ): void;
 }
 
+/** Passes each result through `when`, which may keep it until the state can be read. */
+export function deferredPasswords(passwords: Passwords, when: (then: () => void) => void): Passwords {
+  return {
+    prepare: () => passwords.prepare?.(),
+    hash: (call, password, done, present) => passwords.hash(call, password, (hash) => when(() => done(hash)), present),
+    check: (call, password, hash, done) => passwords.check(call, password, hash, (right) => when(() => done(right))),
+  };
+}
+
 /**
  * How the salt begins when the password of this bcrypt hash is set again: with 8 characters of the old salt, and a mark.
  * The mark is needed because clients may send hashes of different passwords with one fixed salt.

@@ -11,7 +11,7 @@
  */
 
 import type { Usage } from './usage.js';
-import { type Budget, type Work, withBudget } from './work.js';
+import { type Budget, restarting, type Work, withBudget } from './work.js';
 import { workSizes } from './work-sizes.js';
 
 /**
@@ -82,6 +82,8 @@ type Stepped = (Task | undefined)[];
 export class TaskQueue {
   /** Set while more than one client is active. */
   isContended = false;
+  /** How often the data that tasks work on was replaced. */
+  pauses = 0;
   readonly #nowMs: () => number;
   readonly #own: Tasks = new Map();
   /** The client that has waited longest is first. */
@@ -110,12 +112,22 @@ export class TaskQueue {
     return task;
   }
 
-  /** Runs work that a caller waits for. Short work completes at once, longer work runs in one slice per turn. */
+  /**
+   * Runs work that a caller waits for. Short work completes at once, longer work runs in one slice per turn. After a
+   * `pause` it begins again, so `begin` must look up whatever it needs.
+   */
   compute<T>(begin: (budget: Budget) => Work<T>, done: (result: T) => void, usage?: Usage): void {
-    function* slices(): Slices {
-      done(yield* withBudget(workSizes.readCost, begin));
-    }
-    this.start(slices(), usage);
+    this.start(this.#computed(begin, done), usage);
+  }
+
+  *#computed<T>(begin: (budget: Budget) => Work<T>, done: (result: T) => void): Slices {
+    if (this.#paused) yield;
+    let { pauses } = this;
+    const attempt = () => {
+      pauses = this.pauses;
+      return withBudget(workSizes.readCost, begin);
+    };
+    done(yield* restarting(attempt, () => this.pauses !== pauses));
   }
 
   /** `wake`, `has` and `remove` are for `Task`. */
@@ -150,6 +162,7 @@ export class TaskQueue {
   /** Stops all tasks until `resume`, because the data that they work on is being replaced. */
   pause(): void {
     this.#paused = true;
+    this.pauses++;
   }
 
   resume(): void {

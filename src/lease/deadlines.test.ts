@@ -65,7 +65,7 @@ test('agrees with a plain list', () => {
         }
       }
       const left = (each: LeaseId) => list.get(each)?.dueMs ?? 0;
-      const order = Array.from(finish(deadlines.inOrder(new Budget())), (slot) => store.idOf(slot));
+      const order = [...finish(deadlines.inOrder(new Budget()))];
       equal(order.length, list.size);
       if (leading)
         for (let i = 1; i < order.length; i++) ok(left(order[i - 1] as LeaseId) <= left(order[i] as LeaseId));

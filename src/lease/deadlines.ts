@@ -113,23 +113,28 @@ export class Deadlines implements LeaseFollower {
     return due;
   }
 
-  /** Returns the slots of all leases, sorted by remaining time. */
-  *inOrder(budget: Budget): Work<Int32Array> {
-    const slots = new Int32Array(this.#store.slotsEnd);
-    const dueMs = new Float64Array(slots.length);
+  /** Returns the ids of the leases that exist when it begins, sorted by their remaining time then. */
+  *inOrder(budget: Budget): Work<BigInt64Array> {
+    const ids = this.#store.copyIds();
+    const dueMs = this.#leading ? this.#deadlineMs.slice(0, ids.length) : undefined;
     let count = 0;
-    for (let slot = 0; slot < slots.length; slot++) {
-      if (this.#store.idOf(slot) !== noLease) {
-        dueMs[count] = this.#deadlineMs[slot] as number;
-        slots[count++] = slot;
+    for (let slot = 0; slot < ids.length; slot++) {
+      if (ids[slot] !== noLease) {
+        if (dueMs !== undefined) dueMs[count] = dueMs[slot] as number;
+        ids[count++] = ids[slot] as bigint;
       }
       budget.left -= cost.key;
       if (budget.left <= 0) yield;
     }
-    if (!this.#leading) return slots.subarray(0, count);
-    const isInOrder = (a: number, b: number) => (dueMs[a] as number) <= (dueMs[b] as number);
-    const places = yield* sortedIndexes(count, isInOrder, budget);
-    return Int32Array.from(places, (place) => slots[place] as number);
+    if (dueMs === undefined) return ids.subarray(0, count);
+    const places = yield* sortedIndexes(count, (a, b) => (dueMs[a] as number) <= (dueMs[b] as number), budget);
+    const sorted = new BigInt64Array(count);
+    for (let at = 0; at < count; at++) {
+      sorted[at] = ids[places[at] as number] as bigint;
+      budget.left -= cost.comparison;
+      if (budget.left <= 0) yield;
+    }
+    return sorted;
   }
 
   #rebuild(extendMs: number): void {

@@ -150,6 +150,11 @@ export class LeaseStore implements LeaseAttachments {
     return at < 0 ? -1 : this.#table.slot(at);
   }
 
+  /** The result of `idOf` for each slot. */
+  copyIds(): BigInt64Array {
+    return this.#ids.slice(0, this.#used);
+  }
+
   /** Returns `noLease` if the slot is free. */
   idOf(slot: LeaseSlot): LeaseId {
     return this.#ids[slot] as LeaseId;

@@ -62,6 +62,7 @@ import { PeerSync } from './state/peer-sync.js';
 import { PermanentStop } from './state/permanent-stop.js';
 import { ReplicatedState, type ReplicatedStateParts } from './state/replicated-state.js';
 import { StateCommitter } from './state/state-committer.js';
+import { StateSummary } from './state/state-summary.js';
 import { StorageVersion } from './state/storage-version.js';
 
 /** All parts of a member. Only the files of `server/` see them together, and give each user the few that it needs. */
@@ -93,6 +94,7 @@ interface MemberCore {
   readonly ids: RequestIds;
   readonly committer: StateCommitter;
   readonly restoring: Restoring;
+  readonly summary: StateSummary;
   readonly repair: Repair;
   readonly mode: Mode;
   readonly boundary: Boundary;
@@ -213,7 +215,8 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
   });
   const hub = new WatchHub(store, { responseBytes: state.budget.responseBytes });
   store.listener = new WatchTimes(hub, counters.server, nowMs);
-  const shared = { ...common, committer, mode };
+  const summary = new StateSummary(state);
+  const shared = { ...common, committer, mode, summary };
   const { guard, auth, leases, alarms, kv, v2, budget } = state;
   const restoring = new Restoring({
     ...shared,
@@ -256,6 +259,7 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
     ids,
     committer,
     restoring,
+    summary,
     repair,
     mode,
     boundary,

@@ -9,7 +9,7 @@
 
 import { type Bytes, equalBytes, utf8 } from '../base/bytes.js';
 import { crc32c } from '../base/crc32c.js';
-import { Budget, unlessLost, type Work } from '../base/work.js';
+import { Budget, restarting, unlessLost, type Work } from '../base/work.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { appliedKey, buckets, etcdBuckets, storageVersionKey, termKey } from './buckets.js';
 import type { KvHash } from './compaction-hashes.js';
@@ -70,12 +70,13 @@ const ownToMember = [appliedKey, termKey, storageVersionKey];
 /**
  * `Hash`: everything that is stored, at any revision. Writes during the hash may or may not be included, as in etcd.
  */
-export function* hashAll(store: Store, budget = new Budget()): Work<number> {
-  for (;;) {
-    const { resets } = store;
-    const sum = yield* unlessLost(() => store.resets !== resets, hashBuckets(store, budget));
-    if (sum !== undefined) return sum;
-  }
+export function hashAll(store: Store, budget = new Budget()): Work<number> {
+  let { resets } = store;
+  const attempt = () => {
+    resets = store.resets;
+    return hashBuckets(store, budget);
+  };
+  return restarting(attempt, () => store.resets !== resets);
 }
 
 function* hashBuckets({ values }: Store, budget: Budget): Work<number> {

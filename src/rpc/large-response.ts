@@ -1,6 +1,7 @@
 /**
  * A response that takes many turns. A generator produces it, one slice per turn, and sends only while the client has
- * room for more. It stops when the call ends or loses its permission.
+ * room for more. It stops when the call ends or loses its permission. If a snapshot from the leader takes its revision
+ * away, the client is told to call again.
  */
 
 import type { CallPermission } from '../auth/call-permission.js';
@@ -32,8 +33,8 @@ export class LargeResponse {
     readonly range: LoggedRange | undefined,
   ) {}
 
-  static start(call: Call, slices: ResponseSlices, { taskQueue, permission, range }: ResponseOptions): void {
-    call.state = new LargeResponse(taskQueue.start(guarded(call, slices, permission), call.usage), range);
+  static start(call: Call, slices: ResponseSlices, options: ResponseOptions): void {
+    call.state = new LargeResponse(options.taskQueue.start(guarded(call, slices, options), call.usage), options.range);
   }
 
   static of(call: Pick<Call, 'state'>): LargeResponse | undefined {
@@ -58,7 +59,8 @@ export function* untilWritable(call: Call): Slices {
   while (!call.writable);
 }
 
-function* guarded(call: Call, slices: ResponseSlices, permission: CallPermission | undefined): Slices {
+function* guarded(call: Call, slices: ResponseSlices, { taskQueue, permission }: ResponseOptions): Slices {
+  const { pauses } = taskQueue;
   try {
     let step = slices.next();
     for (; step.done !== true; step = slices.next()) {
@@ -67,7 +69,8 @@ function* guarded(call: Call, slices: ResponseSlices, permission: CallPermission
       const refusal = permission?.refusal;
       if (refusal !== undefined) return refuse(call, refusal);
     }
-    if (step.value !== undefined) refuse(call, step.value);
+    if (step.value === 'compacted' && taskQueue.pauses !== pauses) refuse(call, 'readInterrupted');
+    else if (step.value !== undefined) refuse(call, step.value);
   } finally {
     slices.return(undefined);
   }

@@ -24,10 +24,12 @@ export function checkLease(
   checked: (refusal: Refusal) => void,
 ): void {
   const { guard } = answers;
-  const slot = guard.isOpen ? -1 : leases.slotOf(asked.id);
-  if (slot < 0) return checked(undefined);
+  if (guard.isOpen) return checked(undefined);
   taskQueue.compute(
-    (budget) => leaseRefusal({ guard, caller, leases, budget }, slot, asked.access),
+    function* (budget) {
+      const slot = leases.slotOf(asked.id);
+      return slot < 0 ? undefined : yield* leaseRefusal({ guard, caller, leases, budget }, slot, asked.access);
+    },
     checked,
     caller.usage,
   );

@@ -138,26 +138,27 @@ function leasesMethod({ answers, store, deadlines, taskQueue }: LeaseParts): Met
   return generatedMethod(answers, LeaseLeasesRequestSchema, LeaseLeasesResponseSchema, (_request, reply, caller) => {
     const { guard } = answers;
     // There may be a million leases, so they are encoded directly, without an object for each.
-    function* list(budget: Budget): Work<Writer | ErrorName> {
-      const writer = new Writer();
-      for (const slot of yield* deadlines.inOrder(budget)) {
-        if (answers.internalLeases.has(store.idOf(slot))) continue;
-        const refusal = guard.isOpen
-          ? undefined
-          : yield* leaseRefusal({ guard, caller, leases: store, budget }, slot, 'read');
+    function* list(budget: Budget): Work<{ readonly revision: number; readonly listed: Writer } | ErrorName> {
+      const [{ revision }, listed] = [answers.member, new Writer()];
+      for (const each of yield* deadlines.inOrder(budget)) {
+        const id = each as LeaseId;
+        if (answers.internalLeases.has(id)) continue;
+        const slot = guard.isOpen ? -1 : store.slotOf(id);
+        const refusal = slot < 0 ? undefined : yield* leaseRefusal({ guard, caller, leases: store, budget }, slot, 'read');
         if (refusal !== undefined) return refusal;
-        const id = store.idOf(slot);
-        if (id !== noLease) writeLease(writer, id);
+        writeLease(listed, id);
         budget.left -= cost.key;
         if (budget.left <= 0) yield;
       }
-      return writer;
+      return { revision, listed };
     }
     taskQueue.compute(
       list,
-      (listed) => {
-        if (typeof listed === 'string') return reply.refuse(listed);
-        const writer = answers.begin(answers.member.revision);
+      (result) => {
+        if (typeof result === 'string') return reply.refuse(result);
+        if (reply.admitted() === undefined) return;
+        const { revision, listed } = result;
+        const writer = answers.begin(revision);
         answers.header.write(writer);
         writer.raw(listed.bytes, 0, listed.at);
         reply.call.reply(writer.bytes, 0, writer.at);

@@ -180,7 +180,7 @@ export function endpointsOf(
           repairPeerRoute(assembled.repair),
           ...needingStore(assembled.mode, [revisionsRoute(assembled.repair)]),
           checkYourselfRoute(parts.services.hashCheck),
-          ...leasePeerRoutes({ lessor, internal: internalLeases(assembled) }),
+          ...needingStore(assembled.mode, leasePeerRoutes({ lessor, internal: internalLeases(assembled) })),
           ...peerViewRoutes(assembled, instruments),
           [hashKvPath, hashKvHandler({ clusterId: member.clusterId, hashing, log })] as const,
           ...peerRoutes({

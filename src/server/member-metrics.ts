@@ -4,13 +4,13 @@ import type { Counters } from '../base/counters.js';
 import { noMember } from '../base/ids.js';
 import { leaseBytes } from '../lease/store.js';
 import type { Assembled } from '../member/assembly.js';
-import { authRevisionKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 
 export function readMetrics(
-  { member, events, store, hub, background, leases, deadlines, leaseTasks, repair, options, resources }: Assembled,
+  { member, events, store, hub, background, summary, deadlines, leaseTasks, repair, options, resources }: Assembled,
   counters: Counters,
 ): void {
   const { server, mvcc, lease } = counters;
+  const state = summary.figures;
   server.hasLeader = member.leader === noMember ? 0 : 1;
   server.isLeader = member.isLeader ? 1 : 0;
   server.isLearner = events.isLearner ? 1 : 0;
@@ -25,19 +25,19 @@ export function readMetrics(
   server.proposalsFailed = member.failedProposals;
   server.isCopy = repair.isCopy ? 1 : 0;
   server.diskWaitSeconds = Math.max(0, member.nowMs() - member.logWaitsSinceMs) / 1000;
-  server.leaseBytes = leases.size * leaseBytes;
+  server.leaseBytes = state.leases * leaseBytes;
   server.watchBytes = hub.memoryBytes;
   server.watchBudgetBytes = Number.isFinite(resources.watcherBytes) ? Math.floor(resources.watcherBytes) : 0;
   server.turns = member.turns;
   server.hasNoQuota = Number.isFinite(options.quotaBytes) ? 0 : 1;
   server.quotaBackendBytes = server.hasNoQuota ? resources.estimatedQuotaBytes : options.quotaBytes;
   server.waitsForSpace = store.values.space?.isWaiting === true ? 1 : 0;
-  server.authRevision = readRecordedNumber(store.values, authRevisionKey, buckets.auth) || 1;
-  mvcc.currentRevision = store.revision;
-  mvcc.compactRevision = store.compactedRevision;
-  mvcc.keys = store.index.liveKeys;
-  mvcc.sizeBytes = store.values.sizeBytes();
-  mvcc.sizeInUseBytes = store.values.sizeInUseBytes();
+  server.authRevision = state.authRevision;
+  mvcc.currentRevision = state.revision;
+  mvcc.compactRevision = state.compactedRevision;
+  mvcc.keys = state.keys;
+  mvcc.sizeBytes = state.sizeBytes;
+  mvcc.sizeInUseBytes = state.sizeInUseBytes;
   mvcc.compressedBytes = store.values.diskBytes ?? mvcc.sizeBytes;
   mvcc.backlogBytes = store.values.backlogBytes ?? 0;
   mvcc.openReads = store.pins.size;

@@ -9,7 +9,7 @@
  * runs long tasks in slices, so that a request waits for no more than a few slices of them.
  */
 
-import type { Passwords } from '../auth/passwords.js';
+import { deferredPasswords, type Passwords } from '../auth/passwords.js';
 import { type Slices, type Task, untilWoken } from '../base/task-queue.js';
 import { plainHandler } from '../http/http2.js';
 import { Gateway } from '../http/json/gateway.js';
@@ -82,12 +82,13 @@ export class Server {
     this.assembled = assembled;
     this.scheduler = new Scheduler(assembled);
     const taskQueue = this.scheduler.longTasks;
+    const passwords = deferredPasswords(parts.passwords, (then) => assembled.restoring.whenWhole(then));
     const maintenance = storeMaintenance(assembled, taskQueue, (done) => parts.defragment(done));
     this.services = memberServices(assembled, taskQueue, maintenance, {
       maxTxnOps: options.maxTxnOps,
       progressNotifyMs: options.progressNotifyMs,
       random: (below) => world.random(below),
-      passwords: parts.passwords,
+      passwords,
       audit: options.audit,
       quotas: options.quotas,
     });
@@ -112,7 +113,7 @@ export class Server {
       slowRequests: this.#slowRequests,
       gateway,
       taskQueue,
-      passwords: parts.passwords,
+      passwords,
     });
     const { httpApart, bodyBytesMax } = options;
     const plain = httpApart ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };

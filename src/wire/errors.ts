@@ -114,6 +114,7 @@ export const errors = {
   // The member and its leader.
   noLeader: { code: unavailable, text: 'etcdserver: no leader' },
   notLeader: { code: failedPrecondition, text: 'etcdserver: not leader' },
+  readInterrupted: { code: unavailable, text: 'etcdserver: the read was interrupted by a snapshot from the leader' },
   leaderChanged: { code: unavailable, text: 'etcdserver: leader changed' },
   notCapable: { code: failedPrecondition, text: 'etcdserver: not capable' },
   stopped: { code: unavailable, text: 'etcdserver: server stopped' },

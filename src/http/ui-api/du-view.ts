@@ -22,9 +22,8 @@ export const duView: KeyView = (parts, query, answer) => {
   const depth = Number(text(query.get('depth') ?? noBytes) || (under.length === 0 ? 2 : 1));
   if (!Number.isInteger(depth) || depth < 1 || depth > depthMax)
     return answer({ fault: `depth must be from 1 to ${depthMax}` });
-  const rows = new Rows(under, depth, query.limit);
   parts.taskQueue.compute(
-    () => measure(parts, under, rows),
+    () => measure(parts, under, new Rows(under, depth, query.limit)),
     (json) => answer({ json }),
     parts.usage,
   );

@@ -4,7 +4,6 @@ import { idToHex, noMember } from '../../base/ids.js';
 import { productVersion } from '../../base/version.js';
 import { keptVersion } from '../../cluster/version.js';
 import { repairIn } from '../../diagnosis/repair.js';
-import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import type { ViewSources } from './cluster-view.js';
 import { minutesKept, type Recorder, secondsKept } from './recorder.js';
 import type { SampleSeries } from './samples.js';
@@ -30,9 +29,9 @@ export function sampleCountsOf(query: string): SampleCounts {
 }
 
 export function memberView(parts: ViewedMember, { recorder, vitalsReader }: ViewSources, wanted: SampleCounts): View {
-  const { member, store, hub, leases, members, options } = parts;
+  const { member, hub, members, options } = parts;
+  const state = parts.summary.figures;
   const { quotaBytes } = options;
-  const internal = [storeLease, ...members.list().map(({ id }) => memberMarker(id))];
   const kept = keptVersion(members.version, members.downgrade);
   const long = recorder.longer.find(({ periodSeconds }) => periodSeconds === wanted.period);
   const { vitals, cpuCores } = vitalsReader.read(member.nowMs());
@@ -42,12 +41,12 @@ export function memberView(parts: ViewedMember, { recorder, vitalsReader }: View
     term: member.term,
     committed: member.committed,
     applied: member.applied,
-    revision: store.revision,
-    keys: store.index.liveKeys,
-    leases: leases.size - internal.filter((id) => leases.has(id)).length,
+    revision: state.revision,
+    keys: state.keys,
+    leases: state.leases - state.internalLeases,
     watchers: hub.watchers,
-    sizeBytes: store.values.sizeBytes(),
-    inUseBytes: store.values.sizeInUseBytes(),
+    sizeBytes: state.sizeBytes,
+    inUseBytes: state.sizeInUseBytes,
     quotaBytes: Number.isFinite(quotaBytes) ? quotaBytes : null,
     ...(kept !== undefined && { keptVersion: kept }),
     ...(members.downgrade.enabled && { downgradeTo: members.downgrade.targetVersion }),

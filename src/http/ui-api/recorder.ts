@@ -53,7 +53,8 @@ export class Recorder {
   }
 
   #row(nowMs: number, perSecond: number) {
-    const { counters, member, store, hub } = this.#parts;
+    const { counters, member, summary, hub } = this.#parts;
+    const state = summary.figures;
     const writes = counters.server.recentWrites.take();
     const reads = counters.server.recentReads.take();
     const syncs = syncsOf(nowMs, counters.disk);
@@ -74,9 +75,9 @@ export class Recorder {
       commitP99: commits.p99Ms,
       events: events * perSecond,
       failures,
-      sizeBytes: store.values.sizeBytes(),
-      revision: store.revision,
-      compacted: Math.max(0, store.compactedRevision),
+      sizeBytes: state.sizeBytes,
+      revision: state.revision,
+      compacted: Math.max(0, state.compactedRevision),
       term: member.term,
       leads: member.isLeader ? 1 : 0,
     };

@@ -10,6 +10,7 @@ import type { Mode } from '../../member/ports/mode.js';
 import type { Peers } from '../../member/ports/peers.js';
 import type { Repair } from '../../member/repair/repair.js';
 import type { Replica } from '../../member/replica/replica.js';
+import type { StateSummary } from '../../member/state/state-summary.js';
 import type { Store } from '../../mvcc/store.js';
 import type { WatchHub } from '../../mvcc/watch/hub.js';
 
@@ -19,6 +20,7 @@ export interface ViewedMember {
   readonly peers: Peers;
   readonly guard: Guard;
   readonly store: Store;
+  readonly summary: StateSummary;
   readonly hub: WatchHub;
   readonly leases: LeaseStore;
   readonly alarms: AlarmStore;

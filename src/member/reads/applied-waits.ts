@@ -37,9 +37,8 @@ export class AppliedWaits {
   }
 
   /** Confirms or fails the waiters that are done. Called after entries were applied, and regularly for the timeouts. */
-  check(): void {
+  check(applied = this.#progress.applied): void {
     if (this.#waiting.length === 0) return;
-    const { applied } = this.#progress;
     const nowMs = this.#progress.nowMs();
     const over = this.#waiting.filter(({ index, untilMs }) => index <= applied || untilMs <= nowMs);
     this.#waiting = this.#waiting.filter(({ index, untilMs }) => index > applied && untilMs > nowMs);

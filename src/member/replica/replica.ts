@@ -61,6 +61,7 @@ export interface ReplicaParts {
   readonly members: MembershipStore;
   readonly committer: StateCommitter;
   readonly restoring: Restoring;
+  readonly summary: { readonly revision: number };
   readonly mode: Mode;
   readonly departure: PermanentStop;
   readonly ids: RequestIds;
@@ -223,7 +224,7 @@ export class Replica implements MemberApi {
   }
 
   get revision(): number {
-    return this.#parts.applier.revision;
+    return this.#parts.summary.revision;
   }
 
   get applied(): number {
@@ -471,10 +472,10 @@ export class Replica implements MemberApi {
   }
 
   #confirmReads(): void {
-    // A restore may have begun since these reads arrived.
-    if (this.#parts.mode.current === 'restoring') return;
+    // A restore may have begun since these reads arrived. Only their timeouts go on then.
+    if (this.#parts.mode.current === 'restoring') return this.#appliedWaits.check(0);
     this.#reads.confirm(this.applied);
-    this.#appliedWaits.check();
+    this.#appliedWaits.check(this.applied);
   }
 
   #termBegan(term: number): void {

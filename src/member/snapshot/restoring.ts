@@ -31,6 +31,7 @@ import type { World } from '../ports/world.js';
 import { loadMembers } from '../records/recorded-members.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
 import type { StateCommitter } from '../state/state-committer.js';
+import type { StateSummary } from '../state/state-summary.js';
 
 /** A component that must not use the store while it is being replaced. */
 export interface RestoringFollower {
@@ -56,6 +57,7 @@ export interface RestoringParts {
   /** Loads up to `max` more records of the v2 store. Returns true when all are loaded. */
   readonly loadV2: (max: number) => boolean;
   readonly events: ClusterEvents;
+  readonly summary: StateSummary;
   readonly counters: ServerCounters;
 }
 
@@ -94,6 +96,7 @@ export class Restoring {
     const { committer, world, log, counters } = this.#parts;
     check(this.#snapshot === undefined, 'one snapshot is restored at a time');
     this.#snapshot = snapshot;
+    this.#parts.summary.freeze();
     this.#parts.mode.enter('restoring');
     this.#installed = installed;
     counters.snapshotApplyInProgress++;
@@ -157,6 +160,7 @@ export class Restoring {
     v2.watchers.clear();
     events.loaded();
     this.#snapshot = undefined;
+    this.#parts.summary.unfreeze();
     this.#parts.mode.enter('running');
     counters.snapshotApplyInProgress--;
     log.info('applied snapshot', this.#fields(snapshot));

@@ -1,0 +1,63 @@
+/** The figures of the replicated state that a member shows at any time. While a snapshot replaces it, they stand still. */
+import type { AuthStore } from '../../auth/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import type { LeaseStore } from '../../lease/store.js';
+import type { Store } from '../../mvcc/store.js';
+import { memberMarker, storeLease } from '../../v2/marker-leases.js';
+
+export interface StateFigures {
+  readonly revision: number;
+  readonly compactedRevision: number;
+  readonly authRevision: number;
+  readonly keys: number;
+  readonly leases: number;
+  /** Those of `leases` that stand for the v2 store. */
+  readonly internalLeases: number;
+  readonly sizeBytes: number;
+  readonly sizeInUseBytes: number;
+}
+
+interface SummarizedState {
+  readonly store: Store;
+  readonly auth: AuthStore;
+  readonly leases: LeaseStore;
+  readonly members: MembershipStore;
+}
+
+export class StateSummary {
+  readonly #state: SummarizedState;
+  #beforeInstall: StateFigures | undefined;
+
+  constructor(state: SummarizedState) {
+    this.#state = state;
+  }
+
+  /** The revision for the header of a response. */
+  get revision(): number {
+    return this.#beforeInstall?.revision ?? this.#state.store.revision;
+  }
+
+  get figures(): StateFigures {
+    if (this.#beforeInstall !== undefined) return this.#beforeInstall;
+    const { store, auth, leases, members } = this.#state;
+    const internal = [storeLease, ...members.list().map(({ id }) => memberMarker(id))];
+    return {
+      revision: store.revision,
+      compactedRevision: store.compactedRevision,
+      authRevision: auth.revision,
+      keys: store.index.liveKeys,
+      leases: leases.size,
+      internalLeases: internal.filter((id) => leases.has(id)).length,
+      sizeBytes: store.values.sizeBytes(),
+      sizeInUseBytes: store.values.sizeInUseBytes(),
+    };
+  }
+
+  freeze(): void {
+    this.#beforeInstall = this.figures;
+  }
+
+  unfreeze(): void {
+    this.#beforeInstall = undefined;
+  }
+}

@@ -26,6 +26,7 @@ import { WatchHub } from '../mvcc/watch/hub.js';
 import type { MemoryStorage } from '../raft/memory-storage.js';
 import type { V2Store } from '../v2/store.js';
 import { Applier } from './applying/applier.js';
+import { BetweenEntries } from './applying/between-entries.js';
 import { SkippedEntries } from './applying/skipped-entries.js';
 import { WatchTimes } from './applying/watch-times.js';
 import { BackgroundTasks } from './background-tasks.js';
@@ -100,6 +101,7 @@ interface MemberCore {
   readonly boundary: Boundary;
   readonly storage: MemoryStorage;
   readonly budget: MemoryPlan;
+  readonly betweenEntries: BetweenEntries;
   /** Begins a dump of the current state. Returns undefined while the store cannot be read, or an entry is partly applied. */
   beginDump(): DatabaseDump | undefined;
 }
@@ -181,6 +183,8 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
   const { link } = parts;
   const mode = new Mode();
   const boundary = new Boundary(mode, link);
+  const betweenEntries = new BetweenEntries(applier);
+  boundary.listeners.add(betweenEntries.release);
   // While an entry is partly applied, some records belong to the state before it, and some do not.
   const beginDump = (): DatabaseDump | undefined => {
     if (mode.current !== 'running' || applier.isPartlyApplied) return undefined;
@@ -192,6 +196,7 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
     world,
     applier,
     log,
+    betweenEntries,
     beginDump,
     report: (to, status) => boundary.run(() => node.reportSnapshot(to, status)),
   });
@@ -232,7 +237,7 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
   });
   const ids = new RequestIds(options.memberId, world.wallMs());
   const config = { ...options, writeBytesMax: budget.writeBytes };
-  const member = new Replica(config, { ...shared, loop, restoring, departure, ids });
+  const member = new Replica(config, { ...shared, loop, restoring, departure, ids, betweenEntries });
   const repair = new Repair(options, {
     ...shared,
     link,
@@ -263,6 +268,7 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
     repair,
     mode,
     boundary,
+    betweenEntries,
     beginDump,
   };
 }

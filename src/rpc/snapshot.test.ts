@@ -33,6 +33,7 @@ function begin() {
     taskQueue,
     log: silentLogger,
     nowMs: () => 0,
+    betweenEntries: { run: (then) => then() },
     beginDump() {
       const dump = beginDump(values, position);
       const close = dump.close.bind(dump);

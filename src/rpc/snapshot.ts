@@ -10,8 +10,9 @@ import type { Bytes } from '../base/bytes.js';
 import { sha256 } from '../base/digest.js';
 import { printBytes, printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
-import type { TaskQueue } from '../base/task-queue.js';
+import { type TaskQueue, untilWoken } from '../base/task-queue.js';
 import { workSizes } from '../base/work-sizes.js';
+import type { BetweenEntries } from '../member/applying/between-entries.js';
 import type { DatabaseDump } from '../member/ports/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
@@ -22,8 +23,6 @@ import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable 
 const blobBytes = 32 * 1024;
 /** The database is generated in pieces of 8 blobs: about 1 ms of work. */
 const pieceBytes = 8 * blobBytes;
-/** Interval for retries while a snapshot from the leader replaces the state. */
-const retryMs = 20;
 
 const remainingTag = 0x10;
 const blobTag = 0x1a;
@@ -35,7 +34,8 @@ export interface SnapshotParts {
   readonly taskQueue: TaskQueue;
   readonly log: Logger;
   nowMs(): number;
-  /** Captures the current state; undefined while another state replaces it. */
+  readonly betweenEntries: Pick<BetweenEntries, 'run'>;
+  /** Captures the current state; undefined after a halt. */
   beginDump(): DatabaseDump | undefined;
   /** `3.7.0`; empty if the storage version is unknown. */
   storageVersion(): string;
@@ -79,20 +79,29 @@ function* sendSnapshot(call: Call, parts: SnapshotParts): ResponseSlices {
     call.send(message.bytes, 0, message.at);
   };
 
-  yield* untilWritable(call);
-  let dump = parts.beginDump();
-  for (; dump === undefined; dump = parts.beginDump()) yield retryMs;
   // The rest of the database can no longer be read. The client may call again.
-  dump.whenLost(() => {
+  const lost = () => {
     LargeResponse.of(call)?.task.cancel();
     log.warn('gave up a database snapshot whose client is slow, for the disk space that it held back', {
       ...fields(),
       'remaining-bytes': remaining,
     });
     refuse(call, 'snapshotLost');
-  });
+  };
+  let dump: DatabaseDump | undefined;
+  const begin = () => {
+    if (call.ended) return;
+    dump = parts.beginDump();
+    if (dump === undefined) return refuse(call, 'stopped');
+    dump.whenLost(lost);
+    LargeResponse.of(call)?.task.wake();
+  };
+
+  yield* untilWritable(call);
   let beganMs: number;
   try {
+    parts.betweenEntries.run(begin);
+    while (dump === undefined) yield untilWoken;
     while (!dump.plan(workSizes.plannedDumpBytes)) yield;
     totalBytes = remaining = dump.sizeBytes;
     beganMs = nowMs();
@@ -108,7 +117,7 @@ function* sendSnapshot(call: Call, parts: SnapshotParts): ResponseSlices {
       yield* untilWritable(call);
     }
   } finally {
-    dump.close();
+    dump?.close();
   }
   const digest = sum.digest();
   log.info('sending database sha256 checksum to client', { 'total-bytes': totalBytes, 'checksum-size': digest.length });

@@ -142,6 +142,7 @@ export function memberServices(
       taskQueue,
       log,
       nowMs: () => member.nowMs(),
+      betweenEntries: assembled.betweenEntries,
       beginDump: () => assembled.beginDump(),
       storageVersion: () => maintenance.storageVersion ?? '',
     }),

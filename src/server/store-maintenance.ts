@@ -9,6 +9,7 @@ import type { Assembled } from '../member/assembly.js';
 import { kvHashing } from '../member/hashes/kv-hashing.js';
 import { hashAll } from '../mvcc/store-hashes.js';
 import type { StoreMaintenance } from '../rpc/maintenance.js';
+import { errors } from '../wire/errors.js';
 
 export function storeMaintenance(
   assembled: Assembled,
@@ -16,6 +17,7 @@ export function storeMaintenance(
   defragment: (done: (failed: string | undefined) => void) => void,
 ): StoreMaintenance {
   const { member, members, events, store, storageVersion, alarms, options, committer, counters, log } = assembled;
+  const { mode, betweenEntries } = assembled;
   const { disk, mvcc } = counters;
   const secondsSince = (beganMs: number) => (member.nowMs() - beganMs) / 1000;
   function* hash(done: (sum: number) => void): Slices {
@@ -51,19 +53,21 @@ export function storeMaintenance(
       log.info('starting defragment');
       const beganMs = member.nowMs();
       disk.defragsRunning++;
+      const ended = (failed: string | undefined) => {
+        disk.defragsRunning--;
+        disk.defragSeconds.observe(secondsSince(beganMs));
+        if (failed === undefined) log.info('finished defragment');
+        else log.warn('failed to defragment', { error: failed });
+        done(failed);
+      };
       const begin = () => {
+        if (mode.current === 'halted') return ended(errors.stopped.text);
         committer.record();
-        defragment((failed) => {
-          disk.defragsRunning--;
-          disk.defragSeconds.observe(secondsSince(beganMs));
-          if (failed === undefined) log.info('finished defragment');
-          else log.warn('failed to defragment', { error: failed });
-          done(failed);
-        });
+        defragment(ended);
       };
       // Data that a running compaction will delete occupies space until then, so defragmentation waits for it. It also
       // waits until no entry is partly applied, because the value store commits everything that it was given.
-      store.compactor.whenDone({ compacted: () => member.whenAllApplied(begin) });
+      store.compactor.whenDone({ compacted: () => betweenEntries.run(begin) });
     },
     hash: (done) => void taskQueue.start(hash(done)),
   };

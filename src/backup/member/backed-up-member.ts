@@ -2,6 +2,7 @@
 
 import type { Counters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
+import type { BetweenEntries } from '../../member/applying/between-entries.js';
 import type { MemberOptions } from '../../member/config/options.js';
 import type { Boundary } from '../../member/lifecycle/boundary.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
@@ -23,5 +24,6 @@ export interface BackedUpMember
   readonly options: MemberOptions;
   readonly counters: Pick<Counters, 'backup'>;
   readonly log: Logger;
+  readonly betweenEntries: Pick<BetweenEntries, 'run'>;
   beginDump(): DatabaseDump | undefined;
 }

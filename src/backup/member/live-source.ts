@@ -1,5 +1,5 @@
 /** Serves the uploader thread's calls from the running member. This is the only backup work on the main thread. */
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
@@ -211,11 +211,12 @@ export class LiveSource implements MemberSource {
 
   /** Calls `act` when no entry is partly applied. */
   async #betweenEntries<T>(act: () => T | Promise<T>): Promise<T> {
-    for (;;) {
+    const attempt = async () => {
       this.#requireRunning();
-      if (!this.#parts.member.isApplying) return act();
-      await sleep(1);
-    }
+      return act();
+    };
+    this.#requireRunning();
+    return new Promise((resolve) => this.#parts.betweenEntries.run(() => resolve(attempt())));
   }
 
   #requireRunning(): void {

@@ -5,7 +5,9 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { requestField } from '../../apply/request-field.js';
 import { type Bytes, utf8 } from '../../base/bytes.js';
-import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
+import { Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
+import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
+import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { Writer } from '../../wire/proto/writer.js';
 
 const keyCount = 300;
@@ -53,4 +55,23 @@ test('the values are committed although every turn ends inside an entry', () => 
   few.until(() => leader.replica.applied === applied + folders.length - 1, 'all deletions but the last');
   const lag = leader.replica.applied - leader.parts.committer.durable;
   ok(lag <= 2, `${lag} entries are not durable`);
+});
+
+test('backups, defragmentation and a follower get their turn although every turn ends inside an entry', () => {
+  const servers = new MemoryServers(3, { sliceCost: 40, snapshotCount: 20, catchUpEntries: 1 });
+  const leader = servers.leader as TestMember;
+  const away = servers.members.find((member) => member !== leader) as TestMember;
+  servers.isolate(Number(away.id));
+  servers.pass(2500);
+  const folders = Array.from({ length: 12 }, (_, i) => `${i}/`);
+  for (const folder of folders) for (let i = 0; i < 100; i++) leader.put(`${folder}${i}`);
+  servers.until(() => leader.replica.revision > 1200, 'all puts');
+  servers.pass(300);
+  for (const folder of folders) leader.propose(requestField.deleteRange, deletion(folder, `${folder}a`));
+  servers.until(() => leader.replica.isApplying, 'a deletion in progress');
+  const { snapshot, defragment } = Maintenance.method;
+  const calls = [servers.call(Number(leader.id), snapshot, {}), servers.call(Number(leader.id), defragment, {})];
+  servers.heal();
+  servers.until(() => away.received.size > 0 && calls.every(({ refusal }) => refusal === ''), 'all three');
+  ok(leader.parts.store.index.liveKeys > 600, 'most deletions are still to be applied');
 });

@@ -19,6 +19,7 @@ import type { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type ConfChange, type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
 import { ApplyTimes } from '../applying/apply-times.js';
+import type { BetweenEntries } from '../applying/between-entries.js';
 import { CommittedEntries } from '../applying/committed-entries.js';
 import { requestTimeoutMsOf, stallElections } from '../config/options.js';
 import type { AppendTimes } from '../peers/append-times.js';
@@ -60,6 +61,7 @@ export interface ReplicaParts {
   readonly applier: Applier;
   readonly members: MembershipStore;
   readonly committer: StateCommitter;
+  readonly betweenEntries: BetweenEntries;
   readonly restoring: Restoring;
   readonly summary: { readonly revision: number };
   readonly mode: Mode;
@@ -163,7 +165,10 @@ export class Replica implements MemberApi {
       appliedWithoutRoom: () => this.#listener?.appliedWithoutRoom(),
       membersChanged: () => this.#listener?.membersChanged(),
       applied: () => parts.committer.applied(),
-      longEntryApplied: () => parts.committer.longEntryApplied(),
+      longEntryApplied: () => {
+        parts.committer.longEntryApplied();
+        parts.betweenEntries.release();
+      },
       refused: (cause) => {
         this.stop();
         parts.departure.refuse(cause);
@@ -343,11 +348,6 @@ export class Replica implements MemberApi {
   applyMore(): boolean {
     if (this.loop.isStopped || this.#entries.isIdle) return false;
     return this.loop.driveAfter(() => this.#entries.applySome()) && this.isApplying;
-  }
-
-  /** Runs `then` once all committed entries are applied: now, or in a later turn. */
-  whenAllApplied(then: () => void): void {
-    this.#entries.whenIdle(then);
   }
 
   readIndex(waiter: ReadWaiter): void {

@@ -11,6 +11,7 @@ import type { Logger } from '../../base/logger.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
+import type { BetweenEntries } from '../applying/between-entries.js';
 import type { DatabaseDump } from '../ports/database-dump.js';
 import type { World } from '../ports/world.js';
 
@@ -26,6 +27,7 @@ export interface SnapshotSendsParts {
   readonly world: Pick<World, 'sendSnapshot' | 'cancelSnapshot' | 'nowMs'>;
   readonly applier: Pick<Applier, 'applied' | 'appliedTerm' | 'confState' | 'image'>;
   readonly log: Logger;
+  readonly betweenEntries: Pick<BetweenEntries, 'run'>;
   /** Begins a dump of the current state. Undefined if that is not possible now. */
   readonly beginDump: () => DatabaseDump | undefined;
   /** Tells raft whether the snapshot arrived: in a later turn, or at once if it was not even started. */
@@ -63,20 +65,32 @@ export class SnapshotSends {
   /** This member no longer leads, so its followers would discard what it sends. */
   cancel(): void {
     for (const to of this.#forRaft) this.#parts.world.cancelSnapshot?.(to);
+    this.#forRaft.clear();
   }
 
   /** Sends a current snapshot instead of the one in raft's `message`. */
   send(message: Message): void {
-    const { world, applier, log, beginDump, report } = this.#parts;
+    const { world, applier, betweenEntries, report } = this.#parts;
     const { to } = message;
     const isPaused = message.term !== 0 && world.nowMs() < (this.#retryAtMs.get(to) ?? 0);
-    const dump = isPaused || this.#underWay.has(to) ? undefined : beginDump();
-    if (dump === undefined) return report(to, 'failed');
+    if (isPaused || this.#underWay.has(to)) return report(to, 'failed');
+    // Raft continues after the snapshot that it knows of, which is older.
+    this.#underWay.set(to, Math.min(applier.applied, message.snapshot?.metadata.index ?? applier.applied));
+    if (message.term !== 0) this.#forRaft.add(to);
+    betweenEntries.run(() => this.#begin(message));
+  }
+
+  #begin(message: Message): void {
+    const { world, applier, log, beginDump, report } = this.#parts;
+    const { to } = message;
+    const dump = message.term === 0 || this.#forRaft.has(to) ? beginDump() : undefined;
+    if (dump === undefined) {
+      this.#underWay.delete(to);
+      this.#forRaft.delete(to);
+      return report(to, 'failed');
+    }
     const metadata = { index: applier.applied, term: applier.appliedTerm, confState: applier.confState };
     const { index } = metadata;
-    // Raft continues after the snapshot that it knows of, which is older.
-    this.#underWay.set(to, Math.min(index, message.snapshot?.metadata.index ?? index));
-    if (message.term !== 0) this.#forRaft.add(to);
     const beganMs = world.nowMs();
     const fields = { from: idToHex(message.from), to: idToHex(to), 'snapshot-index': index };
     log.info('sending merged snapshot', fields);
